@@ -79,8 +79,8 @@ export function withShorthands<Define extends object>(
 export interface EngineInventory {
   /** Returns a value that changes when a secret or login credential is replaced. Without one, only a dismissal closes its item. */
   readonly findRevision?: (state: ReadableState, name: string) => string | undefined;
-  /** Reports whether the secret with `revision` is no longer valid. By default, any other revision shows that. */
-  readonly isReplaced?: (state: ReadableState, name: string, revision: string) => boolean;
+  /** Reports whether the secret with `revision` is no longer valid. By default, any other revision shows that. `version` judges an earlier version. */
+  readonly isReplaced?: (state: ReadableState, name: string, revision: string, version?: number) => boolean;
   /**
    * Names the external credential of a login, in the same way at every role and mount. A containment finds the credential's
    * other entities by it. Returns an empty string if the credential has no stable name.
@@ -125,6 +125,14 @@ export interface ManagedLogin {
 }
 
 export interface SecretCatalog {
+  /** Lists the retained versions of a secret, oldest first. */
+  readonly listVersions: (
+    state: ReadableState,
+    name: string,
+    nowMs: number,
+  ) => readonly Omit<SecretSummary, 'author'>[];
+  /** Returns the current name of a secret that may have moved. */
+  readonly followMoves: (state: ReadableState, name: string) => string;
   readonly findSummary: (state: ReadableState, name: string, nowMs: number) => SecretSummary | undefined;
   /** Yields pages of the names that start with `prefix`. */
   readonly iterateNames: (state: ReadableState, prefix?: string) => AsyncGenerator<readonly string[]>;

@@ -6,7 +6,7 @@ import { listReadBatchSize } from './limits.ts';
 import { isDeletedOrDestroyed, readMetadata } from './records.ts';
 import type { EngineInventory, RouteDeclaration, SecretSummary } from '@lockstep/contract/inventory';
 import { fingerprintValues, hasOnlyNewValues, isRetained, toCopyRevision } from './value-fingerprint.ts';
-import { iterateCopies, readLineage } from './lineage.ts';
+import { iterateCopies, readLineage, followMoves } from './lineage.ts';
 
 /** Declares the route that reads the data of the secrets below `folder`. */
 export function disclosesSecret(folder: string): RouteDeclaration {
@@ -21,6 +21,8 @@ export const inventory: EngineInventory = {
   isReplaced: hasOnlyNewValues,
   secrets: {
     findSummary: findSecretSummary,
+    listVersions,
+    followMoves,
     iterateNames: iterateSecretNames,
     isRetained,
     iterateCopies,
@@ -41,6 +43,16 @@ export function findSecretSummary(state: ReadableState, name: string, nowMs: num
     author: current?.author,
     isReadable: current !== undefined && !isDeletedOrDestroyed(current, nowMs),
   };
+}
+
+function listVersions(state: ReadableState, name: string, nowMs: number): readonly Omit<SecretSummary, 'author'>[] {
+  const { createdMs = 0, versions = [] } = readMetadata(state, name) ?? {};
+  return versions.map((one) => ({
+    createdMs,
+    version: one.version,
+    writtenMs: one.createdMs,
+    isReadable: !isDeletedOrDestroyed(one, nowMs),
+  }));
 }
 
 /** Yields pages of the secret names that start with `prefix`, in byte order. The event loop runs between pages. */

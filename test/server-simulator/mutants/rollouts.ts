@@ -20,7 +20,7 @@ export const mutants: readonly ServerMutant[] = [
   }),
   mutate('rollout-keeps-deleted-version', 'withdrawn', {
     module: '/rollouts/revisions.ts',
-    from: ' && !isDeletedOrDestroyed(found, context.nowMs)',
+    from: ' && found.isReadable',
     to: '',
   }),
 ];

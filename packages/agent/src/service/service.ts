@@ -1,10 +1,10 @@
+import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { resolveUndefinedOnAbort } from '@lockstep/client/attempts';
 import { RequestError } from '@lockstep/client/request-error';
 import { pickRenewalDelayMs, RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { isTransientFailure } from '@lockstep/client/rotation/responses';
-import { assert } from '@lockstep/contract/errors';
 import { removeWorkloadDirectory } from '../directory/workload-directory.ts';
 import type { FileSpec } from '@lockstep/service/delivery/file-spec';
 import type { Hold } from '../changes/revalidator.ts';

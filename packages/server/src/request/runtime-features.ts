@@ -5,10 +5,11 @@ import type { MountId, NamespaceId, TimeMs } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { RouteTable } from '@lockstep/contract/route-table';
 import type { Secret } from '@lockstep/contract/secret';
+import type { RevisionSecret } from '../apply/services/facts.generated.ts';
 import type { RequestAuditWriter } from './audit/request-auditor.ts';
 import type { ApiResponse, ApiRequest } from './api-request.ts';
 import type { NodeRouteDescription } from './node-route.ts';
-import type { ScopedRequest } from './scope.ts';
+import type { Scope, ScopedRequest } from './scope.ts';
 import type { Resolution } from './resolution.ts';
 import type { Attempt, Outcome, RequestContext } from './admitted-request.ts';
 import type { RecordRules } from './record-rules.ts';
@@ -42,6 +43,12 @@ export interface RuntimeFeatures {
   /** Implements `ExternalKey.sign` on the main thread, which has the node's only sessions with its tokens. */
   readonly signWithExternalKey: (request: ExternalSignRequest, signal: AbortSignal) => Promise<Uint8Array>;
   readonly plugins: PluginRunner;
+  /** Lists what the rollouts of a namespace retain, for the features on which services depend. */
+  readonly listRetainedSecrets: (
+    scope: Scope,
+    nowMs: number,
+    isWanted: (secret: RevisionSecret) => boolean,
+  ) => Promise<readonly RetainedSecret[]>;
   /** Set in a request worker. */
   readonly worker?: {
     /**
@@ -58,6 +65,13 @@ export interface RuntimeFeatures {
       call: Pick<Call, 'now' | 'from' | 'signal'> & { readonly mount: { readonly view: MountView } },
     ) => Call['relayTask'];
   };
+}
+
+/** An earlier version of a secret that hosts run, or that a starting host would receive. */
+export interface RetainedSecret {
+  readonly service: string;
+  readonly secret: RevisionSecret;
+  readonly hostEntityIds: readonly string[];
 }
 
 export interface ExternalSignRequest {

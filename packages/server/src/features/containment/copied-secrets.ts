@@ -5,7 +5,7 @@ import { NamespaceId } from '@lockstep/contract/ids';
 import type { SecretCatalog, SecretCopy } from '@lockstep/contract/inventory';
 import type { ReadableState } from '@lockstep/contract/state';
 import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
-import type { StateReader } from '../../request/runtime-interfaces.ts';
+import type { MountRouter, StateReader } from '../../request/runtime-interfaces.ts';
 import { findScope, type Scope } from '../../request/scope.ts';
 import { getScanState } from '../inventory/credentials.ts';
 import { createItem, findItemMount, isItemOpen, type ItemMount } from './items.ts';
@@ -44,7 +44,7 @@ export async function* scanRelatedSecrets(
 
 /** Returns an item for each copy that has an exposed value now or in a rollout, unless a stored item covers it. */
 export async function findLateCopies(
-  runtime: StateReader,
+  runtime: MountRouter & StateReader,
   stored: readonly ContainmentItem[],
   nowMs: number,
 ): Promise<readonly ContainmentItem[]> {

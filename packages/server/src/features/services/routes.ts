@@ -1,5 +1,5 @@
 // START HERE: the routes under `sys/services`. docs/design/services.md explains the mechanism.
-import { createRolloutRoutes } from '../rollouts/routes.ts';
+import { createRolloutRoutes } from './rollout-routes.ts';
 import { createRouteFactory, type Engine, type Route } from '@lockstep/contract/engine';
 import {
   bodyField,

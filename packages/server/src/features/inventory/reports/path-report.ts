@@ -1,6 +1,4 @@
 import { getServiceRoleName } from '@lockstep/service/names';
-import { listRetainedSecrets } from '../../rollouts/retained-secrets.ts';
-import { getApiPath } from '../../rollouts/revisions.ts';
 import type { PathReport } from '@lockstep/contract/access-reports';
 import type { Operation } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
@@ -83,7 +81,12 @@ async function createRolloutTest(
   { runtime, call }: ReportContext,
   { scope, path }: LocatedPath,
 ): Promise<(use: Use) => boolean> {
-  const retained = await listRetainedSecrets({ runtime, scope, nowMs: call.now }, (one) => getApiPath(one) === path);
+  const { mount, name } = resolveKvPath(runtime, scope, path).secret ?? {};
+  const retained = await runtime.features.listRetainedSecrets(
+    scope,
+    call.now,
+    (one) => one.mount === mount?.id && one.name === name,
+  );
   const waiting = new Set(
     retained.flatMap(({ service, hostEntityIds }) => hostEntityIds.map((id) => `${getServiceRoleName(service)} ${id}`)),
   );

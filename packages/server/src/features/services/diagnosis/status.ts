@@ -1,5 +1,5 @@
 // Reports where a service runs, what it holds, and what it was denied.
-import { formatRollout, openRollout } from '../../rollouts/status.ts';
+import { formatRollout, openRollout } from './rollout.ts';
 import { tokensByAuthMountPrefix } from '@lockstep/auth/token/keys';
 import { keepIfAlive, readTokenRecord } from '@lockstep/auth/token/lookup';
 import { getTokenMetadata, getTokenRole } from '@lockstep/auth/token/token-metadata';

@@ -1,8 +1,7 @@
 // A revision is a version of a service's definition, with the versions of its KV secrets.
 import { hash } from 'node:crypto';
 import { MountId, rootNamespace } from '@lockstep/contract/ids';
-import type { ReadableState } from '@lockstep/contract/state';
-import { isDeletedOrDestroyed, readMetadata } from '@lockstep/engine-kv/records';
+import type { SecretCatalog } from '@lockstep/contract/inventory';
 import { readForwardedMounts } from '@lockstep/engine-system/forwarding/records';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { type Need, resolveNeeds } from '@lockstep/service/needs';
@@ -10,11 +9,12 @@ import { parseDefinition } from '@lockstep/service/parse-definition';
 import { listCertificateNames } from '@lockstep/service/pki-role';
 import { ServiceError } from '@lockstep/service/service-error';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { type Revision, revisionCodec, type RevisionSecret } from '../../apply/services/facts.generated.ts';
-import { createMountFinder } from '../../request/mount-finder.ts';
-import type { StateReader } from '../../request/runtime-interfaces.ts';
-import type { Scope } from '../../request/scope.ts';
-import type { StoredService } from '../services/read-services.ts';
+import { type Revision, revisionCodec, type RevisionSecret } from '../../../apply/services/facts.generated.ts';
+import { kv } from '../../../engines.ts';
+import { createMountFinder } from '../../../request/mount-finder.ts';
+import type { StateReader } from '../../../request/runtime-interfaces.ts';
+import type { Scope } from '../../../request/scope.ts';
+import type { StoredService } from '../read-services.ts';
 
 export interface RolloutContext {
   readonly runtime: Pick<StateReader, 'state'>;
@@ -57,10 +57,10 @@ export function classifySecret(
   if (latest?.mount !== secret.mount) return 'withdrawn';
   if (latest.version === version && latest.writtenMs === writtenMs) return 'latest';
   if (version === 0 || latest.createdMs !== secret.createdMs) return 'withdrawn';
-  const versions = readMetadata(getSecretState(context, secret), name)?.versions ?? [];
+  const versions = listVersions(context, secret.mount, name);
   if (version < (versions[0]?.version ?? 0)) return 'pruned';
   const found = versions.find((one) => one.version === version);
-  return found?.createdMs === writtenMs && !isDeletedOrDestroyed(found, context.nowMs) ? 'superseded' : 'withdrawn';
+  return found?.writtenMs === writtenMs && found.isReadable ? 'superseded' : 'withdrawn';
 }
 
 /** Reports whether hosts must leave a revision without waiting for a slot. */
@@ -78,20 +78,24 @@ export function isReadable(context: RolloutContext, { needs, secrets }: Revision
 
 export const getApiPath = ({ path, name }: RevisionSecret): string => `${path.slice(0, -name.length)}data/${name}`;
 
-export const getSecretState = ({ runtime }: RolloutContext, { mount }: Pick<RevisionSecret, 'mount'>): ReadableState =>
-  runtime.state(MountId(mount));
+function listVersions(
+  { runtime, nowMs }: RolloutContext,
+  mount: string,
+  name: string,
+): ReturnType<SecretCatalog['listVersions']> {
+  return kv.inventory?.secrets?.listVersions(runtime.state(MountId(mount)), name, nowMs) ?? [];
+}
 
 /** Returns undefined unless this cluster serves the mount. */
 function findLatestVersion(context: RolloutContext, need: Pick<Need, 'path' | 'mount'>): RevisionSecret | undefined {
-  const { runtime, scope, nowMs } = context;
+  const { runtime, scope } = context;
   const { path } = need;
   const forwarded = scope.id === rootNamespace ? readForwardedMounts(runtime.state(clusterMounts.forwarding)) : [];
   const found = findMountByPath(runtime.state(scope.mounts.system), path);
   if (found?.kind !== 'kv' || found.view.path !== need.mount || forwarded.some((one) => path.startsWith(one.path)))
     return undefined;
   const [mount, name] = [found.view.id, path.slice(need.mount.length)];
-  const { createdMs = 0, versions = [] } = readMetadata(getSecretState(context, { mount }), name) ?? {};
-  const last = versions.at(-1);
-  const latest = last === undefined || isDeletedOrDestroyed(last, nowMs) ? undefined : last;
-  return { path, mount, name, createdMs, version: latest?.version ?? 0, writtenMs: latest?.createdMs ?? 0 };
+  const last = listVersions(context, mount, name).at(-1);
+  const { version = 0, writtenMs = 0 } = last?.isReadable === true ? last : {};
+  return { path, mount, name, createdMs: last?.createdMs ?? 0, version, writtenMs };
 }

@@ -1,10 +1,10 @@
 import type { RevisionSummary, RolloutStatus } from '@lockstep/contract/rollout-reports';
 import type { ServiceCheckStep } from '@lockstep/contract/service-reports';
-import type { Revision } from '../../apply/services/facts.generated.ts';
-import type { ServiceContext } from '../services/diagnosis/context.ts';
-import type { BoundedList, GroupHost } from '../services/diagnosis/instances.ts';
-import { fail, warn } from '../services/diagnosis/step.ts';
-import { Rollout } from './rollout.ts';
+import type { Revision } from '../../../apply/services/facts.generated.ts';
+import type { ServiceContext } from './context.ts';
+import type { BoundedList, GroupHost } from './instances.ts';
+import { fail, warn } from './step.ts';
+import { Rollout } from '../rollouts/rollout.ts';
 
 export function openRollout({ runtime, scope, call, service }: ServiceContext): Rollout {
   return new Rollout({ runtime, scope, nowMs: call.now }, service);

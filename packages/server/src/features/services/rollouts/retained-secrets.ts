@@ -1,20 +1,14 @@
 import { TimeMs } from '@lockstep/contract/ids';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { listPlaceGroups } from '@lockstep/contract/service-place';
-import type { RevisionSecret } from '../../apply/services/facts.generated.ts';
-import { readRevisions, revisionsPrefix } from '../../apply/services/records.ts';
-import { scanGroupHosts } from '../hosts/read-hosts.ts';
-import { getScanState } from '../inventory/credentials.ts';
-import { readService } from '../services/read-services.ts';
+import type { RevisionSecret } from '../../../apply/services/facts.generated.ts';
+import { readRevisions, revisionsPrefix } from '../../../apply/services/records.ts';
+import type { RetainedSecret } from '../../../request/runtime-features.ts';
+import { scanGroupHosts } from '../../hosts/read-hosts.ts';
+import { getScanState } from '../../inventory/credentials.ts';
+import { readService } from '../read-services.ts';
 import { classifySecret, isWithdrawn, type RolloutContext } from './revisions.ts';
 import { Rollout } from './rollout.ts';
-
-/** An earlier version of a secret that hosts run, or that a starting host would receive. */
-export interface RetainedSecret {
-  readonly service: string;
-  readonly secret: RevisionSecret;
-  readonly hostEntityIds: readonly string[];
-}
 
 /** Lists the versions that a namespace's rollouts retain, among those that `isWanted` selects. No read is tracked. */
 export async function listRetainedSecrets(

@@ -1,4 +1,4 @@
-// START HERE: the routes of `sys/services/NAME/rollout`. docs/design/rollouts.md explains the protocol.
+// The routes of `sys/services/NAME/rollout`. docs/design/rollouts.md explains the protocol.
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import type { EngineEvent } from '@lockstep/contract/engine-event';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -13,13 +13,13 @@ import { isSuspended } from '../../request/service-links.ts';
 import { findCallingHost, toPrintable } from '../hosts/host-reports.ts';
 import { getScanState } from '../inventory/credentials.ts';
 import { resolveCallerPermissions } from '../namespaces/visible-namespaces.ts';
-import { createServiceContext } from '../services/diagnosis/context.ts';
-import { listGroupHosts } from '../services/diagnosis/instances.ts';
-import { requireMembership } from '../services/ownership.ts';
-import { readService } from '../services/read-services.ts';
-import { classifySecret, getApiPath, isReadable } from './revisions.ts';
-import { type Assignment, Rollout } from './rollout.ts';
-import { formatRollout, listParticipants, openRollout } from './status.ts';
+import { createServiceContext } from './diagnosis/context.ts';
+import { listGroupHosts } from './diagnosis/instances.ts';
+import { requireMembership } from './ownership.ts';
+import { readService } from './read-services.ts';
+import { classifySecret, getApiPath, isReadable } from './rollouts/revisions.ts';
+import { type Assignment, Rollout } from './rollouts/rollout.ts';
+import { formatRollout, listParticipants, openRollout } from './diagnosis/rollout.ts';
 
 const route = createRouteFactory<ServiceFact>();
 const nameField = textField({ description: 'Name of the service', required: true, max: 256 });

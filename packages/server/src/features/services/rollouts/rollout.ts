@@ -7,11 +7,11 @@ import {
   type RolloutProgress,
   rolloutProgressCodec,
   type ServiceFact,
-} from '../../apply/services/facts.generated.ts';
-import { readRevisions, readRolloutProgress } from '../../apply/services/records.ts';
-import { readHostState } from '../hosts/read-hosts.ts';
-import { getScanState } from '../inventory/credentials.ts';
-import type { StoredService } from '../services/read-services.ts';
+} from '../../../apply/services/facts.generated.ts';
+import { readRevisions, readRolloutProgress } from '../../../apply/services/records.ts';
+import { readHostState } from '../../hosts/read-hosts.ts';
+import { getScanState } from '../../inventory/credentials.ts';
+import type { StoredService } from '../read-services.ts';
 import { announcedRoundsMax, maxParallelDefault, revisionsMax, slotsMax, slotTimeoutMs } from './limits.ts';
 import {
   buildNewestRevision,
