@@ -301,7 +301,8 @@ describe('the agent', () => {
         'batch-linked': { spiffe },
         billing: { spiffe, reload: ['systemctl reload billing'] },
       });
-      await machine.waitUntilReady('billing');
+      const hasBillingFiles = (): boolean => machine.agent?.status().workloads.at(-1)?.isDelivered === true;
+      await machine.waitFor(hasBillingFiles);
       const failing = [
         ['orders', 'denied'],
         ['orders', 'typo'],
@@ -336,7 +337,7 @@ describe('the agent', () => {
       await machine.waitFor(() => machine.findItem('orders', 'good')?.error !== undefined);
       expect(machine.read('orders/good')).toBe('hunter2');
       await machine.start();
-      await machine.waitUntilReady('billing');
+      await machine.waitFor(hasBillingFiles);
       await machine.waitFor(() => machine.findItem('orders', 'reload')?.error !== undefined);
       expect(machine.read('orders/good')).toBe('hunter2');
       writeFileSync(machine.configFile, 'login:\n  secret: "hunter2\n');

@@ -7,7 +7,7 @@ import type { SeededRandom } from '../../simulator/random.ts';
 import { startSequence } from '../access-oracle.ts';
 import { allowTeam, enableJobs, toRunsOn } from '../service-client.ts';
 import type { Workload } from '../workload.ts';
-import { createLogin, type World } from '../world.ts';
+import { createLogin, dayMs, type World } from '../world.ts';
 
 const service = { owner: 'annals', runs_on: toRunsOn('acme/annals@main', 'annals') };
 const sharedPolicy = 'sys/policies/acl/annals-shared';
@@ -20,7 +20,7 @@ const kinds = [
 ];
 
 export const workload: Workload = {
-  setUp: async (world) => {
+  setUp: async (world, choices) => {
     const { write, read, remove, list } = world;
     await enableJobs(world, 'annals');
     await write('sys/mounts/annals', { type: 'kv' });
@@ -44,6 +44,12 @@ export const workload: Workload = {
       finish: async () => {
         for (const name of await list('sys/services'))
           if (name.startsWith('annals-')) await remove(`sys/services/${name}`);
+        if (world.cluster.machines.length > 1 || choices.chance(0.5)) return;
+        // The timer fires, but a wrong clock could explain the gap.
+        await remove(sharedPolicy);
+        await world.settle(91 * dayMs);
+        if ((await world.call('read', 'sys/history', { path: sharedPolicy })).status === 404)
+          world.fail('history/expired-early');
       },
     };
   },

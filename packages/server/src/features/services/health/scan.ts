@@ -7,6 +7,7 @@ import type { ServiceResult } from '@lockstep/contract/service-reports';
 import { withWorkBudget } from '@lockstep/contract/work-budget';
 import { internalMountId } from '@lockstep/storage/mounts';
 import { serviceNamespacePrefix } from '../../../apply/services/namespace-index.ts';
+import { createRequesterCall } from '../../../request/nested-requests.ts';
 import { resolveMount } from '../../../request/resolve-mount.ts';
 import type { Runtime } from '../../../request/runtime.ts';
 import { isNamespaceLive, readScope, type Scope } from '../../../request/scope.ts';
@@ -39,7 +40,7 @@ export function startScan(
     try {
       const view = resolveMount(runtime, scope, 'list', 'sys/services')?.view;
       assert(view !== undefined, 'every namespace has a service mount');
-      const call = runtime.createInternalCall(view, now, signal);
+      const call = createRequesterCall(runtime, { job: { now, signal } }, view);
       const { steps } = await withWorkBudget(() =>
         checkService({ ...createServiceContext(runtime, call, name), scan: shared }, kinds, []),
       );
