@@ -24,6 +24,7 @@ beforeAll(async () => {
   await root.write('identity/group/name/shop-production', { policies: ['shop-read'] });
   const addMember = async (user: string, group: string) => {
     const { session, entityId } = await root.logIn(user);
+    await root.write(`identity/entity/id/${entityId}`, { name: user });
     await root.write(`identity/group/name/${group}`, { member_entity_ids: [entityId] });
     return { session, ...(await openSeparateConsolePage(browser, node.http)) };
   };

@@ -164,7 +164,7 @@ describe("a developer with only her team's policy", () => {
     for (const name of ['mail', 'gone']) await write(`secret/data/shop/${name}`, { data: { user: 'shop', port: 25 } });
     await node.call('DELETE', 'secret/data/shop/gone');
     const env = { MAIL_PASSWORD: 'secret/shop/mail#password', GONE: 'secret/shop/gone' };
-    await write('sys/services/shop-mail', { owner: 'shop', runs_on: job, env });
+    await write('sys/services/shop-mail', { owner: 'shop', runs_on: job, env, require: [] });
     await logInAsOwner(page);
     await follow(page, 'shop-mail');
     await press(page, 'Add the field: secret/shop/mail');
@@ -215,8 +215,8 @@ browserTest("lists a developer's services before 1,000 others, without a request
   for (let id = 0; id < 1_000; id += 1) await write(`sys/services/app-${id}`, { owner: 'billing', runs_on: job });
   await write('sys/policies/acl/viewer', { policy: 'path "sys/services/*" { capabilities = ["read"] }' });
   await write(`auth/userpass/users/${owner.username}`, { token_policies: 'viewer' });
-  const checked = new Set<object>();
-  page.on('request', (request) => /\/check|service-health/.test(request.url()) && checked.add(request));
+  const checked = new Set<string>();
+  page.on('request', (request) => request.url().includes('/check') && checked.add(request.url()));
   await logInAsOwner(page);
   expect(await page.getByRole('heading', { level: 2 }).allInnerTexts()).toEqual([
     'My services 5',
@@ -225,7 +225,7 @@ browserTest("lists a developer's services before 1,000 others, without a request
   const others = getRegion(page, 'Other services');
   await others.getByRole('searchbox').fill('app-999');
   await waitForRow(others, /^app-999 .* OK$/);
-  expect(checked.size).toBeLessThanOrEqual(16);
+  expect(checked.size).toBe(0);
   await others.getByRole('searchbox').fill('kubernetes');
   await follow(others, 'billing-invoices');
   await waitForRow(getRegion(page, 'Secrets'), /^secret\/invoices\/smtp File smtp\.json OK$/);

@@ -8,7 +8,7 @@ import { ConfirmButton } from '../components/confirm-button.tsx';
 import { formatCount } from '../components/count.ts';
 import { ActionForm, Dialog, SelectField, TextField } from '../components/forms.tsx';
 import { QueryResult } from '../components/query-result.tsx';
-import { ExpiryBar, RelativeTime } from '../components/time.tsx';
+import { formatLocalTime } from '../components/time.tsx';
 import { type Columns, PagedTable } from '../reports/paged-list.tsx';
 
 const path = 'sys/access-requests';
@@ -24,9 +24,7 @@ export function AccessRequestsPage(): JSX.Element {
       <>
         {one.requester.name}
         <p>
-          <small>
-            <RelativeTime time={one.created_time} />
-          </small>
+          <small>{formatLocalTime(Date.parse(one.created_time))}</small>
         </p>
       </>
     ),
@@ -98,9 +96,7 @@ function RequestState(item: ReportedAccessRequest): JSX.Element {
   return (
     <>
       <span class={`result ${style}`}>{label}</span>{' '}
-      {state === 'active' ? (
-        <ExpiryBar fromMs={Date.parse(item.start_time ?? '')} untilMs={Date.parse(item.end_time)} />
-      ) : null}
+      {state === 'active' ? <small>until {formatLocalTime(Date.parse(item.end_time))}</small> : null}
       {state === 'ended' ? <small>because {item.end_reason}</small> : null}
       {item.needs_review ? <p class="result failed">Emergency, not reviewed</p> : null}
       {reviewer === null ? null : (
