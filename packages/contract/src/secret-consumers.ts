@@ -12,7 +12,7 @@ export interface SecretConsumers {
 export interface FieldChange {
   readonly removed: ReadonlySet<string>;
   readonly remaining: ReadonlySet<string>;
-  /** The removed fields that an earlier mistake added, if this write corrects it. */
+  /** Fields that are required only by name: those of a deleted version, or of a mistake that this write corrects. */
   readonly mistaken?: ReadonlySet<string>;
 }
 

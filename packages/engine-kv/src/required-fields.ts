@@ -7,7 +7,7 @@ import type { ReadableState } from '@lockstep/contract/state';
 import type { FieldLoss } from './facts.generated.ts';
 import { secretVersionStorageKey } from './keys.ts';
 import { lostFieldsMax } from './limits.ts';
-import { readMetadata, readSecretSettings } from './records.ts';
+import { isDeletedOrDestroyed, readMetadata, readSecretSettings } from './records.ts';
 import { decodeSecret } from './secret-json.ts';
 
 interface Write {
@@ -57,7 +57,8 @@ async function check(call: Call, { path, data, isForced }: Write, consumers: Sec
   const remaining = listFilledFields(data);
   const removed = before.difference(remaining);
   const loss = earlier ?? { removed: [], added: [], timeMs: 0 };
-  const mistaken = new Set(loss.removed.some((name) => remaining.has(name)) ? loss.added : []);
+  const isDeleted = versions.slice(-1).some((one) => isDeletedOrDestroyed(one, call.now));
+  const mistaken = isDeleted ? removed : new Set(loss.removed.some((name) => remaining.has(name)) ? loss.added : []);
   const objection =
     removed.size === 0 ? undefined : await consumers.findObjection({ removed, remaining, mistaken }, call.caller);
   if (objection === undefined) return { fieldLoss: trimLoss(loss, remaining), reply: {} };

@@ -78,8 +78,8 @@ test('gRPC refuses the write too, and can force it', async () => {
   expect(JSON.stringify(await client.kv.put({ ...request, options: force }))).toMatch(/applied.*removes or empties/);
 });
 
-test('a deletion is allowed but does not end the check, and an error hides an unreadable service', async () => {
-  await declare('hidden');
+test('a deletion is allowed but keeps named fields required, and an error hides an unreadable service', async () => {
+  await declare('hidden', { require: ['API_KEY'] });
   await root.send('DELETE', 'secret/data/hidden');
   expect(await put('hidden', { a: 1 }, {}, await root.grant('other', writeOnly))).toMatch(
     /^400.*which a service requires/,
