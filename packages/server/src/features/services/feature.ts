@@ -1,6 +1,7 @@
 import type { Feature } from '../feature.ts';
 import { createServiceDiagnosisRoutes } from './diagnosis/routes.ts';
 import { monitorIntervalMs } from './health/limits.ts';
+import { createServiceHealthRoute } from './health/route.ts';
 import { HealthMonitor } from './health/monitor.ts';
 import { createServiceRoutes } from './routes.ts';
 import { inventoryFeature } from '../inventory/feature.ts';
@@ -16,6 +17,12 @@ export const servicesFeature: Feature<{ readonly monitor: HealthMonitor }> = {
   edges: [serviceDependencyEdges, serviceLoginEdges, serviceWriteEdges],
   routes: (node) => {
     const diagnosis = createServiceDiagnosisRoutes(node.runtime, { ...node, ...node.use(inventoryFeature) });
-    return [{ mount: 'service', engine: createServiceRoutes(node.runtime, diagnosis), isNamespaced: true }];
+    return [
+      {
+        mount: 'service',
+        engine: createServiceRoutes(node.runtime, [...diagnosis, createServiceHealthRoute(node.runtime)]),
+        isNamespaced: true,
+      },
+    ];
   },
 };

@@ -6,7 +6,6 @@ import type { Runtime } from '../../../request/runtime.ts';
 import { getTenantId } from '../../../request/scope.ts';
 import type { FlushMembers } from '../../inventory/uses/evidence.ts';
 import { TenantQueryQueues } from '../../../background/query-queue.ts';
-import { createServiceHealthRoute } from '../health/route.ts';
 import { checkService, stepKinds } from './check.ts';
 import { createServiceContext } from './context.ts';
 import { defineDenialQuery, type DenialQueryOptions } from './denials.ts';
@@ -16,7 +15,7 @@ const route = createRouteFactory<never>();
 const name = textField({ description: 'Name of the service', required: true, max: 256 });
 const kinds = listField({ description: `Run only these steps: ${stepKinds.join(', ')}`, default: [] });
 
-/** Returns `service-health`, `check` and `status`. They record nothing, so their reads are not tracked. */
+/** Returns `check` and `status`. They record nothing, so their reads are not tracked. */
 export function createServiceDiagnosisRoutes(
   runtime: Runtime,
   options: DenialQueryOptions & { readonly flushMembers: FlushMembers },
@@ -24,7 +23,6 @@ export function createServiceDiagnosisRoutes(
   const queryDenials = defineDenialQuery(runtime, options);
   const statusQueues = new TenantQueryQueues();
   return [
-    createServiceHealthRoute(runtime),
     route.harmless({
       operation: 'read',
       path: 'services/:name/check',
