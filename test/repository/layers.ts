@@ -69,6 +69,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   // The web console uses only the HTTP API.
   console: [
     'contract/access-reports',
+    'contract/access-requests',
     'contract/containment-reports',
     'contract/service-place',
     'contract/service-reports',
@@ -137,6 +138,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'aws-api/client-config',
     'client',
     'contract/access-reports',
+    'contract/access-requests',
     'contract/backoff',
     'contract/containment-reports',
     'contract/generate-alphanumeric',
@@ -148,6 +150,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/json',
     'contract/lockout',
     'contract/mount-type',
+    'contract/history-reports',
     'contract/optional-package',
     'contract/plugin-file',
     'contract/policy-name',
