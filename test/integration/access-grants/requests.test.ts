@@ -1,7 +1,10 @@
 import type { PathReport, PrincipalReport, UnusedReport } from '@lockstep/contract/access-reports';
 import type { AccessRequestList } from '@lockstep/contract/access-requests';
+import { rootNamespace } from '@lockstep/contract/ids';
+import { createGap } from '@lockstep/server/apply/inventory/coverage';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import { computePasscode } from '../../support/login-mfa.fixture.ts';
 import { subscribeToEvents } from '../../support/subscriber.fixture.ts';
 import { Client, listPaths, setUpFleet } from '../containment/fleet.fixture.ts';
 import { allow, createTeam, decide, requestsPath, type Team } from './team.fixture.ts';
@@ -64,12 +67,13 @@ test('an entity has at most ten open requests, which others cannot see and which
   await request();
 });
 
-test("a new request replaces the oldest of an entity's 100, but no unreviewed emergency", async () => {
-  const { mia, request } = await createTeam(root);
-  const ids: string[] = [];
-  while (ids.length <= 100) ids.push((await decide(mia, await request({ emergency: ids.length === 0 }), 'end')).id);
+test("a new request replaces the oldest of an entity's 100, but spares emergencies and access grants", async () => {
+  const { mia, request, grant } = await createTeam(root);
+  const ids = [await request({ emergency: true }), await grant()];
+  for (const id of ids) await decide(mia, id, 'end');
+  while (ids.length <= 100) ids.push((await decide(mia, await request(), 'end')).id);
   const { keys = [] } = await list(mia);
-  expect(ids.filter((id) => !keys.includes(id))).toEqual([ids[1]]);
+  expect(ids.filter((id) => !keys.includes(id))).toEqual([ids[2]]);
   await decide(root, ids[0] ?? '', 'approve');
 });
 
@@ -211,6 +215,65 @@ test("a request needs the MFA that is enforced on the group's members", async ()
   await expect(request()).rejects.toThrow('MFA');
 });
 
+test('MFA on an auth mount hinders no other mount, and MFA on the group applies to each token', async () => {
+  const { name, mia, request, writeRule, canRead } = await createTeam(root);
+  await root.ask(`sys/auth/${name}`, { type: 'userpass' });
+  const accessor = await root.ask(`sys/auth/${name}`, undefined, 'data.accessor');
+  const method_id = await root.ask('identity/mfa/method/totp', { issuer: 'shop' }, 'data.method_id');
+  const path = `identity/mfa/login-enforcement/${name}`;
+  const enforcement = { mfa_method_ids: [method_id], auth_method_accessors: [accessor] };
+  await root.ask(path, enforcement);
+  onTestFinished(() => root.ask<void>(path, 'DELETE'));
+  await request();
+
+  await root.ask(path, { ...enforcement, identity_group_ids: [await findGroupId(name)] });
+  await writeRule({ auth_mount: name });
+  const entity_id = await mia.lookUp('entity_id');
+  await root.ask(`auth/${name}/users/mia`, { password: 'pw' });
+  await root.ask('identity/entity-alias', { name: 'mia', canonical_id: entity_id, mount_accessor: accessor });
+  const url = await root.ask('identity/mfa/method/totp/admin-generate', { method_id, entity_id }, 'data.url');
+  const passcode = computePasscode(url, await node.runtime.confirmRead(performance.now() + 10_000));
+  const verified = await mia
+    .with({ headers: { 'X-Vault-MFA': `${method_id}:${passcode}` } })
+    .obtain(`auth/${name}/login/mia`, { password: 'pw' });
+  await verified.ask(requestsPath, { group: name, reason: 'a', emergency: true });
+  await verified.ask(`secret/data/${name}`);
+  expect(await canRead()).toBe(false);
+  expect(await mia.ask('sys/capabilities-self', { path: `secret/data/${name}` }, 'data.capabilities')).toEqual([
+    'deny',
+  ]);
+});
+
+test('a credential ends with an access grant that lifted the denial of an equivalent path', async () => {
+  const { name, mia, grant } = await createTeam(root, 'auth/approle/role/jobs/secret-id');
+  await root.ask('sys/policy/roles', {
+    policy: `path "auth/approle/*" { capabilities = ["update"] }
+      path "auth/approle/role/+/secret-id" { capabilities = ["deny"] }`,
+  });
+  await root.ask(`identity/entity/name/${name}-mia`, { policies: 'roles' });
+  const secret_id = crypto.randomUUID();
+  const register = (): Promise<unknown> => mia.ask('auth/approle/role/jobs/custom-secret-id', { secret_id });
+  await expect(register()).rejects.toThrow('permission denied');
+  const id = await grant();
+  await register();
+  const login = await mia.obtain('auth/approle/login', { role_id: 'jobs-id', secret_id });
+  await decide(mia, id, 'end');
+  expect(await login.works()).toBe(false);
+});
+
+test("an access grant does not keep a service's owner from skipping the slots of a rollout", async () => {
+  const { name, mia, grant } = await createTeam(root, 'sys/services/*');
+  await root.ask(`sys/policy/${name}-own`, allow('sys/services/*', 'secret/*'));
+  await root.ask(`identity/group/name/${name}-mia`, { policies: `${name}-own` });
+  await mia.ask(`sys/services/${name}`, {
+    owner: `${name}-mia`,
+    runs_on: { hosts: 'web' },
+    env: { KEY: `secret/${name}#key` },
+  });
+  await grant();
+  expect((await mia.send(`sys/services/${name}/rollout`, { now: true })).status).toBe(200);
+});
+
 describe('reports', () => {
   test('show who could obtain an access grant, and who has one', async () => {
     const { name, grant } = await createTeam(root);
@@ -266,5 +329,24 @@ describe('reports', () => {
     );
     expect(requester && listPaths(requester.replace)).toContain(`secret/data/${name}`);
     expect(JSON.stringify(approver)).toContain(`${id}/approve`);
+  });
+
+  test('a containment lists a denial that has closed the review of an emergency', async () => {
+    const { lee, request } = await createTeam(root);
+    const { id } = await decide(lee, await request({ emergency: true }), 'deny');
+    expect(listPaths((await root.contain(await lee.lookUp('entity_id'))).review)).toContain(
+      `${requestsPath}/${id}/deny`,
+    );
+  });
+
+  // This test comes last, because its gap would make the evidence of the others incomplete.
+  test('after a gap, a containment lists what an access grant allowed to an entity that is now disabled', async () => {
+    const { name, mia, grant } = await createTeam(root);
+    await decide(mia, await grant(), 'end');
+    const entityId = await mia.lookUp('entity_id');
+    await root.ask(`identity/entity/id/${entityId}`, { disabled: true });
+    const nowMs = await node.runtime.confirmRead(performance.now() + 10_000);
+    node.runtime.uses.queue.addGap({ tenant: rootNamespace, gap: createGap('overload', 0, nowMs) });
+    expect(listPaths((await root.contain(entityId)).replace)).toEqual([`secret/data/${name}`]);
   });
 });

@@ -7,6 +7,8 @@ import {
 import type { AccessRequest, Entity } from '@lockstep/auth/identity/facts.generated';
 import { groupMembersPrefix, groupStorageKey } from '@lockstep/auth/identity/keys';
 import { effectiveGroupsPerEntityMax } from '@lockstep/auth/identity/limits';
+import { isMfaSatisfied } from '@lockstep/auth/identity/mfa/constraints';
+import { readMfaConfig } from '@lockstep/auth/identity/mfa/records';
 import {
   type Identity,
   listDirectGroups,
@@ -117,6 +119,19 @@ export function listAccessGrants(
   nowMs: number,
 ): readonly AccessGrant[] {
   return entity.accessGrantIds.flatMap((id) => findAccessGrant(runtime, namespace, id, nowMs) ?? []);
+}
+
+/**
+ * Reports whether a token's login has passed the MFA that is enforced on a group and its parents. No login sees a temporary
+ * membership, so those enforcements would otherwise never apply.
+ */
+export function satisfiesGroupMfa(state: ReadableState, groupId: string, satisfiedMfa: readonly string[]): boolean {
+  const unsatisfied = readMfaConfig(state).enforcements.filter(
+    ({ methodIds }) => !isMfaSatisfied({ methods: methodIds.map((id) => ({ id })) }, satisfiedMfa),
+  );
+  if (unsatisfied.length === 0) return true;
+  const ids = new Set([groupId, ...resolveDescendantGroups(state, [groupId]).groups.map(({ id }) => id)]);
+  return !unsatisfied.some(({ groupIds }) => groupIds.some((id) => ids.has(id)));
 }
 
 /** Reports whether a credential derives from an access grant that has ended, or that the state does not have. */

@@ -44,12 +44,18 @@ import { hasDisabledSubject } from './service-tokens.ts';
 import { openSessionCookie } from './session-cookie.ts';
 import { hasSuspendedServiceLink } from './service-links.ts';
 import { isReadOperation } from '@lockstep/contract/operation';
-import { type AccessGrant, addGrantedGroups, hasEndedAccessGrant, listAccessGrants } from './access-grants.ts';
+import {
+  type AccessGrant,
+  addGrantedGroups,
+  hasEndedAccessGrant,
+  listAccessGrants,
+  satisfiesGroupMfa,
+} from './access-grants.ts';
 
 /** The only paths on which a public wrapping token identifies the caller. */
 const unwrapPaths = /^(?:sys\/wrapping\/(?:unwrap|lookup)|cubbyhole\/response)$/;
 /** The paths that change a service. It would keep the access that its author had only for a time. */
-const servicePaths = /^sys\/services\/[^/]+(?:\/confirm)?\/?$/;
+const servicePaths = /^sys\/services\/[^/]+(?:\/confirm|\/rollout)?\/?$/;
 
 /** An authenticated caller: its token and its permissions. */
 export interface Principal extends Permissions {
@@ -125,14 +131,26 @@ export function authenticateRequest(
   const entity = standing?.identity?.entity;
   if (entity === undefined || entity.accessGrantIds.length === 0) return standing;
   if (!isReadOperation(request.operation) && servicePaths.test(request.path)) return standing;
-  // During a clock step, an access grant must be valid at both times.
-  const latestMs = now + runtime.getRequestTime(now).clockStepMs;
-  const accessGrants = listAccessGrants(runtime, getTokenNamespace(token), entity, latestMs);
+  const accessGrants = listTokenAccessGrants(runtime, token, entity, now);
   const granted = resolvePrincipal(runtime, request, scope, { ...token, accessGrants });
   const deadlines = accessGrants.map(
     ({ expiresMs }) => ({ kind: 'before', timeMs: expiresMs - runtime.time.offsetMs }) as const,
   );
   return granted && { ...granted, expects: [...granted.expects, ...deadlines] };
+}
+
+/** Returns the access grants of a token's entity that apply to the token. */
+function listTokenAccessGrants(
+  runtime: TokenVerifier,
+  token: Token,
+  entity: Identity['entity'],
+  nowMs: number,
+): readonly AccessGrant[] {
+  const namespace = getTokenNamespace(token);
+  const state = runtime.state(getNamespaceMounts(namespace).identity);
+  // During a clock step, an access grant must be valid at both times.
+  const all = listAccessGrants(runtime, namespace, entity, nowMs + runtime.getRequestTime(nowMs).clockStepMs);
+  return all.filter(({ groupId }) => satisfiesGroupMfa(state, groupId, token.satisfiedMfa));
 }
 
 function resolvePrincipal(
@@ -255,8 +273,7 @@ export function resolveCurrentPermissions(
   const standing = resolvePermissions(runtime, token, scope);
   const entity = standing?.identity?.entity;
   if (entity === undefined || entity.accessGrantIds.length === 0) return standing;
-  const latestMs = nowMs + runtime.getRequestTime(nowMs).clockStepMs;
-  const accessGrants = listAccessGrants(runtime, getTokenNamespace(token), entity, latestMs);
+  const accessGrants = listTokenAccessGrants(runtime, token, entity, nowMs);
   return resolvePermissions(runtime, { ...token, accessGrants }, scope);
 }
 

@@ -41,7 +41,10 @@ export function encodeSatisfiedMfa(constraints: readonly MfaConstraint[]): reado
 }
 
 /** Reports whether an earlier login has used one of a constraint's methods, whichever of its alternatives it chose. */
-export function isMfaSatisfied({ methods }: MfaConstraint, satisfiedMfa: readonly string[]): boolean {
+export function isMfaSatisfied(
+  { methods }: { readonly methods: readonly { readonly id: string }[] },
+  satisfiedMfa: readonly string[],
+): boolean {
   const accepted = new Set(methods.map(({ id }) => id));
   return satisfiedMfa.some((alternatives) => alternatives.split(' ').every((id) => accepted.has(id)));
 }

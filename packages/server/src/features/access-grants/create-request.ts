@@ -5,8 +5,7 @@ import {
   type AccessRule,
   type IdentityFact,
 } from '@lockstep/auth/identity/facts.generated';
-import { isMfaSatisfied } from '@lockstep/auth/identity/mfa/constraints';
-import { findGroupByName, type Identity } from '@lockstep/auth/identity/read-identity';
+import { findGroupByName } from '@lockstep/auth/identity/read-identity';
 import { getTokenLinks } from '@lockstep/auth/token/links';
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import { formatGoDuration } from '@lockstep/contract/duration';
@@ -14,9 +13,8 @@ import type { Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldValues, refuseNulls, textField } from '@lockstep/contract/fields';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { addGrantedGroups } from '../../request/access-grants.ts';
-import { readMfaConstraints } from '../../request/login/mfa-constraints.ts';
-import { getCallScope, getTenantId } from '../../request/scope.ts';
+import { satisfiesGroupMfa } from '../../request/access-grants.ts';
+import { getTenantId } from '../../request/scope.ts';
 import { buildChange, openIndexPrefix } from './changes.ts';
 import { openPerEntityMax, openPerTenantMax, pendingMsMax, reasonLengthMax, storedPerEntityMax } from './limits.ts';
 import { createDenial, findLoginObstacle, listSatisfiedEntries, type Party } from './party.ts';
@@ -44,7 +42,7 @@ export async function createRequest(
     throw createDenial(
       `no access rule lets you request "${fields.group}"${isEmergency ? ' in an emergency' : ''}; lockstep access requests lists the groups that you can request`,
     );
-  const obstacle = findLoginObstacle(party, rule) ?? findMfaObstacle(party, identity, rule);
+  const obstacle = findLoginObstacle(party, rule) ?? findMfaObstacle(party, rule);
   if (obstacle !== undefined) throw createDenial(obstacle);
   // An approver reads the reason on a terminal or in a chat.
   if (reason.trim() === '' || /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/u.test(reason))
@@ -75,16 +73,13 @@ export async function createRequest(
   return { ...change, facts, reply: { data: formatRequest(party, request) } };
 }
 
-/** No login sees a temporary membership, so a login enforcement on the group would otherwise never apply. */
-function findMfaObstacle({ runtime, call, token }: Party, standing: Identity, rule: AccessRule): string | undefined {
-  const identity = addGrantedGroups(call.state, standing, [rule]);
-  const constraints = readMfaConstraints(runtime, getCallScope(call), { mountAccessor: '', mountType: '', identity });
-  return constraints.every((one) => isMfaSatisfied(one, token.satisfiedMfa))
+function findMfaObstacle({ call, token }: Party, { groupId }: AccessRule): string | undefined {
+  return satisfiesGroupMfa(call.state, groupId, token.satisfiedMfa)
     ? undefined
     : "your login did not pass the MFA that the group's members need; add the requesters to the login enforcement, and log in again";
 }
 
-/** Enforces the limits, and returns the fact that deletes the entity's oldest finished request if that is needed. */
+/** Enforces the limits, and returns the fact that deletes a finished request of the entity if that is needed. */
 async function makeRoom(party: Party, isEmergency: boolean): Promise<readonly IdentityFact[]> {
   const { runtime, call, token } = party;
   const stored = listAccessRequestIds(call.state, token.entityId).flatMap(
@@ -102,7 +97,9 @@ async function makeRoom(party: Party, isEmergency: boolean): Promise<readonly Id
   if ((await runtime.state(clusterMounts.token).keys(range)).length === range.limit)
     throw new LockstepError('rate-limited', `${range.limit} access requests are open; ask an approver to end some`);
   if (stored.length < storedPerEntityMax) return [];
-  const oldest = stored.find(isFinished);
+  // A containment needs the past access grants, so withdrawn requests must not displace them.
+  const finished = stored.filter(isFinished);
+  const oldest = finished.find(({ startedMs }) => startedMs === 0) ?? finished[0];
   if (oldest === undefined)
     throw new LockstepError('failed-precondition', 'too many of your emergencies await a review; ask an approver');
   return [{ type: 'accessRequestRemoved', id: oldest.id }];

@@ -8,7 +8,7 @@ export const groupsPerListMax = 32;
 export const reasonLengthMax = 500;
 /** Maximum pending and active requests of an entity. Each of its API requests checks the active ones. */
 export const openPerEntityMax = 10;
-/** Maximum stored requests of an entity. A new one replaces the oldest that is finished. */
+/** Maximum stored requests of an entity. A new one replaces the oldest that is finished, preferably one that gave no access. */
 export const storedPerEntityMax = 100;
 /** Approximate maximum of open requests in a top-level namespace, because the leader checks all. Emergencies have twice the room. */
 export const openPerTenantMax = 1_000;

@@ -77,7 +77,7 @@ function createActionRoutes(runtime: TokenVerifier & UseObserver): readonly Rout
       operation: 'write',
       path: `access-requests/:id/${action}`,
       summary,
-      exposes: action === 'approve' ? 'review' : 'nothing',
+      exposes: action === 'end' ? 'nothing' : 'review',
       fields: idFields,
       isPublic: true,
       isPriority: action !== 'approve',
@@ -87,16 +87,17 @@ function createActionRoutes(runtime: TokenVerifier & UseObserver): readonly Rout
         const stored = requireRequest(party, id);
         const changed = decide(party, toCurrent(party, stored));
         const reply = { data: formatRequest(party, changed) };
-        if (action === 'approve') recordApproval(runtime, party, id);
+        if (action === 'approve' || (action === 'deny' && stored.isEmergency))
+          recordReview(runtime, party, `${requestsPath}/${id}/${action}`);
         return changed === stored ? { reply } : { ...buildChange(call, action, changed), reply };
       },
     }),
   );
 }
 
-/** The pipeline records no use of a public route, but a containment of the approver must list her approvals. */
-function recordApproval({ uses }: UseObserver, { call, token }: Party, id: string): void {
-  const [target, address] = [{ path: `${requestsPath}/${id}/approve` }, call.from?.address ?? ''];
+/** The pipeline records no use of a public route, but a containment of the approver must list her approvals and reviews. */
+function recordReview({ uses }: UseObserver, { call, token }: Party, path: string): void {
+  const [target, address] = [{ path }, call.from?.address ?? ''];
   uses.record({ token, scope: getCallScope(call), target, capability: 'update', nowMs: call.now, address });
 }
 

@@ -1,4 +1,5 @@
 // Determines what a principal could have used, for a containment whose recorded uses are incomplete.
+import { readGroup } from '@lockstep/auth/identity/read-identity';
 import type { Call } from '@lockstep/contract/engine';
 import { NamespaceId } from '@lockstep/contract/ids';
 import { mapYielding } from '@lockstep/contract/work-budget';
@@ -10,6 +11,7 @@ import type { UseCaller } from '../../apply/inventory/facts.generated.ts';
 import { listIdentityPolicies, readIdentity } from '../../request/authenticate.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import { findScope, isWithin, type Scope } from '../../request/scope.ts';
+import { listGrantedVariants } from '../inventory/reports/access-rules.ts';
 import { type Actor, searchObtainable } from '../inventory/reports/can-become.ts';
 import { resolveCandidateAccess } from '../inventory/reports/holders.ts';
 import { listLoginTemplates } from '../inventory/reports/login-templates.ts';
@@ -46,7 +48,8 @@ export async function findReach(
     role: undefined,
     group: undefined,
   }));
-  const { found, actors, isComplete } = await searchObtainable(context, top, starts);
+  const granted = await listGrantedGroups(context, holders);
+  const { found, actors, isComplete } = await searchObtainable(context, top, [...starts, ...granted]);
   const administered = [...found.keys()].flatMap(({ node }) => (node.kind === 'namespace' ? node.scope.id : []));
   return {
     isComplete,
@@ -55,6 +58,22 @@ export async function findReach(
         ? [unlimited]
         : new Set((await mapYielding(actors, (actor) => listActorAcls(context, actor, scope))).flat()),
   };
+}
+
+/** Lists the groups of the holders' past access grants. The graph lacks them once a rule no longer covers the entity. */
+async function listGrantedGroups(context: ReportContext, holders: readonly PolicyHolder[]): Promise<readonly Actor[]> {
+  const actors = new Map<string, Actor>();
+  for (const { namespace, entityId } of new Map(holders.map((one) => [one.entityId, one])).values()) {
+    await context.pace();
+    const scope = findScope(context.runtime, NamespaceId(namespace));
+    if (scope === undefined) continue;
+    const subject = { scope, entityId: '', policies: [] };
+    for (const { accessGrants } of listGrantedVariants(context, { ...subject, entityId })) {
+      const group = readGroup(getScanState(context.runtime, scope.mounts.identity), accessGrants?.[0]?.groupId ?? '');
+      if (group !== undefined) actors.set(group.id, { subject, role: undefined, group });
+    }
+  }
+  return [...actors.values()];
 }
 
 /** The templated rules of a role or group count for each entity that it may have, and those of an entity for each of its logins. */

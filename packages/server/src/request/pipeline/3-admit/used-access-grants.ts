@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Acl } from '@lockstep/policy/acl';
 import { combineNamespaceAcls } from '@lockstep/policy/namespace-acl';
-import { type AclRequestPath, listRequiredAclChecks } from '@lockstep/policy/policy-path';
+import { type AclRequestPath, listEquivalentPathRules, listRequiredAclChecks } from '@lockstep/policy/policy-path';
 import type { AccessGrant } from '../../access-grants.ts';
 import { type Permissions, type PermissionSource, type Principal, resolvePermissions } from '../../authenticate.ts';
 import { toTemplateIdentity } from '../../caller-acl.ts';
@@ -18,10 +18,14 @@ export function listUsedAccessGrants(
   const { accessGrants: all = [] } = token;
   const resolve = (accessGrants: readonly AccessGrant[]): Permissions['grants'] =>
     resolvePermissions(runtime, { ...token, accessGrants }, scope)?.grants ?? [];
-  const listRules = (layer: Acl, { path: namespacePath }: Scope): readonly unknown[] =>
-    listRequiredAclChecks(combineNamespaceAcls([{ acl: layer, namespacePath }], scope.path), target).flatMap(
-      ({ acl, path }) => acl.findEffectiveRule(path) ?? [],
-    );
+  const listRules = (layer: Acl, { path: namespacePath }: Scope): readonly unknown[] => {
+    const combined = combineNamespaceAcls([{ acl: layer, namespacePath }], scope.path);
+    return [
+      ...listRequiredAclChecks(combined, target).flatMap(({ acl, path }) => acl.findEffectiveRule(path) ?? []),
+      // Such a rule grants nothing, but it can override a denial or a constraint.
+      ...listEquivalentPathRules(combined, target),
+    ];
+  };
   const standing = resolve([]);
   const matching = all.filter((one) =>
     resolve([one]).some(({ scope: level, policies, identity }, depth) => {

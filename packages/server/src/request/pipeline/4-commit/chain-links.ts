@@ -1,5 +1,6 @@
 import { isBlocked } from '@lockstep/auth/token/containment/blocks';
 import { verifyLinks } from '@lockstep/auth/token/signed-links';
+import { isAccessGrantLink } from '@lockstep/contract/access-grant-links';
 import { issuerLinksMax, issuerSeries, linksWithIssuersMax, prependLinks } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
@@ -30,7 +31,7 @@ export function listChainLinks(
   );
   const earlier = merge([...own, ...above].filter(isEarlier), required).filter((link) => !required.includes(link));
   const room = Math.min(issuerLinksMax, linksWithIssuersMax - issuerLinksMax - required.length);
-  const kept = earlier.filter((link, at) => at < room || isBlocked(tokens, () => [link]));
+  const kept = earlier.filter((link, at) => at < room || isAccessGrantLink(link) || isBlocked(tokens, () => [link]));
   return [...required.filter(isEarlier), ...kept, ...required.filter((link) => !isEarlier(link))];
 }
 
