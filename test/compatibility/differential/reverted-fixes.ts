@@ -78,8 +78,8 @@ export const reintroducedBugPatches: readonly RevertedFix[] = [
       ),
       patch(
         'auth/src/identity/read-identity.ts',
-        'if (isFromLogin && ',
-        "if (isFromLogin && parent.aliasId !== '' && ",
+        'if (!group.isExternal || ',
+        "if (!group.isExternal || group.aliasId === '' || ",
       ),
     ],
   },
