@@ -30,9 +30,9 @@ const awsScript = `
   ! write (sts|creds)/a role_arn=arn:aws:iam::123456789012:role/b
   write roles/a arn=arn:aws:iam::123456789012:policy/a
   read roles/a -> credential_type=iam_user
-  ! write sts/a
+  ! write roles/a arn=arn:aws:iam::123456789012:policy/a user_path=/a/
   write roles/a credential_type=federation_token
-  ! write (sts|creds)/a ttl=1m
+  ! write roles/a external_id=a
   delete roles/a
   ! read roles/a`;
 
