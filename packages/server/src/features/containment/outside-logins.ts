@@ -1,5 +1,4 @@
 // Finds the logins that a principal may use without a link. See "Dismissals" in docs/design/containment.md.
-import { jwtRoles } from '@lockstep/auth/jwt/write-role';
 import { readScan } from '@lockstep/auth/token/containment/records';
 import type { ContainmentItem } from '@lockstep/auth/token/facts.generated';
 import type { Call } from '@lockstep/contract/engine';
@@ -11,7 +10,8 @@ import { useResolutionMs } from '../../apply/inventory/limits.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { findScope, isWithin, rootScope, type Scope } from '../../request/scope.ts';
-import { getScanState, scanScopes } from '../inventory/credentials.ts';
+import { scanScopes } from '../inventory/credentials.ts';
+import { findGrant } from '../inventory/grants.ts';
 import { isTrustedElsewhere } from '../inventory/graph/trust-edges.ts';
 import { searchWithinLimits } from '../inventory/reports/chain-steps.ts';
 import { createJobContext } from '../inventory/reports/run-report.ts';
@@ -121,7 +121,8 @@ async function hasDeletedNamespace({ runtime, tally }: ItemSearch): Promise<bool
 }
 
 /** Reports whether a client has logged in outside the namespace during the principal's lifetime, with keys that may have changed since. */
-async function mayHaveEndedTrust({ runtime, tally, flush }: ItemSearch): Promise<boolean> {
+async function mayHaveEndedTrust(search: ItemSearch): Promise<boolean> {
+  const { runtime, tally, flush } = search;
   const fromMs = tally.containment.createdMs - runtime.time.offsetMs;
   if (readEvidence(runtime, rootScope, flush).gaps.some(({ toMs }) => toMs >= fromMs)) return true;
   const changesByMount = new Map<string, ReadonlyMap<string, number>>();
@@ -133,7 +134,7 @@ async function mayHaveEndedTrust({ runtime, tally, flush }: ItemSearch): Promise
     // The type and the keys of a disabled mount are unknown.
     if (mount === undefined) return true;
     if (mount.engine.inventory?.edges?.findTrust === undefined) continue;
-    const changes = changesByMount.get(mount.id) ?? (await findTrustChanges(runtime, scope, mount));
+    const changes = changesByMount.get(mount.id) ?? (await findTrustChanges(search, scope, mount));
     changesByMount.set(mount.id, changes);
     const isSpiffe = mount.engine.kind === 'spiffe';
     if (isSpiffe && !federationsMs.has(scope.id))
@@ -147,7 +148,7 @@ async function mayHaveEndedTrust({ runtime, tally, flush }: ItemSearch): Promise
 
 /** Returns the latest time at which each role of an auth mount may have stopped trusting a key. The empty name stands for all roles. */
 async function findTrustChanges(
-  runtime: StateReader,
+  { runtime, call }: ItemSearch,
   scope: Scope,
   mount: ItemMount,
 ): Promise<ReadonlyMap<string, number>> {
@@ -161,9 +162,7 @@ async function findTrustChanges(
       .split('/');
     // Only the roles of the cert method have keys of their own. An OIDC role may have accepted JWTs before.
     const isOidcRole =
-      ['jwt', 'oidc'].includes(mount.engine.kind) &&
-      folder === 'role' &&
-      jwtRoles.find(getScanState(runtime, mount.id), name)?.kind === 'oidc';
+      folder === 'role' && (await findGrant(runtime, scope, { job: call }, path))?.data['role_type'] === 'oidc';
     if (!isMerged && !isOidcRole && folder !== 'config' && folder !== 'certs' && capability !== 'delete') continue;
     const role = isMerged ? '' : name;
     changes.set(role, Math.max(changes.get(role) ?? 0, lastMs + useResolutionMs));
