@@ -3,7 +3,8 @@
 import type { AccessRequestList, ReportedAccessRequest } from '@lockstep/contract/access-requests';
 import { startSequence } from '../access-oracle.ts';
 import type { Workload } from '../workload.ts';
-import { allow, anonymous, type Credential, minuteMs, pickRecent, requireOk, type World } from '../world.ts';
+import { allow, anonymous, type Credential, inRoot, minuteMs, pickRecent, requireOk, type World } from '../world.ts';
+import { restoreSnapshot, snapshotPath } from '../faults/rollbacks.ts';
 
 const requests = 'sys/access-requests';
 const job = 'auth/staff/role/job';
@@ -50,7 +51,13 @@ export const workload: Workload = {
           await checkRefused(world, grant);
         },
       },
-      betweenRounds: { expire: () => world.settle(1_000 * ttlSeconds + 2 * minuteMs) },
+      betweenRounds: {
+        expire: () => world.settle(1_000 * ttlSeconds + 2 * minuteMs),
+        restore: async () => {
+          await restoreSnapshot(world, await world.read(snapshotPath, {}, inRoot));
+          for (const grant of grants) grant.end ??= 'restore';
+        },
+      },
       check: async () => {
         for (const grant of grants.filter((one) => findEnd(world, one) !== undefined)) {
           await checkRefused(world, grant);
