@@ -287,7 +287,9 @@ function parseResponse(
   const isJson = result.headers['content-type'] === 'application/json';
   const text = result.body.toString('utf8');
   const body = isJson && text !== '' ? parseBody(text, request) : undefined;
-  const errors = body?.['errors'];
+  // Vault explains an unknown path of a KV mount in a warning.
+  const isUnknownPath = result.status === 404 && body?.['data'] === null;
+  const errors = body?.['errors'] ?? (isUnknownPath ? body['warnings'] : undefined);
   if (Array.isArray(errors) || (result.status >= 400 && body === undefined)) {
     const code = getHeader(result, 'x-lockstep-error');
     throw buildRequestFailure(

@@ -1,9 +1,21 @@
 import type { Command } from 'commander';
-import type { SessionFactory } from '../command.ts';
-import { createLocalError } from '../failure.ts';
+import { getObjectField } from '@lockstep/contract/json';
+import type { CommandSession, SessionFactory } from '../command.ts';
+import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { parseWholeNumber } from '../option-values.ts';
 import { printResponse } from '../output.ts';
-import { createKvSubcommand, forceHelp, formatWriteOptions, type KvWriteOptions, resolveKvV2Path } from './kv-path.ts';
+import {
+  createKvSubcommand,
+  forceHelp,
+  formatWriteOptions,
+  type KvWriteOptions,
+  requireKvV2,
+  resolveKvLocation,
+} from './kv-path.ts';
+
+interface RollbackOptions extends KvWriteOptions {
+  readonly version: number;
+}
 
 /** Builds the `lockstep kv rollback` command. Unlike Vault's, it needs no read access. */
 export function buildKvRollbackCommand(connect: SessionFactory): Command {
@@ -13,12 +25,46 @@ export function buildKvRollbackCommand(connect: SessionFactory): Command {
     .requiredOption('--version <number>', 'the version to restore', parseWholeNumber)
     .option('--cas <version>', 'only if this is the newest version', parseWholeNumber)
     .option('--force', forceHelp)
-    .action(async (path: string, options: KvWriteOptions & { readonly version: number }, self: Command) => {
+    .action(async (path: string, options: RollbackOptions, self: Command) => {
       const { version } = options;
       if (version === 0) throw createLocalError('--version must be at least 1');
       const session = connect(self);
-      const target = await resolveKvV2Path(session, 'rollback', path, options);
-      const response = await session.api.call('write', target, { version, ...formatWriteOptions(options) });
+      const location = await resolveKvLocation(session, path, options);
+      requireKvV2(location);
+      const response = await session.api
+        .call('write', location.path('rollback'), { version, ...formatWriteOptions(options) })
+        .catch((error: unknown) => {
+          // Vault lacks the route, and a policy that was written for Vault does not grant its path.
+          if (!(error instanceof CliError) || ![403, 404, 405].includes(error.status ?? 0)) throw error;
+          return rewriteVersion(session, location.path('data'), options, error);
+        });
       printResponse(session.terminal, response, { format: session.format, done: '' });
     });
+}
+
+/** Reads a version and writes it again, as Vault's CLI does. Throws `refusal` if the client may not read it. */
+async function rewriteVersion(
+  { api }: CommandSession,
+  path: string,
+  options: RollbackOptions,
+  refusal: CliError,
+): ReturnType<CommandSession['api']['call']> {
+  const read = (version: number) =>
+    api
+      .forLookup()
+      .call('read', path, { version })
+      .catch((error: unknown) => {
+        if (error instanceof CliError && error.status === 404) return undefined;
+        throw error instanceof CliError && error.status === 403 ? refusal : error;
+      });
+  // The check-and-set fails if someone else has written a version since this read.
+  const cas = options.cas ?? getObjectField((await read(0))?.data ?? {}, 'metadata')?.['version'];
+  const data = getObjectField((await read(options.version))?.data ?? {}, 'data');
+  if (data === undefined || typeof cas !== 'number')
+    throw new CliError(
+      remoteErrorExitCode,
+      `version ${options.version} of ${path} is deleted or does not exist`,
+      'lockstep kv metadata get shows the versions, and lockstep kv undelete restores a deleted one.',
+    );
+  return await api.call('write', path, { data, ...formatWriteOptions({ ...options, cas }) });
 }
