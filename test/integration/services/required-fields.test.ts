@@ -120,6 +120,37 @@ test("a service's secret can be copied but not moved", async () => {
   await root.write('secret/copy/kept', { to: 'new' });
 });
 
+test('allow refuses the path of a KV secret without data/', async () => {
+  await createTeam(root, 'wide', rule('secret/*', 'read'));
+  await expect(declare('short', { owner: 'wide', allow: { 'secret/short': ['read'] } })).rejects.toThrow(
+    'write it as in a policy',
+  );
+});
+
+test("a check fails if a template or require misspells a field of a database's credential", async () => {
+  await root.write('sys/mounts/database', { type: 'database' });
+  await root.write('database/config/shop', {
+    plugin_name: 'postgresql-database-plugin',
+    connection_url: 'postgresql://{{username}}:{{password}}@127.0.0.1:1/shop?sslmode=disable',
+    username: 'admin',
+    password: 'unused',
+    allowed_roles: ['shop'],
+    verify_connection: false,
+  });
+  await root.write('database/roles/shop', { db_name: 'shop', creation_statements: ['CREATE ROLE "{{name}}"'] });
+  await createTeam(root, 'sql', rule('database/creds/*', 'read'));
+  const from = 'database/creds/shop';
+  for (const field of ['pasword', 'password'])
+    for (const needs of [
+      { env: { URL: { from, template: `{{username}}:{{${field}|url_encode}}` } } },
+      { env: { DB: from }, require: [`DB_${field.toUpperCase()}`] },
+    ]) {
+      await declare('sql', { owner: 'sql', ...needs });
+      const failures = await listFailures('sql');
+      expect.soft(/has no field|is missing/.test(failures), failures).toBe(field === 'pasword');
+    }
+});
+
 test('the check applies at the declared path, whichever mount is there', async () => {
   await declare('remounted');
   await root.write('sys/remount', { from: 'secret', to: 'other' });

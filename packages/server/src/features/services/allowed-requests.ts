@@ -8,7 +8,7 @@ export function findRequestViolation(runtime: MountRouter, scope: Scope, need: N
   const operation = need.capability === 'update' ? 'write' : 'read';
   const mount = resolveMount(runtime, scope, operation, need.apiPath);
   const found = mount?.routes.find(operation, mount.relativePath);
-  if (found?.kind !== 'found')
+  if (found?.kind !== 'found' || found.match.route.isPathHint)
     return `is not a path that ${need.mount} can ${need.capability}; write it as in a policy`;
   const { route, parameters, equivalentPatterns } = found.match;
   if (route.needsSudo) return 'needs sudo, which a service cannot have';

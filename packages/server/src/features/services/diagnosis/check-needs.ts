@@ -59,7 +59,7 @@ function checkObject(context: NeedContext, call: Call, need: Need): Finding | Pr
     case 'dynamic-credential':
       return failOnError('an operator must repair the connection', () => checkDynamicRole(context, call, need));
     case 'static-credential':
-      return checkStaticRole(call, need);
+      return checkStaticRole(context, call, need);
     case 'certificate':
       return failOnError(`an operator must repair the issuer or the role in ${need.mount}`, () =>
         checkCertificates(context, call, need),
@@ -128,11 +128,15 @@ export function readSecretData(call: Call, path: string): JsonObject | 'missing'
 const quoteAll = (names: readonly string[]): string => names.map((name) => JSON.stringify(name)).join(', ');
 const getRoleName = ({ path }: Need): string => path.slice(path.lastIndexOf('/') + 1);
 
-async function checkDynamicRole({ runtime, scan }: ServiceContext, call: Call, need: ReadNeed): Promise<Finding> {
+async function checkDynamicRole(
+  { runtime, scan, requirements }: ServiceContext,
+  call: Call,
+  need: ReadNeed,
+): Promise<Finding> {
   const role = findRole(call.state, getRoleName(need));
   if (role === undefined)
     return fail('the role does not exist', `an operator must create ${need.mount}roles/${getRoleName(need)}`);
-  const fieldProblem = checkCredentialFields(need, role.credentialType);
+  const fieldProblem = checkCredentialFields(requirements, call, need);
   if (fieldProblem !== undefined) return fieldProblem;
   if (!areRequestedCallsAllowed(runtime))
     return fail(createExternalCallsPausedError().message, 'an operator must run lockstep lease resume');
@@ -143,17 +147,32 @@ async function checkDynamicRole({ runtime, scan }: ServiceContext, call: Call, n
   );
 }
 
-function checkStaticRole(call: Call, need: ReadNeed): Finding {
+function checkStaticRole({ requirements }: ServiceContext, call: Call, need: ReadNeed): Finding {
   const rolePath = `${need.mount}static-roles/${getRoleName(need)}`;
   const role = findStaticRole(call.state, getRoleName(need));
   if (role === undefined) return fail('the role does not exist', `an operator must create ${rolePath}`);
   if (role.current === undefined) return fail('its first password is not set yet', `an operator must read ${rolePath}`);
-  return checkCredentialFields(need, role.credentialType) ?? pass('the role exists, and has a credential');
+  return checkCredentialFields(requirements, call, need) ?? pass('the role exists, and has a credential');
 }
 
-function checkCredentialFields({ fields }: ReadNeed, credentialType: string): Finding | undefined {
-  const unknown = fields.filter((field) => field !== 'username' && field !== 'password');
-  if (credentialType !== 'password' || unknown.length === 0) return undefined;
+/** Lists the fields that a database's password credential can have. Returns undefined for any other need. */
+export function listCredentialFields({ state }: Call, need: Need): readonly string[] | undefined {
+  if (getStepKind(need) !== 'database') return undefined;
+  const isStatic = need.kind === 'static-credential';
+  if ((isStatic ? findStaticRole : findRole)(state, getRoleName(need))?.credentialType !== 'password') return undefined;
+  const rotation = ['ttl', 'last_vault_rotation', 'rotation_period', 'rotation_schedule', 'rotation_window'];
+  return ['username', 'password', ...(isStatic ? rotation : [])];
+}
+
+function checkCredentialFields(
+  requirements: ServiceContext['requirements'],
+  call: Call,
+  need: ReadNeed,
+): Finding | undefined {
+  const known = listCredentialFields(call, need);
+  const requirement = requirements.find(({ path }) => path === need.path);
+  const unknown = requirement?.fields.filter((field) => known?.includes(field) === false) ?? [];
+  if (unknown.length === 0) return undefined;
   return fail(`the credential has no field ${quoteAll(unknown)}`, 'select username or password in the definition');
 }
 

@@ -1,4 +1,4 @@
-// Checks the variables that a service gets from KV secrets. Several secrets can supply one, so `check-needs.ts` cannot.
+// Checks the variables that a service gets from KV secrets and databases. Several secrets can supply one, so `check-needs.ts` cannot.
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ServiceCheckStep } from '@lockstep/contract/service-reports';
 import { mapYielding } from '@lockstep/contract/work-budget';
@@ -7,7 +7,7 @@ import { isReservedVariable } from '@lockstep/service/delivery/reserved-variable
 import { listPaths, listSuppliers, toVariableName } from '@lockstep/service/delivery/variables';
 import { parseDefinition } from '@lockstep/service/parse-definition';
 import { ServiceError } from '@lockstep/service/service-error';
-import { readSecretData } from './check-needs.ts';
+import { listCredentialFields, readSecretData } from './check-needs.ts';
 import { openMount, type ServiceContext } from './context.ts';
 import { fail } from './step.ts';
 
@@ -19,7 +19,7 @@ export async function checkVariables(context: ServiceContext): Promise<readonly 
   await mapYielding(
     variables.filter((one) => 'path' in one),
     (mapping) => {
-      const data = findKvData(context, mapping.path);
+      const data = findData(context, mapping.path);
       if (data === undefined) return;
       const fields = mapping.kind === 'field' ? [mapping.field] : Object.keys(data).filter((one) => data[one] !== null);
       const toName = (field: string): string =>
@@ -40,17 +40,26 @@ export async function checkVariables(context: ServiceContext): Promise<readonly 
     const last = suppliers.findLast((one) => supplied.get(one)?.has(name) ?? true);
     if (last !== undefined && supplied.get(last)?.get(name) !== false) continue;
     const subject = listPaths(last === undefined ? suppliers : [last]).at(-1) ?? name;
-    const finding = fail(`the required variable ${name} is missing or empty`, `set its field in ${subject}`);
+    const finding = fail(
+      `the required variable ${name} is missing or empty`,
+      `set its field in ${subject}, or correct the definition`,
+    );
     steps.push({ kind: 'secret', subject, ...finding });
   }
   return steps;
 }
 
-function findKvData(context: ServiceContext, path: string): JsonObject | undefined {
+/** A credential is not issued, so each of its fields has the value `true`. */
+function findData(context: ServiceContext, path: string): JsonObject | undefined {
   const need = context.needs
     .flatMap((one) => (one instanceof ServiceError ? [] : one))
     .find((one) => one.path === path);
-  const call = need?.kind.startsWith('kv-') === true ? openMount(context, need.mount) : undefined;
-  const data = call && readSecretData(call, path.slice(call.mount.path.length));
+  const call = need && openMount(context, need.mount);
+  if (need === undefined || call === undefined) return undefined;
+  if (!need.kind.startsWith('kv-')) {
+    const fields = listCredentialFields(call, need);
+    return fields && Object.fromEntries(fields.map((field) => [field, true]));
+  }
+  const data = readSecretData(call, path.slice(call.mount.path.length));
   return typeof data === 'string' ? undefined : data;
 }

@@ -5,6 +5,7 @@ import type { Acl } from '@lockstep/policy/acl';
 import { getEffectiveCapabilities } from '@lockstep/policy/policy-path';
 import { type Need, resolveNeeds } from '@lockstep/service/needs';
 import { parseDefinition } from '@lockstep/service/parse-definition';
+import { type FieldRequirement, listFieldRequirements } from '@lockstep/service/required-fields';
 import type { ServiceError } from '@lockstep/service/service-error';
 import type { Runtime } from '../../../request/runtime.ts';
 import { canonicalizePath } from '../../../request/pipeline/1-resolve/canonicalize.ts';
@@ -24,6 +25,8 @@ export interface ServiceContext {
   readonly service: StoredService;
   /** An error stands for a path whose mount has been removed or replaced. */
   readonly needs: readonly (Need | ServiceError)[];
+  /** One for each path that the service reads. Its record has only those of KV secrets. */
+  readonly requirements: readonly FieldRequirement[];
   /** Returns the data of a role, or undefined if it does not exist. No policy applies. */
   readonly readRole: (path: string) => Promise<JsonObject | undefined>;
   /** Set in a check of many services, which connects to no database. */
@@ -40,8 +43,17 @@ export interface SharedReads {
 export function createServiceContext(runtime: Runtime, call: Call, name: string): ServiceContext {
   const scope = getCallScope(call);
   const service = requireService(runtime, scope, name);
-  const needs = resolveNeeds(parseDefinition(name, service.definition), createMountFinder(runtime, scope));
-  return { runtime, call, scope, service, needs, readRole: (path) => new NestedRequests(runtime, call).read(path) };
+  const parsed = parseDefinition(name, service.definition);
+  const needs = resolveNeeds(parsed, createMountFinder(runtime, scope));
+  return {
+    runtime,
+    call,
+    scope,
+    service,
+    needs,
+    requirements: listFieldRequirements(parsed),
+    readRole: (path) => new NestedRequests(runtime, call).read(path),
+  };
 }
 
 /** Returns a nested call for the mount at exactly `path`, or undefined if there is none of one of the `kinds`. */
