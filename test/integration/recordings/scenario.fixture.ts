@@ -41,7 +41,7 @@ import {
   type RecordReplayNode,
 } from '../../support/recorded-node.fixture.ts';
 import { waitUntil } from '../../support/wait.ts';
-import { historyScenarioFact, serviceCertificateFacts, serviceScenarioFacts } from './service-scenario.fixture.ts';
+import * as services from './service-scenario.fixture.ts';
 import { usesScenarioFacts } from './uses-scenario.fixture.ts';
 import { hostScenarioFacts } from './host-scenario.fixture.ts';
 import { containmentScenarioFacts } from './containment-scenario.fixture.ts';
@@ -110,6 +110,7 @@ export class BackwardCompatibilityScenario {
     await runDatabaseScenario((request) => this.#send(request), record);
     await runAwsScenario((request) => this.#send(request), record);
     await runSecretsEnginesScenario((request) => this.#send(request));
+    for (const [path, fact] of Object.entries(services.fieldLossFacts)) await record(path, [fact]);
     await runRawImportScenario((request) => this.#send(request));
     await runAccessScenario({
       send: (request) => this.#send(request),
@@ -123,15 +124,15 @@ export class BackwardCompatibilityScenario {
     await this.#recordFacts({ facts: oidcProviderScenarioFacts });
     await record(
       'pki/issue',
-      [...crlSigningScenarioFacts, ...serviceCertificateFacts].map((fact) => pkiFacts.encode(fact)),
+      [...crlSigningScenarioFacts, ...services.serviceCertificateFacts].map((fact) => pkiFacts.encode(fact)),
     );
     await this.#recordFacts({ facts: issuanceLimitScenarioFacts });
     await this.#recordFacts({ facts: usesScenarioFacts });
     await this.#recordFacts({
       facts: [...containmentScenarioFacts, ...hostScenarioFacts, ...accessGrantScenarioFacts],
     });
-    await this.#recordFacts({ facts: serviceScenarioFacts });
-    await this.#recordFacts({ facts: [historyScenarioFact] });
+    await this.#recordFacts({ facts: services.serviceScenarioFacts });
+    await this.#recordFacts({ facts: [services.historyScenarioFact] });
     await runMfaScenario({
       send: (request) => this.#send(request),
       record: (mount, facts) =>

@@ -1,3 +1,4 @@
+import { kvFacts } from '@lockstep/engine-kv/facts.generated';
 import type { PkiFact } from '@lockstep/engine-pki/facts.generated';
 import { historyFacts } from '@lockstep/server/apply/history/facts.generated';
 import { type ServiceFact, serviceFacts } from '@lockstep/server/apply/services/facts.generated';
@@ -60,6 +61,18 @@ export const serviceCertificateFacts: readonly PkiFact[] = [
   { type: 'certificateRetained', serial: '5e', untilMs: 4_000_000_000_000 },
   { type: 'certificateDeleted', serial: '5e' },
 ];
+
+const forcedWrite = {
+  path: 'forced',
+  data: Buffer.from('{"kye":"a"}'),
+  fieldLoss: { removed: ['key'], added: ['kye'], timeMs: 3 },
+};
+
+/** Writes that removed a required field, by the path of their mount. */
+export const fieldLossFacts: { readonly [path: string]: Uint8Array } = {
+  'secret/': kvFacts.encode({ type: 'secretWritten', ...forcedWrite, author: undefined }),
+  'plain/': kvFacts.encode({ type: 'unversionedSecretWritten', ...forcedWrite }),
+};
 
 /** Every fact about services. They are built directly, because a recording has no leader jobs. */
 export const serviceScenarioFacts: readonly FactRecord[] = [...facts, ...ownerFacts].map((fact) => ({
