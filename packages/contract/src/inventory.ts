@@ -138,8 +138,8 @@ export interface SecretCatalog {
   readonly iterateNames: (state: ReadableState, prefix?: string) => AsyncGenerator<readonly string[]>;
   /** Yields the secrets that were copied or moved from the path `name`, directly or through others. */
   readonly iterateCopies: (state: ReadableState, name: string) => AsyncGenerator<SecretCopy>;
-  /** Lists the paths from which a secret was copied or moved. They need not exist. */
-  readonly listSources: (state: ReadableState, name: string) => readonly string[];
+  /** Yields the paths from which any secret at `name` was copied or moved, even a removed one. They need not exist. */
+  readonly iterateSources: (state: ReadableState, name: string) => AsyncGenerator<string>;
   /** Converts a revision of the secret `name`, so that `isReplaced` reports whether a copy has none of its values. */
   readonly toCopyRevision: (name: string, revision: string) => string;
   /** Reports whether a secret still has the data that a read returned. */

@@ -37,6 +37,7 @@ import { pathField } from './secret-path.ts';
 import { readMountSettings, settingFields, writeMountSettings } from './settings.ts';
 import { describeRollback, patchSecret, rollBackSecret, writeSecret } from './write-secret.ts';
 import { disclosesSecret, inventory } from './inventory.ts';
+import { dependOnMoves } from './lineage.ts';
 import { copyFields, copySecrets, describeSource } from './copy-secrets.ts';
 
 const route = createRouteFactory<KvFact>();
@@ -68,6 +69,7 @@ const metadataFields = {
 };
 
 function exists(call: Call, fields: { readonly path: string }): boolean {
+  dependOnMoves(call.state, fields.path);
   return readMetadata(call.state, fields.path) !== undefined;
 }
 

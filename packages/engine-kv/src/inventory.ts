@@ -6,7 +6,7 @@ import { listReadBatchSize } from './limits.ts';
 import { isDeletedOrDestroyed, readMetadata } from './records.ts';
 import type { EngineInventory, RouteDeclaration, SecretSummary } from '@lockstep/contract/inventory';
 import { fingerprintValues, hasOnlyNewValues, isRetained, toCopyRevision } from './value-fingerprint.ts';
-import { iterateCopies, readLineage, followMoves } from './lineage.ts';
+import { iterateCopies, iterateSources, readLineage, followMoves } from './lineage.ts';
 
 /** Declares the route that reads the data of the secrets below `folder`. */
 export function disclosesSecret(folder: string): RouteDeclaration {
@@ -27,7 +27,7 @@ export const inventory: EngineInventory = {
     isRetained,
     iterateCopies,
     toCopyRevision,
-    listSources: (state, name) => readLineage(state, name).sources.map(({ path }) => path),
+    iterateSources,
   },
 };
 

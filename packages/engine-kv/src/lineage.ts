@@ -1,5 +1,5 @@
 // Records where each copied or moved secret came from, so that a containment can follow a stolen one. A secret lists all of
-// its earlier paths, so a chain survives the deletion of its middle, and no record outlives its secret.
+// its earlier paths, so a chain survives the deletion of its middle. A path keeps its sources after its secret is removed.
 import { hash } from 'node:crypto';
 import type { SecretCopy } from '@lockstep/contract/inventory';
 import { scanKeys } from '@lockstep/contract/scan-keys';
@@ -13,6 +13,7 @@ const lineageKey = (path: string): string => `lineage/${path}`;
 const movedKey = (source: string): string => `moved/${source}`;
 /** Two paths could exceed the length of a key. */
 const copiesPrefix = (source: string): string => `copies/${hash('sha256', source, 'base64url')}/`;
+const formerSourcesPrefix = (path: string): string => `former-sources/${hash('sha256', path, 'base64url')}/`;
 
 export function readLineage(state: Reader, path: string): SecretLineage {
   const stored = state.get(lineageKey(path));
@@ -40,6 +41,7 @@ export function removeLineage(state: WritableState, path: string): void {
   if (sources.length > 0) state.delete(lineageKey(path));
   for (const source of sources) {
     state.delete(copiesPrefix(source.path) + path);
+    state.put(formerSourcesPrefix(path) + source.path, emptyValue);
     if (readMovedPath(state, source.path) === path) state.delete(movedKey(source.path));
   }
   // The path was used again, so its last secret is not the one that moved.
@@ -51,9 +53,22 @@ export function followMoves(state: Reader, path: string): string {
   return state.get(metadataKey(path)) === undefined ? (readMovedPath(state, path) ?? path) : path;
 }
 
+/** Makes a decision conflict with a move of the secret at `path`, but not with a write to it. */
+export function dependOnMoves(state: ReadableState, path: string): void {
+  state.version(movedKey(path));
+}
+
 function readMovedPath(state: Reader, source: string): string | undefined {
   const stored = state.get(movedKey(source));
   return stored && Buffer.from(stored).toString();
+}
+
+/** Implements `SecretCatalog.iterateSources`. */
+export async function* iterateSources(state: ReadableState, path: string): AsyncGenerator<string> {
+  if (state.version(lastCopyKey) === 0) return;
+  for (const source of readLineage(state, path).sources) yield source.path;
+  const prefix = formerSourcesPrefix(path);
+  for await (const key of scanKeys(state, prefix)) yield key.slice(prefix.length);
 }
 
 /** Implements `SecretCatalog.iterateCopies`. */

@@ -10,6 +10,7 @@ import { decodeSecret, encodeSecret, mergePatch } from './secret-json.ts';
 import { requireSecretPath } from './secret-path.ts';
 import type { ImpliedRequest } from '@lockstep/contract/implied-request';
 import { secretVersionStorageKey } from './keys.ts';
+import { dependOnMoves } from './lineage.ts';
 import { checkRequiredFields, type FieldCheck } from './required-fields.ts';
 
 type WriteDecision = Decision<KvFact> | Promise<Decision<KvFact>>;
@@ -25,7 +26,8 @@ export interface WriteRequest {
  * not conflict. If `options.cas` is set, it must equal the current version (0 if none exists).
  */
 export function writeSecret(call: Call, request: WriteRequest): WriteDecision {
-  requireSecretPath(request.path);
+  // After a move, the write needs `create`. The existence check alone notices only the first move from a path.
+  dependOnMoves(call.state, requireSecretPath(request.path));
   return decideWrite(call, request, requireData(request), 'update');
 }
 

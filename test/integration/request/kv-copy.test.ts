@@ -132,3 +132,37 @@ test('a containment follows later copies and moves until each has a new value or
   await root.write('sys/containment/dismiss', { principal: 'entity:reader', items: ['secret/c'] });
   expect(await listOpen('reader')).toEqual([]);
 });
+
+test('a containment lists the source and other copies of a stolen copy that was moved, deleted and written again', async () => {
+  await put('master');
+  for (const to of ['taken', 'twin']) await root.write('secret/copy/master', { to });
+  await (await operator.enroll('cleaner')).ask('secret/data/taken');
+  await root.write('secret/move/taken', { to: 'hidden' });
+  await root.send('DELETE', 'secret/metadata/hidden');
+  await put('taken');
+  await operator.contain('entity:cleaner');
+  expect(await listOpen('cleaner')).toEqual(['master', 'taken', 'twin']);
+});
+
+test.each(['a\\b', 'a\u200Bb', 'a\u00A0b', '%2e%2e/b', `${'a/'.repeat(62)}b`])(
+  'refuses the target %j, which no request could read or delete',
+  async (to) => {
+    await put('reachable');
+    await expect(root.write('secret/move/reachable', { to })).rejects.toThrow('path');
+    expect(await root.status('GET', 'secret/data/reachable')).toBe(200);
+  },
+);
+
+test('a write that races a move needs create to write the old path again', async () => {
+  const writer = await root.grant('updater', rule('secret/data/left', 'update'));
+  for (let round = 0; round < 5; round++) {
+    await put('left');
+    await Promise.all([
+      root.write('secret/move/left', { to: `left-${round}` }),
+      ...Array.from({ length: 4 }, async () => {
+        for (const key of 'abc') await writer.call('POST', 'secret/data/left', { data: { key } });
+      }),
+    ]);
+    expect(await root.status('GET', 'secret/metadata/left')).toBe(404);
+  }
+});

@@ -34,7 +34,7 @@ export async function* scanRelatedSecrets(
       if (visited.has(`${item.mount} ${name}`)) continue;
       visited.add(`${item.mount} ${name}`);
       await yieldIfTimeSliceElapsed(pacer);
-      for (const source of catalog.listSources(state, name)) names.add(source);
+      for await (const source of catalog.iterateSources(state, name)) names.add(source);
       for await (const copy of catalog.iterateCopies(state, name)) names.add(copy.name);
       if (name !== item.name && catalog.findSummary(state, name, 0) !== undefined)
         yield createItem(runtime, secret, { kind: 'secret', name, path: `data/${name}`, blockedMs: item.blockedMs });

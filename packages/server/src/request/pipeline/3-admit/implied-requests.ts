@@ -3,6 +3,7 @@ import type { ImpliedRequest } from '@lockstep/contract/implied-request';
 import { generateUuid } from '@lockstep/contract/uuid';
 import type { Acl } from '@lockstep/policy/acl';
 import { findEquivalentPathRefusal } from '@lockstep/policy/policy-path';
+import { normalizeRequestPath } from '../../normalize-path.ts';
 import type { ResolvedRoute } from '../../resolution.ts';
 import type { Authorizer } from '../../runtime-interfaces.ts';
 import type { ScopedRequest } from '../../scope.ts';
@@ -42,6 +43,8 @@ export class ImpliedRequests {
     const { request, resolution, acl, call } = this.#context;
     const { capability, restrictedBy = [], readBody } = implied;
     const path = call.mount.path + implied.path;
+    // A client could neither read nor delete an object at a path that no request may have.
+    if (capability === 'create') normalizeRequestPath(path);
     const found = resolution.mount.routes.find(toOperation(implied), implied.path);
     const target = {
       path,
