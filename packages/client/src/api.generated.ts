@@ -3207,6 +3207,11 @@ export interface HostServiceReport {
   readonly error: string;
   /** The ID of the revision that the agent delivers, if it takes part in rollouts. */
   readonly revision: string;
+  /**
+   * The KV versions in use after a failed delivery, as `VERSION:PATH`. An unknown version is 0, and `*` stands for all
+   * secrets.
+   */
+  readonly retained: readonly string[];
 }
 
 export interface RemoveHostRequest {

@@ -480,7 +480,7 @@ export const messageSchemas: { readonly [name: string]: MessageSchema } = {
   ListHostsRequest: { name: [1, 'string', 'optional'], group: [2, 'string', 'optional'], after: [3, 'string', 'optional'], limit: [4, 'uint32', 'optional'] },
   ListHostsResponse: { hosts: [1, 'EnrolledHost', 'repeated'], next: [2, 'string'] },
   EnrolledHost: { name: [1, 'string'], group: [2, 'string'], entity_id: [3, 'string'], state: [4, 'string'], agent_version: [5, 'string'], last_contact_time: [6, 'string', 'optional'], services: [7, 'HostServiceReport', 'repeated'] },
-  HostServiceReport: { name: [1, 'string'], version: [2, 'uint64'], ready: [3, 'bool'], error: [4, 'string'], revision: [40, 'string'] },
+  HostServiceReport: { name: [1, 'string'], version: [2, 'uint64'], ready: [3, 'bool'], error: [4, 'string'], revision: [40, 'string'], retained: [41, 'string', 'repeated'] },
   RemoveHostRequest: { group: [1, 'string'], name: [2, 'string'] },
   RemoveHostResponse: { name: [1, 'string'], group: [2, 'string'], entity_id: [3, 'string'], warnings: [4, 'string', 'repeated'] },
   LookupLeaseRequest: { lease_id: [1, 'string'] },

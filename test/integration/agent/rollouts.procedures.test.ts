@@ -7,6 +7,7 @@ import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { waitUntil } from '../../support/wait.ts';
+import { Client, listPaths } from '../containment/fleet.fixture.ts';
 import { findHost, type HostMachine, prepareForServices } from '../hosts/enrolled-host.fixture.ts';
 import type { SecretsCluster } from './secrets-cluster.fixture.ts';
 import {
@@ -133,6 +134,29 @@ it('follows a failed health check, a correction and a destroyed version without 
   await waitForHalt('events');
   await cluster.write('secret/destroy/shop/events', { versions: [3] });
   await expect.poll(() => listKeys(machines)).toEqual(['bad', 'bad']);
+});
+
+it.each([
+  ['files', { kye: 'two' }, {}],
+  ['revision', { kye: 'two' }, { reload }],
+  ['program', { key: 'bad' }, { reload }],
+])('keeps a containment open while an exposed value remains in the %s of a host', async (name, data, settings) => {
+  await put(name, { key: 'one' });
+  await declare(name);
+  const [stolen] = await startHosts(name, 2, { services: { [name]: settings } });
+  await stolen?.agent?.stop();
+  const operator = new Client({ node });
+  await operator.contain(`${name}-0`);
+  const read = async () => ({
+    open: listPaths((await operator.readStatus(`${name}-0`)).replace),
+    version: (await node.data('GET', `sys/access/path?path=secret/shop/${name}`))['current_version'],
+  });
+  await put(name, data);
+  await cluster.write(`secret/destroy/shop/${name}`, { versions: [1] });
+  await waitUntil(async () => (await findHost(node, `${name}-1`))?.services[0]?.ready === false);
+  expect(await read()).toMatchObject({ open: [`secret/data/shop/${name}`], version: { not_read_by: { total: 1 } } });
+  await put(name, { key: 'three' });
+  await expect.poll(read).toMatchObject({ open: [], version: { not_read_by: { total: 0 } } });
 });
 
 it('keeps an earlier definition without its removed peers, until its account cannot be replaced', async () => {

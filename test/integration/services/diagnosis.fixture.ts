@@ -2,13 +2,14 @@ import type { HostServiceReport, ServiceCheck, ServiceStatus } from '@lockstep/c
 import { getAt } from '../../support/login-mfa.fixture.ts';
 import type { Session } from '../namespaces/tenants.fixture.ts';
 
-/** Enrolls a host in the group `web` as `lockstep agent enroll` does, and sends its first report. Returns its session. */
+/** Enrolls a host as `lockstep agent enroll` does, and sends its first report. Returns its session. */
 export async function enrollHost(
   admin: Session,
   name: string,
   services: readonly Partial<HostServiceReport>[],
+  group = 'web',
 ): Promise<Session> {
-  const invitation = await admin.writeFor('data.wrapping_token', 'sys/hosts/groups/web/invite', { name });
+  const invitation = await admin.writeFor('data.wrapping_token', `sys/hosts/groups/${group}/invite`, { name });
   const unwrapped = await admin.as(invitation).write('sys/wrapping/unwrap');
   const login = { role_id: getAt(unwrapped, 'data.role_id'), secret_id: getAt(unwrapped, 'data.secret_id') };
   const host = admin.as(await admin.as('').writeFor('auth.client_token', 'auth/approle/login', login));

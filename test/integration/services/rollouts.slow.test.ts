@@ -22,11 +22,11 @@ beforeAll(async () => {
 afterAll(() => node.close());
 
 const describeAssignment = ({ is_trial: isTrial, secrets }: RolloutAssignment): string =>
-  `${isTrial ? 'try' : 'run'} ${secrets[0]?.version}`;
+  `${isTrial ? 'try' : 'run'} ${secrets.map(({ version }) => version).join()}`;
 
 /** Starts a host. Its functions return the next assignment, such as `try 2` for a slot with version 2 of the secret. */
-async function startHost(service: string, name: string) {
-  const session = await enrollHost(root, name, []);
+async function startHost(service: string, name: string, group = 'web') {
+  const session = await enrollHost(root, name, [], group);
   const state = { revision: '', trial: '', etag: '' };
   const send = async (request: Partial<RolloutRequest> = {}): Promise<string> => {
     const response = await session.write(`sys/services/${service}/rollout`, { revision: state.revision, ...request });
@@ -217,6 +217,59 @@ test('a containment lists a later copy of an exposed secret while a rollout reta
   expect(listPaths((await operator.readStatus(d.name)).replace)).toEqual(['secret/data/shop/copy']);
   await root.write('secret/destroy/shop/copy', { versions: [1] });
   expect(listPaths((await operator.readStatus(d.name)).replace)).toEqual([]);
+});
+
+test('the deletion of one secret does not deliver the halted change of another', async () => {
+  const putSecond = (key: string) => root.write('secret/data/shop/z', { data: { key } });
+  await putSecond('one');
+  const { path, secret, put, declare, read, a, b, c } = await startService();
+  await declare({ env: { A: `secret/${secret}`, B: 'secret/shop/z' } });
+  await team.write(`${path}/rollout`, { now: true });
+  await Promise.all([a.ask(), b.ask()]);
+  await put('bad').then(() => putSecond('two'));
+  expect([await a.ask(), await a.fail(), await a.ask()]).toEqual(['try 2,2', 'run 1,1', 'run 1,1']);
+  await root.write('secret/destroy/shop/z', { versions: [1] });
+  expect([await b.isWoken(), await b.ask(), await c.restart()]).toEqual([true, 'run 1,2', 'run 1,2']);
+  expect([(await read()).state, await b.isWoken(), await b.ask()]).toEqual(['halted', false, 'run 1,2']);
+  await root.write('secret/delete/shop/z', { versions: [2] });
+  expect(await b.ask()).toBe('run 1,0');
+  await putSecond('three');
+  expect([await b.ask(), await b.ask(), await c.ask()]).toEqual(['run 1,3', 'try 2,3', 'run 1,3']);
+});
+
+test('the first host of each group goes alone, and a percentage also applies to each group', async () => {
+  const settings = { runs_on: { hosts: ['web', 'jobs'] }, rollout: { max_parallel: '50%' } };
+  const { name, put, a } = await startService(settings);
+  const start = (suffix: string) => startHost(name, `${name}-${suffix}`, 'jobs');
+  const [w, x, y, z] = await Promise.all([start('w'), start('x'), start('y'), start('z')]);
+  await put('two');
+  await a.ask().then(a.pass);
+  expect([await w.ask(), await x.ask(), await x.isWoken()]).toEqual(['try 2', 'run 1', false]);
+  await w.pass();
+  expect([await x.isWoken(), await x.ask(), await y.ask(), await z.ask()]).toEqual([true, 'try 2', 'try 2', 'run 1']);
+});
+
+test('hosts ask again if the slots are skipped before their first reports', async () => {
+  const { path, put, a, b, c, d } = await startService();
+  for (const { session } of [a, b, c, d]) await report(session, []);
+  await team.write(`${path}/rollout`, { now: true });
+  expect([await a.isWoken(), await a.ask(), await b.isWoken()]).toEqual([true, 'run 1', false]);
+  await put('two');
+  expect([await a.ask(), await b.ask()]).toEqual(['try 2', 'run 1']);
+});
+
+test('a confirmation does not deliver a halted definition', async () => {
+  const { path, secret, halt, b } = await startService();
+  const { session, entityId } = await root.logIn('editor');
+  const members = (await root.read('data.member_entity_ids', 'identity/group/name/shop')) as string[];
+  await root.write('identity/group/name/shop', { member_entity_ids: [...members, entityId] });
+  await session.write(path, { owner: 'shop', runs_on: { hosts: 'web' }, env: { B: `secret/${secret}` } });
+  await halt();
+  await new Client({ node }).block(entityId);
+  const refusal = await team.write(`${path}/confirm`, { version: 2 }).catch(String);
+  expect([await b.ask(), refusal]).toEqual(['run 1', expect.stringContaining('halted rollout')]);
+  await team.write(`${path}/rollout`, { now: true });
+  await team.write(`${path}/confirm`, { version: 2 });
 });
 
 test('a version whose number is reused after a restore is a new revision', async () => {

@@ -117,9 +117,8 @@ export class Agent {
       const { service, isReady, items } = readStatus(workload);
       const failed = items.find(({ error }) => error !== undefined);
       const error = failed === undefined ? '' : `${failed.name}: ${failed.error}`;
-      return [
-        { name: spec.service, version: service?.version ?? 0, revision: service?.revision, ready: isReady, error },
-      ];
+      const { version = 0, revision, retained } = service ?? {};
+      return [{ name: spec.service, version, revision, retained, ready: isReady, error }];
     });
   }
 

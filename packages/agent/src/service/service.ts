@@ -136,6 +136,7 @@ class RunningService implements Workload {
         name: service,
         version: (revision?.definition ?? definition)?.version ?? 0,
         revision: settled?.id,
+        retained: this.#running?.workload.listRetained(),
         note,
       },
     };

@@ -53,7 +53,10 @@ export class LastGoodValues {
       for (const key of changed) {
         const [error] = (await this.#findErrors(files, [key], values.set(key, latest.get(key)), signal)).values();
         if (error === undefined) continue;
-        values.set(key, this.#good.get(key));
+        const good = this.#good.get(key);
+        // A secret that is created again reuses version numbers, so the kept value's number becomes unknown.
+        const isReused = Number(good?.version) >= Number(latest.get(key)?.version);
+        values.set(key, good && isReused ? { ...good, version: '0' } : good);
         errors.set(key, error);
       }
     }

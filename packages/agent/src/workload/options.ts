@@ -124,6 +124,8 @@ export interface WorkloadStatus {
     readonly version: number;
     /** The ID of its revision, if the host takes part in rollouts. */
     readonly revision?: string | undefined;
+    /** As in `HostServiceReport`. */
+    readonly retained?: readonly string[] | undefined;
   };
 }
 

@@ -77,6 +77,8 @@ export interface SavedFile {
   readonly base64: string;
   /** The version of each source that the content has. */
   readonly sources?: readonly FileVersion[];
+  /** Its KV versions, as `VERSION:PATH`. */
+  readonly secrets?: readonly string[];
 }
 
 /** Copies the expiry of each of `values` that the file has. A renewal or a revocation changes the expiry of a version, but not the file. */
@@ -164,7 +166,11 @@ export class FileRenderer {
       const before = this.#rendered.get(name);
       const base64 = digest === before?.digest ? before.base64 : Buffer.from(encode()).toString('base64');
       const sources = values.map(({ version, expiresMs }) => ({ version, expiresMs }));
-      this.#rendered.set(name, { name, digest, base64, sources });
+      const secrets = file.sources.flatMap((source, index) => {
+        const { version = '' } = values[index] ?? {};
+        return source.kind === 'secret' && /^\d+$/.test(version) ? `${version}:${source.path}` : [];
+      });
+      this.#rendered.set(name, { name, digest, base64, sources, secrets });
       this.#getHealth(file).succeed();
       return true;
     } catch (error) {

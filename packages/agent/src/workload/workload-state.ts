@@ -28,6 +28,8 @@ export interface WorkloadState {
   readonly access: DirectoryAccess;
   /** Digest of the files for which the reload command last succeeded. */
   readonly reloadedDigest: string;
+  /** The KV versions that the program has last received, as `VERSION:PATH`. */
+  readonly loadedSecrets?: readonly string[];
 }
 
 /** A lease or token that is no longer renewed. Times are in milliseconds since the Unix epoch. */

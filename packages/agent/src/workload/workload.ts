@@ -49,6 +49,8 @@ export interface StartedWorkload extends Workload {
   readonly pin: (secrets: readonly PinnedSecret[]) => void;
   /** Says whether the program has received those values. */
   readonly getOutcome: () => DeliveryOutcome;
+  /** While a delivery fails, returns the KV versions that the program has last received, as `VERSION:PATH`. */
+  readonly listRetained: () => readonly string[] | undefined;
 }
 
 type DeliveryOutcome = { readonly kind: 'pending' | 'reloaded' } | { readonly kind: 'failed'; readonly error: string };
@@ -80,6 +82,7 @@ class RunningWorkload implements StartedWorkload {
   #socket: WorkloadSocket | undefined;
   #delivery: Delivery | undefined;
   #reloadedDigest: string;
+  #loadedSecrets: readonly string[];
   /** Digest of the files for which the reload command has last failed, unless it has run for others since. */
   #failedDigest = '';
   #pinned: readonly PinnedSecret[] = [];
@@ -96,6 +99,7 @@ class RunningWorkload implements StartedWorkload {
     this.#stateFile = new StateFile(options.stateDirectory);
     const saved = this.#stateFile.read((message) => context.log('warn', message, { workload: options.name }));
     this.#reloadedDigest = saved?.reloadedDigest ?? '';
+    this.#loadedSecrets = saved?.loadedSecrets ?? [];
     const savedFiles = saved !== undefined && isDeepStrictEqual(saved.access, options.access) ? saved.files : [];
     this.#renderer = new FileRenderer(this.#files, savedFiles, ({ name }) => this.#getHealth(`file ${name}`));
     this.#credentials = new WorkloadCredentials(context, options, saved, {
@@ -152,6 +156,11 @@ class RunningWorkload implements StartedWorkload {
     for (const [key, { error }] of this.#health)
       if (error !== undefined && isRelevant(key)) return { kind: 'failed', error };
     return { kind: isComplete && digest === this.#reloadedDigest ? 'reloaded' : 'pending' };
+  };
+
+  readonly listRetained = (): readonly string[] | undefined => {
+    const isFailing = [...this.#health.values()].some(({ error }) => error !== undefined);
+    return isFailing && this.#loadedSecrets.length > 0 ? this.#loadedSecrets : undefined;
   };
 
   readonly status = (): WorkloadStatus => {
@@ -261,6 +270,7 @@ class RunningWorkload implements StartedWorkload {
       this.#reloadedDigest = delivery.digest;
       if (isNeeded) this.#loops.directory?.wake();
     }
+    this.#loadedSecrets = [...new Set(delivery.files.flatMap(({ secrets = [] }) => secrets))];
     this.#credentials.bundleHolder.confirm(delivery.sequences);
     if (delivery.isComplete) this.#credentials.retired.schedule(delivery.replaced);
     return Infinity;
@@ -302,6 +312,7 @@ class RunningWorkload implements StartedWorkload {
   #buildState(): WorkloadState {
     return {
       ...this.#credentials.save(),
+      loadedSecrets: this.#options.reload === undefined ? [] : this.#loadedSecrets,
       lastGood: this.#lastGood.save(),
       files: this.#renderer.save(),
       access: this.#options.access,

@@ -94,7 +94,7 @@ export class NodeFeatures {
         wrapReplyIfRequested(runtime, context, formatLegacyUnwrapReply(context.request, context.admitted.token, reply)),
       attachSessionCookie: (context, reply) => attachSessionCookie(runtime, context, reply),
       signWithExternalKey: (request, signal) => signer.signForMount(request, signal),
-      listRetainedSecrets: (scope, nowMs, isWanted) => listRetainedSecrets({ runtime, scope, nowMs }, isWanted),
+      listRetainedSecrets: (scope, nowMs, paths) => listRetainedSecrets({ runtime, scope, nowMs }, paths),
       databasePlugins: () => catalog.list(),
       plugins: runner,
     };

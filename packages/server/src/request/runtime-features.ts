@@ -43,11 +43,11 @@ export interface RuntimeFeatures {
   /** Implements `ExternalKey.sign` on the main thread, which has the node's only sessions with its tokens. */
   readonly signWithExternalKey: (request: ExternalSignRequest, signal: AbortSignal) => Promise<Uint8Array>;
   readonly plugins: PluginRunner;
-  /** Lists what the rollouts of a namespace retain, for the features on which services depend. */
+  /** Lists what the rollouts and hosts of a namespace retain of secrets such as `secret/a`, for the features on which services depend. */
   readonly listRetainedSecrets: (
     scope: Scope,
     nowMs: number,
-    isWanted: (secret: RevisionSecret) => boolean,
+    paths: ReadonlySet<string>,
   ) => Promise<readonly RetainedSecret[]>;
   /** Set in a request worker. */
   readonly worker?: {

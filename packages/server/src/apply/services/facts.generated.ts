@@ -213,10 +213,22 @@ export const serviceRevisionsCodec: wire.MessageCodec<ServiceRevisions> = wire.m
 export interface RolloutSlot {
   readonly host: string;
   readonly takenMs: number;
+  readonly group: string;
 }
 export const rolloutSlotCodec: wire.MessageCodec<RolloutSlot> = wire.message({
   host: wire.text(1),
   takenMs: wire.uint(2),
+  group: wire.text(3),
+});
+
+export interface RolloutGroup {
+  readonly name: string;
+  /** The number of the group's hosts when the first one passed. */
+  readonly hostCount: number;
+}
+export const rolloutGroupCodec: wire.MessageCodec<RolloutGroup> = wire.message({
+  name: wire.text(1),
+  hostCount: wire.uint(2),
 });
 
 /** The slots of a service's last revision. Used both in the log and in the state. */
@@ -226,12 +238,15 @@ export interface RolloutProgress {
   readonly passedCount: number;
   /** The number of hosts when the first one passed. */
   readonly hostCount: number;
+  /** The host groups in which a host has passed. */
+  readonly groups: readonly RolloutGroup[];
 }
 export const rolloutProgressCodec: wire.MessageCodec<RolloutProgress> = wire.message({
   name: wire.text(1),
   slots: wire.repeatedEmbed(2, rolloutSlotCodec),
   passedCount: wire.uint(3),
   hostCount: wire.uint(4),
+  groups: wire.repeatedEmbed(5, rolloutGroupCodec),
 });
 
 export type ServiceFact =

@@ -8,7 +8,7 @@ import { getScanState } from '../inventory/credentials.ts';
 import { findItemMount } from './items.ts';
 
 export const retainedSecretAction =
-  'A rollout keeps an exposed version on the hosts of a service. `lockstep service check` names the service. Let the rollout finish, run `lockstep service rollout -now NAME`, or destroy that version.';
+  'A rollout keeps an exposed version on the hosts of a service, or a host cannot deliver the new one. `lockstep service check` names the service. Correct what it reports. Then let the rollout finish, run `lockstep service rollout -now NAME`, or destroy that version.';
 
 /** Selects the items of secrets of which a rollout retains an exposed version. A dismissal covers only later versions. */
 export async function filterRetainedItems(
@@ -16,17 +16,18 @@ export async function filterRetainedItems(
   items: readonly ContainmentItem[],
   nowMs: number,
 ): Promise<ReadonlySet<ContainmentItem>> {
-  const toKey = ({ mount, name }: Pick<RevisionSecret, 'mount' | 'name'>): string => `${mount} ${name}`;
   const secrets = items.filter(({ kind, mount }) => kind === 'secret' && findItemMount(runtime, mount)?.engine === kv);
-  const byKey = Map.groupBy(secrets, ({ mount, name }) =>
-    toKey({ mount, name: kv.inventory?.secrets?.followMoves(getScanState(runtime, MountId(mount)), name) ?? name }),
-  );
+  const getPath = ({ mount, name }: ContainmentItem): string => {
+    const moved = kv.inventory?.secrets?.followMoves(getScanState(runtime, MountId(mount)), name);
+    return `${findItemMount(runtime, mount)?.path}${moved ?? name}`;
+  };
   const retained = new Set<ContainmentItem>();
-  for (const id of new Set(secrets.map(({ namespace }) => namespace))) {
+  for (const [id, own] of Map.groupBy(secrets, ({ namespace }) => namespace)) {
     const scope = findScope(runtime, NamespaceId(id));
     if (scope === undefined) continue;
-    for (const { secret } of await runtime.features.listRetainedSecrets(scope, nowMs, (one) => byKey.has(toKey(one))))
-      for (const item of byKey.get(toKey(secret)) ?? []) if (isExposed(runtime, item, secret)) retained.add(item);
+    const byPath = Map.groupBy(own, getPath);
+    for (const { secret } of await runtime.features.listRetainedSecrets(scope, nowMs, new Set(byPath.keys())))
+      for (const item of byPath.get(secret.path) ?? []) if (isExposed(runtime, item, secret)) retained.add(item);
   }
   return retained;
 }

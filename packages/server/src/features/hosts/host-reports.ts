@@ -3,12 +3,25 @@ import type { IdentityFact, StoredHost } from '@lockstep/auth/identity/facts.gen
 import { readHost, readHostReportJson } from '@lockstep/auth/identity/hosts/records';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, integerField, objectListField, refuseNulls, textField } from '@lockstep/contract/fields';
+import {
+  booleanField,
+  integerField,
+  listField,
+  objectListField,
+  refuseNulls,
+  textField,
+} from '@lockstep/contract/fields';
 import type { HostReport } from '@lockstep/contract/service-reports';
 import { findValidToken } from '../../request/authenticate.ts';
 import type { TokenVerifier } from '../../request/runtime-interfaces.ts';
 import { getStore } from '../containment/store.ts';
-import { contactResolutionMs, reportedErrorsMax, reportRate, servicesPerReportMax } from './limits.ts';
+import {
+  contactResolutionMs,
+  reportedErrorsMax,
+  reportRate,
+  retainedVersionsMax,
+  servicesPerReportMax,
+} from './limits.ts';
 
 export const reportFields = refuseNulls({
   agent_version: textField({ description: 'Version of the agent', required: true, max: 64 }),
@@ -19,6 +32,10 @@ export const reportFields = refuseNulls({
       name: textField({ description: 'Name of the service', required: true, max: 64 }),
       version: integerField({ description: 'Version of the definition that the agent delivers', default: 0 }),
       revision: textField({ description: 'ID of the revision, if the agent takes part in rollouts', max: 16 }),
+      retained: listField({
+        description: 'KV versions in use after a failed delivery, as VERSION:PATH',
+        max: retainedVersionsMax.count,
+      }),
       ready: booleanField({ description: 'Whether all files are delivered', default: false }),
       error: textField({ description: "The agent's last error", default: '' }),
     },
@@ -72,12 +89,18 @@ export function storeReport(call: Call, stored: StoredHost, report: HostReport):
 function sanitizeReport({ agent_version: agentVersion, services }: HostReport): HostReport {
   const toName = (text: string): string => text.replaceAll(/[^\w.+-]/g, '?');
   const shown = new Set(services.filter(({ error }) => error !== '').slice(0, reportedErrorsMax.count));
+  let retainedLength = 0;
+  const limitRetained = (retained: readonly string[]): readonly string[] => {
+    retainedLength += JSON.stringify(retained).length;
+    return retainedLength > retainedVersionsMax.length ? ['*'] : retained.map(toPrintable);
+  };
   return {
     agent_version: toName(agentVersion),
     services: services.map((service) => ({
       name: toName(service.name),
       version: service.version,
       revision: service.revision && toName(service.revision),
+      retained: service.retained && limitRetained(service.retained),
       ready: service.ready,
       error: shown.has(service) ? toPrintable(service.error) : service.error && 'see lockstep agent status',
     })),

@@ -17,5 +17,7 @@ export const hostSilenceMs: number = 12 * 60_000;
 export const reportRate = { intervalMs: 30_000, burst: 10 } as const;
 /** Maximum services in a report. A host group has no more. */
 export const servicesPerReportMax = 256;
+/** Maximum retained versions of a service in a report, and their total length in it. Beyond that length, all count as retained. */
+export const retainedVersionsMax = { count: 1_024, length: 4_096 } as const;
 /** A report keeps this many errors, each shortened to `length` characters. Later ones are replaced by a fixed text. */
 export const reportedErrorsMax = { count: 16, length: 400 } as const;

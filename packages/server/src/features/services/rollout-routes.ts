@@ -1,4 +1,5 @@
 // The routes of `sys/services/NAME/rollout`. docs/design/rollouts.md explains the protocol.
+import type { StoredHost } from '@lockstep/auth/identity/facts.generated';
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import type { EngineEvent } from '@lockstep/contract/engine-event';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -46,7 +47,11 @@ export function createRolloutRoutes(runtime: Runtime): readonly Route<ServiceFac
       operation: 'read',
       summary: "Report how far a service's latest change has spread among its hosts",
       fields: { name: nameField },
-      revalidate: (call, { name }) => ({ etag: openAsHost(runtime, call, name).rollout.entityTag }),
+      revalidate: (call, { name }) => {
+        const { rollout } = openAsHost(runtime, call, name);
+        // Until a host's request stores a revision, the next change would count as the first.
+        return { etag: rollout.isUsed ? rollout.entityTag : 'W/"unused"' };
+      },
       handle: (call, { name }) =>
         runtime.withoutTracking(async () => {
           requireServiceCapability(runtime, call, name, 'read');
@@ -80,11 +85,11 @@ async function assignRevision(
   request: RolloutRequest,
 ): Promise<Decision<ServiceFact>> {
   const { host, rollout } = openAsHost(runtime, call, name);
-  const countHosts = async (): Promise<number> => {
+  const listGroups = async (): Promise<readonly string[]> => {
     const { items } = await runtime.withoutTracking(() => listGroupHosts(createServiceContext(runtime, call, name)));
-    return Math.max(1, listParticipants(items).filter(({ state }) => state === 'enrolled').length);
+    return listParticipants(items).flatMap(({ state, group }) => (state === 'enrolled' ? group : []));
   };
-  const assignment = await rollout.assign(host, { ...request, error: toPrintable(request.error) }, countHosts);
+  const assignment = await rollout.assign(host, { ...request, error: toPrintable(request.error) }, listGroups);
   const events = rollout.hasEndedRound ? [buildEvent(name)] : [];
   return { facts: rollout.listFacts(), events, reply: { data: formatAssignment(rollout, assignment) } };
 }
@@ -107,7 +112,11 @@ async function skipSlots(runtime: Runtime, call: Call, name: string): Promise<De
 }
 
 /** The error is the same whether or not the service exists. It is no denial, which would make an agent check its token. */
-function openAsHost(runtime: Runtime, call: Call, name: string): { readonly host: string; readonly rollout: Rollout } {
+function openAsHost(
+  runtime: Runtime,
+  call: Call,
+  name: string,
+): { readonly host: StoredHost; readonly rollout: Rollout } {
   const scope = getCallScope(call);
   const host = findCallingHost(runtime, call, getScanState(runtime, scope.mounts.identity));
   const service = readService(runtime, scope, name);
@@ -117,7 +126,7 @@ function openAsHost(runtime: Runtime, call: Call, name: string): { readonly host
       'failed-precondition',
       `the token is not that of a host on which the service "${name}" may run; to skip the slots, set "now"`,
     );
-  return { host: host.name, rollout: new Rollout({ runtime, scope, nowMs: call.now }, service) };
+  return { host, rollout: new Rollout({ runtime, scope, nowMs: call.now }, service) };
 }
 
 function requireServiceCapability(runtime: Runtime, call: Call, name: string, capability: 'read' | 'update'): void {

@@ -35,6 +35,7 @@ import { type Authorship, checkAuthors, recordAuthor, replaceContainedAuthors } 
 import { deleteUneditedEntities, requireUneditedEntities } from './service-entity.ts';
 import { createMountFinder } from '../../request/mount-finder.ts';
 import { listKvRequirements } from '@lockstep/service/required-fields';
+import { Rollout } from './rollouts/rollout.ts';
 import { findRequestViolation } from './allowed-requests.ts';
 
 /**
@@ -124,6 +125,14 @@ export async function confirmService(
   const revocations = isSuspended(runtime, requests.scope.id, service) ? [buildRevocation(runtime, call, service)] : [];
   // The caller has reviewed only this version, so no host may keep an earlier one.
   const revisions = readRevisions(call.state, name).filter((revision) => revision.version === version);
+  const { newest } = new Rollout({ runtime, scope: requests.scope, nowMs: call.now }, service);
+  if (newest.haltedHost !== '' && !revisions.some(({ isGood }) => isGood))
+    throw new ServiceError(
+      name,
+      [],
+      `has a halted rollout, which a confirmation would deliver to all hosts; first correct the change, or run lockstep service rollout -now ${name}`,
+      'failed-precondition',
+    );
   return {
     facts: [
       { type: 'serviceWritten', ...service, ...authorship },

@@ -76,16 +76,16 @@ export async function reportPath(context: ReportContext, located: LocatedPath): 
   };
 }
 
-/** Returns a test for the hosts that a rollout keeps at an earlier version. One that failed has also read the current one. */
+/** Returns a test for the hosts that keep an earlier version. One that failed has also read the current one. */
 async function createRolloutTest(
   { runtime, call }: ReportContext,
   { scope, path }: LocatedPath,
 ): Promise<(use: Use) => boolean> {
-  const { mount, name } = resolveKvPath(runtime, scope, path).secret ?? {};
+  const { secret } = resolveKvPath(runtime, scope, path);
   const retained = await runtime.features.listRetainedSecrets(
     scope,
     call.now,
-    (one) => one.mount === mount?.id && one.name === name,
+    new Set(secret && [secret.mount.path + secret.name]),
   );
   const waiting = new Set(
     retained.flatMap(({ service, hostEntityIds }) => hostEntityIds.map((id) => `${getServiceRoleName(service)} ${id}`)),

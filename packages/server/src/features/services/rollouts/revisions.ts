@@ -76,6 +76,29 @@ export function isReadable(context: RolloutContext, { needs, secrets }: Revision
   );
 }
 
+/**
+ * Returns `good` with the latest versions of only its withdrawn secrets, so that other changes still need a trial. Returns undefined
+ * if there is no other change, or if hosts could not obtain the result.
+ */
+export function replaceWithdrawn(context: RolloutContext, good: Revision, newest: Revision): Revision | undefined {
+  const secrets = good.secrets.map((secret) => {
+    const latest = newest.secrets.find(({ path }) => path === secret.path);
+    return latest !== undefined && classifySecret(context, secret) === 'withdrawn' ? latest : secret;
+  });
+  const isNewest = good.version === newest.version && secrets.every((one) => classifySecret(context, one) === 'latest');
+  const repaired = { ...good, id: computeDigest([good.id, secrets]), secrets, haltedHost: '', haltReason: '' };
+  return !isNewest && good.deliveryJson !== '' && isReadable(context, repaired, newest) ? repaired : undefined;
+}
+
+/** Returns a version of the secret at `path`, unless it is the latest. A version that the state lacks has no write time. */
+export function findEarlierVersion(context: RolloutContext, path: string, version: number): RevisionSecret | undefined {
+  const mount = createMountFinder(context.runtime, context.scope).findMount(path);
+  const latest = mount && findLatestVersion(context, { path, mount: mount.path });
+  if (latest === undefined || latest.version === version) return undefined;
+  const found = listVersions(context, latest.mount, latest.name).find((one) => one.version === version);
+  return { ...latest, version, writtenMs: found?.writtenMs ?? 0 };
+}
+
 export const getApiPath = ({ path, name }: RevisionSecret): string => `${path.slice(0, -name.length)}data/${name}`;
 
 function listVersions(

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { StoredHost } from '@lockstep/auth/identity/facts.generated';
 import { readHost } from '@lockstep/auth/identity/hosts/records';
 import type { RolloutRequest } from '@lockstep/contract/rollout-reports';
 import { listPlaceGroups } from '@lockstep/contract/service-place';
@@ -19,8 +20,12 @@ import {
   computeDigest,
   isReadable,
   isWithdrawn,
+  replaceWithdrawn,
   type RolloutContext,
 } from './revisions.ts';
+
+/** Returns the group of each host that takes part. */
+type ListGroups = () => Promise<readonly string[]>;
 
 export interface Assignment {
   readonly revision: Revision;
@@ -57,8 +62,7 @@ export class Rollout {
     // The test reads several records, so it stops at the first host that is still at work.
     if (!this.updating.some((host) => this.#isEnrolled(host))) this.#progress = { ...this.#progress, slots: [] };
     const good = this.#revisions.findLast(({ isGood }) => isGood);
-    if (good === undefined || good.deliveryJson === '' || isWithdrawn(context, good))
-      this.#append({ ...this.#built, isGood: true, hasPassed: true });
+    if (good === undefined || good.deliveryJson === '' || isWithdrawn(context, good)) this.#replaceGood(good);
   }
 
   /** Whether a host has ever asked for an assignment. */
@@ -91,13 +95,14 @@ export class Rollout {
       [id, haltedHost],
       secrets.map((secret) => classifySecret(this.context, secret)),
     ]);
-    return `W/"${computeDigest([this.#built.id, this.#hasFreeSlot(), states])}"`;
+    const free = this.#groups.filter((group) => this.#hasFreeSlot(group));
+    return `W/"${computeDigest([this.#built.id, free, states])}"`;
   }
 
   /** Whether this request has ended a round of slots, so that an event should wake the waiting hosts. */
   get hasEndedRound(): boolean {
     const { slots, passedCount, hostCount } = this.#progress;
-    if (slots.length > 0 || this.#stored.progress.slots.length === 0 || !this.#hasFreeSlot()) return false;
+    if (slots.length > 0 || this.#stored.progress.slots.length === 0 || this.newest.haltedHost !== '') return false;
     return Math.max(passedCount, hostCount) <= announcedRoundsMax * this.#countSlots();
   }
 
@@ -110,18 +115,22 @@ export class Rollout {
   /**
    * Records a host's result, and decides what it delivers.
    *
-   * @param countHosts - Counts the hosts that take part. It is called once for each revision.
+   * @param listGroups - Called once for each revision and host group.
    */
-  async assign(host: string, request: RolloutRequest, countHosts: () => Promise<number>): Promise<Assignment> {
+  async assign(
+    { name: host, group }: StoredHost,
+    request: RolloutRequest,
+    listGroups: ListGroups,
+  ): Promise<Assignment> {
     const isInTrial = this.updating.includes(host) && request.trial === this.#last.id;
     if (isInTrial && request.result === 'running' && !isWithdrawn(this.context, this.#last))
       return { revision: this.#last, isTrial: true };
     if (isInTrial && request.result === 'failed') this.#halt(host, request.error);
-    if (isInTrial && request.result === 'passed') await this.#pass(countHosts);
+    if (isInTrial && request.result === 'passed') await this.#pass(group, listGroups);
     const isBusy = request.trial !== '' && request.result !== 'passed';
     const held = this.#findHeld(request.revision);
     const needsTrial = held !== undefined && !isBusy && (held.id !== this.#built.id || !this.newest.hasPassed);
-    if (needsTrial && this.#takeSlot(host)) return { revision: this.#last, isTrial: true };
+    if (needsTrial && this.#takeSlot(host, group)) return { revision: this.#last, isTrial: true };
     if (!isBusy) this.#release(host);
     return { revision: held ?? this.starting, isTrial: false };
   }
@@ -141,6 +150,17 @@ export class Rollout {
     return this.#revisions.at(-1) ?? this.#built;
   }
 
+  get #groups(): readonly string[] {
+    return listPlaceGroups(this.service.definition.runs_on);
+  }
+
+  #replaceGood(good: Revision | undefined): void {
+    const repaired = good && replaceWithdrawn(this.context, good, this.#built);
+    if (repaired === undefined) return this.#append({ ...this.#built, isGood: true, hasPassed: true });
+    if (good === this.#last) this.#progress = rolloutProgressCodec.initial;
+    this.#revisions = this.#revisions.map((one) => (one === good ? repaired : one));
+  }
+
   /** Returns the revision with this ID, if a host may keep it. */
   #findHeld(id: string): Revision | undefined {
     if (id === this.#built.id && this.newest.haltedHost === '') return this.newest;
@@ -148,25 +168,32 @@ export class Rollout {
     return found === undefined || isWithdrawn(this.context, found) ? undefined : found;
   }
 
-  #takeSlot(host: string): boolean {
+  #takeSlot(host: string, group: string): boolean {
     const isCurrent = this.#last.id === this.#built.id;
     // The host has lost a response, or has restarted. Its time limit stays the same.
     if (isCurrent && this.#last.haltedHost === '' && this.updating.includes(host)) return true;
     this.#release(host);
-    if (!this.#hasFreeSlot()) return false;
+    if (!this.#hasFreeSlot(group)) return false;
     if (!isCurrent) this.#append(this.#built);
-    this.#progress = { ...this.#progress, slots: [...this.#progress.slots, { host, takenMs: this.context.nowMs }] };
+    this.#progress = {
+      ...this.#progress,
+      slots: [...this.#progress.slots, { host, group, takenMs: this.context.nowMs }],
+    };
     return true;
   }
 
-  #hasFreeSlot(): boolean {
+  /** Groups can run different programs, so a pass in one says little about another. */
+  #hasFreeSlot(group: string): boolean {
+    const passed = this.#progress.groups.find(({ name }) => name === group);
+    const taken = this.#progress.slots.filter((slot) => slot.group === group).length;
+    if (this.#groups.length > 1 && taken >= (passed ? this.#countSlots(passed.hostCount) : 1)) return false;
     const { haltedHost, hasPassed } = this.newest;
     return haltedHost === '' && this.#progress.slots.length < (hasPassed ? this.#countSlots() : 1);
   }
 
-  #countSlots(): number {
+  #countSlots(hostCount = this.#progress.hostCount): number {
     const limit = this.service.definition.rollout?.max_parallel ?? maxParallelDefault;
-    const count = limit.endsWith('%') ? (Number.parseInt(limit) * this.#progress.hostCount) / 100 : Number(limit);
+    const count = limit.endsWith('%') ? (Number.parseInt(limit) * hostCount) / 100 : Number(limit);
     return Math.min(slotsMax, Math.max(1, Math.ceil(count)));
   }
 
@@ -174,9 +201,14 @@ export class Rollout {
     this.#progress = { ...this.#progress, slots: this.#progress.slots.filter((slot) => slot.host !== host) };
   }
 
-  async #pass(countHosts: () => Promise<number>): Promise<void> {
-    const { passedCount, hostCount } = this.#progress;
-    this.#progress = { ...this.#progress, passedCount: passedCount + 1, hostCount: hostCount || (await countHosts()) };
+  async #pass(group: string, listGroups: ListGroups): Promise<void> {
+    const { passedCount, hostCount, groups } = this.#progress;
+    this.#progress = { ...this.#progress, passedCount: passedCount + 1 };
+    if (!groups.some(({ name }) => name === group)) {
+      const all = await listGroups();
+      const passed = { name: group, hostCount: all.filter((one) => one === group).length };
+      this.#progress = { ...this.#progress, hostCount: hostCount || all.length || 1, groups: [...groups, passed] };
+    }
     if (this.#last.haltedHost === '') this.#updateLast({ hasPassed: true, isGood: true });
   }
 
@@ -207,7 +239,8 @@ export class Rollout {
   #isEnrolled(name: string): boolean {
     const { runtime, scope } = this.context;
     const host = readHost(getScanState(runtime, scope.mounts.identity), name);
-    const groups = listPlaceGroups(this.service.definition.runs_on);
-    return host !== undefined && groups.includes(host.group) && readHostState(runtime, scope, host) === 'enrolled';
+    return (
+      host !== undefined && this.#groups.includes(host.group) && readHostState(runtime, scope, host) === 'enrolled'
+    );
   }
 }
