@@ -126,8 +126,7 @@ export class BackwardCompatibilityScenario {
       'pki/issue',
       [...crlSigningScenarioFacts, ...services.serviceCertificateFacts].map((fact) => pkiFacts.encode(fact)),
     );
-    await this.#recordFacts({ facts: issuanceLimitScenarioFacts });
-    await this.#recordFacts({ facts: usesScenarioFacts });
+    for (const facts of [issuanceLimitScenarioFacts, usesScenarioFacts]) await this.#recordFacts({ facts });
     await this.#recordFacts({
       facts: [...containmentScenarioFacts, ...hostScenarioFacts, ...accessGrantScenarioFacts],
     });
