@@ -50,6 +50,11 @@ export function aliasField<T>(aliasOf: string, spec: FieldSpec<T>): FieldSpec<T>
   return { ...spec, aliasOf };
 }
 
+/** Declares a field whose value sets or resets all other fields. See `FieldSpec.replacesOthers`. */
+export function replacingField<T>(spec: FieldSpec<T>): FieldSpec<T> {
+  return { ...spec, replacesOthers: true };
+}
+
 /** Declares a string that the handler splits at commas. */
 export function commaSeparatedField<T>(spec: FieldSpec<T>): FieldSpec<T> {
   return { ...spec, isCommaSeparated: true };

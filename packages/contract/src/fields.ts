@@ -34,6 +34,8 @@ export interface FieldSpec<T> extends FieldHints {
   readonly keepsSpelling?: boolean;
   /** Name of the field for which this field is an alias. A policy's constraints on either name apply to both. */
   readonly aliasOf?: string;
+  /** If true, a value sets or resets all other fields. A rule that constrains one of them must allow this field by name. */
+  readonly replacesOthers?: boolean;
   /** A string that the handler splits at commas. The ACL checks each element. */
   readonly isCommaSeparated?: boolean;
   /**

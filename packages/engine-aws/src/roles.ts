@@ -1,4 +1,4 @@
-import { aliasField } from '@lockstep/contract/canonical';
+import { aliasField, replacingField } from '@lockstep/contract/canonical';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import {
@@ -29,6 +29,7 @@ const credentialType = textField({
 });
 const credentialTypeField: FieldSpec<string | undefined> = {
   ...credentialType,
+  isCommaSeparated: true,
   parse: (field, raw) => {
     // An import and a cluster file write what they have read.
     if (raw === pathSelectedType) return raw;
@@ -62,17 +63,21 @@ export const roleFields = {
   external_id: textField({ description: "External ID that the IAM role's trust policy requires" }),
   policy: aliasField(
     'policy_document',
+    replacingField(
+      textField({
+        description: 'Legacy: inline policy of IAM users at creds/ and federation tokens at sts/',
+        max: policyDocumentLengthMax,
+        display: 'hidden',
+      }),
+    ),
+  ),
+  arn: replacingField(
     textField({
-      description: 'Legacy: inline policy of IAM users at creds/ and federation tokens at sts/',
-      max: policyDocumentLengthMax,
+      description: 'Legacy: a managed policy of IAM users, or an IAM role to assume',
+      max: arnLengthMax,
       display: 'hidden',
     }),
   ),
-  arn: textField({
-    description: 'Legacy: a managed policy of IAM users, or an IAM role to assume',
-    max: arnLengthMax,
-    display: 'hidden',
-  }),
   set_source_identity: refuseNull(
     booleanField({
       description: "Name the session and its source identity after the caller's entity; needs sts:SetSourceIdentity",

@@ -67,6 +67,21 @@ export function findViolationInNormalizedParameters(
     const values = found.values.filter((value) => value.name === name || !allowed.has(value.name));
     if (!isAllowed({ ...found, values }, listed)) return `the value of the parameter "${name}" is not allowed`;
   }
+  return findReplacedParameter(constraints, given.parameters, fields);
+}
+
+/** Describes a constrained parameter that the request would set through a field with `replacesOthers`. */
+function findReplacedParameter(
+  { allowed, denied }: RuleConstraints,
+  parameters: Parameters,
+  fields: Fields,
+): string | undefined {
+  const isConstrained = (name: string): boolean => denied.has(name) || (allowed.get(name)?.length ?? 0) > 0;
+  for (const [name, spec] of Object.entries(fields)) {
+    if (spec.replacesOthers !== true || allowed.has(name) || (parameters[name] ?? '') === '') continue;
+    const other = Object.keys(fields).find((one) => fields[one]?.replacesOthers !== true && isConstrained(one));
+    if (other !== undefined) return `the parameter "${name}" would replace the constrained parameter "${other}"`;
+  }
   return undefined;
 }
 
