@@ -67,6 +67,12 @@ describe('CORS', () => {
     expect([preflight, read].map(getAllowedOrigin)).toEqual([expected, expected]);
     expect(preflight.ok).toBe(expected !== null);
   });
+
+  test("a preflight cannot read a secret whose path looks like a provider's", async () => {
+    await root.ask(`kv/${provider}/.well-known/openid-configuration`, { password: 'hunter2' });
+    const headers = { authorization: `Bearer ${root.token}` };
+    expect((await fetch(`${node.http}/v1/kv/${provider}/token`, { method: 'OPTIONS', headers })).status).toBe(403);
+  });
 });
 
 describe('a repeated refresh', () => {
@@ -108,6 +114,13 @@ describe('a repeated refresh', () => {
     ];
     expect(responses.map(getOutcome)).toEqual(['invalid_grant', 'invalid_scope', 200]);
     await root.ask('identity/entity/name/bob', { disabled: true });
+    expect(getOutcome(await app.refresh(tokens))).toBe('invalid_grant');
+  });
+
+  test('ends with a containment', async () => {
+    const tokens = await app.logIn(await root.hire('eve'));
+    expect(getOutcome(await app.refresh(tokens))).toBe(200);
+    await root.contain('eve', { reason: 'stolen' });
     expect(getOutcome(await app.refresh(tokens))).toBe('invalid_grant');
   });
 

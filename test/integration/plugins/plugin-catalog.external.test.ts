@@ -39,7 +39,7 @@ describe('a registration without a type', () => {
     expect(await node.data('GET', `sys/plugins/catalog/${type}/${name}`)).toMatchObject(entry);
   });
 
-  it('starts nothing without sudo, against a deny of one type, or with a wrong hash', async () => {
+  it('starts nothing without sudo, in a namespace, against a deny of one type, or with a wrong hash', async () => {
     const plugin = await directory.register(node, 'guarded');
     const [path, body] = ['sys/plugins/catalog/other', { command: 'guarded', sha256: plugin.file.sha256 }];
     for (const policy of [
@@ -49,6 +49,8 @@ describe('a registration without a type', () => {
       expect((await node.call('PUT', path, { body, token: await createToken(node, policy) })).status).toBe(403);
     await expect(node.data('PUT', path, { ...body, sha256: '0'.repeat(64) })).rejects.toThrow('has the SHA-256');
     await expect(node.data('PUT', 'sys/plugins/catalog/secret', body)).rejects.toThrow('missing plugin name');
+    await node.data('POST', 'sys/namespaces/tenant', {});
+    await expect(node.data('PUT', `tenant/${path}`, body)).rejects.toThrow('namespace');
     expect(plugin.listEvents()).toEqual([]);
     plugin.failAt('setup');
     await expect(node.data('PUT', path, body)).rejects.toThrow(/400.*cannot detect the type/);

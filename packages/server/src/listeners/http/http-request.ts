@@ -55,7 +55,9 @@ export function parseRequestHead(request: IncomingMessage, origin: RequestOrigin
   const getChain = (): readonly Uint8Array[] =>
     origin.forwardedChain ?? getClientCertificateChain(getNetworkSocket(request));
   const token = parseClientToken(header(request, 'x-vault-token'), request.headers.authorization);
-  const session = parseConsoleSession(request.headers, { path, token });
+  // A preflight has no credentials, and a proxy may pass it on unchecked.
+  const session =
+    request.method === 'OPTIONS' ? { token: undefined } : parseConsoleSession(request.headers, { path, token });
   return {
     known: {
       operation,
