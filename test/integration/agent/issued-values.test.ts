@@ -19,6 +19,7 @@ beforeAll(async () => {
     ttl: '1h',
   });
   await cluster.write('my-transit/keys/app');
+  await cluster.write('pki/roles/unstored', { allow_any_name: true, key_type: 'ec', ttl: '1h', no_store: true });
   await cluster.write('spiffe/role/fixed', { template: '/fixed', jwt_ttl: '1h' });
   await cluster.write('auth/approle/role/hour', { secret_id_ttl: '1h' });
   await cluster.write('identity/oidc/key/web', { allowed_client_ids: '*', algorithm: 'ES256' });
@@ -109,6 +110,7 @@ test.each<[string, JsonObject]>([
   ['my-ssh/issue/host', { ...host, key_type: 'rsa', key_bits: '2048' }],
   ['spiffe/role/fixed/mintjwt', { audience: 'a' }],
   ['pki/issue/web', { common_name: 'a.test', key_type: 'ec' }],
+  ['pki/issue/unstored', { common_name: 'a.test' }],
   ['auth/approle/role/hour/secret-id', {}],
 ])('replaces the result of %s with %j after about half of its hour', async (path, parameters) => {
   const { source, timer } = await open(path, parameters);
@@ -153,4 +155,61 @@ test("lets a pod write only the keys of a role's credentials", () => {
   expect(parse('from: aws/sts/a, ttl: 12h')).toMatchObject({ files: [{ sources: [{ parameters: { ttl: '12h' } }] }] });
   expect(() => parse('from: aws/sts/a, parameters: {}')).toThrow("only in an agent's configuration");
   expect(() => parse('from: aws/roles/a, role_arn: a')).toThrow('does not apply');
+});
+
+test('reports the expiry of a value that it must not replace', async () => {
+  const errors: string[] = [];
+  const timer = { delayMs: 0, offsetMs: 0, fire: (): void => undefined };
+  const source = await openSource(cluster.admin, {
+    path: 'spiffe/role/fixed/mintjwt',
+    parameters: { audience: 'a' },
+    now: () => Date.now() + timer.offsetMs,
+    onError: ({ message }) => errors.push(message),
+    schedule: (delayMs, fire) => {
+      Object.assign(timer, { delayMs, fire });
+      return () => undefined;
+    },
+  });
+  onTestFinished(() => source.close({ revoke: false }));
+  const before = source.revealFields();
+  expect(timer.delayMs / 3_600_000).toBeCloseTo(1, 1);
+  timer.offsetMs = timer.delayMs + 1;
+  timer.fire();
+  await expect.poll(() => errors).toEqual([expect.stringMatching(/mintjwt.*expired/)]);
+  expect(source.revealFields()).toEqual(before);
+});
+
+test('leaves one lease if it must repeat a write', async () => {
+  await cluster.write('my-ssh/roles/otp', { key_type: 'otp', default_user: 'a', cidr_list: '127.0.0.0/8' });
+  const state = { writes: 0, fire: (): void => undefined };
+  const source = await openSource(cluster.admin, {
+    path: 'my-ssh/creds/otp',
+    parameters: { ip: '127.0.0.1' },
+    now: Date.now,
+    onChange: () => undefined,
+    onError: () => undefined,
+    checkFields: () => {
+      if ([2, 3].includes(++state.writes)) throw new Error('too large');
+    },
+    schedule: (_, fire) => {
+      state.fire = fire;
+      if ([2, 3].includes(state.writes)) setImmediate(fire);
+      return () => undefined;
+    },
+  });
+  onTestFinished(() => source.close({ revoke: false }));
+  await cluster.write('sys/leases/revoke', { lease_id: source.leaseId, sync: true });
+  state.fire();
+  await expect.poll(() => state.writes).toBe(4);
+  await expect
+    .poll(async () => (await cluster.node.data('GET', 'sys/leases/lookup/my-ssh/creds/otp?list=true'))['keys'])
+    .toHaveLength(1);
+});
+
+test("sends parameters with the workload's token, although its host may write to the path", async () => {
+  const machine = await Machine.create(cluster, 'shared', { token_policies: 'hosts,issued' });
+  onTestFinished(() => machine.stop());
+  const files = { a: { from: 'my-transit/encrypt/app', parameters: { plaintext: 'YQ==' }, field: 'ciphertext' } };
+  await machine.start({ orders: { spiffe: 'spiffe/role/hosts', files } });
+  await machine.waitFor(() => /the token needs.*update.*my-transit/.test(machine.logged.join()));
 });

@@ -143,7 +143,9 @@ export class RunSession {
     const { restart, now, onEnd } = this.#options;
     // This throws during an outage.
     let reason = await this.#checkToken(sources);
-    const doubtful = [...sources].filter(([path]) => this.#refusedPaths.has(path));
+    const doubtful = [...sources].filter(
+      ([path, { leaseId }]) => leaseId !== undefined && this.#refusedPaths.has(path),
+    );
     // The source may replace its lease during the lookup.
     for (const [path, source] of doubtful)
       if (reason === undefined && (await source.hasLeaseEnded()) && this.#refusedPaths.has(path))

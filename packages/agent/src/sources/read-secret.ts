@@ -104,6 +104,7 @@ export async function writeSource(
   client: Requester,
   location: SecretLocation,
   data: JsonObject,
+  idempotencyKey: string,
 ): Promise<SecretResponse> {
   const { path, mountType, kvMount } = location;
   if ((mountType ?? kvMount) === undefined) {
@@ -112,7 +113,9 @@ export async function writeSource(
   }
   if (isStored(location) || /^(ns_)?(system|identity)$/.test(mountType ?? ''))
     throw refuse('this source takes no parameters, because a write would change it');
-  const response = await requireApplied(client, { operation: 'write', path, data }, {});
+  // With the key, the server revokes the lease of an earlier attempt. It can refuse a repeated key for a secret without a lease.
+  const options = /\/(creds|sts)\/[^/]+$/.test(path) ? { idempotencyKey } : {};
+  const response = await requireApplied(client, { operation: 'write', path, data }, options);
   const fields = mountType === 'aws' ? toAwsFields(response.data) : response.data;
   return { fields, lease: response.lease, rotationDelayMs: undefined };
 }

@@ -42,7 +42,7 @@ export interface SourceOptions extends BackgroundOptions {
   readonly now: () => number;
   /**
    * Called after the fields have changed, but not for the first ones. Without it, the fields never change: the source
-   * only renews its lease, and reports to `onError` when that is no longer possible.
+   * only renews its lease, and reports to `onError` when that is no longer possible or a value without a lease has expired.
    */
   readonly onChange?: (() => unknown) | undefined;
   /** Called after each later read or renewal that succeeds, also if nothing has changed. It must not throw. */
@@ -97,11 +97,11 @@ type Value =
 
 /** A source's background work. */
 type Activity =
-  /** The source is opening or closed, or its fields never change and have no lease. */
+  /** The source is opening or closed, or its fields never change and do not expire. */
   | { readonly kind: 'idle' }
   /** The source renews or replaces its lease, or reads the secret again. */
   | { readonly kind: 'following'; readonly loop: RefreshLoop; readonly stopWatching: () => void }
-  /** The fields must not change, so the source only renews its lease. It is `expiring` once it has reported the lease's end. */
+  /** The fields must not change, so the source only renews its lease. It is `expiring` once their end is known. */
   | { readonly kind: 'extending' | 'expiring'; readonly loop: RefreshLoop };
 
 /** The current fields of one secret. Create it with {@link openSource}. Its timers do not keep the process alive. */
@@ -217,7 +217,7 @@ export class Source {
       throw error;
     });
     const isLeased = this.#value.kind === 'leased';
-    if (onChange === undefined && !isLeased) return;
+    if (onChange === undefined && !isLeased) return this.#reportExpiryLater();
     const action = isLeased ? `renew the lease from ${path}` : `read ${path}`;
     const run = (stopped: AbortSignal): Promise<number> => this.#refreshAndNotify(stopped);
     const task = { action, onError, schedule, run, getRemainingMs: () => (this.expiresAtMs ?? 0) - now() };
@@ -226,6 +226,19 @@ export class Source {
       (isLeased || this.validity ? undefined : changes?.(this.#location?.apiPath ?? path, this.#wake)) ??
       (() => undefined);
     this.#activity = onChange === undefined ? { kind: 'extending', loop } : { kind: 'following', loop, stopWatching };
+  }
+
+  #reportExpiryLater(): void {
+    const { path, now, schedule } = this.#options;
+    const { expiresAtMs } = this;
+    if (expiresAtMs === undefined) return;
+    const action = `extend the value from ${path}`;
+    const run = async (): Promise<number> => {
+      if (expiresAtMs > now()) return expiresAtMs - now();
+      reportError(this.#options, action, `it has no lease, and expired at ${new Date(expiresAtMs).toISOString()}`);
+      return Infinity;
+    };
+    this.#activity = { kind: 'expiring', loop: new RefreshLoop({ action, schedule, run }, expiresAtMs - now()) };
   }
 
   async #refreshAndNotify(signal: AbortSignal): Promise<number> {
@@ -360,7 +373,7 @@ export class Source {
     const read = path.endsWith('/') ? readFolder : readSecret;
     const response = await (parameters === undefined
       ? read(this.#client, location, { idempotencyKey: this.#idempotencyKey, signal, folderCount, query })
-      : writeSource(this.#client, location, parameters));
+      : writeSource(this.#client, location, parameters, this.#idempotencyKey));
     const { fields, lease, version, etag, rotationDelayMs = Infinity } = response;
     this.#options.checkFields?.(fields);
     [this.#location, this.#idempotencyKey] = [location, randomUUID()];

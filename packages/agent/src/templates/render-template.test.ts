@@ -205,6 +205,7 @@ describe('limits', () => {
     ['a text in which every character needs an escape', '{% assign b = s.long | properties %}'],
     ['repeated filters', loop('{% assign b = s.long | properties %}')],
     ['a replacement that multiplies a text', '{{ s.long | replace: "=", s.long }}'],
+    ['a text in which every character is decoded', '{% assign b = s.long | url_decode %}'],
     ['a long separator', '{{ s.list | join: s.long }}'],
     ['the removal of a long text', `{{ s.long | remove_last: "${'='.repeat(3_000)}a" }}`],
     ['indentation', loop('{% assign b = s.lines | indent: 32 %}')],

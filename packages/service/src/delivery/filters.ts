@@ -78,6 +78,7 @@ export const escapingFilters: ReadonlySet<string> = new Set([
   'yaml',
   'properties',
   'url_encode',
+  'url_decode',
   'shell',
   'indent',
   'escape',
