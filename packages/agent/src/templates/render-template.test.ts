@@ -104,6 +104,8 @@ describe('rendering', () => {
     ['a {{ s.empty | shell }} b', "a '' b"],
     ['<p>{{ "a&b<c" | escape }}</p>', '<p>a&amp;b&lt;c</p>'],
     [`{{ "'>" | append: '"' | escape }}`, '&#39;&gt;&quot;'],
+    // A parser turns these characters into spaces in an attribute (XML 1.0, section 3.3.3).
+    ['{{ "a\\tb\\r\\n" | escape }}', 'a&#9;b&#13;&#10;'],
     // RFC 4648, section 10.
     ['{{ "fooba" | base64_encode }} {{ "Zm9v\\nYg==\\n" | base64_decode | json }}', 'Zm9vYmE= "foob"'],
   ])('renders %s', (text, expected) => {

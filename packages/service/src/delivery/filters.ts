@@ -31,7 +31,7 @@ export const filters: ReadonlyMap<string, Filter> = new Map<string, Filter>([
   ['lstrip', (value) => toText(value).trimStart()],
   ['rstrip', (value) => toText(value).trimEnd()],
   ['strip_newlines', (value) => toText(value).replace(/[\r\n]+/g, '')],
-  ['escape', (value) => toText(value).replace(/[&<>"']/g, escapeForXml)],
+  ['escape', (value) => toText(value).replace(/[&<>"'\t\n\r]/g, escapeForXml)],
   ['escape_once', (value) => toText(value).replace(/[<>"']|&(?!#?\w{1,32};)/g, escapeForXml)],
   ['url_decode', (value) => decodeURIComponent(toText(value).replaceAll('+', ' '))],
   ['append', (value, suffix) => toText(value) + toText(suffix)],
@@ -129,7 +129,7 @@ function truncate(text: string, length: number, ending: string): string {
 }
 
 const escapeForXml = (character: string): string =>
-  ({ '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' })[character] ?? '&#39;';
+  ({ '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' })[character] ?? `&#${character.codePointAt(0)};`;
 
 const toHex = (character: string, digits: number): string =>
   (character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(digits, '0');
