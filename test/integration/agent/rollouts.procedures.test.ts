@@ -89,9 +89,17 @@ it('stops a bad value at one host, and replaces a revoked account on every host 
   await put('halt', { key: 'one' });
   await declare('halt', { DB });
   const machines = await startHosts('halt', 3);
+  const listHeldBack = () =>
+    Promise.all(
+      machines.map(async ({ configFile }) =>
+        (await runLockstep(node, `agent status -config=${configFile}`)).out.includes('lockstep service rollout halt'),
+      ),
+    );
+  expect(await listHeldBack()).toEqual([false, false, false]);
   await put('halt', { key: 'bad' });
   await waitForHalt('halt');
   expect(listKeys(machines)).toEqual(['one', 'one', 'one']);
+  await expect.poll(listHeldBack).toEqual([true, true, true]);
   expect(await runLockstep(node, 'service rollout halt')).toMatchObject({
     code: 2,
     out: expect.stringMatching(/sh exited with status 1.*kv rollback -version=1 secret\/shop\/halt/s),
@@ -117,6 +125,7 @@ it('stops a bad value at one host, and replaces a revoked account on every host 
 
   expect(await runLockstep(node, 'service rollout -now halt')).toMatchObject({ code: 0 });
   await expect.poll(() => listKeys(machines)).toEqual(['bad', 'bad', 'bad']);
+  await expect.poll(listHeldBack).toEqual([false, false, false]);
 });
 
 it('follows a failed health check, a correction and a destroyed version without a poll', async () => {

@@ -54,6 +54,11 @@ export class HostRollout {
     this.health = createLoggedHealth(context.log, { workload: options.name, item: 'rollout' });
   }
 
+  /** Whether the last assignment kept the host from a change, or the change is still on trial. */
+  get hasPendingChange(): boolean {
+    return this.#assignment?.is_waiting === true;
+  }
+
   /** Returns to the settled revision if a trial has failed. That needs no request, so it also works during an outage. */
   async undoFailure(deliver: Deliver): Promise<void> {
     const trial = this.#trial;

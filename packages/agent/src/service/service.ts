@@ -120,7 +120,7 @@ class RunningService implements Workload {
     const { isReady = false, spiffeId, files = [], items = [] } = this.#running?.workload.status() ?? {};
     const { error, failures } = this.#health;
     const { definition, revision } = this.#running?.state ?? {};
-    const { health, settled } = this.#rollout ?? {};
+    const { health, settled, hasPendingChange } = this.#rollout ?? {};
     const rollout = health?.error
       ? [{ name: 'rollout', expiresMs: undefined, error: health.error, failures: health.failures }]
       : [];
@@ -136,6 +136,7 @@ class RunningService implements Workload {
         name: service,
         version: (revision?.definition ?? definition)?.version ?? 0,
         revision: settled?.id,
+        hasPendingChange,
         retained: this.#running?.workload.listRetained(),
         note,
       },

@@ -124,6 +124,8 @@ export interface WorkloadStatus {
     readonly version: number;
     /** The ID of its revision, if the host takes part in rollouts. */
     readonly revision?: string | undefined;
+    /** Whether a rollout is unfinished on this host, so that a `current` file may have earlier values. */
+    readonly hasPendingChange?: boolean | undefined;
     /** As in `HostServiceReport`. */
     readonly retained?: readonly string[] | undefined;
   };

@@ -193,7 +193,14 @@ function toJson({ items, workloads }: AgentStatus): JsonObject {
       directory: one.directory,
       ready: one.isReady,
       spiffe_id: one.spiffeId ?? null,
-      service: one.service === undefined ? null : { version: one.service.version, note: one.service.note ?? null },
+      service:
+        one.service === undefined
+          ? null
+          : {
+              version: one.service.version,
+              note: one.service.note ?? null,
+              has_pending_change: one.service.hasPendingChange === true,
+            },
       files: one.files.map(({ name, state, version, expiresMs }) => ({
         name,
         state,
@@ -234,9 +241,12 @@ function formatStatus({ items, workloads }: AgentStatus): string {
 
 function describeService({ service, items }: WorkloadStatus): readonly string[] {
   if (service === undefined) return [];
-  const { name, version, note } = service;
+  const { name, version, note, hasPendingChange } = service;
   const lines = [
     version === 0 ? 'no definition is in use' : `version ${version} of the definition is in use`,
+    ...(hasPendingChange === true
+      ? [`the latest change is waiting, on trial or halted; see lockstep service rollout ${name}`]
+      : []),
     ...(note === undefined ? [] : [note]),
     ...(items.some(({ error }) => error !== undefined)
       ? [`to find the cause of an error, run lockstep service check ${name}`]
