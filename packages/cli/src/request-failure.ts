@@ -35,6 +35,7 @@ export function buildRequestFailure(
           namespaceHint(subcode) ??
           principalHint(request, status) ??
           serviceHint(request, status, subcode) ??
+          explainedDenialHint(lines, subcode, settings) ??
           refusalHint({ status, code, subcode }, settings)),
     { status, subcode, field: field === '' ? undefined : field },
   );
@@ -98,6 +99,12 @@ function refusalHint(
   if (status === 404)
     return 'To see what exists, run lockstep secrets list, lockstep kv list PATH or lockstep list PATH.';
   return undefined;
+}
+
+/** A node gives these reasons only for a valid token. */
+function explainedDenialHint(lines: readonly string[], subcode: string, settings: ClientSettings): string | undefined {
+  const hasReason = subcode === '' && lines.some((line) => /permission denied(: |\n\* the token needs)/.test(line));
+  return hasReason ? describeTokenSource(settings) : undefined;
 }
 
 function denialHint(subcode: string, settings: ClientSettings): string {

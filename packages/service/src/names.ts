@@ -9,6 +9,9 @@ export const appRoleMount = 'auth/approle/';
 /** The audience of every token that a service presents at its login. */
 export const loginAudience = 'lockstep';
 
+/** The error of each service in an agent's last report. */
+export const agentStoppedError = 'the agent has stopped';
+
 export const servicePolicyPrefix = 'service/';
 export const serviceRolePrefix = 'service-';
 

@@ -1,6 +1,7 @@
 import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { requireAppliedOutcome } from '@lockstep/client/rotation/responses';
 import type { HostReport } from '@lockstep/contract/service-reports';
+import { agentStoppedError } from '@lockstep/service/names';
 import type { ItemHealth } from '../workload/item-health.ts';
 import type { Requester } from '../workload/options.ts';
 import {
@@ -30,7 +31,7 @@ export function startHostReports(
   const stop = async (): Promise<void> => {
     await loop.stop();
     const report = getReport();
-    const services = report.services.map((one) => ({ ...one, ready: false, error: 'the agent has stopped' }));
+    const services = report.services.map((one) => ({ ...one, ready: false, error: agentStoppedError }));
     if (services.length === 0) return;
     const options = { signal: AbortSignal.timeout(lastReportTimeoutMs), idempotencyKeys: 'none' } as const;
     await session.request('write', 'sys/hosts/self', { ...report, services }, options);

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { SessionFactory } from '../command.ts';
-import { createLocalError } from '../failure.ts';
+import { CliError, createLocalError } from '../failure.ts';
 import { printResponse } from '../output.ts';
 import { createKvSubcommand, type KvMountOption, requireKvV2, resolveKvLocation } from './kv-path.ts';
 
@@ -26,10 +26,14 @@ export function buildKvCopyCommand(connect: SessionFactory, verb: 'move' | 'copy
         if (!target.startsWith(prefix))
           throw createLocalError(`the target must be in the same mount, and start with ${prefix}`);
         const recursive = options.recursive === true;
-        const response = await session.api.call('write', source.path(verb), {
-          to: target.slice(prefix.length),
-          recursive,
-        });
+        const response = await session.api
+          .call('write', source.path(verb), {
+            to: target.slice(prefix.length),
+            recursive,
+          })
+          .catch((error: unknown) => {
+            throw explainDenial(error);
+          });
         const done = `Success! ${verb === 'move' ? 'Moved' : 'Copied'} ${path} to: ${target}`;
         printResponse(session.terminal, session.format === 'json' ? response : { ...response, data: undefined }, {
           format: session.format,
@@ -37,4 +41,12 @@ export function buildKvCopyCommand(connect: SessionFactory, verb: 'move' | 'copy
         });
       },
     );
+}
+
+/** The request's own path needs no rule, so the usual hint would point to the wrong one. */
+function explainDenial(error: unknown): unknown {
+  if (!(error instanceof CliError) || error.subcode !== 'policy') return error;
+  const hint =
+    'A copy needs read on data/SOURCE and create on data/TARGET, and a move also delete on metadata/SOURCE.\nFor folders and deleted versions, see docs/engines/kv.md.';
+  return new CliError(error.exitCode, error.message, hint);
 }

@@ -27,6 +27,9 @@ export function formatRollout(name: string, rollout: RolloutStatus): string {
     formatHosts('Updating:', rollout.updating),
     formatHosts('Waiting: ', rollout.waiting),
     rollout.has_all_hosts ? '' : 'Not all hosts were read, so others may be waiting.',
+    halt === null && rollout.updating.length === 0 && rollout.waiting.length > 0
+      ? 'If a host keeps waiting, its agent may be down. Start it, or run lockstep host remove.'
+      : '',
     ...(halt === null ? [] : remedies),
   ]);
 }

@@ -34,4 +34,19 @@ test('a service is not ready while its reload fails, or after its agent has stop
   await machine.agent?.stop();
   expect((await run('service status orders')).out).toMatch(/web-1 .* not ready/);
   expect((await run('service check')).out).toMatch(/orders +FAILED .*the agent has stopped/);
+
+  // No definition can repair that, and the rollout waits for the host.
+  await node.data('POST', 'sys/services/orders', {
+    owner: 'shop',
+    runs_on: { hosts: 'web' },
+    env: { A: { value: 'a' } },
+  });
+  expect(await run('service check orders')).toMatchObject({
+    code: 2,
+    out: expect.stringContaining('Next step: start the agent'),
+  });
+  expect(await run('service rollout orders')).toMatchObject({
+    code: 3,
+    out: expect.stringContaining('its agent may be down'),
+  });
 });

@@ -78,6 +78,22 @@ test('check names the first missing piece and the next step, and exits with 0 on
   });
 });
 
+test('check points to the definition if it names a field that the secret never had', async () => {
+  await team.write('sys/services/shop-typo', { owner: 'shop', runs_on: job, env: { KEY: 'secret/shop/orders#kye' } });
+  const { out } = await lockstep('service check shop-typo');
+  await team.send('DELETE', 'sys/services/shop-typo');
+  expect(out).toContain('Next step: correct the name in the definition, or run lockstep kv patch');
+});
+
+test('a denial with a reason does not suggest that the token has expired', async () => {
+  expect((await lockstep('policy history shop')).err).toMatch(/needs "read".*The token came from VAULT_TOKEN.\n$/s);
+  expect((await lockstep('policy history shop', new Session(node, 'unknown'))).err).toContain('it has expired');
+});
+
+test('a denied move names the capabilities that it needs', async () => {
+  expect((await lockstep('kv move secret/shop/orders secret/shop/moved')).err).toContain('delete on metadata/SOURCE');
+});
+
 test('status and access show what a service received, and status what it was denied', async () => {
   const service = await logInAsJob(root, 'shop-orders');
   for (const name of ['orders', 'new']) await service.call('GET', `secret/data/shop/${name}`);

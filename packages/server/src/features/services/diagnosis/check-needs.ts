@@ -77,7 +77,7 @@ function checkSecret({ visibility, scope, service }: NeedContext, call: Call, ne
   const path = need.path.slice(need.mount.length);
   const data = readSecretData(call, path);
   const names = typeof data === 'string' ? [] : Object.keys(data).filter((name) => data[name] !== null);
-  const { fields, alternative } = findMissingFields(service, call, need, names);
+  const { fields, alternative, mayBeMisspelled } = findMissingFields(service, call, need, names);
   const missing = { missing_secret: { mount: need.mount.slice(0, -1), path, fields } };
   const values = (fields.length === 0 ? ['FIELD'] : fields).map((field) => `${field}=VALUE`).join(' ');
   const put = `lockstep kv put ${need.path} ${values}`;
@@ -95,7 +95,8 @@ function checkSecret({ visibility, scope, service }: NeedContext, call: Call, ne
   if (fields.length > 0) {
     const add = need.kind === 'kv-v2' ? `lockstep kv patch ${need.path} ${values}` : `${put}, with its other fields`;
     const others = isShown && list !== '' ? `; it has ${list}` : '';
-    return { ...fail(`the secret has no field ${quoteAll(fields)}${others}`, add + alternative), ...missing, ...shown };
+    const nextStep = mayBeMisspelled ? `correct the name in the definition, or run ${add}` : add + alternative;
+    return { ...fail(`the secret has no field ${quoteAll(fields)}${others}`, nextStep), ...missing, ...shown };
   }
   if (names.length === 0) return { ...warn('the secret has no fields', put), ...missing, ...shown };
   return { ...pass(`the secret exists${list === '' ? '' : `, and has ${list}`}`), ...shown };
@@ -107,12 +108,13 @@ function findMissingFields(
   call: Call,
   need: ReadNeed,
   names: readonly string[],
-): { readonly fields: readonly string[]; readonly alternative: string } {
+): { readonly fields: readonly string[]; readonly alternative: string; readonly mayBeMisspelled?: boolean } {
   const requirement = requirements.find(({ path }) => path === need.path);
   const lost = listLostFields(call.state, need.path.slice(need.mount.length), createdMs);
   const present = new Set(names).difference(new Set(lost));
   const fields = [...new Set([...need.fields, ...(requirement?.fields ?? [])]).difference(present)];
-  if (fields.length > 0 || requirement?.requiresAll !== true) return { fields, alternative: '' };
+  if (fields.length > 0 || requirement?.requiresAll !== true)
+    return { fields, alternative: '', mayBeMisspelled: fields.some((field) => !lost.includes(field)) };
   return { fields: lost, alternative: '; if the removal was intended, add "require" to the definition' };
 }
 

@@ -1,6 +1,7 @@
 // Checks that something runs where the service is declared, and what the agents there report.
 import type { ServiceCheckStep } from '@lockstep/contract/service-reports';
 import { formatAge } from '@lockstep/service/format-age';
+import { agentStoppedError } from '@lockstep/service/names';
 import { getLoginMount } from '@lockstep/service/places';
 import { listPlaceGroups } from '@lockstep/contract/service-place';
 import type { ServiceContext } from './context.ts';
@@ -97,6 +98,8 @@ function diagnoseAgent(
   { report, contactMs }: GroupHost,
 ): Finding | undefined {
   if (report === undefined) return undefined;
+  if (report.error === agentStoppedError)
+    return fail(agentStoppedError, 'start the agent, or run lockstep host remove if the host is gone');
   const nextStep = 'a running agent retries by itself; if this remains, run lockstep agent status on the host';
   // An error that was reported after the change counts, because it may be why the agent lacks the new version.
   if (report.version < version && contactMs <= updatedMs)

@@ -88,7 +88,7 @@ function checkOwner({ runtime, scope, service }: ServiceContext, drift: readonly
         'move the service, or ask an administrator to add its place',
       ),
     );
-  const findings = lost.length === 0 ? [pass('the group exists, and may use all that the service needs')] : lost;
+  const findings = lost.length === 0 ? [pass('the group exists, and may give the service all that it needs')] : lost;
   return findings.map((finding) => ({ kind: 'owner', subject: service.definition.owner, ...finding }));
 }
 
