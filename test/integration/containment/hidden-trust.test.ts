@@ -1,4 +1,5 @@
 // A thief who has become an operator with a tenant's key can remove the signs of that trust before the containment.
+import { readFileSync } from 'node:fs';
 import type { PrincipalReport } from '@lockstep/contract/access-reports';
 import { UseSweeper } from '@lockstep/server/features/inventory/uses/use-sweeper';
 import { afterAll, afterEach, expect, test } from 'vitest';
@@ -9,6 +10,7 @@ import { Client } from './fleet.fixture.ts';
 const node = await startTestNode({ hasTls: true });
 const root = new Client({ node });
 const operator = await enrollAdministrator(root);
+const role = { role_type: 'jwt', user_claim: 'sub', bound_audiences: 'api', token_policies: 'all' };
 const encode = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
 
 afterAll(() => node.close());
@@ -37,14 +39,17 @@ async function logInWithKey(signer: Client, verifier: Client): Promise<Client> {
   const pem = await signer.ask('transit/keys/jwt', { type: 'ecdsa-p256' }, 'data.keys.1.public_key');
   await verifier.ask('sys/auth/outside', { type: 'jwt' });
   await verifier.ask('auth/outside/config', { jwt_validation_pubkeys: [pem], jwt_supported_algs: 'ES256' });
-  const role = { role_type: 'jwt', user_claim: 'sub', bound_audiences: 'api', token_policies: 'all' };
   await verifier.ask('auth/outside/role/any', role);
   node.advance(7_200_000);
-  const claims = { sub: 'mia', aud: 'api', iat: 1, nbf: 1, exp: 2 ** 32 };
+  return await verifier.obtain('auth/outside/login', { role: 'any', jwt: await signJwt(signer) });
+}
+
+async function signJwt(signer: Client, more: object = {}): Promise<string> {
+  const claims = { sub: 'mia', aud: 'api', iat: 1, nbf: 1, exp: 2 ** 32, ...more };
   const signed = `${encode({ alg: 'ES256' })}.${encode(claims)}`;
   const request = { input: btoa(signed), marshaling_algorithm: 'jws' };
   const signature = (await signer.ask('transit/sign/jwt', request, 'data.signature')).split(':').at(-1);
-  return await verifier.obtain('auth/outside/login', { role: 'any', jwt: `${signed}.${signature}` });
+  return `${signed}.${signature}`;
 }
 
 async function deleteNamespace(client: Client, name: string): Promise<void> {
@@ -102,4 +107,40 @@ test('a deleted tenant may have trusted the key', async () => {
   const backdoor = await logInWithKey(await logInWithKey(home.admin, sibling.team), root);
   await deleteNamespace(backdoor, 'second');
   await expectOnlyRootDismisses(home.team, 'admin', backdoor);
+});
+
+test("a login may have trusted the URL of a deleted tenant's keys", async () => {
+  const [home, { team }] = [await createTenant('third'), await createTenant('fourth')];
+  await team.ask('identity/oidc/key/api', { algorithm: 'ES256', allowed_client_ids: '*' });
+  await team.ask('identity/oidc/role/api', { key: 'api', client_id: 'api' });
+  await root.ask('sys/auth/outside', { type: 'jwt' });
+  await root.ask('auth/outside/config', {
+    jwks_url: `${node.http}/v1/fourth/identity/oidc/.well-known/keys`,
+    jwks_ca_pem: readFileSync(node.caFile, 'utf8'),
+    jwt_supported_algs: 'ES256',
+  });
+  await root.ask('auth/outside/role/any', role);
+  const jwt = await (await logInWithKey(home.admin, team)).ask('identity/oidc/token/api', undefined, 'data.token');
+  const backdoor = await root.obtain('auth/outside/login', { role: 'any', jwt });
+  await deleteNamespace(backdoor, 'fourth');
+  await expectOnlyRootDismisses(home.team, 'admin', backdoor);
+});
+
+test('the role of a deleted service may have trusted the key', async () => {
+  const { team } = await createTenant('fifth');
+  const pem = await team.ask('transit/keys/jwt', { type: 'ecdsa-p256' }, 'data.keys.1.public_key');
+  await root.ask('sys/auth/outside', { type: 'jwt' });
+  await root.ask('auth/outside/config', { jwt_validation_pubkeys: [pem], jwt_supported_algs: 'ES256' });
+  await root.ask('sys/mounts/secret', { type: 'kv' });
+  await root.ask('secret/deploy', { token: operator.token });
+  await root.ask('identity/group/name/ops', { policies: 'all' });
+  const runs_on = { github: { repository: 'acme/shop', branch: 'main' }, mount: 'outside' };
+  await root.ask('sys/services/deploy', { owner: 'ops', runs_on, env: { TOKEN: 'secret/deploy#token' } });
+  node.advance(7_200_000);
+  const aud = await root.ask('auth/outside/role/service-deploy', undefined, 'data.bound_audiences');
+  const jwt = await signJwt(await team.enroll('thief'), { aud, repository: 'acme/shop', ref: 'refs/heads/main' });
+  const service = await root.obtain('auth/outside/login', { role: 'service-deploy', jwt });
+  const backdoor = root.with({ token: await service.ask('secret/deploy', undefined, 'data.token') });
+  await backdoor.ask('sys/services/deploy', 'DELETE');
+  await expectOnlyRootDismisses(team, 'thief', backdoor);
 });

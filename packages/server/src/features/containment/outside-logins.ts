@@ -5,7 +5,7 @@ import type { Call } from '@lockstep/contract/engine';
 import type { Trust } from '@lockstep/contract/engine-edges';
 import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { filterYielding } from '@lockstep/contract/work-budget';
-import { getServicePath } from '@lockstep/service/names';
+import { getServicePath, serviceRolePrefix } from '@lockstep/service/names';
 import { useResolutionMs } from '../../apply/inventory/limits.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
@@ -127,6 +127,8 @@ async function mayHaveEndedTrust(search: ItemSearch): Promise<boolean> {
   if (readEvidence(runtime, rootScope, flush).gaps.some(({ toMs }) => toMs >= fromMs)) return true;
   const changesByMount = new Map<string, ReadonlyMap<string, number>>();
   const federationsMs = new Map<string, number>();
+  // A login can name the keys of a deleted namespace by a URL or a federation, which then match no issuer.
+  const hasLostIssuers = await hasDeletedNamespace(search);
   for await (const login of scanUnlinkedLogins(runtime, tally.containment)) {
     if (login === 'unknown') return true;
     const { caller, scope, mount } = login;
@@ -134,6 +136,7 @@ async function mayHaveEndedTrust(search: ItemSearch): Promise<boolean> {
     // The type and the keys of a disabled mount are unknown.
     if (mount === undefined) return true;
     if (mount.engine.inventory?.edges?.findTrust === undefined) continue;
+    if (hasLostIssuers || (await isDeletedServiceRole(search, scope, mount, caller.role))) return true;
     const changes = changesByMount.get(mount.id) ?? (await findTrustChanges(search, scope, mount));
     changesByMount.set(mount.id, changes);
     const isSpiffe = mount.engine.kind === 'spiffe';
@@ -144,6 +147,17 @@ async function mayHaveEndedTrust(search: ItemSearch): Promise<boolean> {
     if (changedMs > Math.max(fromMs, findEntityCreationMs(runtime, scope, caller.entityId))) return true;
   }
   return false;
+}
+
+/** Deleting or moving a service deletes its role without a recorded use of the auth mount. */
+async function isDeletedServiceRole(
+  { runtime, call }: ItemSearch,
+  scope: Scope,
+  mount: ItemMount,
+  role: string,
+): Promise<boolean> {
+  if (!role.startsWith(serviceRolePrefix) || mount.engine.kind === 'cert') return false;
+  return (await findGrant(runtime, scope, { job: call }, `${mount.path}role/${role}`)) === undefined;
 }
 
 /** Returns the latest time at which each role of an auth mount may have stopped trusting a key. The empty name stands for all roles. */
