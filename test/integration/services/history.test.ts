@@ -33,6 +33,16 @@ test('authorizes like a read of the object', async () => {
     expect(await admin.status('GET', toRoute(path)), path).toBe(400);
 });
 
+test.for([toRoute('sys/policy/shop'), 'sys/service-health'])(
+  '%s refuses a token with a use limit, and one of another tenant',
+  async (path) => {
+    const limited = await admin.createToken({ num_uses: 1 });
+    const stranger = (await root.createTenant(`other-${path.length}`)).in(admin.namespace);
+    const statuses = await Promise.all([admin, limited, stranger].map((one) => one.status('GET', path)));
+    expect(statuses).toEqual([200, 403, 403]);
+  },
+);
+
 test('records each change of a policy under any spelling, and hides the authors of ancestor namespaces', async () => {
   await admin.write('sys/policy/Web', { rules: '# one' });
   await admin.write('sys/policies/acl/web', { policy: '# one' });

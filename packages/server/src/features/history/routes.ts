@@ -17,7 +17,7 @@ import { canonicalizeRequestTarget } from '../../request/pipeline/1-resolve/cano
 import { resolveMount } from '../../request/resolve-mount.ts';
 import type { Authorizer } from '../../request/runtime-interfaces.ts';
 import { getCallScope } from '../../request/scope.ts';
-import { resolveCallerPermissions } from '../namespaces/visible-namespaces.ts';
+import { requireCallerAcl } from '../namespaces/visible-namespaces.ts';
 import { formatOwnerRecord } from '../services/owner-routes.ts';
 
 type Format = (content: Uint8Array) => JsonObject;
@@ -62,9 +62,7 @@ function requireReadable(
   path: string,
 ): { readonly path: string; readonly format: Format } {
   const scope = getCallScope(call);
-  const acl = call.caller && resolveCallerPermissions(runtime, call, scope)?.acl;
-  if (acl === undefined || acl.findEffectiveRule('sys/history')?.isDeny === true)
-    throw new LockstepError('denied', 'permission denied');
+  const acl = requireCallerAcl(runtime, call, ['sys/history']);
   const mount = resolveMount(runtime, scope, 'read', path);
   const found = mount?.routes.find('read', mount.relativePath);
   const match = found?.kind === 'found' ? found.match : undefined;

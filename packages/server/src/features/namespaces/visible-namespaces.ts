@@ -62,6 +62,22 @@ export function resolveCallerPermissions(runtime: TokenVerifier, call: Call, sco
   return token === undefined ? undefined : resolveCurrentPermissions(runtime, token, scope, call.now);
 }
 
+/**
+ * Returns the caller's ACL for a public route that serves data.
+ *
+ * @throws {LockstepError} `denied` if the token cannot reach the namespace, a rule denies one of `paths`, or the token has a
+ * use limit. A public route counts no use.
+ */
+export function requireCallerAcl(runtime: TokenVerifier, call: Call, paths: readonly string[]): Permissions['acl'] {
+  const token = call.caller && findCallerToken(runtime, call);
+  const { acl, grants = [] } = (token && resolveCurrentPermissions(runtime, token, getCallScope(call), call.now)) ?? {};
+  if (acl === undefined || grants.length === 0 || paths.some((path) => acl.findEffectiveRule(path)?.isDeny === true))
+    throw new LockstepError('denied', 'permission denied');
+  if (token?.numUses !== 0)
+    throw new LockstepError('denied', 'permission denied', { hint: 'use a token without a use limit' });
+  return acl;
+}
+
 function findCallerToken(runtime: TokenVerifier, { presentedToken, now }: Call): Token | undefined {
   return presentedToken === undefined ? undefined : findValidToken(runtime, presentedToken, now);
 }

@@ -1,6 +1,5 @@
 // Serves `sys/service-health`. A request checks for a limited time, beginning with the services whose results are oldest.
 import { type Call, createRouteFactory, type Route } from '@lockstep/contract/engine';
-import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldValues, integerField } from '@lockstep/contract/fields';
 import type { ServiceHealth, ServiceResult } from '@lockstep/contract/service-reports';
 import { mapYielding } from '@lockstep/contract/work-budget';
@@ -12,7 +11,7 @@ import { TenantQueryQueues } from '../../../background/query-queue.ts';
 import type { Runtime } from '../../../request/runtime.ts';
 import { getCallScope, getTenantId, isWithin, type Scope } from '../../../request/scope.ts';
 import { Visibility } from '../../inventory/reports/visibility.ts';
-import { resolveCallerPermissions } from '../../namespaces/visible-namespaces.ts';
+import { requireCallerAcl } from '../../namespaces/visible-namespaces.ts';
 import { listServiceNames } from '../read-services.ts';
 import { examinedServicesMax, requestCheckMsMax, requestDutyCycle, resultAgeMsMax } from './limits.ts';
 import { scanServiceScopes, startScan, type Verdict } from './scan.ts';
@@ -76,12 +75,7 @@ export function createServiceHealthRoute(runtime: Runtime): Route<never> {
     isPublic: true,
     handle: (call, input) =>
       runtime.withoutTracking(async () => {
-        const acl = call.caller && resolveCallerPermissions(runtime, call, getCallScope(call))?.acl;
-        if (
-          acl === undefined ||
-          [routePath, getServicePath('')].some((path) => acl.findEffectiveRule(path)?.isDeny === true)
-        )
-          throw new LockstepError('denied', 'permission denied');
+        requireCallerAcl(runtime, call, [routePath, getServicePath('')]);
         const endMs = performance.now() + requestCheckMsMax;
         return { reply: { data: await queues.run(getTenantId(call.namespace), () => report(call, input, endMs)) } };
       }),

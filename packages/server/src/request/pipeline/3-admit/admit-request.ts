@@ -120,7 +120,7 @@ function admit(
 }
 
 /** The public routes that would deny a request without a token. */
-const callerPaths = /^sys\/(?:internal\/ui|console|wrapping|access-requests)(?:\/|$)/;
+const callerPaths = /^sys\/(?:internal\/ui|console|wrapping|access-requests|history|service-health)(?:\/|$)/;
 
 /** Ignores a token that expires within a clock step if the route needs none. Clients send their old token with a login. */
 function authenticateCaller(
