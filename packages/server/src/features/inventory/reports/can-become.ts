@@ -2,9 +2,12 @@
 import type { ChainStep, PrincipalReport } from '@lockstep/contract/access-reports';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NamespaceId } from '@lockstep/contract/ids';
-import { readGroup } from '@lockstep/auth/identity/read-identity';
+import { membersPrefix } from '@lockstep/auth/identity/keys';
+import { readEntity, readGroup } from '@lockstep/auth/identity/read-identity';
 import { defaultPolicyName, rootPolicyName } from '@lockstep/policy/built-in';
 import type { AccessNode, RequestEdge } from '../../../request/access-edges.ts';
+import { scanAccessRules } from '../../../request/access-rules.ts';
+import { readIdentity } from '../../../request/authenticate.ts';
 import { findScope, isWithin, type Scope } from '../../../request/scope.ts';
 import { isTrustedElsewhere } from '../graph/trust-edges.ts';
 import {
@@ -25,12 +28,12 @@ import {
   getPolicyKey,
   iterateEntities,
   iterateGroups,
+  iterateRecords,
   listOptionalPolicies,
   listRolePolicies,
   readRoles,
   resolveAccess,
 } from './subjects.ts';
-import { listPoliciesIn } from './policy-uses.ts';
 import { listSamplePaths } from './evaluate-use.ts';
 import { listOwnGroupIds } from './access-rules.ts';
 
@@ -243,16 +246,37 @@ function* iterateNewEdges(
   }
 }
 
-/** Omits the entities without policies, because they add nothing to a role. */
+/** Returns the IDs of the entities and groups that get access from an access rule, or from a group of a lower namespace. */
+async function listIndirectHolders(context: ReportContext, scopes: readonly Scope[]): Promise<ReadonlySet<string>> {
+  const ids = new Set<string>();
+  for (const { mounts, ancestors } of scopes) {
+    await context.pace();
+    const state = context.runtime.state(mounts.identity);
+    for await (const { rule } of scanAccessRules(state))
+      for (const { groupId } of [...rule.requesters, ...rule.emergency]) ids.add(groupId);
+    if (ancestors.length === 0) continue;
+    for await (const id of iterateRecords(context, mounts.identity, membersPrefix, (key) =>
+      key.slice(key.indexOf('/') + 1),
+    ))
+      if ((readEntity(state, id) ?? readGroup(state, id)) === undefined) ids.add(id);
+  }
+  return ids;
+}
+
+/** Omits the entities without any access, because they add nothing to a role. */
 async function* iterateNodes(context: ReportContext, home: Scope): AsyncGenerator<AccessNode> {
   const scopes = await listRelatives(context, home);
-  for (const scope of scopes.slice(0, searchedNamespacesMax)) {
+  const searched = scopes.slice(0, searchedNamespacesMax);
+  const indirect = await listIndirectHolders(context, searched);
+  for (const scope of searched) {
     yield { kind: 'namespace', scope, name: '' };
     for (const { path } of (await readRoles(context, scope)).all) yield { kind: 'role', scope, name: path };
     for await (const { id } of iterateGroups(context, scope)) yield { kind: 'group', scope, name: id };
-    for await (const { id } of iterateEntities(context, scope))
-      if (listPoliciesIn(context, scope, { scope, entityId: id, policies: [] }).length > 0)
-        yield { kind: 'entity', scope, name: id };
+    for await (const entity of iterateEntities(context, scope)) {
+      const groups = readIdentity(context.runtime, scope, entity.id)?.groups ?? [];
+      if ([entity, ...groups].some(({ id, policies }) => policies.length > 0 || indirect.has(id)))
+        yield { kind: 'entity', scope, name: entity.id };
+    }
   }
   const next = scopes[searchedNamespacesMax];
   if (next !== undefined) context.graph.unknownPaths.push({ kind: 'namespace', scope: next, name: '' });
