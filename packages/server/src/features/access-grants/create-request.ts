@@ -12,11 +12,22 @@ import { formatGoDuration } from '@lockstep/contract/duration';
 import type { Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldValues, refuseNulls, textField } from '@lockstep/contract/fields';
+import type { NamespaceId } from '@lockstep/contract/ids';
+import { filterYielding } from '@lockstep/contract/work-budget';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { satisfiesGroupMfa } from '../../request/access-grants.ts';
 import { getTenantId } from '../../request/scope.ts';
-import { buildChange, openIndexPrefix } from './changes.ts';
-import { openPerEntityMax, openPerTenantMax, pendingMsMax, reasonLengthMax, storedPerEntityMax } from './limits.ts';
+import { buildChange, openIndexPrefix, parseIndexKey } from './changes.ts';
+import {
+  openPerEntityMax,
+  openPerTenantMax,
+  pendingMsMax,
+  reasonLengthMax,
+  reservedPerChildMax,
+  storedPerEntityMax,
+} from './limits.ts';
 import { createDenial, findLoginObstacle, listSatisfiedEntries, type Party } from './party.ts';
 import { formatRequest, isFinished, toCurrent } from './read-requests.ts';
 
@@ -81,7 +92,7 @@ function findMfaObstacle({ call, token }: Party, { groupId }: AccessRule): strin
 
 /** Enforces the limits, and returns the fact that deletes a finished request of the entity if that is needed. */
 async function makeRoom(party: Party, isEmergency: boolean): Promise<readonly IdentityFact[]> {
-  const { runtime, call, token } = party;
+  const { call, token } = party;
   const stored = listAccessRequestIds(call.state, token.entityId).flatMap(
     (id) => readAccessRequest(call.state, id) ?? [],
   );
@@ -90,12 +101,7 @@ async function makeRoom(party: Party, isEmergency: boolean): Promise<readonly Id
       'failed-precondition',
       `you have ${openPerEntityMax} open access requests; end one with lockstep access end`,
     );
-  const range = {
-    prefix: `${openIndexPrefix}${getTenantId(call.namespace)}/`,
-    limit: (isEmergency ? 2 : 1) * openPerTenantMax,
-  };
-  if ((await runtime.state(clusterMounts.token).keys(range)).length === range.limit)
-    throw new LockstepError('rate-limited', `${range.limit} access requests are open; ask an approver to end some`);
+  await requireTenantRoom(party, isEmergency);
   if (stored.length < storedPerEntityMax) return [];
   // A containment needs the past access grants, so withdrawn requests must not displace them.
   const finished = stored.filter(isFinished);
@@ -103,4 +109,21 @@ async function makeRoom(party: Party, isEmergency: boolean): Promise<readonly Id
   if (oldest === undefined)
     throw new LockstepError('failed-precondition', 'too many of your emergencies await a review; ask an approver');
   return [{ type: 'accessRequestRemoved', id: oldest.id }];
+}
+
+/** A last share is for the emergencies of the tenant's children that have few requests, so that no child can block another. */
+async function requireTenantRoom({ runtime, call }: Party, isEmergency: boolean): Promise<void> {
+  const sharedMax = (isEmergency ? 2 : 1) * openPerTenantMax;
+  const limit = sharedMax + (isEmergency ? openPerTenantMax : 0);
+  const keys = await runtime
+    .state(clusterMounts.token)
+    .keys({ prefix: `${openIndexPrefix}${getTenantId(call.namespace)}/`, limit });
+  if (keys.length < sharedMax) return;
+  const namespaces = ignoreConflicts(runtime.state(clusterMounts.namespace), 'the limit is approximate');
+  // The ancestors start with the root namespace and the tenant.
+  const getChildId = (id: NamespaceId): string => readNamespace(namespaces, id)?.ancestorIds[2] ?? id;
+  const childId = getChildId(call.namespace.id);
+  const isOwn = (key: string): boolean => getChildId(parseIndexKey(key).namespace) === childId;
+  if (keys.length === limit || (await filterYielding(keys, isOwn)).length >= reservedPerChildMax)
+    throw new LockstepError('rate-limited', `${sharedMax} access requests are open; ask an approver to end some`);
 }

@@ -12,6 +12,8 @@ export const openPerEntityMax = 10;
 export const storedPerEntityMax = 100;
 /** Approximate maximum of open requests in a top-level namespace, because the leader checks all. Emergencies have twice the room. */
 export const openPerTenantMax = 1_000;
+/** Open requests up to which a full tenant's child, with its descendants, can still start emergencies. */
+export const reservedPerChildMax = 100;
 /** Maximum requests in one response. */
 export const requestsPerPageMax = 1_000;
 /** Maximum index entries that one transaction removes. */

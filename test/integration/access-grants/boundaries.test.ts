@@ -1,0 +1,99 @@
+import type { PathReport, PrincipalReport } from '@lockstep/contract/access-reports';
+import { tokenFacts } from '@lockstep/auth/token/facts.generated';
+import { recordInBatches } from '@lockstep/server/request/batches';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import { Client, createCsr, setUpFleet } from '../containment/fleet.fixture.ts';
+import { allow, createTeam, decide, type Team } from './team.fixture.ts';
+
+const node = await startTestNode({ hasTls: true });
+const root = new Client({ node });
+
+beforeAll(() => setUpFleet(root));
+afterAll(() => node.close());
+
+test('both reports follow a chain through a requester that has no policies', async () => {
+  const { name, mia } = await createTeam(root);
+  await root.ask('sys/auth/jwt', { type: 'jwt' });
+  const alias = { name: 'mia', canonical_id: await mia.lookUp('entity_id') };
+  await root.ask('identity/entity-alias', {
+    ...alias,
+    mount_accessor: await root.ask('sys/auth/jwt', undefined, 'data.accessor'),
+  });
+  await root.ask('sys/policy/sso', allow('auth/jwt/config'));
+  await root.enroll('sso', 'sso');
+  const { indirect } = await root.ask<PathReport>(`sys/access/path?path=secret/${name}`);
+  expect(indirect.items.map(({ principal }) => principal.name)).toContain('sso');
+  const { can_become } = await root.ask<PrincipalReport>('sys/access/principal', { name: 'auth/approle/role/sso' });
+  expect(can_become.items.map(({ steps }) => steps.at(-1)?.to?.name)).toContain(name);
+});
+
+test('a report follows a chain through an entity whose only group is in a child namespace', async () => {
+  const id = await root.ask('identity/entity', { name: 'guest' }, 'data.id');
+  await root.ask('sys/auth/guests', { type: 'jwt' });
+  const mount_accessor = await root.ask('sys/auth/guests', undefined, 'data.accessor');
+  await root.ask('identity/entity-alias', { name: 'guest', canonical_id: id, mount_accessor });
+  await root.ask('sys/namespaces/lab', {});
+  await root.ask('lab/sys/policy/all', allow('*'));
+  await root.ask('lab/identity/group/name/admins', { policies: 'all', member_entity_ids: [id] });
+  await root.ask('sys/policy/guests', allow('auth/guests/config'));
+  await root.enroll('guests', 'guests');
+  const { can_become } = await root.ask<PrincipalReport>('sys/access/principal', { name: 'auth/approle/role/guests' });
+  expect(can_become.items.map(({ steps }) => steps.at(-1)?.to?.name)).toContain('guest');
+});
+
+test("logins under later CAs do not drop the link to an earlier CA's access grant", async () => {
+  const { mia, grant } = await createTeam(root, 'pki/*');
+  const id = await grant();
+  let deep = root;
+  for (let depth = 0; depth < 10; depth++) deep = await deep.obtain('auth/token/create', { policies: ['all'] });
+  let client = root;
+  for (const [mount, signer] of Object.entries({ first: mia, second: deep, third: root })) {
+    await root.ask(`sys/mounts/${mount}`, { type: 'pki' });
+    const csr = await root.ask(
+      `${mount}/intermediate/generate/internal`,
+      { common_name: mount, key_type: 'ec' },
+      'data.csr',
+    );
+    const certificate = await signer.ask(
+      'pki/root/sign-intermediate',
+      { csr, common_name: mount, ttl: '1h' },
+      'data.certificate',
+    );
+    await root.ask(`${mount}/intermediate/set-signed`, { certificate });
+    await root.ask(`${mount}/roles/web`, { allow_any_name: true, key_type: 'ec' });
+    const leaf = await client.ask(`${mount}/sign/web`, { csr: createCsr('a.example') }, 'data.certificate');
+    client = await root.with({ cert: `${leaf}\n${certificate}` }).obtain('auth/cert/login');
+  }
+  expect(await client.works()).toBe(true);
+  await decide(mia, id, 'end');
+  expect(await client.works()).toBe(false);
+});
+
+test("a child namespace cannot take the room for its sibling's emergencies", async () => {
+  const createNamespace = (parent: string, name: string): Promise<string> =>
+    root.ask(`${parent}sys/namespaces/${name}`, {}, 'data.id');
+  const createChild = async (name: string): Promise<Team> => {
+    await createNamespace('shop/', name);
+    const admin = root.with({ namespace: `shop/${name}/` });
+    await admin.ask('sys/auth/approle', { type: 'approle' });
+    await admin.ask('sys/mounts/secret', { type: 'kv-v2' });
+    return await createTeam(admin);
+  };
+  const tenant = await createNamespace('', 'shop');
+  const [busy, quiet] = [await createChild('busy'), await createChild('quiet')];
+  const inner = await createNamespace('shop/busy/', 'inner');
+  // Real requests would need 200 entities.
+  const keys = Array.from({ length: 2_000 }, (_, at) => `access-request-open/${tenant}/${inner}/${at}`);
+  const header = { mount: clusterMounts.token, factVersion: node.runtime.factVersion };
+  await recordInBatches(node.runtime, keys, {
+    countMax: 500,
+    build: (added) => ({
+      facts: [{ ...header, fact: tokenFacts.encode({ type: 'accessRequestIndexed', added, removed: [] }) }],
+    }),
+  });
+  await expect(busy.request({ emergency: true })).rejects.toThrow('access requests are open');
+  await quiet.request({ emergency: true });
+  expect(await quiet.canRead()).toBe(true);
+});
