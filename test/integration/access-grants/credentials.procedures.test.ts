@@ -30,7 +30,12 @@ test('no credential is issued or renewed for longer than the access grant, and n
   const claims = parseClaims(await mia.ask('identity/oidc/token/web', undefined, 'data.token'));
   const notAfter = new Date(Date.now() + 1_800_000).toISOString();
   const publicKey = await root.ask('ssh/config/ca', { key_type: 'ed25519' }, 'data.public_key');
-  await root.ask('ssh/roles/signed', { key_type: 'ca', allow_user_certificates: true, default_user: 'operator', allowed_users: '*' });
+  await root.ask('ssh/roles/signed', {
+    key_type: 'ca',
+    allow_user_certificates: true,
+    default_user: 'operator',
+    allowed_users: '*',
+  });
   const signedKey = await mia.ask('ssh/sign/signed', { public_key: publicKey }, 'data.signed_key');
   const sshBytes = Buffer.from(signedKey.split(' ')[1] ?? '', 'base64');
   const seconds = {
@@ -115,8 +120,8 @@ test.each(['end', 'restore of an active grant', 'restore of an earlier state', '
     if (cause.startsWith('restore')) {
       await root.ask(snapshotPath, cause.includes('active') ? active : earlier);
       await expect(decide(team.lee, pending, 'approve')).rejects.toThrow('restored');
-// A restore pauses the revocation of all leases.
-await root.ask('sys/leases/resume', {});
+      // A restore pauses the revocation of all leases.
+      await root.ask('sys/leases/resume', {});
     }
     expect(await listWorking(refused)).toEqual([]);
     await expect.poll(() => listWorking(revoked)).toEqual([]);

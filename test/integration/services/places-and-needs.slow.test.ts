@@ -140,7 +140,9 @@ describe('allow', () => {
     const { admin, team } = await createShop();
     for (const type of ['transit', 'ssh']) await admin.write(`sys/mounts/${type}`, { type });
     await admin.write('transit/keys/shop');
-    const wide = ['transit', 'ssh', 'pki', 'spiffe', 'secret', 'flat'].map((mount) => rule(`${mount}/*`, 'read update sudo'));
+    const wide = ['transit', 'ssh', 'pki', 'spiffe', 'secret', 'flat'].map((mount) =>
+      rule(`${mount}/*`, 'read update sudo'),
+    );
     const limits =
       rule('transit/export/hmac-key/shop/1', 'deny') +
       rule('transit/keys/shop', 'read') +

@@ -217,7 +217,7 @@ test('doctor checks everything with its documented policy, and says if it cannot
   };
   expect(await runWith(rules)).not.toMatch(/checked|denied/);
   expect(await runWith(rules.replace('sys/hosts', 'other'))).toContain('the hosts were not checked');
-  expect(await runWith(rules.replace('sys/seals', 'other'))).toContain('docs/operations/troubleshooting.md');
+  expect(await runWith(rules.replace('"sys/leases"', '"other"'))).toContain('docs/operations/troubleshooting.md');
 });
 
 describe('compare', () => {

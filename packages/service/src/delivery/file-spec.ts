@@ -80,8 +80,7 @@ export function countFolders(sources: readonly FileSource[]): number {
 export type Mapping = {
   /** The option or the line that declares the mapping, for messages. */
   readonly origin: string;
-} & /** `name` is the prefix, if any. */
-(
+} /** `name` is the prefix, if any. */ & (
   | { readonly kind: 'secret'; readonly name: string | undefined; readonly path: string; readonly isFromService?: true }
   | { readonly kind: 'field'; readonly name: string; readonly path: string; readonly field: string }
   | {
