@@ -96,3 +96,18 @@ test('a login whose CA may have certified the key counts', async () => {
   await root.ask('auth/outside/certs/any', { certificate: ca });
   expect(await containThenDismiss(team, operator)).toBe(403);
 });
+
+test("a login whose CA may have cross-signed the tenant's root counts", async () => {
+  await root.ask('sys/namespaces/crossed', {});
+  const team = root.with({ namespace: 'crossed/' });
+  const createRoot = async (client: Client): Promise<string> => {
+    await client.ask('sys/mounts/ca', { type: 'pki' });
+    return await client.ask('ca/root/generate/internal', { common_name: 'CA', key_type: 'ec' }, 'data.certificate');
+  };
+  await createRoot(team);
+  await (await enrollAdministrator(team, 'admin')).ask('ca/roles/any', { allow_any_name: true });
+  await root.ask('sys/auth/outside', { type: 'cert' });
+  await root.ask('auth/outside/certs/any', { certificate: await createRoot(root), token_policies: 'all' });
+  expect.soft(await containThenDismiss(team, operator)).toBe(403);
+  expect((await root.send('sys/access/path?path=ca/roles/any')).text).toContain('cross-signed');
+});

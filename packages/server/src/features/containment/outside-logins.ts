@@ -12,7 +12,7 @@ import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { findScope, isWithin, rootScope, type Scope } from '../../request/scope.ts';
 import { scanScopes } from '../inventory/credentials.ts';
 import { findGrant } from '../inventory/grants.ts';
-import { isTrustedElsewhere } from '../inventory/graph/trust-edges.ts';
+import { acceptsSubordinates, isTrustedElsewhere } from '../inventory/graph/trust-edges.ts';
 import { searchWithinLimits } from '../inventory/reports/chain-steps.ts';
 import { createJobContext } from '../inventory/reports/run-report.ts';
 import { readEvidence } from '../inventory/uses/evidence.ts';
@@ -56,11 +56,19 @@ export async function mayBeTrustedOutside(
       for (const id of namespaces) {
         const scope = findScope(runtime, NamespaceId(id));
         if (scope === undefined || scope.ancestors.some((ancestor) => namespaces.has(ancestor))) continue;
-        isFound ||= await isTrustedElsewhere(context.graph, scope, count, isPresumed);
+        const mayBeCrossSigned = presumed !== 'none' && (await hasCaMount(runtime, scope));
+        const counts = (trust: Trust): boolean => isPresumed(trust) || (mayBeCrossSigned && acceptsSubordinates(trust));
+        isFound ||= await isTrustedElsewhere(context.graph, scope, count, counts);
       }
     }),
   );
   return isFound || !isComplete;
+}
+
+async function hasCaMount(runtime: Runtime, home: Scope): Promise<boolean> {
+  for await (const scope of scanScopes(runtime, home))
+    if (listItemMounts(runtime, scope).some(({ engine }) => ['pki', 'spiffe'].includes(engine.kind))) return true;
+  return false;
 }
 
 /** Returns a problem if the principal may control an issuer that a login outside trusts. It stays, because the thief can end that trust. */

@@ -119,12 +119,18 @@ export async function isTrustedElsewhere(
     for (const trust of (await context.readOnce(readTrusts, scope)).values()) {
       await count();
       if (isPresumed?.(trust) === true) return true;
-      for (const issuers of await findIssuers(context, scope, trust))
-        if (issuers.some((issuer) => isWithin(issuer.scope, home.id))) return true;
+      // A federation gives static keys to each login that follows it.
+      const counts = ({ scope: own, hasStaticKeys = false }: Issuer): boolean =>
+        isWithin(own, home.id) || (hasStaticKeys && isPresumed?.({ ...trust, hasStaticKeys }) === true);
+      for (const issuers of await findIssuers(context, scope, trust)) if (issuers.some(counts)) return true;
     }
   }
   return false;
 }
+
+/** Reports whether a login lists a CA, which may have cross-signed any other without a record here. */
+export const acceptsSubordinates = (trust: Trust | undefined): boolean =>
+  trust?.hasCa === true && trust.hasStaticKeys === true;
 
 /** Finds the issuers of each signer that a login trusts. A key with an unknown CA or publisher counts in any namespace. */
 async function findIssuers(context: EdgeContext, scope: Scope, trust: Trust): Promise<ReadonlySet<readonly Issuer[]>> {
@@ -188,7 +194,7 @@ export async function readMounts(
 }
 
 /** Returns what each role accepts, by its path. A mount's path has the signers of all its roles. */
-async function readTrusts(context: EdgeContext, scope: Scope): Promise<ReadonlyMap<string, Trust>> {
+export async function readTrusts(context: EdgeContext, scope: Scope): Promise<ReadonlyMap<string, Trust>> {
   const trusts = new Map<string, Trust>();
   const { byMount } = await context.readOnce(readRoleIndex, scope);
   for (const { view, engine } of (await context.readOnce(readMounts, scope)).values()) {

@@ -9,7 +9,7 @@ import { readIdentity } from '../../../request/authenticate.ts';
 import { readMfaConstraints } from '../../../request/login/mfa-constraints.ts';
 import { findServiceRetirement } from '../../../request/service-links.ts';
 import { type Grant, readRoleIndex } from '../grants.ts';
-import { readMounts } from '../graph/trust-edges.ts';
+import { acceptsSubordinates, readMounts, readTrusts } from '../graph/trust-edges.ts';
 import { isEntityContained } from '../holder.ts';
 import type { ReportContext } from './context.ts';
 import { chainChecksMax, chainSearchMsMax } from './limits.ts';
@@ -51,6 +51,10 @@ export async function readTarget(context: ReportContext, node: AccessNode): Prom
   const role = node.kind === 'role' ? (await readRoles(context, node.scope)).byPath.get(node.name) : undefined;
   const reference = role === undefined ? referToIdentity(context, node) : referToRole(context, node.scope, role);
   if (reference === null && node.kind !== 'namespace') return undefined;
+  if (role !== undefined && acceptsSubordinates((await graph.readOnce(readTrusts, node.scope)).get(role.path)))
+    context.notes.add(
+      "If a login's CA has cross-signed another CA, chains through that one are unknown until its mount has the certificate.",
+    );
   const [source] = role === undefined ? [] : await graph.listEdges('to', node, ['logs-in-as']);
   const edges: RequestEdge[] = [];
   for (const one of [source?.from ?? [], node].flat())
