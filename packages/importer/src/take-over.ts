@@ -56,6 +56,7 @@ export async function takeOverMounts(base: MigrationContext, options: TakeOverOp
   requireReady(base);
   if (waiting.length === 0) return options.logProgress('no mount awaits a take-over');
   await copyMounts(base, waiting, { checksRestrictions: true });
+  await requireStartable(waiting);
   const readState = await watchSourceNodes(base.raw ?? base.from, options.connect);
   const forwarded = waiting.filter(({ isForwarded }) => isForwarded).map(({ mount }) => mount.path);
   await holdDuring(base, forwarded, async (signal) => {
@@ -105,6 +106,7 @@ export async function takeOverOneMount(
     isForwarded: state === 'forwarded' || state === 'reverted',
   };
   await copyMounts(migration, [waiting], { checksRestrictions: true });
+  await requireStartable([waiting]);
   await holdDuring(migration, waiting.isForwarded ? [mount.path] : [], async (signal) => {
     await setTimeout(waitForInFlightWritesMs);
     await staged.detachLeases();
@@ -115,6 +117,21 @@ export async function takeOverOneMount(
   });
   await startMount(migration.report, waiting, logProgress, describeLastSteps(mount.path));
   await staged.deleteDetachedLeases();
+}
+
+/** Checks the token, the quotas and the pause of external calls, while the source still serves the mounts. */
+async function requireStartable(waiting: readonly WaitingMount[]): Promise<void> {
+  for (const [{ to }, own] of Map.groupBy(waiting, ({ migration }) => migration)) {
+    const mounts = own.map(({ mount }) => mount.path);
+    await to.request('POST', 'sys/import/take-over', { mounts, dry_run: true }).catch((error: unknown) => {
+      if (!isRemoteError(error)) throw error;
+      throw new ImportError(
+        'remote',
+        `sys/import/take-over cannot start ${mounts.join(', ')}: ${error.message}`,
+        'Keep the source Vault running. Correct the error, and repeat this command.',
+      );
+    });
+  }
 }
 
 /** A mount that fails must not keep the others from starting, because the source no longer serves them. */

@@ -114,7 +114,10 @@ test("a take-over cannot exceed a namespace's quota of leases", async () => {
   const entries = ['a', 'b', 'c'].map((id) => createLease(id, { internal_data: `{"username":"${id}"}` }));
   await node.data('POST', 'shop/sys/import/staged/aws', { entries });
   expect((await node.call('POST', 'shop/sys/import/take-over')).text).toContain('max_leases');
+  const check = () => node.call('POST', 'shop/sys/import/take-over', { body: { dry_run: true } });
+  expect(await check()).toMatchObject({ status: 400, text: expect.stringContaining('max_leases') });
   await node.data('POST', 'sys/quotas/namespace/shop', { max_leases: 3 });
+  expect((await check()).status).toBe(200);
   expect(await node.data('POST', 'shop/sys/import/take-over')).toEqual({ mounts: ['aws/'] });
 });
 

@@ -342,6 +342,13 @@ test.for([
   expect((await runImport(`${args} --disable-source-mount`)).text).toContain('has begun to disable the mount');
   await source.call('DELETE', `${progress}/disabling`);
 
+  if (namespace !== '') {
+    await node.data('POST', 'sys/quotas/namespace/shop', { max_leases: 1 });
+    expect((await runImport(`${args} --disable-source-mount`)).text).toContain('max_leases');
+    expect(Object.keys(await readData(`${namespace}sys/mounts`))).toContain('ldap/');
+    await node.data('POST', 'sys/quotas/namespace/shop', { max_leases: 10 });
+  }
+
   const result = await runImport(`${args} --disable-source-mount`);
   expect(result.code, result.text).toBe(0);
   expect(Object.keys(await readData(`${namespace}sys/mounts`))).not.toContain('ldap/');

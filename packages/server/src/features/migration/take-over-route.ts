@@ -1,8 +1,9 @@
 import { type Call, createRouteFactory, type Reply, type Route } from '@lockstep/contract/engine';
-import { fieldError } from '@lockstep/contract/errors';
-import { listField, refuseNulls } from '@lockstep/contract/fields';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import { booleanField, listField, refuseNulls } from '@lockstep/contract/fields';
 import { MountId, rootNamespace } from '@lockstep/contract/ids';
 import { ReadSet } from '@lockstep/contract/read-set';
+import { scanKeys } from '@lockstep/contract/scan-keys';
 import { awaitsTakeOverOption, stagedPrefix } from '@lockstep/contract/take-over';
 import { type MountRecord, type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { forwardingFacts } from '@lockstep/engine-system/forwarding/facts.generated';
@@ -10,13 +11,16 @@ import { isMountForwarded } from '@lockstep/engine-system/forwarding/records';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
+import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';
+import { readUsage } from '@lockstep/engine-system/namespaces/usage';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import type { FactRecord } from '../../apply/transaction.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { LogWriter } from '../../request/runtime-interfaces.ts';
 import { expectWithinQuotas } from '../../request/namespace-quotas.ts';
-import { getCallScope } from '../../request/scope.ts';
+import { getCallScope, listEnclosingTenants } from '../../request/scope.ts';
+import { getScanState } from '../inventory/credentials.ts';
 import { stagedEntriesPerRequestMax, takeOverBatchBytesMax } from './limits.ts';
 import { buildSwitchFacts, isAwaitingTakeOver } from './mount-state.ts';
 import { convertEntry, encodeEntryFact } from './staged-entries.ts';
@@ -32,7 +36,13 @@ export function createTakeOverRoute(runtime: LogWriter, awaitInstances: Instance
     summary:
       'Start imported plugin and AWS mounts with their leases; call it only when the source Vault no longer runs them',
     needsSudo: true,
-    fields: refuseNulls({ mounts: listField({ description: 'Paths of the mounts; all that await it if omitted' }) }),
+    fields: refuseNulls({
+      mounts: listField({ description: 'Paths of the mounts; all that await it if omitted' }),
+      dry_run: booleanField({
+        description: 'Check the quotas of leases and that external calls are allowed, and start nothing',
+        default: false,
+      }),
+    }),
     handle: async (call, fields) => {
       const table = readMountTable(runtime.state(getCallScope(call).mounts.system));
       const find = (path: string): MountRecord => {
@@ -42,12 +52,32 @@ export function createTakeOverRoute(runtime: LogWriter, awaitInstances: Instance
       };
       const mounts = (fields.mounts?.map(find) ?? table.mounts).filter(isAwaitingTakeOver);
       if (mounts.length > 0 && !runtime.areExternalCallsAllowed()) throw createExternalCallsPausedError();
+      const data = { mounts: mounts.map(({ path }) => path) };
+      if (fields.dry_run) {
+        await requireRoomForLeases(runtime, call, mounts);
+        return { reply: { data } };
+      }
       for (const { id } of mounts)
         while (!(await recordBatch(runtime, call, MountId(id)))) call.signal.throwIfAborted();
       const reply = await awaitInstances(mounts.map(({ id }) => MountId(id)));
-      return { reply: { ...reply, data: { mounts: mounts.map(({ path }) => path) } } };
+      return { reply: { ...reply, data } };
     },
   });
+}
+
+async function requireRoomForLeases(runtime: LogWriter, call: Call, mounts: readonly MountRecord[]): Promise<void> {
+  let count = 0;
+  for (const { id } of mounts)
+    for await (const _ of scanKeys(getScanState(runtime, MountId(id)), `${stagedPrefix}leases/`)) count++;
+  const state = getScanState(runtime, clusterMounts.namespace);
+  for (const id of count === 0 ? [] : listEnclosingTenants(getCallScope(call))) {
+    const { path, quota } = readNamespace(state, id) ?? {};
+    if (quota !== undefined && quota.leases > 0 && readUsage(state, id).leases + count > quota.leases)
+      throw new LockstepError(
+        'failed-precondition',
+        `${count} more leases would exceed the quota max_leases (${quota.leases}) of namespace "${path}"; raise it first`,
+      );
+  }
 }
 
 /** Activates some of a mount's staged entries. With the last ones, it starts the mount and returns true. */
