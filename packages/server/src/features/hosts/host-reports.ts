@@ -12,6 +12,7 @@ import {
   textField,
 } from '@lockstep/contract/fields';
 import type { HostReport } from '@lockstep/contract/service-reports';
+import { agentStoppedError } from '@lockstep/service/names';
 import { findValidToken } from '../../request/authenticate.ts';
 import type { TokenVerifier } from '../../request/runtime-interfaces.ts';
 import { getStore } from '../containment/store.ts';
@@ -102,7 +103,10 @@ function sanitizeReport({ agent_version: agentVersion, services }: HostReport): 
       revision: service.revision && toName(service.revision),
       retained: service.retained && limitRetained(service.retained),
       ready: service.ready,
-      error: shown.has(service) ? toPrintable(service.error) : service.error && 'see lockstep agent status',
+      error:
+        shown.has(service) || service.error === agentStoppedError
+          ? toPrintable(service.error)
+          : service.error && 'see lockstep agent status',
     })),
   };
 }

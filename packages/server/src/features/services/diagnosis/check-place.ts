@@ -21,7 +21,11 @@ export async function checkPlace(
     const members = hosts.items.filter((host) => host.group === group);
     const found = checkGroup(context, group, members);
     const message = `${found.message}, among the first ${scannedHostsMax} hosts`;
-    const finding = hosts.isComplete ? found : warn(message, found.next_step || `lockstep host list -group ${group}`);
+    // If none of these hosts names the service, the unread ones may still run it.
+    const conclude = found.result === 'failed' && members.some(({ report }) => report !== undefined) ? fail : warn;
+    const finding = hosts.isComplete
+      ? found
+      : conclude(message, found.next_step || `lockstep host list -group ${group}`);
     return { kind: 'place', subject: group, ...finding };
   });
 }
@@ -102,10 +106,11 @@ function diagnoseAgent(
     return fail(agentStoppedError, 'start the agent, or run lockstep host remove if the host is gone');
   const nextStep = 'a running agent retries by itself; if this remains, run lockstep agent status on the host';
   // An error that was reported after the change counts, because it may be why the agent lacks the new version.
-  if (report.version < version && contactMs <= updatedMs)
+  if (report.version < version && contactMs <= updatedMs && report.error !== agentStoppedError)
     return warn(`the host has not yet reported version ${version} of the definition`, 'check again in a minute');
   if (!report.ready) return fail(`the service is not ready: ${report.error || 'it is starting'}`, nextStep);
   if (report.error !== '') return warn(`the agent reports: ${report.error}`, nextStep);
+  if (report.retained !== undefined) return warn('the host may keep earlier versions of its secrets', nextStep);
   if (report.version === version) return undefined;
   return warn(`the agent delivers version ${report.version} of the definition, and not version ${version}`, nextStep);
 }

@@ -1,0 +1,31 @@
+import { expect, test } from 'vitest';
+import { checkAgents, checkPlace } from './check-place.ts';
+import type { ServiceContext } from './context.ts';
+import type { GroupHost } from './instances.ts';
+
+const context = {
+  service: { name: 'orders', version: 2, updatedMs: 2_000, definition: { runs_on: { hosts: 'web' } } },
+  call: { now: 3_000 },
+} as ServiceContext;
+const host: GroupHost = {
+  name: 'web-1',
+  group: 'web',
+  entity_id: '',
+  state: 'enrolled',
+  last_contact_time: null,
+  agent_version: '1',
+  contactMs: 1_000,
+  report: { name: 'orders', version: 1, ready: false, error: 'the agent has stopped' },
+};
+
+test('a stopped agent still fails the check after the definition has changed', () => {
+  expect(checkAgents(context, [host])).toMatchObject([{ result: 'failed' }]);
+});
+
+test.each<[Partial<GroupHost>, string]>([
+  [{ state: 'silent' }, 'failed'],
+  [{ report: undefined }, 'warning'],
+  [{ state: 'enrolled' }, 'warning'],
+])('an incomplete list of hosts with %o has the result %s', async (change, result) => {
+  expect(await checkPlace(context, { items: [{ ...host, ...change }], isComplete: false })).toMatchObject([{ result }]);
+});
