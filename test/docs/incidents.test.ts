@@ -111,5 +111,8 @@ test("an intercepted invitation is resolved when the thief's SVID has expired", 
   await expect(logIn('approle/login', { role_id, secret_id })).rejects.toThrow('invalid role or secret ID');
   await root.write('secret/data/shop/db', { data: { key: 'unread' } });
   site.node.advance(6 * 60_000);
+  // The stopped agents of the earlier tests have left the stolen versions in their files.
+  expect(await readStatus('host:web-3')).toMatchObject({ is_resolved: false });
+  for (const name of ['web-1', 'web-2']) await root.write('sys/hosts/groups/web/remove', { name });
   expect(await readStatus('host:web-3')).toMatchObject({ is_resolved: true, evidence: { is_complete: true } });
 });

@@ -266,7 +266,7 @@ export type HostServiceReport = {
   readonly ready: boolean;
   /** The ID of the revision that the agent delivers, if it takes part in rollouts. */
   readonly revision?: string | undefined;
-  /** The KV versions in use after a failed delivery, as `VERSION:PATH`. An unknown version is 0, and `*` stands for all secrets. */
+  /** The KV versions in use after a failed delivery or a stop, as `VERSION:PATH`. An unknown version is 0, and `*` stands for all secrets. */
   readonly retained?: readonly string[] | undefined;
   /** The agent's last error, or empty. */
   readonly error: string;

@@ -168,6 +168,28 @@ it.each([
   await expect.poll(read).toMatchObject({ open: [], version: { not_read_by: { total: 0 } } });
 });
 
+it.each([
+  ['stopped', {}],
+  ['withdrawn', { reload }],
+  ['dropped', {}],
+])('lists an exposed version until its host is removed: %s', async (name, settings) => {
+  await put(name, { key: 'one' });
+  await declare(name);
+  const [stolen, other] = await startHosts(name, 2, { services: { [name]: settings } });
+  await stolen?.agent?.stop();
+  const operator = new Client({ node });
+  await operator.contain(`${name}-0`);
+  const listOpen = async () => listPaths((await operator.readStatus(`${name}-0`)).replace);
+  await (name === 'dropped' ? declare(name, { KEY: 'secret/shop/missing#key' }) : other?.agent?.stop());
+  await waitUntil(async () => (await findHost(node, `${name}-1`))?.services[0]?.error);
+  await put(name, { key: 'two' });
+  await cluster.write(`secret/destroy/shop/${name}`, { versions: [1] });
+  expect(other?.read(`run/${name}/env`)).toContain('one');
+  await expect.poll(listOpen, { timeout: 10_000 }).toEqual([`secret/data/shop/${name}`]);
+  await cluster.write('sys/hosts/groups/web/remove', { name: `${name}-1` });
+  expect(await listOpen()).toEqual([]);
+});
+
 it('keeps an earlier definition without its removed peers, until its account cannot be replaced', async () => {
   const [DB, other] = [await cluster.createRole('old'), await cluster.createRole('new')];
   await put('moved', { key: 'one' });

@@ -216,7 +216,62 @@ test('a containment lists a later copy of an exposed secret while a rollout reta
   await root.write('secret/data/shop/copy', { data: { key: 'two' } });
   expect(listPaths((await operator.readStatus(d.name)).replace)).toEqual(['secret/data/shop/copy']);
   await root.write('secret/destroy/shop/copy', { versions: [1] });
+  expect(listPaths((await operator.readStatus(d.name)).replace)).toEqual(['secret/data/shop/copy']);
+  await a.ask();
   expect(listPaths((await operator.readStatus(d.name)).replace)).toEqual([]);
+});
+
+/** Contains a host that has read a service's secret. The other hosts take no part in rollouts. */
+async function exposeSecret() {
+  const service = await startService();
+  const { name, path, secret, a, b, c, d } = service;
+  const operator = new Client({ node });
+  await (await logInOnHost(d.session, 'web', name)).read('data', `secret/data/${secret}`);
+  await operator.contain(d.name);
+  for (const { session } of [a, b, c]) await report(session, []);
+  await root.write(`${path}/rollout`, { now: true });
+  return {
+    ...service,
+    isOpen: async () => (await operator.readStatus(d.name)).replace.total > 0,
+    dismiss: () =>
+      operator.ask('sys/containment/dismiss', { principal: d.name, items: [`secret/${secret}`], reason: 'new' }),
+  };
+}
+
+test('a reported version stays exposed if its number is unknown or reused', async () => {
+  const { name, secret, put, isOpen, dismiss, a } = await exposeSecret();
+  await dismiss();
+  await report(a.session, [{ name, retained: ['*'] }]);
+  await root.send('DELETE', `secret/metadata/${secret}`);
+  expect.soft(await isOpen()).toBe(true);
+  await report(a.session, [{ name, retained: [`1:secret/${secret}`] }]);
+  node.advance(1_000);
+  await put('two');
+  expect.soft(await isOpen()).toBe(true);
+  expect(JSON.stringify(await readCheck(team, name))).toContain('may keep earlier versions');
+});
+
+test("a dismissal overrides a reported version of a path that the host's service lacks", async () => {
+  const { secret, put, isOpen, dismiss, a } = await exposeSecret();
+  await put('two');
+  await report(a.session, [{ name: 'other', retained: ['*'] }]);
+  expect(await isOpen()).toBe(false);
+  await report(a.session, [{ name: 'other', retained: [`1:secret/${secret}`] }]);
+  expect(await isOpen()).toBe(true);
+  await dismiss();
+  expect(await isOpen()).toBe(false);
+});
+
+test('a silent host without a reported version has that of its last contact', async () => {
+  const { name, put, isOpen, a, b } = await exposeSecret();
+  await report(a.session, [{ name }]);
+  node.advance(1_000);
+  await put('two');
+  await report(b.session, [{ name }]);
+  node.advance(12 * 60_000);
+  expect(await isOpen()).toBe(true);
+  await root.write('sys/hosts/groups/web/remove', { name: a.name });
+  expect(await isOpen()).toBe(false);
 });
 
 test('the deletion of one secret does not deliver the halted change of another', async () => {

@@ -87,6 +87,7 @@ class RunningService implements Workload {
   #firstSession: Session | undefined;
   /** Whether the cluster's last answer was a refusal or an invalid definition, so that the files may be outdated. */
   #isRefused = false;
+  #isStopping = false;
 
   constructor(context: AgentContext, options: ServiceOptions) {
     this.#context = context;
@@ -137,13 +138,14 @@ class RunningService implements Workload {
         version: (revision?.definition ?? definition)?.version ?? 0,
         revision: settled?.id,
         hasPendingChange,
-        retained: this.#running?.workload.listRetained(),
+        retained: this.#running?.workload.listRetained(this.#isStopping),
         note,
       },
     };
   };
 
   readonly stop = async ({ revoke }: { readonly revoke: boolean }): Promise<void> => {
+    this.#isStopping = true;
     await this.#loop.stop();
     this.#rollout?.stop();
     this.#stopWatching();

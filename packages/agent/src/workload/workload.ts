@@ -49,8 +49,8 @@ export interface StartedWorkload extends Workload {
   readonly pin: (secrets: readonly PinnedSecret[]) => void;
   /** Says whether the program has received those values. */
   readonly getOutcome: () => DeliveryOutcome;
-  /** While a delivery fails, returns the KV versions that the program has last received, as `VERSION:PATH`. */
-  readonly listRetained: () => readonly string[] | undefined;
+  /** If a delivery fails or the agent stops, returns the KV versions that the program has last received, as `VERSION:PATH`. */
+  readonly listRetained: (isStopping: boolean) => readonly string[] | undefined;
 }
 
 type DeliveryOutcome = { readonly kind: 'pending' | 'reloaded' } | { readonly kind: 'failed'; readonly error: string };
@@ -158,9 +158,9 @@ class RunningWorkload implements StartedWorkload {
     return { kind: isComplete && digest === this.#reloadedDigest ? 'reloaded' : 'pending' };
   };
 
-  readonly listRetained = (): readonly string[] | undefined => {
+  readonly listRetained = (isStopping: boolean): readonly string[] | undefined => {
     const isFailing = [...this.#health.values()].some(({ error }) => error !== undefined);
-    return isFailing && this.#loadedSecrets.length > 0 ? this.#loadedSecrets : undefined;
+    return (isFailing || isStopping) && this.#loadedSecrets.length > 0 ? this.#loadedSecrets : undefined;
   };
 
   readonly status = (): WorkloadStatus => {

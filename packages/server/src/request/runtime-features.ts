@@ -72,6 +72,8 @@ export interface RetainedSecret {
   readonly service: string;
   readonly secret: RevisionSecret;
   readonly hostEntityIds: readonly string[];
+  /** Whether the service now lacks the path or the host's group. Any host can make such a report. */
+  readonly isUndeclared?: boolean;
 }
 
 export interface ExternalSignRequest {

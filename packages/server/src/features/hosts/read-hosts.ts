@@ -41,6 +41,17 @@ export async function* scanGroupHosts(
   }
 }
 
+/** Yields the namespace's hosts that are silent or report retained versions. It parses no other report, and tracks no read. */
+export async function* scanOutdatedHosts(runtime: Reader, scope: Scope, nowMs: number): AsyncGenerator<EnrolledHost> {
+  const state = getScanState(runtime, scope.mounts.identity);
+  for await (const key of scanKeys(state, hostPrefix)) {
+    const stored = readHost(state, key.slice(hostPrefix.length));
+    if (stored === undefined) continue;
+    if (nowMs - stored.contactMs >= hostSilenceMs || readHostReportJson(state, stored.name).includes('"retained":'))
+      yield formatHost(runtime, scope, stored, nowMs);
+  }
+}
+
 export async function listHosts(
   runtime: Reader,
   call: ScopedCall,

@@ -1,12 +1,12 @@
 import { TimeMs } from '@lockstep/contract/ids';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { listPlaceGroups } from '@lockstep/contract/service-place';
-import type { EnrolledHost } from '@lockstep/contract/service-reports';
+import type { EnrolledHost, HostServiceReport } from '@lockstep/contract/service-reports';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { RevisionSecret } from '../../../apply/services/facts.generated.ts';
-import { readConsumerNames, readRevisions, revisionsPrefix } from '../../../apply/services/records.ts';
+import { readConsumerNames, readHostGroup, readRevisions, revisionsPrefix } from '../../../apply/services/records.ts';
 import type { RetainedSecret } from '../../../request/runtime-features.ts';
-import { scanGroupHosts } from '../../hosts/read-hosts.ts';
+import { scanGroupHosts, scanOutdatedHosts } from '../../hosts/read-hosts.ts';
 import { getScanState } from '../../inventory/credentials.ts';
 import { readService } from '../read-services.ts';
 import { classifySecret, findEarlierVersion, isWithdrawn, type RolloutContext } from './revisions.ts';
@@ -17,11 +17,12 @@ export async function listRetainedSecrets(
   given: RolloutContext,
   paths: ReadonlySet<string>,
 ): Promise<readonly RetainedSecret[]> {
+  if (paths.size === 0) return [];
   const context: RolloutContext = { ...given, runtime: { state: (mount) => getScanState(given.runtime, mount) } };
   return [...(await listRevisionSecrets(context, paths)), ...(await listReportedSecrets(context, paths))];
 }
 
-/** Lists what hosts keep after a failed delivery. A host's report counts only for the secrets of its group's services. */
+/** Lists what hosts keep after a failed delivery, or because their agents have stopped. */
 async function listReportedSecrets(
   context: RolloutContext,
   paths: ReadonlySet<string>,
@@ -29,30 +30,40 @@ async function listReportedSecrets(
   const { runtime, scope, nowMs } = context;
   const state = runtime.state(scope.mounts.service);
   const uses = await mapYielding(
-    [...paths],
+    paths,
     (path) => readConsumerNames(state, path)?.map((name) => ({ name, path })) ?? [],
   );
-  const placed = await mapYielding([...Map.groupBy(uses.flat(), ({ name }) => name)], ([name, own]) => {
-    const place = readService(runtime, scope, name)?.definition.runs_on;
-    return place === undefined ? [] : listPlaceGroups(place).map((group) => ({ group, name, own }));
-  });
+  const usesByService = Map.groupBy(uses.flat(), ({ name }) => name);
   const found: RetainedSecret[] = [];
-  for (const [group, services] of Map.groupBy(placed.flat(), (one) => one.group))
-    for await (const host of scanGroupHosts(runtime, { namespace: scope, now: TimeMs(nowMs) }, group)) {
-      const reports = mayRunServices(host) ? host.services.filter(({ retained }) => retained !== undefined) : [];
-      await mapYielding(reports, ({ name: service, retained = [] }) => {
-        const secrets = (services.find(({ name }) => name === service)?.own ?? []).flatMap(({ path }) =>
-          listReportedVersions(retained, path).flatMap((version) => findEarlierVersion(context, path, version) ?? []),
-        );
-        found.push(...secrets.map((secret) => ({ service, secret, hostEntityIds: [host.entity_id] })));
-      });
-    }
+  for await (const host of scanOutdatedHosts(runtime, scope, nowMs)) {
+    const placed = readHostGroup(state, host.group)?.services ?? [];
+    const contactMs = Date.parse(host.last_contact_time ?? '') || 0;
+    await mapYielding(mayRunServices(host) ? host.services : [], (report) => {
+      const { name: service } = report;
+      const declared = placed.includes(service) ? (usesByService.get(service) ?? []).map(({ path }) => path) : [];
+      for (const { path, version } of listHeldVersions(context, host, report, declared)) {
+        const secret = paths.has(path) ? findEarlierVersion(context, path, version, contactMs) : undefined;
+        if (secret !== undefined)
+          found.push({ service, secret, hostEntityIds: [host.entity_id], isUndeclared: !declared.includes(path) });
+      }
+    });
+  }
   return found;
 }
 
-function listReportedVersions(retained: readonly string[], path: string): readonly number[] {
-  if (retained.includes('*')) return [0];
-  return retained.filter((one) => one.replace(/^\d+:/, '') === path).map((one) => Number.parseInt(one) || 0);
+/** Omits the versions of a stored revision. An unknown version is 0. */
+function listHeldVersions(
+  { runtime, scope }: RolloutContext,
+  host: EnrolledHost,
+  { name, version, revision, retained }: HostServiceReport,
+  declared: readonly string[],
+): readonly { readonly path: string; readonly version: number | 'last' }[] {
+  if (retained?.includes('*') === true) return declared.map((path) => ({ path, version: 0 }));
+  if (retained !== undefined)
+    return retained.map((one) => ({ path: one.replace(/^\d+:/, ''), version: Number.parseInt(one) || 0 }));
+  if (host.state !== 'silent' || version === 0 || declared.length === 0) return [];
+  const isStored = readRevisions(runtime.state(scope.mounts.service), name).some(({ id }) => id === revision);
+  return isStored ? [] : declared.map((path) => ({ path, version: revision === undefined ? 'last' : 0 }));
 }
 
 const mayRunServices = ({ state }: EnrolledHost): boolean => state === 'enrolled' || state === 'silent';
@@ -62,7 +73,8 @@ async function listRevisionSecrets(
   paths: ReadonlySet<string>,
 ): Promise<readonly RetainedSecret[]> {
   const state = context.runtime.state(context.scope.mounts.service);
-  const isOld = (one: RevisionSecret): boolean => paths.has(one.path) && classifySecret(context, one) !== 'latest';
+  const isOld = (one: RevisionSecret): boolean =>
+    paths.has(one.path) && one.version > 0 && classifySecret(context, one) !== 'latest';
   const groups = new Set<string>();
   const found = new Map<string, Candidate>();
   for await (const key of scanKeys(state, revisionsPrefix)) {
@@ -73,8 +85,10 @@ async function listRevisionSecrets(
     const { revisions, starting, updating } = new Rollout(context, service);
     const places = listPlaceGroups(service.definition.runs_on);
     for (const group of places) groups.add(group);
-    for (const one of revisions.filter((revision) => !isWithdrawn(context, revision))) {
-      const isOffered = one.id === starting.id || (one === revisions.at(-1) && updating.length > 0);
+    // A host runs a withdrawn revision until it reports another.
+    for (const one of [...readRevisions(state, name), ...revisions]) {
+      const isInTrial = one === revisions.at(-1) && updating.length > 0 && !isWithdrawn(context, one);
+      const isOffered = one.id === starting.id || isInTrial;
       found.set(`${name} ${one.id}`, {
         name,
         places,

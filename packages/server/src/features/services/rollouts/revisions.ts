@@ -90,13 +90,24 @@ export function replaceWithdrawn(context: RolloutContext, good: Revision, newest
   return !isNewest && good.deliveryJson !== '' && isReadable(context, repaired, newest) ? repaired : undefined;
 }
 
-/** Returns a version of the secret at `path`, unless it is the latest. A version that the state lacks has no write time. */
-export function findEarlierVersion(context: RolloutContext, path: string, version: number): RevisionSecret | undefined {
+/**
+ * Returns the version of the secret at `path` that a host had at `reportedMs`, unless it is the latest. A version that the state
+ * lacks, or whose number was reused since, has no write time.
+ */
+export function findEarlierVersion(
+  context: RolloutContext,
+  path: string,
+  version: number | 'last',
+  reportedMs: number,
+): RevisionSecret | undefined {
   const mount = createMountFinder(context.runtime, context.scope).findMount(path);
   const latest = mount && findLatestVersion(context, { path, mount: mount.path });
-  if (latest === undefined || latest.version === version) return undefined;
-  const found = listVersions(context, latest.mount, latest.name).find((one) => one.version === version);
-  return { ...latest, version, writtenMs: found?.writtenMs ?? 0 };
+  if (latest === undefined) return undefined;
+  const found = listVersions(context, latest.mount, latest.name).findLast(
+    (one) => one.writtenMs <= reportedMs && (version === 'last' || one.version === version),
+  );
+  if (found?.version === latest.version) return undefined;
+  return { ...latest, version: found?.version ?? 0, writtenMs: found?.writtenMs ?? 0 };
 }
 
 export const getApiPath = ({ path, name }: RevisionSecret): string => `${path.slice(0, -name.length)}data/${name}`;
