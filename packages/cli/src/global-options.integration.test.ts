@@ -106,6 +106,9 @@ test('kv copy and kv move stay within a mount, and kv put takes -force', async (
   await succeed('kv put -force team/kv/first/a key=one');
   expect((await lockstep('kv move team/kv/first/a other/a')).err).toContain('same mount');
   expect(await succeed('kv copy team/kv/first/a team/kv/first/b')).toContain('Success! Copied');
+  await succeed('kv get team/kv/first/a');
+  for (const paths of ['first/a third', '-r first/ third'])
+    expect(await lockstep(`kv move -dry-run -mount=team/kv ${paths}`)).toMatchObject({ code: 2 });
   expect(JSON.parse(await succeed('kv move -r -format=json -mount=team/kv first/ second')).data).toEqual({ count: 2 });
   expect(await succeed('kv get -field=key team/kv/second/b')).toContain('one');
 });

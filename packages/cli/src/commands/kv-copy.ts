@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { approveChange, type ImpactOptions } from '../access/approve-change.ts';
 import type { SessionFactory } from '../command.ts';
 import { CliError, createLocalError } from '../failure.ts';
 import { printResponse } from '../output.ts';
@@ -16,7 +17,7 @@ export function buildKvCopyCommand(connect: SessionFactory, verb: 'move' | 'copy
       async (
         path: string,
         target: string,
-        options: KvMountOption & { readonly recursive?: boolean },
+        options: KvMountOption & ImpactOptions & { readonly recursive?: boolean },
         self: Command,
       ) => {
         const session = connect(self);
@@ -25,15 +26,12 @@ export function buildKvCopyCommand(connect: SessionFactory, verb: 'move' | 'copy
         const prefix = options.mount === undefined ? `${source.mount}/` : '';
         if (!target.startsWith(prefix))
           throw createLocalError(`the target must be in the same mount, and start with ${prefix}`);
-        const recursive = options.recursive === true;
-        const response = await session.api
-          .call('write', source.path(verb), {
-            to: target.slice(prefix.length),
-            recursive,
-          })
-          .catch((error: unknown) => {
-            throw explainDenial(error);
-          });
+        const fields = { to: target.slice(prefix.length), recursive: options.recursive === true };
+        const change = { operation: 'write', path: source.path(verb), fields } as const;
+        if (verb === 'move' && !(await approveChange(session, change, options))) return;
+        const response = await session.api.call('write', change.path, fields).catch((error: unknown) => {
+          throw explainDenial(error);
+        });
         const done = `Success! ${verb === 'move' ? 'Moved' : 'Copied'} ${path} to: ${target}`;
         printResponse(session.terminal, session.format === 'json' ? response : { ...response, data: undefined }, {
           format: session.format,

@@ -41,7 +41,7 @@ export function buildKvCommand(connect: SessionFactory): Command {
     .addCommand(versionsCommand(connect, 'undelete', 'restore deleted versions'))
     .addCommand(addImpactOptions(versionsCommand(connect, 'destroy', 'permanently remove the data of versions')))
     .addCommand(buildKvRollbackCommand(connect))
-    .addCommand(buildKvCopyCommand(connect, 'move'))
+    .addCommand(addImpactOptions(buildKvCopyCommand(connect, 'move')))
     .addCommand(buildKvCopyCommand(connect, 'copy'))
     .addCommand(buildKvMetadataCommand(connect))
     .addCommand(enableVersioning(connect));

@@ -14,7 +14,7 @@ import type { Scope } from '../../../request/scope.ts';
 import { findGrant, listGrantSources } from '../grants.ts';
 import { listForwardedPaths, type ReportContext } from './context.ts';
 import { hasAcmeClients, listFolders, listObjectTypes, readSettings, hasUndeclaredRoute } from './engine-objects.ts';
-import { overlayBytesMax } from './limits.ts';
+import { changesPerReportMax, overlayBytesMax } from './limits.ts';
 import { simulateServiceChange } from './services.ts';
 import { type Change, simulateChange, throwUnevaluated } from './simulate-change.ts';
 import { StateOverlay } from '@lockstep/contract/state-overlay';
@@ -57,6 +57,8 @@ export async function planChanges(context: ReportContext, inputs: readonly Chang
     if (listFolders(`${path}/`).some((folder) => plan.created.has(scope.path + folder))) continue;
     const { apiPath } = resolveKvPath(context.runtime, scope, path);
     try {
+      if (operation !== 'delete' && (await addMove(context, plan, { index, scope, path, fields, operation: 'write' })))
+        continue;
       await addChange(context, plan, {
         index,
         scope,
@@ -72,6 +74,29 @@ export async function planChanges(context: ReportContext, inputs: readonly Chang
     }
   }
   return plan;
+}
+
+/** Plans a KV move as the removal of its secrets. Returns false for any other write. */
+async function addMove(context: ReportContext, plan: Plan, change: Change): Promise<boolean> {
+  const { scope, path, fields } = change;
+  const { secret, apiPath } = resolveKvPath(context.runtime, scope, path);
+  if (secret === undefined || apiPath === path || !('to' in fields) || !path.startsWith(`${secret.mount.path}move/`))
+    return false;
+  const [{ mount, catalog }, source] = [secret, secret.name.slice('move/'.length)];
+  const isFolder = parseBoolean('recursive', fields['recursive'] ?? false);
+  const pages = isFolder ? catalog.iterateNames(context.runtime.state(mount.id), `${source}/`) : [[source]];
+  for await (const names of pages)
+    for (const name of names) {
+      await context.pace();
+      if (plan.objects.size > changesPerReportMax) throwUnevaluated('the changes move too many secrets');
+      await addChange(context, plan, {
+        ...change,
+        operation: 'delete',
+        path: `${mount.path}metadata/${name}`,
+        fields: {},
+      });
+    }
+  return true;
 }
 
 const unknownEffect = 'the effect of this change on callers is not known';
