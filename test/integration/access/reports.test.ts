@@ -346,6 +346,14 @@ describe('visibility', () => {
     return (await shop.obtainToken('auth/token/create', { policies: [name], ttl: '1h' })).api;
   };
 
+  test('the impact of a move does not reveal whether a hidden folder exists', async () => {
+    const viewer = await createViewer('mover', rule('sys/access/*', 'update'), rule('kv/metadata/own/*', 'delete'));
+    const fields = { to: 'other', recursive: true };
+    const move = (name: string) => ({ operation: 'write', path: `kv/move/${name}`, fields }) as const;
+    const { unevaluated } = await viewer.reportImpact(move('prod'), move('missing'), move('own'));
+    expect(unevaluated).toEqual([0, 1].map((change) => ({ change, reason: 'permission denied' })));
+  });
+
   test('without sudo, a client learns only what it can read', async () => {
     const readable = ['kv/data/prod/stripe', 'identity/entity/name/alice'].map((path) => rule(path, 'read'));
     const viewer = await createViewer('limited', rule('sys/access/*', 'read', 'update'), ...readable);

@@ -84,17 +84,20 @@ async function addMove(context: ReportContext, plan: Plan, change: Change): Prom
     return false;
   const [{ mount, catalog }, source] = [secret, secret.name.slice('move/'.length)];
   const isFolder = parseBoolean('recursive', fields['recursive'] ?? false);
+  const toRemoval = (name: string): Change => ({
+    ...change,
+    operation: 'delete',
+    path: `${mount.path}metadata/${name}`,
+    fields: {},
+  });
+  // The result must not reveal whether a hidden folder is empty.
+  if (isFolder) requireEvaluable(context, toRemoval(`${source}/*`));
   const pages = isFolder ? catalog.iterateNames(context.runtime.state(mount.id), `${source}/`) : [[source]];
   for await (const names of pages)
     for (const name of names) {
       await context.pace();
       if (plan.objects.size > changesPerReportMax) throwUnevaluated('the changes move too many secrets');
-      await addChange(context, plan, {
-        ...change,
-        operation: 'delete',
-        path: `${mount.path}metadata/${name}`,
-        fields: {},
-      });
+      await addChange(context, plan, toRemoval(name));
     }
   return true;
 }
@@ -102,11 +105,15 @@ async function addMove(context: ReportContext, plan: Plan, change: Change): Prom
 const unknownEffect = 'the effect of this change on callers is not known';
 const undeclaredRoutes = 'the callers are not evaluated, because a route of this mount does not declare what it uses';
 
-async function addChange(context: ReportContext, plan: Plan, change: Change): Promise<void> {
-  const { scope, path, operation } = change;
+function requireEvaluable(context: ReportContext, { scope, path, operation }: Change): void {
   if (!context.visibility.showsChange(scope, path, operation)) throwUnevaluated('permission denied');
   if (listForwardedPaths(context, scope).some((mount) => path.startsWith(mount)))
     throwUnevaluated('the source Vault serves this mount, and its direct clients are not recorded');
+}
+
+async function addChange(context: ReportContext, plan: Plan, change: Change): Promise<void> {
+  const { scope, path, operation } = change;
+  requireEvaluable(context, change);
   const mount = resolveMount(context.runtime, scope, operation, path);
   const found = mount?.routes.find(operation, mount.relativePath);
   if (mount === undefined || found?.kind !== 'found')
