@@ -97,3 +97,13 @@ test("a child namespace cannot take the room for its sibling's emergencies", asy
   await quiet.request({ emergency: true });
   expect(await quiet.canRead()).toBe(true);
 });
+
+test("an access grant does not let a member skip a rollout's slots", async () => {
+  const { name, mia, grant } = await createTeam(root, 'sys/services/skipped');
+  await root.ask('sys/policy/rollouts', allow('sys/services/+/rollout'));
+  await root.ask(`identity/group/name/${name}-mia`, { policies: ['rollouts'] });
+  await root.ask('sys/services/skipped', { owner: `${name}-mia`, runs_on: { hosts: 'web' } });
+  await grant();
+  expect((await mia.send('sys/services/skipped/rollout')).status).toBe(200);
+  expect((await mia.send('sys/services/skipped/rollout', { now: true })).status).toBe(403);
+});

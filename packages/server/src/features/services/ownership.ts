@@ -124,7 +124,7 @@ export function listOwnerViolations(
 }
 
 /** Returns the caller's permissions without its access grants. */
-function requirePermissions(runtime: TokenVerifier, call: Call): Permissions {
+export function requirePermissions(runtime: TokenVerifier, call: Call): Permissions {
   if (call.caller?.provenance.some(isAccessGrantLink) === true)
     throw new LockstepError('denied', 'temporary access cannot change a service; use the token of your own login');
   const token = call.presentedToken && findValidToken(runtime, call.presentedToken, call.now);

@@ -16,7 +16,7 @@ import { getScanState } from '../inventory/credentials.ts';
 import { resolveCallerPermissions } from '../namespaces/visible-namespaces.ts';
 import { createServiceContext } from './diagnosis/context.ts';
 import { listGroupHosts } from './diagnosis/instances.ts';
-import { requireMembership } from './ownership.ts';
+import { requireMembership, requirePermissions } from './ownership.ts';
 import { readService } from './read-services.ts';
 import { classifySecret, getApiPath, isReadable } from './rollouts/revisions.ts';
 import { type Assignment, Rollout } from './rollouts/rollout.ts';
@@ -131,7 +131,11 @@ function openAsHost(
 
 function requireServiceCapability(runtime: Runtime, call: Call, name: string, capability: 'read' | 'update'): void {
   const path = getServicePath(name);
-  const granted = resolveCallerPermissions(runtime, call, getCallScope(call))?.acl.capabilities(path) ?? [];
+  const permissions =
+    capability === 'read'
+      ? resolveCallerPermissions(runtime, call, getCallScope(call))
+      : requirePermissions(runtime, call);
+  const granted = permissions?.acl.capabilities(path) ?? [];
   if (!granted.includes(capability) && !granted.includes('root'))
     throw new LockstepError('denied', 'permission denied', { hint: `the token also needs "${capability}" on ${path}` });
 }
