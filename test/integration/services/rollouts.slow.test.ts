@@ -193,7 +193,7 @@ test('a containment stays open while a host runs an exposed version, even after 
   await operator.contain(d.name);
   await halt();
   const readOpen = async () => (await operator.readStatus(d.name)).replace;
-  expect((await readOpen()).items).toMatchObject([{ action: expect.stringContaining('A rollout keeps') }]);
+  expect((await readOpen()).items).toMatchObject([{ action: expect.stringContaining(b.name) }]);
   await operator.ask('sys/containment/dismiss', { principal: d.name, items: [`secret/${secret}`], reason: 'new' });
   await put('three');
   for (const host of [a, b, c]) {
@@ -274,6 +274,29 @@ test('a silent host without a reported version has that of its last contact', as
   expect(await isOpen()).toBe(false);
 });
 
+test('a containment names the stopped host that reopens it, and ignores an unrelated one', async () => {
+  const { name, path, secret, put, a, b, c, d } = await startService();
+  const operator = new Client({ node });
+  const stopped = { name, ready: false, error: 'the agent has stopped' };
+  await root.write('secret/data/shop/unrelated', { data: { key: 'one' } });
+  await report(b.session, [{ ...stopped, name: 'other', retained: ['1:secret/shop/unrelated'] }]);
+  await root.write('secret/data/shop/unrelated', { data: { key: 'two' } });
+  for (const { session } of [a, c, d]) await report(session, []);
+  await root.write(`${path}/rollout`, { now: true });
+  await root.write('sys/policy/reader', { policy: rule(`secret/data/${secret}`, 'read') });
+  const leaked = await operator.obtain('auth/token/create', { policies: ['reader'] });
+  await leaked.ask(`secret/data/${secret}`);
+  const { id } = (await operator.contain(leaked.token)).containment;
+  await put('two');
+  expect(await operator.readStatus(id)).toMatchObject({ is_resolved: true });
+  await report(a.session, [{ ...stopped, retained: [`1:secret/${secret}`] }]);
+  await team.call('DELETE', path);
+  const { replace } = await operator.readStatus(id);
+  expect.soft(replace.items).toMatchObject([{ action: expect.stringContaining(`on ${a.name}.`) }]);
+  await root.write('sys/hosts/groups/web/remove', { name: a.name });
+  expect(await operator.readStatus(id)).toMatchObject({ is_resolved: true });
+});
+
 test('the deletion of one secret does not deliver the halted change of another', async () => {
   const putSecond = (key: string) => root.write('secret/data/shop/z', { data: { key } });
   await putSecond('one');
@@ -313,18 +336,24 @@ test('hosts ask again if the slots are skipped before their first reports', asyn
   expect([await a.ask(), await b.ask()]).toEqual(['try 2', 'run 1']);
 });
 
-test('a confirmation does not deliver a halted definition', async () => {
-  const { path, secret, halt, b } = await startService();
+test('a confirmation does not deliver an untried or halted definition', async () => {
+  const { path, secret, put, halt, a, b } = await startService();
   const { session, entityId } = await root.logIn('editor');
   const members = (await root.read('data.member_entity_ids', 'identity/group/name/shop')) as string[];
   await root.write('identity/group/name/shop', { member_entity_ids: [...members, entityId] });
   await session.write(path, { owner: 'shop', runs_on: { hosts: 'web' }, env: { B: `secret/${secret}` } });
-  await halt();
   await new Client({ node }).block(entityId);
-  const refusal = await team.write(`${path}/confirm`, { version: 2 }).catch(String);
-  expect([await b.ask(), refusal]).toEqual(['run 1', expect.stringContaining('halted rollout')]);
+  const confirm = () => team.write(`${path}/confirm`, { version: 2 });
+  await expect(confirm()).rejects.toThrow('no host has tried');
+  await halt();
+  await expect(confirm()).rejects.toThrow('halted rollout');
+  expect(await b.ask()).toBe('run 1');
+  await put('three');
+  await expect(confirm()).rejects.toThrow('halted rollout');
+  await a.ask();
+  await expect(confirm()).rejects.toThrow('no host has tried');
   await team.write(`${path}/rollout`, { now: true });
-  await team.write(`${path}/confirm`, { version: 2 });
+  await confirm();
 });
 
 test('a version whose number is reused after a restore is a new revision', async () => {

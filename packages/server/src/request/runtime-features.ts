@@ -71,7 +71,7 @@ export interface RuntimeFeatures {
 export interface RetainedSecret {
   readonly service: string;
   readonly secret: RevisionSecret;
-  readonly hostEntityIds: readonly string[];
+  readonly hosts: readonly { readonly name: string; readonly entityId: string }[];
   /** Whether the service now lacks the path or the host's group. Any host can make such a report. */
   readonly isUndeclared?: boolean;
 }

@@ -10,7 +10,7 @@ import { findScope, type Scope } from '../../request/scope.ts';
 import { getScanState } from '../inventory/credentials.ts';
 import { createItem, findItemMount, isItemOpen, type ItemMount } from './items.ts';
 import { copiesPerStatusMax } from './limits.ts';
-import { filterRetainedItems } from './retained-items.ts';
+import { findRetainedItems } from './retained-items.ts';
 
 interface ExposedSecret {
   readonly item: ContainmentItem;
@@ -66,7 +66,7 @@ export async function findLateCopies(
       if (isItemOpen(runtime, item, 0)) found.set(key, item);
       else if (!byName.has(key)) replaced.push(item);
     }
-  return [...found.values(), ...(await filterRetainedItems(runtime, replaced, nowMs))];
+  return [...found.values(), ...(await findRetainedItems(runtime, replaced, nowMs)).keys()];
 }
 
 function isUnlisted(

@@ -63,3 +63,5 @@ export const otherEntitiesMax = 100;
 export const followedContainmentsMax = 200;
 /** Maximum copies of exposed secrets that one status compares. One item stands for the others. */
 export const copiesPerStatusMax = 10_000;
+/** Maximum hosts that the item of a retained secret names. */
+export const namedHostsMax = 5;

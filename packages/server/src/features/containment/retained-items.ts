@@ -7,16 +7,27 @@ import type { MountRouter, StateReader } from '../../request/runtime-interfaces.
 import { findScope } from '../../request/scope.ts';
 import { getScanState } from '../inventory/credentials.ts';
 import { findItemMount } from './items.ts';
+import { namedHostsMax } from './limits.ts';
 
-export const retainedSecretAction =
-  'A rollout keeps an exposed version on the hosts of a service, or a host cannot deliver the new one. `lockstep service check` names the service. Correct what it reports. Then let the rollout finish, run `lockstep service rollout -now NAME`, or destroy that version. Start a stopped agent, or run `lockstep host remove`; `lockstep host list -format=json` shows what each host has retained.';
+/** Returns the next step for a replaced secret whose exposed version `hosts` keep, or a starting host would get. */
+export function formatRetainedAction(hosts: ReadonlySet<string> = new Set()): string {
+  const names = [...hosts].slice(0, namedHostsMax).join(', ') + (hosts.size > namedHostsMax ? ' and others' : '');
+  const cause =
+    hosts.size === 0
+      ? 'A rollout keeps an exposed version for starting hosts.'
+      : `An exposed version may remain on ${names}. Start a stopped agent, or run \`lockstep host remove\` if its host is gone.`;
+  return `${cause} Correct what \`lockstep service check\` reports. Then let the rollout finish, or run \`lockstep service rollout -now NAME\`.`;
+}
 
-/** Selects the items of secrets of which a rollout retains an exposed version. A dismissal covers only later versions and undeclared paths. */
-export async function filterRetainedItems(
+/**
+ * Maps the items of secrets with a retained exposed version to the names of some hosts that keep it.
+ * A dismissal covers only later versions and undeclared paths.
+ */
+export async function findRetainedItems(
   runtime: MountRouter & StateReader,
   items: readonly ContainmentItem[],
   nowMs: number,
-): Promise<ReadonlySet<ContainmentItem>> {
+): Promise<ReadonlyMap<ContainmentItem, ReadonlySet<string>>> {
   const secrets = items.filter(({ kind, mount }) => kind === 'secret' && findItemMount(runtime, mount)?.engine === kv);
   // A host reports the path at which it has read the secret, even after a move.
   const listPaths = (item: ContainmentItem) => {
@@ -24,15 +35,19 @@ export async function filterRetainedItems(
     const moved = kv.inventory?.secrets?.followMoves(getScanState(runtime, MountId(mount)), name) ?? name;
     return [...new Set([name, moved])].map((one) => ({ item, path: `${findItemMount(runtime, mount)?.path}${one}` }));
   };
-  const retained = new Set<ContainmentItem>();
+  const retained = new Map<ContainmentItem, Set<string>>();
   for (const [id, own] of Map.groupBy(secrets, ({ namespace }) => namespace)) {
     const scope = findScope(runtime, NamespaceId(id));
     if (scope === undefined) continue;
     const byPath = Map.groupBy(own.flatMap(listPaths), ({ path }) => path);
     const found = await runtime.features.listRetainedSecrets(scope, nowMs, new Set(byPath.keys()));
-    await mapYielding(found, ({ secret, isUndeclared = false }) => {
-      for (const { item } of byPath.get(secret.path) ?? [])
-        if (!(isUndeclared && item.dismissedMs > 0) && isExposed(runtime, item, secret)) retained.add(item);
+    await mapYielding(found, ({ secret, hosts, isUndeclared = false }) => {
+      for (const { item } of byPath.get(secret.path) ?? []) {
+        if ((isUndeclared && item.dismissedMs > 0) || !isExposed(runtime, item, secret)) continue;
+        const names = retained.get(item) ?? new Set<string>();
+        for (const { name } of hosts.slice(0, namedHostsMax + 1)) if (names.size <= namedHostsMax) names.add(name);
+        retained.set(item, names);
+      }
     });
   }
   return retained;

@@ -1,4 +1,4 @@
-import { filterRetainedItems, retainedSecretAction } from './retained-items.ts';
+import { findRetainedItems, formatRetainedAction } from './retained-items.ts';
 import { readEntity } from '@lockstep/auth/identity/read-identity';
 import {
   itemsPrefix,
@@ -13,7 +13,7 @@ import type * as json from '@lockstep/contract/containment-reports';
 import type { Call } from '@lockstep/contract/engine';
 import { NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { parsePrincipal } from '@lockstep/contract/provenance';
-import { mapYielding } from '@lockstep/contract/work-budget';
+import { filterYielding, mapYielding } from '@lockstep/contract/work-budget';
 import { areRequestedCallsAllowed } from '../../apply/external-calls.ts';
 import type { EngineRunner, StateReader } from '../../request/runtime-interfaces.ts';
 import { findScope, getCallScope, isWithin } from '../../request/scope.ts';
@@ -183,7 +183,7 @@ export async function filterOpenItems(
   items: readonly ContainmentItem[],
 ): Promise<readonly ContainmentItem[]> {
   const { stableMs } = call.cluster.time();
-  const retained = await filterRetainedItems(runtime, items, call.now);
+  const retained = await findRetainedItems(runtime, items, call.now);
   const open = await mapYielding(items, async (item) => {
     if (retained.has(item)) return [item];
     if (!isItemOpen(runtime, item, stableMs)) return [];
@@ -269,14 +269,16 @@ async function findAcceptance(
 
 /** Groups open items by list. Returns a page of each list, with certain exposures before possible ones. */
 export async function formatLists(
-  runtime: StateReader,
+  runtime: EngineRunner & StateReader,
   call: Call,
   items: readonly ContainmentItem[],
   { offset, limit }: Page,
 ): Promise<Record<ListName, json.RemainingList>> {
+  const replaced = new Set(await filterYielding(items, (one) => one.kind === 'secret' && !isItemOpen(runtime, one, 0)));
+  const hosts = await findRetainedItems(runtime, [...replaced], call.now);
   const open = await mapYielding(items, (item) => ({
     ...formatItem(runtime, call, item),
-    ...(item.kind === 'secret' && !isItemOpen(runtime, item, 0) ? { action: retainedSecretAction } : {}),
+    ...(replaced.has(item) ? { action: formatRetainedAction(hosts.get(item)) } : {}),
   }));
   const select = (name: ListName): json.RemainingList => {
     const list = open.filter(({ kind }) => itemKinds[kind][0] === name);

@@ -125,14 +125,7 @@ export async function confirmService(
   const revocations = isSuspended(runtime, requests.scope.id, service) ? [buildRevocation(runtime, call, service)] : [];
   // The caller has reviewed only this version, so no host may keep an earlier one.
   const revisions = readRevisions(call.state, name).filter((revision) => revision.version === version);
-  const { newest } = new Rollout({ runtime, scope: requests.scope, nowMs: call.now }, service);
-  if (newest.haltedHost !== '' && !revisions.some(({ isGood }) => isGood))
-    throw new ServiceError(
-      name,
-      [],
-      `has a halted rollout, which a confirmation would deliver to all hosts; first correct the change, or run lockstep service rollout -now ${name}`,
-      'failed-precondition',
-    );
+  requireTriedDefinition(new Rollout({ runtime, scope: requests.scope, nowMs: call.now }, service));
   return {
     facts: [
       { type: 'serviceWritten', ...service, ...authorship },
@@ -142,6 +135,19 @@ export async function confirmService(
     events: [buildEvent('write', name)],
     reply: {},
   };
+}
+
+/** The hosts of a suspended service can try nothing, so only a halt counts against its definition. */
+function requireTriedDefinition({ context: { runtime, scope }, service, revisions }: Rollout): void {
+  const own = revisions.filter(({ version }) => version === service.version);
+  const isHalted = own.some(({ haltedHost }) => haltedHost !== '');
+  if (!('hosts' in service.definition.runs_on) || own.some(({ isGood }) => isGood)) return;
+  if (!isHalted && isSuspended(runtime, scope.id, service)) return;
+  const [state, remedy] = isHalted
+    ? ['a halted rollout', 'correct the change']
+    : ['a definition that no host has tried', 'wait until a host has passed it'];
+  const rule = `has ${state}, which a confirmation would deliver to all hosts; first ${remedy}, or run lockstep service rollout -now ${service.name}`;
+  throw new ServiceError(service.name, [], rule, 'failed-precondition');
 }
 
 /** Deletes a service and its derived objects, and revokes its tokens. Succeeds if the service does not exist. */

@@ -88,7 +88,7 @@ async function createRolloutTest(
     new Set(secret && [secret.mount.path + secret.name]),
   );
   const waiting = new Set(
-    retained.flatMap(({ service, hostEntityIds }) => hostEntityIds.map((id) => `${getServiceRoleName(service)} ${id}`)),
+    retained.flatMap(({ service, hosts }) => hosts.map(({ entityId }) => `${getServiceRoleName(service)} ${entityId}`)),
   );
   return ({ caller }) => listHostIds(caller).some((id) => waiting.has(`${caller.role?.path.split('/').at(-1)} ${id}`));
 }

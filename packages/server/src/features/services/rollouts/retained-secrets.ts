@@ -44,7 +44,7 @@ async function listReportedSecrets(
       for (const { path, version } of listHeldVersions(context, host, report, declared)) {
         const secret = paths.has(path) ? findEarlierVersion(context, path, version, contactMs) : undefined;
         if (secret !== undefined)
-          found.push({ service, secret, hostEntityIds: [host.entity_id], isUndeclared: !declared.includes(path) });
+          found.push({ service, secret, hosts: [toHolder(host)], isUndeclared: !declared.includes(path) });
       }
     });
   }
@@ -66,6 +66,9 @@ function listHeldVersions(
   return isStored ? [] : declared.map((path) => ({ path, version: revision === undefined ? 'last' : 0 }));
 }
 
+type Holder = RetainedSecret['hosts'][number];
+
+const toHolder = ({ name, entity_id: entityId }: EnrolledHost): Holder => ({ name, entityId });
 const mayRunServices = ({ state }: EnrolledHost): boolean => state === 'enrolled' || state === 'silent';
 
 async function listRevisionSecrets(
@@ -94,7 +97,7 @@ async function listRevisionSecrets(
         places,
         secrets: one.secrets.filter(isOld),
         isOffered,
-        hostEntityIds: [],
+        hosts: [],
       });
     }
   }
@@ -103,10 +106,10 @@ async function listRevisionSecrets(
     for await (const host of scanGroupHosts(context.runtime, call, group))
       for (const { name, revision } of mayRunServices(host) ? host.services : []) {
         const candidate = found.get(`${name} ${revision}`);
-        if (candidate?.places.includes(group) === true) candidate.hostEntityIds.push(host.entity_id);
+        if (candidate?.places.includes(group) === true) candidate.hosts.push(toHolder(host));
       }
-  return [...found.values()].flatMap(({ name: service, secrets, isOffered, hostEntityIds }) =>
-    isOffered || hostEntityIds.length > 0 ? secrets.map((secret) => ({ service, secret, hostEntityIds })) : [],
+  return [...found.values()].flatMap(({ name: service, secrets, isOffered, hosts }) =>
+    isOffered || hosts.length > 0 ? secrets.map((secret) => ({ service, secret, hosts })) : [],
   );
 }
 
@@ -116,5 +119,5 @@ interface Candidate {
   readonly places: readonly string[];
   readonly secrets: readonly RevisionSecret[];
   readonly isOffered: boolean;
-  readonly hostEntityIds: string[];
+  readonly hosts: Holder[];
 }
