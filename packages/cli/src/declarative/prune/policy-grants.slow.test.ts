@@ -100,6 +100,9 @@ async function prepareIdentityUses(namespace: string): Promise<{ readonly [templ
     const moved = { name: `${folder}-moved`, canonical_id: await getId(kind, `${folder}-2`) };
     uses[`${path}/id/{id}`] = [`${path}/id/${formatValue(id)}`, moved, `${owner}-2`];
   }
+  const [record, rule] = ['sys/service-owners/by-id', 'sys/access-rules/by-id'];
+  uses['sys/service-owners/{name}'] = [record, { runs_on: [], policies }, record];
+  uses['sys/access-rules/{name}'] = [rule, { requesters: 'by-id', approvers: 'by-id', auth_mount: 'userpass' }, rule];
   const source = await create('identity/entity/name/source');
   await addAlias('entity', 'source', source);
   const merge = { from_entity_ids: source, to_entity_id: await getId('entity', 'target') };
@@ -127,7 +130,8 @@ describe.each(['', 'team/'])('in the namespace "%s"', (namespace) => {
     const before = await drift(file);
     // LDAP returns a configuration even if none was written.
     expect(before.filter((path) => path.startsWith(namespace))).toEqual([`${namespace}auth/ldap/config`]);
-    const routes = await listGrantingRoutes();
+    // An access rule names no policy, but grants those of its group.
+    const routes = [...(await listGrantingRoutes()), ['sys/access-rules/{name}', []] as const];
     expect(routes.length).toBeGreaterThan(20);
     const expected: string[] = [];
     for (const [index, [template, fields]] of routes.entries()) {

@@ -32,8 +32,8 @@ const deniedReason = 'your token may not examine it';
 
 /**
  * Finds the undeclared resources of one namespace that can grant a policy, also in collections that the file does not
- * use: the roles, users, mappings and configurations of auth methods, token roles, services, groups, and entities. An entity counts
- * only if it has policies or is among the `members`. The comparison of declared resources finds all other grants.
+ * use: the roles, users, mappings and configurations of auth methods, token roles, services, owner records, access rules, groups, and entities.
+ * An entity counts only if it has policies or is among the `members`. The comparison of declared resources finds all other grants.
  */
 export async function findUndeclaredGrants(
   api: ApiClient,
@@ -48,6 +48,8 @@ export async function findUndeclaredGrants(
     await reportDenial('sys/auth', async () => await findInAuthMounts(api, types)),
     await listCollection(api, 'auth/token/roles'),
     await listCollection(api, 'sys/services'),
+    await listCollection(api, 'sys/service-owners'),
+    await listCollection(api, 'sys/access-rules'),
     await listCollection(api, 'identity/group/name'),
     await reportDenial('identity/entity/with-policies', async () => await findEntities(api)),
     await findMembers(api, undeclaredMembers),
