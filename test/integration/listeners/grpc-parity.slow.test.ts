@@ -78,7 +78,9 @@ function buildScalarSample({ name, scalar }: DescField): readonly [unknown, unkn
   return [value, value];
 }
 
-function buildMessageSample({ fields }: Pick<DescMessage, 'fields'>): readonly [Fields, Fields] {
+function buildMessageSample({ fields: all }: Pick<DescMessage, 'fields'>): readonly [Fields, Fields] {
+  // A field and its JSON form exclude each other.
+  const fields = all.filter(({ name }) => !all.some((other) => other.name === `${name}_json`));
   return [
     Object.fromEntries(fields.map((field) => [field.name, buildSample(field)[0]])),
     Object.fromEntries(fields.map((field) => [toHttpName(field), buildSample(field)[1]])),
