@@ -190,6 +190,17 @@ it.each([
   expect(await listOpen()).toEqual([]);
 });
 
+it('reports an unknown version if a reload fails for a secret that was created again', async () => {
+  await put('again', { key: 'one' });
+  await declare('again');
+  await startHosts('again', 1, { services: { again: { reload } } });
+  await node.call('DELETE', 'secret/metadata/shop/again');
+  await put('again', { key: 'bad' });
+  const readReport = async () => (await findHost(node, 'again-0'))?.services[0];
+  await waitUntil(async () => (await readReport())?.error.startsWith('reload') === true);
+  expect((await readReport())?.retained).toEqual(['0:secret/shop/again']);
+});
+
 it('keeps an earlier definition without its removed peers, until its account cannot be replaced', async () => {
   const [DB, other] = [await cluster.createRole('old'), await cluster.createRole('new')];
   await put('moved', { key: 'one' });

@@ -119,6 +119,7 @@ class RunningWorkload implements StartedWorkload {
       files: this.#files,
       getLatest: (source) => this.#credentials.getValue(source),
       saved: saved?.lastGood ?? {},
+      onReusedVersion: (path) => this.#forgetLoadedVersion(path),
       getHealth: (key) => this.#getHealth(`value ${key}`),
       runStep: this.#runStep,
     });
@@ -345,6 +346,10 @@ class RunningWorkload implements StartedWorkload {
       error: healths.find(({ error }) => error !== undefined)?.error,
       failures: healths.reduce((sum, { failures }) => sum + failures, 0),
     };
+  }
+
+  #forgetLoadedVersion(path: string): void {
+    this.#loadedSecrets = this.#loadedSecrets.map((one) => (one.endsWith(`:${path}`) ? `0:${path}` : one));
   }
 
   #listRenderHealths(name: string, sources: readonly ValueSource[]): readonly ItemHealth[] {
