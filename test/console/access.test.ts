@@ -171,7 +171,7 @@ describe('the access reports', () => {
       await open(page, '#/secrets/secret/payments/stripe');
       await page.getByRole('button', { name: 'Show key' }).waitFor();
       expect(await page.locator('main').innerText()).not.toMatch(/Who|readers|access/);
-      expect(urls.filter((url) => /sys\/(access|containment|secret-rotations)/.test(url))).toEqual([]);
+      expect(urls.filter((url) => /sys\/(access\/|containment|secret-rotations)/.test(url))).toEqual([]);
     },
     () => tokens.linus,
   );

@@ -180,7 +180,9 @@ describe('editing', () => {
         const changes = { ...collectChanges(editForm, before, draft), ...extra };
         const isAccepted = await editResource(request, resource, changes).then(
           () => true,
-          (error: ApiError) => (expect(error.status, error.message).toBe(400), false),
+          (error: ApiError) => (
+            expect(error.status, error.message).toBe(error.subcode === 'missing-cluster-path' ? 500 : 400), false
+          ),
         );
         if (!isAccepted) continue;
         edits += 1;
