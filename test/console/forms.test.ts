@@ -181,7 +181,7 @@ describe('editing', () => {
         const isAccepted = await editResource(request, resource, changes).then(
           () => true,
           (error: ApiError) => (
-            expect(error.status, error.message).toBe(error.message.includes('config/cluster') ? 500 : 400), false
+            expect(error.status, error.message).toBe(error.message.includes('see config/cluster') ? 500 : 400), false
           ),
         );
         if (!isAccepted) continue;
