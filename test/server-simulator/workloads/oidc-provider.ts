@@ -5,6 +5,7 @@ import { type CredentialLimits, CredentialModel, startSequence } from '../access
 import type { Interval, Response } from '../client.ts';
 import { checkJwt, createJwtLogin, type JwtLogin } from '../jwt.ts';
 import { Register } from '../register.ts';
+import { sleep } from '../platform/virtual-time.ts';
 import type { Operation, Workload } from '../workload.ts';
 import { anonymous, pickRecent, RequestFailure, requireOk, type World } from '../world.ts';
 
@@ -103,6 +104,12 @@ async function authorizeNewClient({ call, write }: World, { logIn }: Users, clie
   return { path, clientPath, create, entity_id, code, exchange };
 }
 
+/** Unlike `world.settle`, it waits for no node, because a fault may be removing one. */
+async function skipTime({ cluster }: World, ms: number): Promise<void> {
+  cluster.suspendedMs += ms;
+  await sleep(1_000);
+}
+
 /** Repeats a refresh concurrently, within the grace period of ten seconds, and after it. */
 function repeatRefresh(world: World, users: Users): Operation {
   return async (random, id) => {
@@ -120,7 +127,7 @@ function repeatRefresh(world: World, users: Users): Operation {
     const startMs = await readClusterTimeMs();
     const responses = await Promise.all(Array.from({ length: random.pick([1, 3]) }, () => refresh(first)));
     const refreshedMs = await readClusterTimeMs();
-    await world.settle(random.pick([0, 5_000]));
+    await skipTime(world, random.pick([0, 5_000]));
     const last = await refresh(first);
     responses.push(last);
     if (new Set(responses.filter(({ ok }) => ok).map(describeTokens)).size > 1) world.fail('oidc/repeat-differs');
@@ -128,7 +135,7 @@ function repeatRefresh(world: World, users: Users): Operation {
     for (const response of responses) await expect('oidc/repeat', true, Promise.resolve(response));
     await expect('oidc/access', true, readUser(world, path, parse(last).access_token));
     if (random.chance(0.3)) return await expect('oidc/exchange', true, refresh(last));
-    await world.settle(random.pick([5_000, 10_000]));
+    await skipTime(world, random.pick([5_000, 10_000]));
     if ((await readClusterTimeMs()) < refreshedMs + 11_000) return undefined;
     await expect('oidc/late-repeat', false, refresh(first));
     return await expect('oidc/refresh-after-replay', false, refresh(last));
