@@ -1,7 +1,7 @@
 // Moves or copies secrets within a mount, with their versions and settings, in one transaction.
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { assert, fieldError, LockstepError } from '@lockstep/contract/errors';
-import { booleanField, textField } from '@lockstep/contract/fields';
+import { booleanField, refuseNull, textField } from '@lockstep/contract/fields';
 import type { ImpliedRequest } from '@lockstep/contract/implied-request';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { mapYielding } from '@lockstep/contract/work-budget';
@@ -16,7 +16,7 @@ import { pathField, requireFolderPath, requireSecretPath } from './secret-path.t
 export const copyFields = {
   path: pathField,
   to: textField({ description: 'New path, relative to the mount', required: true, max: secretPathLengthMax }),
-  recursive: booleanField({ description: 'Treat both paths as folders', default: false }),
+  recursive: refuseNull(booleanField({ description: 'Treat both paths as folders', default: false })),
 };
 
 interface CopyRequest {

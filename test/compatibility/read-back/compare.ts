@@ -91,7 +91,8 @@ async function writeToBoth({ servers }: Pair, resource: Resource, body: Fields):
     // Go closes the connection if a handler panics.
     writeAndRead(servers[1], resource, body).catch(() => ({ error: 'closes the connection', stored: {} })),
   ]);
-  if (ours.error?.startsWith('refuses with 5') === true)
+  // This one refusal has Vault's status, so that Terraform retries it.
+  if (/^refuses with 5(?!00 ACME feature requires local cluster)/.test(ours.error ?? ''))
     throw new Error(`${resource.method} ${resource.path} ${JSON.stringify(body)}: Lockstep ${ours.error}`);
   return [ours, theirs];
 }

@@ -33,9 +33,12 @@ export const differences: readonly Difference[] = [
     reason: 'Lockstep ignores a final newline in a value that may come from a file, and text after a PEM block',
   },
   {
-    pattern: match(String.raw`github/config base_url, github/map/\S+ value`, empty, '""'),
-    reason:
-      'Vault stores an empty base_url as "/", after which no login works, and returns a null value as it was sent',
+    pattern: match('github/config base_url', empty, '""'),
+    reason: 'Vault stores an empty base_url as "/", after which no login works',
+  },
+  {
+    pattern: match(String.raw`github/map/\S+ value`, empty, 'absent'),
+    reason: "Vault returns an empty value as it was sent, and Terraform takes it for a policy's name",
   },
   {
     pattern: match('ldap/config (url|userattr), mfa_method_ids, interval_duration', empty, 'refuses'),

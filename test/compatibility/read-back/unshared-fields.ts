@@ -19,7 +19,7 @@ type Exceptions = { readonly [reason: string]: RegExp };
 const nullableFields: Exceptions = {
   "an import passes on Vault's values, in which null is an empty list": /[/-]import(?:\/\S+)? (?!dry_run)\w+$/,
   'a reference has the field on a similar path, and clears it':
-    /(?:auth\/\w+\/(?:roles?|certs|users|config)\S* (?:num_uses|period|bound_cidrs|token_strictly_bind_ip)|alias\S* (?:custom_metadata|entity_id)|pki\/\S+ (?:certificate|pem_bundle|format|private_key_format|remove_roots_from_chain)|ssh\/config\/ca set_default|force_no_cache|sync|url_lease_id|rules|sha_256|otp|convergent_encryption|rewrap\S+ \w+)$/,
+    /(?:auth\/\w+\/(?:roles?|certs|users|config)\S* (?:num_uses|period|bound_cidrs|token_strictly_bind_ip)|alias\S* (?:custom_metadata|entity_id)|pki\/\S+ (?:certificate|pem_bundle|format|private_key_format|remove_roots_from_chain)|ssh\/config\/ca set_default|force_no_cache|sync|url_lease_id|rules|sha_256|otp|convergent_encryption|rewrap\S+ \w+|rollback\/\S+ options)$/,
   'a reference has the field, but omits it from the document of a dev server':
     /(?:autopilot\/configuration \w+|lease-count\S+ \w+|(?:jwt|oidc)\/role\S+ (?:callback_mode|poll_interval|oauth2_metadata|oidc_disable_confirmation|token_policies_template_claims)|allow_token_displayname|static-roles\S+ (?:skip_import_rotation|password)|pkcs12_\w+)$/,
   "OpenBao takes the field as a plugin's parameter, which null removes":

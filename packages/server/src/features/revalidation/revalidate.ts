@@ -4,7 +4,14 @@ import { batchTokenLengthMax } from '@lockstep/auth/token/limits';
 import { defineRoutes, noFacts } from '@lockstep/contract/built-in-route';
 import { type Call, createRouteFactory, type Engine } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { type FieldValues, listField, mapField, objectListField, textField } from '@lockstep/contract/fields';
+import {
+  type FieldValues,
+  listField,
+  mapField,
+  objectListField,
+  refuseNull,
+  textField,
+} from '@lockstep/contract/fields';
 import { type Revalidation, revalidatedItemsMax } from '@lockstep/contract/revalidation';
 import { Secret } from '@lockstep/contract/secret';
 import { secretField } from '@lockstep/contract/secret-fields';
@@ -41,11 +48,13 @@ export function createRevalidationRoutes(runtime: Runtime): Engine {
     isPublic: true,
     allowedWhenDiskFull: true,
     fields: {
-      holders: objectListField({
-        description: 'Objects with a `token`, its `reads` (the ETag by path) and its `leases` (a list of IDs)',
-        max: revalidatedItemsMax,
-        item: holderFields,
-      }),
+      holders: refuseNull(
+        objectListField({
+          description: 'Objects with a `token`, its `reads` (the ETag by path) and its `leases` (a list of IDs)',
+          max: revalidatedItemsMax,
+          item: holderFields,
+        }),
+      ),
     },
     handle: async (call, { holders }) => {
       requireAllowed(runtime, call);

@@ -27,14 +27,16 @@ const { itemFields: _itemFields, ...placesField } = batchField({
 
 const writeFields = {
   name,
+  policies: refuseNull(
+    listField({
+      description:
+        "The policies whose paths the group's services may use, even if its members may not. By default, the group's own policies",
+      grantsPolicies: 'names',
+      default: [],
+      max: ownerPoliciesMax,
+    }),
+  ),
   runs_on: refuseNull({ ...placesField, isRequired: true }),
-  policies: listField({
-    description:
-      "The policies whose paths the group's services may use, even if its members may not. By default, the group's own policies",
-    grantsPolicies: 'names',
-    default: [],
-    max: ownerPoliciesMax,
-  }),
   body: bodyField({ description: 'The record. Any other key is an error' }),
 };
 

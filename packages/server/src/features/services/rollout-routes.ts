@@ -3,7 +3,7 @@ import type { StoredHost } from '@lockstep/auth/identity/facts.generated';
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import type { EngineEvent } from '@lockstep/contract/engine-event';
 import { LockstepError } from '@lockstep/contract/errors';
-import { booleanField, textField } from '@lockstep/contract/fields';
+import { booleanField, refuseNulls, textField } from '@lockstep/contract/fields';
 import type { RolloutAssignment, RolloutRequest } from '@lockstep/contract/rollout-reports';
 import { getServicePath } from '@lockstep/service/names';
 import { listPlaceGroups } from '@lockstep/contract/service-place';
@@ -64,7 +64,7 @@ export function createRolloutRoutes(runtime: Runtime): readonly Route<ServiceFac
       ...common,
       operation: 'write',
       summary: "Take or return the calling host's slot in a rollout, or skip the slots",
-      fields: writeFields,
+      fields: refuseNulls(writeFields),
       // Hosts learn here that a version is deleted.
       allowedWhenDiskFull: true,
       handle: (call, { name, now, ...request }) =>
