@@ -347,7 +347,11 @@ describe('visibility', () => {
   };
 
   test('the impact of a move does not reveal whether a hidden folder exists', async () => {
-    const viewer = await createViewer('mover', rule('sys/access/*', 'update'), rule('kv/metadata/own/*', 'delete'));
+    const viewer = await createViewer(
+      'limited-mover',
+      rule('sys/access/*', 'update'),
+      rule('kv/metadata/own/*', 'delete'),
+    );
     const fields = { to: 'other', recursive: true };
     const move = (name: string) => ({ operation: 'write', path: `kv/move/${name}`, fields }) as const;
     const { unevaluated } = await viewer.reportImpact(move('prod'), move('missing'), move('own'));
