@@ -87,8 +87,11 @@ describe('a new cluster', () => {
       );
       const [won, ...alsoWon] = tries.filter(({ code }) => code === 0);
       expect(alsoWon).toEqual([]);
+      // A follower that is still connecting to the leader cannot know whether its proposal arrived.
       for (const { err } of tries.filter(({ code }) => code !== 0))
-        expect(err).toMatch(won === undefined ? /\(no-leader\)/ : /\(no-leader\)|already initialized/);
+        expect(err).toMatch(
+          won === undefined ? /\(no-leader\)/ : /\((no-leader|outcome-unknown)\)|already initialized/,
+        );
       initResult = won;
       return won !== undefined;
     });
