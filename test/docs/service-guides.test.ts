@@ -24,7 +24,7 @@ test.each(['vm', 'nginx', 'kubernetes', 'ci'])('%s.md has three steps, and no po
 
 test("the README's first screen runs a service", async () => {
   const screen = site.readPage('README.md').split('\n').slice(0, 25).join('\n');
-  expect(screen).toMatch(/lockstep run -service .*# prints/);
+  expect(screen).toMatch(/lockstep run --service .*# prints/);
   await site.follow(screen);
   await site.run('lockstep service delete shop-orders');
 });
