@@ -129,7 +129,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: '{{ $labels.job }} neither expires older leases nor rotates passwords since a restore, recovery or promotion'
-          description: 'Review `lockstep lease resume -dry-run`, then run `lockstep lease resume`.'
+          description: 'Review `lockstep lease resume --dry-run`, then run `lockstep lease resume`.'
       - alert: LockstepPrincipalContained
         expr: max by (job) (sum by (job, instance) (lockstep_containments)) > max by (job) (sum by (job, instance) (lockstep_containments offset 15m))
         labels: { severity: ticket }

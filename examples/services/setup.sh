@@ -6,8 +6,8 @@ folder=${1:?usage: setup.sh FOLDER}
 umask 077
 mkdir -p "$folder"
 
-lockstep secrets enable -path=shop-pki -max-lease-ttl=8760h pki
-lockstep write -field=issuer_id shop-pki/root/generate/internal common_name='Shop root' issuer_name=first key_type=ec ttl=8760h
+lockstep secrets enable --path=shop-pki --max-lease-ttl=8760h pki
+lockstep write --field=issuer_id shop-pki/root/generate/internal common_name='Shop root' issuer_name=first key_type=ec ttl=8760h
 lockstep auth enable approle
 lockstep kv put secret/shop/storefront first=example-key
 
@@ -30,7 +30,7 @@ for name in orders storefront; do
   lockstep write "shop-pki/roles/$name" allowed_domains="$name.internal" allow_bare_domains=true \
     allow_localhost=false allow_ip_sans=false key_type=ec ttl=1h max_ttl=1h no_store=true
   lockstep write "auth/approle/role/$name" token_policies="$name" token_ttl=1h token_max_ttl=24h
-  role_id=$(lockstep read -field=role_id "auth/approle/role/$name/role-id")
-  secret_id=$(lockstep write -f -field=secret_id "auth/approle/role/$name/secret-id")
+  role_id=$(lockstep read --field=role_id "auth/approle/role/$name/role-id")
+  secret_id=$(lockstep write -f --field=secret_id "auth/approle/role/$name/secret-id")
   printf 'ROLE_ID=%s\nSECRET_ID=%s\n' "$role_id" "$secret_id" >"$folder/$name.env"
 done

@@ -97,11 +97,13 @@ describe('an operator', () => {
     await prepareForServices(node, 'staging/');
     await page.goto(`${node.http}/ui/?namespace=staging`);
     await logIn(page, node.rootToken);
-    expect(await copy(page, 'the apply command')).toBe('lockstep apply -namespace=staging -f services.yaml');
+    expect(await copy(page, 'the apply command')).toBe('lockstep apply --namespace=staging -f services.yaml');
     const file = await copy(page, 'the example file');
     expect(await runWithClusterFile(node, ['apply', '-namespace=staging'], file)).toBe('ok');
     await open(page, '#/services/shop-orders');
-    expect(await copy(page, 'the run command')).toBe('lockstep run -namespace=staging -service shop-orders -- COMMAND');
+    expect(await copy(page, 'the run command')).toBe(
+      'lockstep run --namespace=staging --service shop-orders -- COMMAND',
+    );
   });
 
   browserTest('sees the one broken service of 38 first, and no result without a check', async (page) => {
@@ -179,7 +181,7 @@ describe("a developer with only her team's policy", () => {
     await press(page, 'Save');
     await page.getByText('The check found nothing missing').waitFor();
     expect(await readSecret('shop/gone')).toEqual({ token: 'made-up' });
-    expect(await copy(page, "the job's lines")).toMatch(/id-token: write.*run: lockstep run -service shop-mail --/s);
+    expect(await copy(page, "the job's lines")).toMatch(/id-token: write.*run: lockstep run --service shop-mail --/s);
   });
 
   browserTest('must confirm the removal of a field that a service requires', async (page) => {

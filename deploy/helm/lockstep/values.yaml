@@ -175,7 +175,7 @@ snapshots:
   # s3://bucket/prefix. Default: the volume below.
   location: ''
   storage: { size: 20Gi, storageClass: null, accessMode: ReadWriteOnce, existingClaim: '' }
-  extraArgs: []   # for example [-region=eu-central-1]
+  extraArgs: []   # for example [--region=eu-central-1]
   extraEnvironmentVars: {}
   extraSecretEnvironmentVars: []
   serviceAccount: { annotations: {} }

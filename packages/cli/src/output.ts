@@ -76,7 +76,7 @@ export function printResponse(terminal: Terminal, input: NodeResponse, { format,
     if (response.raw.includes('\uFFFD'))
       throw createLocalError(
         'the response is not UTF-8 text',
-        'Read its PEM form, such as pki/ca/pem, or download it with the command that -output-curl-string prints.',
+        'Read its PEM form, such as pki/ca/pem, or download it with the command that --output-curl-string prints.',
       );
     terminal.print(response.raw.endsWith('\n') ? response.raw : `${response.raw}\n`);
     return;

@@ -50,7 +50,7 @@ function loginHint(request: string, status: number): string | undefined {
   const [, mount] = /\/v1\/auth\/(.+?)\/login(?:\/|$)/.exec(request) ?? [];
   return mount === undefined || status !== 403
     ? undefined
-    : `Is the method mounted at auth/${mount}/? Use -path for another mount path.\nAn operator can see why a login was refused with lockstep auth explain.`;
+    : `Is the method mounted at auth/${mount}/? Use --path for another mount path.\nAn operator can see why a login was refused with lockstep auth explain.`;
 }
 
 /** Only a node that waits to join a cluster refuses `sys/init` as not initialized. */
@@ -63,7 +63,7 @@ function bootstrapHint(request: string, code: string): string | undefined {
 function principalHint(request: string, status: number): string | undefined {
   if (status !== 404) return undefined;
   if (/\/sys\/(access\/lookup|containment\/contain)$/.test(request))
-    return 'Check the spelling and -namespace. For an SVID, or a credential that has ended, see docs/access/review.md.';
+    return 'Check the spelling and --namespace. For an SVID, or a credential that has ended, see docs/access/review.md.';
   return request.includes('/sys/containment/') ? 'To list the containments, run lockstep contain status.' : undefined;
 }
 
@@ -78,7 +78,7 @@ function serviceHint(request: string, status: number, subcode: string): string |
 
 function namespaceHint(subcode: string): string | undefined {
   return subcode === 'unknown-namespace'
-    ? 'Check -namespace and LOCKSTEP_NAMESPACE, BAO_NAMESPACE or VAULT_NAMESPACE. lockstep namespace scan lists the namespaces.'
+    ? 'Check --namespace and LOCKSTEP_NAMESPACE, BAO_NAMESPACE or VAULT_NAMESPACE. lockstep namespace scan lists the namespaces.'
     : undefined;
 }
 
@@ -88,7 +88,7 @@ function refusalHint(
 ): string | undefined {
   if (status === 403) return denialHint(subcode, settings);
   if (subcode === 'clock-step')
-    return "On a node's machine, compare the clocks with lockstep time accept -f CLUSTER_FILE -dry-run. It needs no token; see docs/operations/clock.md.";
+    return "On a node's machine, compare the clocks with lockstep time accept -f CLUSTER_FILE --dry-run. It needs no token; see docs/operations/clock.md.";
   if (code === 'sealed') return 'Unseal the node: lockstep unseal.';
   if (code === 'namespace-locked') return 'Unlock it with its key: lockstep namespace unlock.';
   if (code === 'not-initialized')

@@ -68,7 +68,7 @@ function formatTokenHeader(token: string, { tokenSource: source, address }: Clie
   if (source.kind === 'variable') return `"X-Vault-Token: $${source.name}"`;
   if (source.kind !== 'stored') return quote(`X-Vault-Token: ${token}`);
   // With both options, the command prints no token if the context has since been given another address.
-  return `"X-Vault-Token: $(lockstep print token -context=${source.context ?? ''} -address=${quote(address)})"`;
+  return `"X-Vault-Token: $(lockstep print token --context=${source.context ?? ''} --address=${quote(address)})"`;
 }
 
 /** Quotes a word for a POSIX shell. */

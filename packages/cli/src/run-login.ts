@@ -1,5 +1,5 @@
 // Selects the login of `lockstep run`. The modules that parse settings need the YAML library, which is slow to load, so they are
-// imported only for `-login` and `-service`.
+// imported only for `--login` and `--service`.
 import { existsSync } from 'node:fs';
 import type { AgentSettings } from '@lockstep/agent/config/agent-config';
 import type { ServiceLogin } from '@lockstep/agent/run/service-login';
@@ -23,12 +23,12 @@ export const agentConfigDefault = '/etc/lockstep/agent.yaml';
 export async function selectLogin(flags: LoginFlags, { environment }: Terminal): Promise<ServiceLogin> {
   const { login, service, agentConfig } = flags;
   if (service !== undefined && !workloadNamePattern.test(service))
-    throw createLocalError(`-service must be a name of ${workloadNameRule}`);
+    throw createLocalError(`--service must be a name of ${workloadNameRule}`);
   // These options may select another cluster or namespace than that of the agent's token.
   const usesAgent = (login ?? flags.address ?? flags.context ?? flags.namespace ?? flags.ns) === undefined;
   if (agentConfig !== undefined && (service === undefined || !usesAgent))
     throw createLocalError(
-      '-agent-config needs -service, and cannot be combined with -login, -address, -context or -namespace',
+      '--agent-config needs --service, and cannot be combined with --login, --address, --context or --namespace',
     );
   if (agentConfig !== undefined && !existsSync(agentConfig)) throw createLocalError(`${agentConfig} does not exist`);
   try {

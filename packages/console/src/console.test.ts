@@ -63,9 +63,9 @@ describe('row editor', () => {
 
 it('shell-quotes the secret name in a copied command', () => {
   const mount = { path: 'team/kv', description: '', isVersioned: true };
-  expect(buildKvGetCommand('', mount, 'web/app')).toBe('lockstep kv get -mount=team/kv web/app');
-  expect(buildKvGetCommand('shop', mount, 'app')).toBe('lockstep kv get -namespace=shop -mount=team/kv app');
-  expect(buildKvGetCommand('', mount, "it's; $(reboot)")).toBe(`lockstep kv get -mount=team/kv 'it'\\''s; $(reboot)'`);
+  expect(buildKvGetCommand('', mount, 'web/app')).toBe('lockstep kv get --mount=team/kv web/app');
+  expect(buildKvGetCommand('shop', mount, 'app')).toBe('lockstep kv get --namespace=shop --mount=team/kv app');
+  expect(buildKvGetCommand('', mount, "it's; $(reboot)")).toBe(`lockstep kv get --mount=team/kv 'it'\\''s; $(reboot)'`);
 });
 
 describe('delivery lines', () => {
@@ -79,7 +79,7 @@ describe('delivery lines', () => {
     const [lines] = listDeliveryLines({ name: 'deploy', runs_on: place }, 'shop');
     expect(parse(lines!.text)).toEqual({
       id_tokens: { LOCKSTEP_ID_TOKEN: { aud: 'lockstep' } },
-      script: "lockstep run -namespace=shop -service deploy -login 'gitlab,mount=ci' -- COMMAND",
+      script: "lockstep run --namespace=shop --service deploy --login 'gitlab,mount=ci' -- COMMAND",
     });
   });
 });

@@ -66,7 +66,7 @@ async function check(call: Call, { path, data, isForced }: Write, consumers: Sec
   if (objection.isBlocking && !isForced)
     throw new LockstepError('failed-precondition', message, {
       subcode: 'required-field',
-      hint: 'nothing was changed; use kv patch to keep the other fields, or -force (options.force) to write anyway',
+      hint: 'nothing was changed; use kv patch to keep the other fields, or --force (options.force) to write anyway',
     });
   const grown = {
     removed: [...loss.removed, ...removed.difference(new Set(loss.added))],

@@ -36,7 +36,7 @@ async function reportHiddenData(migration: MigrationContext, mount: Mount): Prom
   if (report.isConsistent) return false;
   for (const { path, kind, reason } of report.findings)
     if (kind === 'differs' || kind === 'failed') migration.report.addFinding(path, kind, reason);
-  const command = `lockstep write -force ${getForwardingPath(mount.path)}`;
+  const command = `lockstep write --force ${getForwardingPath(mount.path)}`;
   migration.report.addFinding(
     mount.path,
     'differs',

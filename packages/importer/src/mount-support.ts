@@ -72,7 +72,7 @@ export async function checkMountSupport(migration: MigrationContext, mount: Moun
   const steps = [
     ...(plugin.is_registered === false
       ? [
-          `get the plugin from ${plugin.origin}, and run: lockstep plugin register -sha256=HASH -command=FILE ${pluginClass} ${type}`,
+          `get the plugin from ${plugin.origin}, and run: lockstep plugin register --sha256=HASH --command=FILE ${pluginClass} ${type}`,
         ]
       : []),
     isRaw ? takeOverStep : 'import it with --raw',

@@ -43,7 +43,7 @@ interface WaitingMount {
   readonly isForwarded: boolean;
 }
 
-const manualStep = 'run lockstep write -force sys/import/take-over in each namespace';
+const manualStep = 'run lockstep write --force sys/import/take-over in each namespace';
 const notImported = 'it is not imported, so it would end with the source Vault, and its leases would never be revoked';
 const notSwitched = "it is not switched, so its copy may lack the source Vault's latest changes";
 

@@ -102,7 +102,7 @@ it('stops a bad value at one host, and replaces a revoked account on every host 
   await expect.poll(listHeldBack).toEqual([true, true, true]);
   expect(await runLockstep(node, 'service rollout halt')).toMatchObject({
     code: 2,
-    out: expect.stringMatching(/sh exited with status 1.*kv rollback -version=1 secret\/shop\/halt/s),
+    out: expect.stringMatching(/sh exited with status 1.*kv rollback --version=1 secret\/shop\/halt/s),
   });
   expect(await node.data('GET', 'sys/access/path?path=secret/shop/halt')).toMatchObject({
     current_version: { not_read_by: { total: 3 } },

@@ -255,7 +255,7 @@ describe('a restore is rejected without changes', () => {
       });
       const tampered = withHeader(await save(), { clusterId, seal: encodeSealConfiguration(configuration) });
       const before = await captureState(restoring);
-      await expect(restore(tampered, { force: true })).rejects.toThrow(/-force -verify/);
+      await expect(restore(tampered, { force: true })).rejects.toThrow(/--force --verify/);
       expect(node.sealController.isSealed).toBe(false);
       expect(await captureState(restoring)).toEqual(before);
     },
@@ -378,8 +378,8 @@ describe('a restore', () => {
       );
     const verifiedId = await verify(genuine);
     await expect(verify(tampered)).rejects.toThrow(/was modified/);
-    await expect(restore(genuine, { force: true })).rejects.toThrow(/-force -verify/);
-    await expect(restore(tampered, { force: true, verifiedId })).rejects.toThrow(/-force -verify/);
+    await expect(restore(genuine, { force: true })).rejects.toThrow(/--force --verify/);
+    await expect(restore(tampered, { force: true, verifiedId })).rejects.toThrow(/--force --verify/);
     // A cluster whose data is all in namespaces is not a new cluster either.
     const { runtime } = node;
     const { mounts } = readMountTable(runtime.state(rootNamespaceMounts.system));
@@ -388,7 +388,7 @@ describe('a restore', () => {
       .map((fact) => ({ mount: rootNamespaceMounts.system, factVersion: oldestFactVersion, fact }));
     await runtime.recordFacts({ facts, expects: [] }, performance.now() + 30_000);
     await ask({ operation: 'write', path: 'sys/namespaces/team' });
-    await expect(restore(genuine, { force: true })).rejects.toThrow(/-force -verify/);
+    await expect(restore(genuine, { force: true })).rejects.toThrow(/--force --verify/);
 
     const { isSealed, index } = await restore(genuine, { force: true, verifiedId });
     expect([isSealed, node.sealController.isSealed]).toEqual([true, true]);

@@ -19,7 +19,7 @@ snapshots:
   enabled: true
   location: s3://my-bucket/lockstep
   role: my-backup
-  extraArgs: [-region=my-region]
+  extraArgs: [--region=my-region]
   extraSecretEnvironmentVars: [{ envName: AWS_SECRET_ACCESS_KEY, secretName: my-credentials, secretKey: key }]
 server:
   enabled: '-'

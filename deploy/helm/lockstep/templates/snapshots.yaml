@@ -59,11 +59,11 @@ spec:
                 - /bin/sh
                 - -euc
                 - |
-                  lockstep login -no-print -method=kubernetes -path="$AUTH_PATH" role="$ROLE" jwt=@/run/login/token
-                  trap 'lockstep token revoke -self || true' EXIT
+                  lockstep login --no-print --method=kubernetes --path="$AUTH_PATH" role="$ROLE" jwt=@/run/login/token
+                  trap 'lockstep token revoke --self || true' EXIT
                   lockstep snapshot backup "$@"
                 - snapshot
-              args: {{ concat (list (printf "-last=%d" (int $job.keep))) $job.extraArgs (list ($job.location | default "/snapshots")) | toJson }}
+              args: {{ concat (list (printf "--last=%d" (int $job.keep))) $job.extraArgs (list ($job.location | default "/snapshots")) | toJson }}
               env:
                 {{- $defaults := dict
                   "AUTH_PATH" $job.authPath

@@ -17,7 +17,7 @@ export const loginKeys = {
 type ResolveSetting = (setting: Setting) => string;
 
 /**
- * Parses the agent's `login`, which `lockstep run -login` shares.
+ * Parses the agent's `login`, which `lockstep run --login` shares.
  *
  * @param readVariable - Returns the value of the variable that a setting names. The agent has none, because the commands
  * that it starts would inherit the credential.

@@ -65,7 +65,7 @@ function mapFields(mappings: readonly Mapping[], getFields: GetFields): Map<stri
       const other = chosen.get(name)?.path ?? path;
       if (kind === 'secret' && isReservedVariable(name))
         throw new MappingError(
-          `${subject} would set ${name}, which is reserved; ${mapping.isFromService ? 'change the prefix or rename the field' : `if you intend that, add -env ${choice}`}`,
+          `${subject} would set ${name}, which is reserved; ${mapping.isFromService ? 'change the prefix or rename the field' : `if you intend that, add --env ${choice}`}`,
         );
       if (other !== path || (chosen.get(name)?.field ?? field) !== field)
         throw new MappingError(

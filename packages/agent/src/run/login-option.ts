@@ -39,7 +39,7 @@ export function parseLoginOption(
   const entries = [['method', method], ...pairs.map((pair) => pair.split(/=(.*)/s, 2))];
   // An item without a key is not quoted, because it may be a credential.
   if (entries.some((entry) => entry.length < 2) || new Set(entries.map(([key]) => key)).size < entries.length)
-    throw new ConfigError('-login must have the form METHOD,KEY=VALUE,…, with each key once');
+    throw new ConfigError('--login must have the form METHOD,KEY=VALUE,…, with each key once');
   try {
     const given = Object.fromEntries(entries);
     const login = parseJsonSettings({
@@ -57,7 +57,7 @@ export function parseLoginOption(
     };
     return { login: parseLogin(login, (path) => resolve(path.asText()), readVariable), variables };
   } catch (error) {
-    throw error instanceof ConfigError ? new ConfigError(error.message.replace(/^login\.? ?/, '-login: ')) : error;
+    throw error instanceof ConfigError ? new ConfigError(error.message.replace(/^login\.? ?/, '--login: ')) : error;
   }
 }
 
@@ -65,7 +65,7 @@ function addServiceDefaults(given: { readonly [key: string]: string }, role: str
   const { method = '', jwt_file: file } = given;
   if (method !== 'kubernetes') return ['jwt', 'github-actions', 'gitlab'].includes(method) ? { role, ...given } : given;
   const found = file ?? findPodTokenFile();
-  if (found === undefined) throw new ConfigError(`-login: ${missingIdentities.kubernetes}`);
+  if (found === undefined) throw new ConfigError(`--login: ${missingIdentities.kubernetes}`);
   return { role, ...given, jwt_file: found };
 }
 

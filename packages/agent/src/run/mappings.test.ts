@@ -42,9 +42,9 @@ describe('mappings', () => {
     ['A=', 'expected the path of a secret, as in DB=secret/app/db'],
     ['1A=kv/db', 'a name has only letters, digits and underscores, and no leading digit'],
     ['kv/db#user', 'expected a name and a field, as in PGPASSWORD=secret/app/db#password'],
-    ['VAULT_ADDR=kv/options#addr', 'a file cannot set VAULT_ADDR, which is reserved; if you intend that, use -env'],
+    ['VAULT_ADDR=kv/options#addr', 'a file cannot set VAULT_ADDR, which is reserved; if you intend that, use --env'],
     // With the value `shamir`, the command would be looked up in that directory of the repository.
-    ['PATH=sys/seal-status#type', 'a file cannot set PATH, which is reserved; if you intend that, use -env'],
+    ['PATH=sys/seal-status#type', 'a file cannot set PATH, which is reserved; if you intend that, use --env'],
     ['FIRST=kv/other#user', 'file:1 already sets FIRST'],
     ['A=kv/db#unset', 'kv/db: the field "unset" is missing or null; the secret has ["user","a#b"]'],
     ['A=kv/db#constructor', 'kv/db: the field "constructor" is missing or null; the secret has ["user","a#b"]'],

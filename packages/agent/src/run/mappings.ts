@@ -7,7 +7,7 @@ import type { Mapping } from '@lockstep/service/delivery/file-spec';
 export class MappingError extends Error {}
 
 /**
- * Parses the mappings of files and of `-env` options. An option replaces the lines that have the same name or prefix.
+ * Parses the mappings of files and of `--env` options. An option replaces the lines that have the same name or prefix.
  *
  * A file has one mapping per line, and comments that start with `#`. It cannot choose the cluster or set a reserved
  * variable, because it may come from an untrusted repository, while the token and the command are the user's.
@@ -19,7 +19,7 @@ export function parseMappings(
   files: readonly { readonly name: string; readonly text: string }[],
   options: readonly string[],
 ): readonly Mapping[] {
-  const fromOptions = options.map((text) => parseMapping(text, `-env ${/^\w+(?==)/.exec(text)?.[0] ?? text}`));
+  const fromOptions = options.map((text) => parseMapping(text, `--env ${/^\w+(?==)/.exec(text)?.[0] ?? text}`));
   const fromFiles = files
     .flatMap(({ name, text }) => parseFile(name, text))
     .filter(({ name }) => name === undefined || !fromOptions.some((option) => option.name === name));
@@ -42,7 +42,7 @@ function parseFile(file: string, text: string): readonly Mapping[] {
     const mapping = parseMapping(content, `${file}:${index + 1}`);
     if (mapping.kind === 'field' && isReservedVariable(mapping.name))
       throw new MappingError(
-        `${mapping.origin}: a file cannot set ${mapping.name}, which is reserved; if you intend that, use -env`,
+        `${mapping.origin}: a file cannot set ${mapping.name}, which is reserved; if you intend that, use --env`,
       );
     return [mapping];
   });

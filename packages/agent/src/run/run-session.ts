@@ -134,7 +134,7 @@ export class RunSession {
     if (!isCapped || this.#tokenState !== 'valid') return;
     this.#tokenState = 'expiring';
     log(
-      `the token cannot be extended beyond ${new Date(expiresAtMs).toISOString()}, and the command will be stopped then; to continue with a new token, use -restart with -login or -service`,
+      `the token cannot be extended beyond ${new Date(expiresAtMs).toISOString()}, and the command will be stopped then; to continue with a new token, use --restart with --login or --service`,
     );
   }
 

@@ -173,7 +173,7 @@ class Run {
     const variables = this.#sources.buildVariables();
     const token = this.#options.passesToken === true ? this.#session.token : undefined;
     if (token === undefined) return variables;
-    if (variables.has('VAULT_TOKEN')) throw new MappingError('a mapping sets VAULT_TOKEN; remove it, or -keep-token');
+    if (variables.has('VAULT_TOKEN')) throw new MappingError('a mapping sets VAULT_TOKEN; remove it, or --keep-token');
     return new Map([...variables, ['VAULT_TOKEN', token.revealText()]]);
   }
 

@@ -1,4 +1,4 @@
-// Selects how `lockstep run -service` logs in. The identity of the place comes before the user's own token, which has more access.
+// Selects how `lockstep run --service` logs in. The identity of the place comes before the user's own token, which has more access.
 import { accessSync, constants, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { SelectProxy } from '@lockstep/client/proxy-tunnel';

@@ -145,7 +145,7 @@ function formatRules(report: PrincipalReport): string {
     'Depends on': ({ conditions }) => conditions.join(','),
   });
   if (omitted === 0) return table;
-  return `${table}\nThe default policy adds ${formatCount(omitted, 'rule')}. See lockstep access -kind=policy default.\n`;
+  return `${table}\nThe default policy adds ${formatCount(omitted, 'rule')}. See lockstep access --kind=policy default.\n`;
 }
 
 const unusedTitles = [

@@ -25,7 +25,7 @@ export function resolveLimit({ format }: CommandSession, { limit }: LimitOption 
 /** Prints a report as JSON or as `text`. */
 export function printReport({ terminal, format }: CommandSession, report: JsonObject, text: string): void {
   terminal.print(format === 'json' ? formatJson(report) : text);
-  if (isTruncated(report)) terminal.printError('Some lists are shortened. Use -limit=all for every row.\n');
+  if (isTruncated(report)) terminal.printError('Some lists are shortened. Use --limit=all for every row.\n');
 }
 
 /** Returns the argument, or for `-` the text on stdin. This keeps a token out of the shell's history. */

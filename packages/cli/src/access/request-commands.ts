@@ -17,8 +17,8 @@ const actionSummaries = {
 
 export function buildRequestCommands(connect: SessionFactory): readonly Command[] {
   const request = command('request', 'ask for temporary membership of a group', [
-    'lockstep access request -ttl=1h -reason="Repair order 4711" shop-production',
-    'lockstep access request -emergency -reason="Checkout is down" shop-production',
+    'lockstep access request --ttl=1h --reason="Repair order 4711" shop-production',
+    'lockstep access request --emergency --reason="Checkout is down" shop-production',
   ])
     .argument('<group>')
     .requiredOption('--reason <text>', 'why you need the access; approvers and webhooks see it')
@@ -96,5 +96,5 @@ async function printRequests(session: CommandSession, options: LimitOption): Pro
     { requests, total, groups },
     (listed || 'There are no access requests.\n').trimStart() + requestable,
   );
-  if (requests.length < total) session.terminal.printError('The list is shortened. Use -limit=all for every row.\n');
+  if (requests.length < total) session.terminal.printError('The list is shortened. Use --limit=all for every row.\n');
 }

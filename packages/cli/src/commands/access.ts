@@ -32,8 +32,8 @@ export function buildAccessCommand(connect: SessionFactory): Command {
   const access = command('access', 'show who can use a secret and who did, or ask for temporary access', [
     'lockstep access secret/orders/stripe',
     'lockstep access mia',
-    'lockstep access unused -since=90d',
-    'lockstep access request -reason="Repair order 4711" shop-production',
+    'lockstep access unused --since=90d',
+    'lockstep access request --reason="Repair order 4711" shop-production',
   ]);
   addDefaultCommand(access, show(connect))
     .addCommand(unused(connect))
@@ -46,8 +46,8 @@ export function buildAccessCommand(connect: SessionFactory): Command {
 function show(connect: SessionFactory): Command {
   const kinds = ['entity', 'group', 'role', 'policy', 'token', 'secret-id'];
   return createReportCommand('show', 'show who can use a path and who did, or what a principal can do, did and holds', [
-    'lockstep access -since=7d secret/orders/',
-    'lockstep access -kind=group operators',
+    'lockstep access --since=7d secret/orders/',
+    'lockstep access --kind=group operators',
     'lockstep access - < leaked-token',
   ])
     .argument(
@@ -70,7 +70,7 @@ function unused(connect: SessionFactory): Command {
   return createReportCommand(
     'unused',
     'list objects without a recorded use, and references to missing policies',
-    ['lockstep access unused -since=90d', 'lockstep access unused -kind=secret -limit=all -format=json'],
+    ['lockstep access unused --since=90d', 'lockstep access unused --kind=secret --limit=all --format=json'],
     '90d, or the whole record if shorter',
   )
     .addOption(new Option('--kind <kind>', 'list only this kind').choices(kinds))
@@ -83,7 +83,7 @@ function unused(connect: SessionFactory): Command {
 
 function tighten(connect: SessionFactory): Command {
   return createReportCommand('tighten', 'print a policy without its unused grants; nothing is written', [
-    'lockstep access tighten -since=90d orders > orders.hcl',
+    'lockstep access tighten --since=90d orders > orders.hcl',
   ])
     .argument('<policy>')
     .action(async (policy: string, options: ReportOptions, self: Command) => {
@@ -98,7 +98,7 @@ function tighten(connect: SessionFactory): Command {
 
 function outdated(connect: SessionFactory): Command {
   return createReportCommand('outdated', 'list the readers of a secret that have not read its current version', [
-    'lockstep access outdated -since=30d secret/orders/stripe',
+    'lockstep access outdated --since=30d secret/orders/stripe',
   ])
     .argument('<path>', 'a secret in a KV version 2 mount')
     .addHelpText(

@@ -33,7 +33,7 @@ export function buildAgentCommand({ terminal, exitWith }: CommandContext): Comma
   const status = command(
     'status',
     'show each file, its version and the last error; exit with 2 unless the workloads are ready',
-    ['lockstep agent status', 'lockstep agent status -wait=60s orders'],
+    ['lockstep agent status', 'lockstep agent status --wait=60s orders'],
   )
     .argument('[workloads...]', 'the workloads or services to show (default: all)')
     .option('--wait <duration>', 'first wait this long for the workloads to be ready; ignores a failing reload')
@@ -58,7 +58,7 @@ export function buildAgentCommand({ terminal, exitWith }: CommandContext): Comma
     }),
   );
   return command('agent', "deliver secrets and certificates to this machine's workloads", [
-    'lockstep agent -config agent.yaml',
+    'lockstep agent --config agent.yaml',
   ])
     .option('--config <file>', 'the configuration; SIGHUP reads it again', '/etc/lockstep/agent.yaml')
     .action(withOptions((options) => runAgent(terminal, options)))
@@ -70,8 +70,8 @@ export function buildAgentCommand({ terminal, exitWith }: CommandContext): Comma
 
 function buildEnrollCommand(terminal: Terminal): Command {
   return command('enroll', "write this machine's login and CA, with the token of lockstep host invite", [
-    'lockstep agent enroll -service orders',
-    'lockstep agent enroll -config agent.yaml @token.txt',
+    'lockstep agent enroll --service orders',
+    'lockstep agent enroll --config agent.yaml @token.txt',
   ])
     .argument('[token]', 'the token, or @FILE (default: read it from stdin)')
     .option(
@@ -133,7 +133,7 @@ export function buildEnvironment(
 ): AgentEnvironment {
   if ((options.clientCert ?? options.clientKey ?? options.wrapTtl) !== undefined)
     throw createLocalError(
-      'the agent does not support -client-cert, -client-key or -wrap-ttl',
+      'the agent does not support --client-cert, --client-key or --wrap-ttl',
       'To log in with a certificate, set login in its configuration.',
     );
   const { address, caFile, namespace, skipVerify, serverName, selectProxy } = resolveClientSettings(
@@ -162,7 +162,7 @@ export function buildEnvironment(
 async function printStatus(terminal: Terminal, options: AgentOptions, names: readonly string[]): Promise<number> {
   const format = resolveOutputFormat(options, terminal);
   const waitSeconds = tryParseDuration(options.wait ?? 0) ?? -1;
-  if (waitSeconds < 0) throw createLocalError('-wait must be a duration, such as 60s');
+  if (waitSeconds < 0) throw createLocalError('--wait must be a duration, such as 60s');
   const { directory } = readAgentSettings(options.config);
   const required = names.length === 0 ? readServiceNames(options.config) : names;
   const status = await readAgentStatus(directory, { names, required, waitMs: waitSeconds * 1_000 });

@@ -19,7 +19,7 @@ interface EnableOptions {
 function enableCommand(connect: SessionFactory): Command {
   return command('enable', 'enable an audit device on every node, if their configuration allows it', [
     'lockstep audit enable file file_path=/var/log/lockstep/devices/second.log',
-    'lockstep audit enable -path=siem socket address=siem.example.com:514',
+    'lockstep audit enable --path=siem socket address=siem.example.com:514',
   ])
     .argument('<type>', 'file, http, socket, syslog')
     .argument('[key=value...]', "the device's options")

@@ -38,7 +38,7 @@ export function buildAuditQueryCommand(connect: SessionFactory, terminal: Termin
       "lockstep audit query --path 'secret/web/*' --operation read --since 24h",
       'lockstep audit query --user kim --outcome refused',
       'lockstep audit query --namespace shop --since 1h',
-      'lockstep audit query --since 2026-03-01 --until 2026-03-02T12:00:00Z -format=json /var/log/lockstep/audit.log*',
+      'lockstep audit query --since 2026-03-01 --until 2026-03-02T12:00:00Z --format=json /var/log/lockstep/audit.log*',
     ],
   )
     .argument('[file...]', `${auditFilesHelp}; omit them to search the cluster`)

@@ -21,7 +21,7 @@ const tableRowsMax = 20;
 export function buildAuthExplainCommand(connect: SessionFactory): Command {
   return command('explain', 'show the true reasons of recent failed logins, from all nodes', [
     'lockstep auth explain',
-    'lockstep auth explain -role=web',
+    'lockstep auth explain --role=web',
     'lockstep auth explain 0b1f6c1e-5a0c-4d53-9d0b-7c1f0e6a2b34',
   ])
     .argument('[request-id]', 'show only this login, with all its fields')
@@ -50,7 +50,7 @@ export async function explainLoginFailures(session: CommandSession, filter: Logi
   if (format === 'json') return terminal.print(formatJson(failures));
   if (failures.length === 0) return terminal.print(`No failed logins found${scope}. ${hint}\n`);
   if (failures.length > tableRowsMax)
-    terminal.printError(`Showing the latest ${tableRowsMax} of ${failures.length}; use -format=json for all.\n`);
+    terminal.printError(`Showing the latest ${tableRowsMax} of ${failures.length}; use --format=json for all.\n`);
   if (filter.request === undefined) terminal.print(formatFailures(failures.slice(-tableRowsMax)));
   else terminal.print(failures.map(formatFailure).join('\n'));
 }

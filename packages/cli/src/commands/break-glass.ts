@@ -29,7 +29,7 @@ export function buildBreakGlassCommand(terminal: Terminal): Command {
       throw error instanceof LockstepError ? createLocalError(error.message) : error;
     });
     terminal.print(format === 'json' ? formatJson({ token }) : `${token}\n`);
-    terminal.printError('This root token expires in one hour. Revoke it sooner with: lockstep token revoke -self\n');
+    terminal.printError('This root token expires in one hour. Revoke it sooner with: lockstep token revoke --self\n');
   });
 }
 

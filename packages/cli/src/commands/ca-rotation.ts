@@ -31,7 +31,7 @@ export function buildPkiRotationCommand(connect: SessionFactory): Command {
     )
     .addCommand(
       subcommand('taint', 'replace a CA whose key is compromised, and revoke it', [
-        'lockstep pki rotation taint default -grace-period=30m',
+        'lockstep pki rotation taint default --grace-period=30m',
       ])
         .argument('<issuer>', 'a name, an ID, or "default"')
         .option('--grace-period <duration>', 'time for clients to renew before the revocation (default: 10m)')

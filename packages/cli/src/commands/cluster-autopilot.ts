@@ -26,7 +26,7 @@ export function buildRaftAutopilotCommand(connect: SessionFactory): Command {
   const cmd = command('autopilot', 'Vault-compatible autopilot commands', [
     'lockstep operator raft autopilot state',
     'lockstep operator raft autopilot get-config',
-    'lockstep operator raft autopilot set-config -min-quorum=3 -cleanup-dead-servers=true',
+    'lockstep operator raft autopilot set-config --min-quorum=3 --cleanup-dead-servers=true',
   ]);
   return cmd.addCommand(state(connect)).addCommand(getConfig(connect)).addCommand(setConfig(connect));
 }
@@ -52,7 +52,7 @@ const settings: { readonly [option: string]: string } = {
 
 function setConfig(connect: SessionFactory): Command {
   const cmd = command('set-config', 'change the given settings', [
-    'lockstep operator raft autopilot set-config -server-stabilization-time=30s',
+    'lockstep operator raft autopilot set-config --server-stabilization-time=30s',
   ]);
   for (const name of Object.values(settings))
     cmd.option(`--${name.replaceAll('_', '-')} <value>`, 'see lockstep cluster autopilot config');
@@ -68,7 +68,7 @@ function setConfig(connect: SessionFactory): Command {
 function state(connect: SessionFactory): Command {
   return command('state', 'show member health as the leader sees it', [
     'lockstep cluster autopilot state',
-    'lockstep cluster autopilot state -format=json',
+    'lockstep cluster autopilot state --format=json',
   ]).action(async (_options: object, self: Command) => {
     const { api, format, terminal } = connect(self);
     const { data = {}, body } = await api.call('read', 'sys/storage/raft/autopilot/state');

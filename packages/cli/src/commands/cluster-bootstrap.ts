@@ -19,7 +19,7 @@ export function buildBootstrapCommand(terminal: Terminal): Command {
     "create a new cluster in the first node's data directory; run this before starting the node",
     [
       'lockstep cluster bootstrap --config /etc/lockstep/node.json',
-      'lockstep cluster bootstrap --config /etc/lockstep/node.json -dry-run',
+      'lockstep cluster bootstrap --config /etc/lockstep/node.json --dry-run',
     ],
   )
     .alias('found')

@@ -30,8 +30,8 @@ interface RecoverCommandOptions extends GlobalOptions, DataDirectoryOptions {
 /** Builds the `lockstep cluster recover` command, which works offline on a stopped node's data directory. */
 export function buildRecoverCommand(terminal: Terminal): Command {
   return command('recover', 'recover from a permanent loss of quorum by making this stopped node the only member', [
-    'lockstep cluster recover -f /etc/lockstep/cluster.yaml -dry-run',
-    'lockstep cluster recover --config /etc/lockstep/node.json -yes-lose-unreplicated-writes',
+    'lockstep cluster recover -f /etc/lockstep/cluster.yaml --dry-run',
+    'lockstep cluster recover --config /etc/lockstep/node.json --yes-lose-unreplicated-writes',
   ])
     .option('-f, --file <file>', 'the cluster file')
     .option('--node <name>', "this node's name in the cluster file (default: chosen by hostname)")
@@ -192,12 +192,12 @@ function describeConsequences({ forced, unconfirmed }: RecoveryResult): string {
       : `The last ${unconfirmed} of its entries are not known to be committed. Recovery keeps and commits them.`;
   return `${commitNote}
 Acknowledged writes that are missing from this log will be lost: entries after ${lastIndex}, if there were any.
-Compare the survivors first, by the same command with -dry-run on each: recover the one with the highest last_term, and of those the
+Compare the survivors first, by the same command with --dry-run on each: recover the one with the highest last_term, and of those the
 highest last_index. The others rejoin, with empty directories. Nothing was changed.
 `;
 }
 
 const nextSteps = `Done. Start the node, unseal it as usual, and check it with lockstep cluster members.
-Leases and changes to external systems are paused. Review them with lockstep lease resume -dry-run, then run lockstep lease resume.
+Leases and changes to external systems are paused. Review them with lockstep lease resume --dry-run, then run lockstep lease resume.
 The nodes that were left behind must never start again with their old directories. New ones join by lockstep cluster invite.
 `;

@@ -18,8 +18,8 @@ import { readFileOrStdin } from '../text-input.ts';
 export function buildClusterCommand(connect: SessionFactory, terminal: Terminal): Command {
   const cmd = command('cluster', 'manage cluster members', [
     'lockstep cluster members',
-    'lockstep cluster invite -field=token > token',
-    'lockstep cluster remove node-3 -dry-run',
+    'lockstep cluster invite --field=token > token',
+    'lockstep cluster remove node-3 --dry-run',
   ]);
   for (const item of [
     buildBootstrapCommand(terminal),
@@ -57,7 +57,7 @@ const dryRun = ['--dry-run', 'only show the effect on quorum, and whether the ch
 function members(connect: SessionFactory): Command {
   return command('members', 'list the members, their status and the quorum', [
     'lockstep cluster members',
-    'lockstep cluster members -format=json',
+    'lockstep cluster members --format=json',
   ]).action(async (_options: object, self: Command) => {
     const { api, format, terminal } = connect(self);
     const { data = {}, body } = await api.call('read', 'sys/cluster/members');
@@ -104,9 +104,9 @@ interface InviteOptions {
 
 function invite(connect: SessionFactory): Command {
   return command('invite', 'create a join token for one node; it is shown only once', [
-    'lockstep cluster invite -field=token > token',
-    'lockstep cluster invite -ttl=15m -note="node-4, rack 2"',
-    'lockstep cluster invite -dry-run',
+    'lockstep cluster invite --field=token > token',
+    'lockstep cluster invite --ttl=15m --note="node-4, rack 2"',
+    'lockstep cluster invite --dry-run',
   ])
     .option('--ttl <duration>', 'how long the token is valid (default: an hour; maximum: a week)')
     .option('--note <text>', 'a human-readable description')
@@ -128,7 +128,7 @@ function invite(connect: SessionFactory): Command {
 function invites(connect: SessionFactory): Command {
   return command('invites', 'list invitations, including used ones', [
     'lockstep cluster invites',
-    'lockstep cluster invites -format=json',
+    'lockstep cluster invites --format=json',
   ]).action(async (_options: object, self: Command) => {
     const { api, format, terminal } = connect(self);
     const response = await api.call('list', 'sys/cluster/invites');
@@ -158,7 +158,7 @@ function revoke(connect: SessionFactory): Command {
 
 function join(connect: SessionFactory): Command {
   return command('join', 'send a join token to a node that has not joined a cluster yet', [
-    'lockstep cluster join token -address=https://node-4.example.com:8200 -tls-skip-verify',
+    'lockstep cluster join token --address=https://node-4.example.com:8200 --tls-skip-verify',
     'lockstep cluster join - < token',
   ])
     .argument('<file>', 'the file with the token; - reads stdin')
@@ -197,7 +197,10 @@ export function buildMembershipChangeCommand(
 ): Command {
   const route = spec.route ?? spec.name;
   return addChangeOptions(
-    command(spec.name, spec.summary, [`lockstep cluster ${route} node-3`, `lockstep cluster ${route} node-3 -dry-run`]),
+    command(spec.name, spec.summary, [
+      `lockstep cluster ${route} node-3`,
+      `lockstep cluster ${route} node-3 --dry-run`,
+    ]),
   )
     .argument('<node>', "the node's id or name")
     .action(async (node: string, options: ChangeOptions, self: Command) => {
@@ -210,8 +213,8 @@ export function buildMembershipChangeCommand(
 function leave(connect: SessionFactory): Command {
   return addChangeOptions(
     command('leave', 'have the addressed node transfer leadership and leave the cluster permanently', [
-      'lockstep cluster leave -address=https://node-3.example.com:8200',
-      'lockstep cluster leave -dry-run',
+      'lockstep cluster leave --address=https://node-3.example.com:8200',
+      'lockstep cluster leave --dry-run',
     ]),
   ).action(async (options: ChangeOptions, self: Command) => {
     const session = connect(self);

@@ -31,8 +31,8 @@ and in the promotion of a region that has not confirmed it. It does not stop:
 /** Builds the `lockstep contain` command, which ends a principal's access and tracks what remains. */
 export function buildContainCommand(connect: SessionFactory): Command {
   const contain = command('contain', 'block a stolen host, token or person, and list what to rotate', [
-    'lockstep contain -dry-run web-1',
-    'lockstep contain -reason="disk stolen" web-1',
+    'lockstep contain --dry-run web-1',
+    'lockstep contain --reason="disk stolen" web-1',
     'lockstep contain status web-1',
     'lockstep contain offboard mia',
   ]);
@@ -46,8 +46,8 @@ export function buildContainCommand(connect: SessionFactory): Command {
 
 function start(connect: SessionFactory): Command {
   return createContainCommand('start', 'block a principal, and revoke everything that derives from it', [
-    'lockstep contain -rotate web-1',
-    'lockstep contain -yes - < leaked-token',
+    'lockstep contain --rotate web-1',
+    'lockstep contain --yes - < leaked-token',
   ])
     .argument(
       '<principal>',
@@ -67,7 +67,7 @@ function offboard(connect: SessionFactory): Command {
   return createContainCommand(
     'offboard',
     'block a person, but spare the secret IDs, orphan tokens and certificates that they issued',
-    ['lockstep contain offboard -reason="left the company" mia'],
+    ['lockstep contain offboard --reason="left the company" mia'],
   )
     .argument('<principal>', 'an entity or a login name')
     .action(async (principal: string, options: ContainOptions, self: Command) => {
@@ -100,7 +100,7 @@ function createContainCommand(name: string, summary: string, examples: readonly 
 function status(connect: SessionFactory): Command {
   return command('status', 'show what remains of one containment, or of all in the namespace', [
     'lockstep contain status',
-    'lockstep contain status -limit=all web-1',
+    'lockstep contain status --limit=all web-1',
   ])
     .argument('[containment]', selectorHelp)
     .addOption(createLimitOption())
@@ -145,7 +145,7 @@ async function printAllStatuses(session: CommandSession, limit: number): Promise
 
 function dismiss(connect: SessionFactory): Command {
   return command('dismiss', "remove items that you have dealt with from a containment's lists", [
-    'lockstep contain dismiss -reason="change was approved" mia sys/policies/acl/web',
+    'lockstep contain dismiss --reason="change was approved" mia sys/policies/acl/web',
   ])
     .argument('<containment>', selectorHelp)
     .argument('<item...>', 'the path or ID of an item, or "evidence" to accept incomplete evidence')

@@ -22,9 +22,9 @@ import { defaultPort, isSameAddress } from '../token-source.ts';
 /** Builds the `lockstep context` command, which saves the settings of clusters under names. */
 export function buildContextCommand(terminal: Terminal): Command {
   return command('context', 'save the settings of several clusters, each with its own login', [
-    'lockstep context set prod -address=https://lockstep.example.com:8200 -ca-cert=ca.pem',
+    'lockstep context set prod --address=https://lockstep.example.com:8200 --ca-cert=ca.pem',
     'lockstep context use prod',
-    'lockstep kv get -context=staging secret/app',
+    'lockstep kv get --context=staging secret/app',
   ])
     .addCommand(set(terminal))
     .addCommand(use(terminal))
@@ -34,8 +34,8 @@ export function buildContextCommand(terminal: Terminal): Command {
 
 function set({ homeDirectory: home, print, printError }: Terminal): Command {
   return command('set', 'save --address, --namespace and the TLS files as a context; an empty value removes one', [
-    'lockstep context set prod -address=https://lockstep.example.com:8200 -ca-cert=ca.pem',
-    'lockstep context set prod -namespace=shop',
+    'lockstep context set prod --address=https://lockstep.example.com:8200 --ca-cert=ca.pem',
+    'lockstep context set prod --namespace=shop',
   ])
     .argument('<context>')
     .option('--tls-server-name <name>', "the name in the node's certificate, if it is not that of the address")
@@ -76,7 +76,7 @@ function requireAddress(address: string | undefined): string {
 function use({ homeDirectory: home, environment, print, printError }: Terminal): Command {
   return command('use', 'choose the context of later commands', [
     'lockstep context use prod',
-    'lockstep context use -none',
+    'lockstep context use --none',
   ])
     .argument('[context]')
     .option('--none', 'use no context')

@@ -12,7 +12,7 @@ import { buildEnvironment } from './agent.ts';
 /** Builds the `lockstep csi-driver` command. */
 export function buildCsiDriverCommand(terminal: Terminal): Command {
   return command('csi-driver', "deliver secrets and certificates to a Kubernetes node's pods; the Helm chart runs it", [
-    'lockstep csi-driver -node-name=node-1 -spiffe=spiffe/role/pods',
+    'lockstep csi-driver --node-name=node-1 --spiffe=spiffe/role/pods',
   ])
     .requiredOption('--node-name <name>', "the node's name in Kubernetes")
     .option('--name <name>', 'the name of the CSIDriver object', 'csi.lockstep')

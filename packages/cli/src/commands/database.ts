@@ -11,7 +11,7 @@ export function buildDatabaseCommand(connect: SessionFactory, exitWith: (code: n
   database.addCommand(
     command('try', 'test a role on the real database: create an account, log in, renew it and drop it', [
       'lockstep database try postgresql app',
-      'lockstep database try -mount=db postgresql app',
+      'lockstep database try --mount=db postgresql app',
     ])
       .argument('<connection>')
       .argument('<role>')

@@ -33,7 +33,7 @@ const requestTimeoutMsMax = 10_000;
 export function buildDebugCommand(connect: SessionFactory): Command {
   return command('debug', 'write a support bundle with the status, metrics and logs of all nodes, without secrets', [
     'lockstep debug',
-    'journalctl -u lockstep -o cat -n 20000 | lockstep debug -f /etc/lockstep/cluster.yaml -log-file=- -metrics-token-file=metrics-token',
+    'journalctl -u lockstep -o cat -n 20000 | lockstep debug -f /etc/lockstep/cluster.yaml --log-file=- --metrics-token-file=metrics-token',
   ])
     .option('--output <file>', 'the archive to create (default: lockstep-debug-TIME.tar.gz)')
     .option('--node <url>', 'also collect from this node; repeatable', (url, urls?: readonly string[]) => [

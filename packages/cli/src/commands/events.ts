@@ -21,8 +21,8 @@ export function buildEventsCommand(connect: SessionFactory): Command {
   return command('events', 'subscribe to events: changed secrets, expiring certificates, stuck leases', []).addCommand(
     command('subscribe', 'print events as they happen, one line of JSON each', [
       "lockstep events subscribe 'kv*'",
-      "lockstep events subscribe '*' -path=secret/data/app",
-      "lockstep events subscribe 'kv-v2/data-*' -after=1204-1 -count=1",
+      "lockstep events subscribe '*' --path=secret/data/app",
+      "lockstep events subscribe 'kv-v2/data-*' --after=1204-1 --count=1",
     ])
       .argument('<types>', 'an event type such as kv-v2/data-write; * is a wildcard')
       .option('--path <path>', 'only events at or below this path')

@@ -16,7 +16,7 @@ interface WriteOptions extends FieldOption, ImpactOptions {
 export function buildReadWriteCommands(connect: SessionFactory): readonly Command[] {
   const read = command('read', 'read any path', [
     'lockstep read pki/roles/web',
-    'lockstep read -field=ttl auth/token/lookup-self',
+    'lockstep read --field=ttl auth/token/lookup-self',
   ])
     .argument('<path>')
     .argument('[key=value...]', 'parameters')

@@ -20,19 +20,19 @@ interface HostOptions extends ImpactOptions {
 /** Builds the `lockstep host` command. */
 export function buildHostCommand(connect: SessionFactory): Command {
   const invite = command('invite', 'print a token with which one machine can enroll, within 15 minutes', [
-    'lockstep host invite -group web web-1',
-    'lockstep host invite -group web web-1 | ssh root@web-1 lockstep agent enroll -service orders',
+    'lockstep host invite --group web web-1',
+    'lockstep host invite --group web web-1 | ssh root@web-1 lockstep agent enroll --service orders',
   ])
     .argument('<name>', "the host's name, which is unique in the namespace")
     .requiredOption('--group <name>', 'the host group; the host can obtain the secrets of all its services')
     .option(
       '--host-address <url>',
-      "an address at which the host reaches the cluster; repeatable (default: the members', or that of a load balancer in -address)",
+      "an address at which the host reaches the cluster; repeatable (default: the members', or that of a load balancer in --address)",
       (value: string, earlier: readonly string[] | undefined) => [...(earlier ?? []), value],
     )
     .action((name: string, options: HostOptions, cmd: Command) => inviteHost(connect(cmd), name, options));
   const list = command('list', "show each host's services, agent version and last contact", [
-    'lockstep host list -group web',
+    'lockstep host list --group web',
   ])
     .option('--group <name>', 'show only this host group')
     .action((options: HostOptions, cmd: Command) => printHosts(connect(cmd), options));
@@ -51,7 +51,7 @@ export function buildHostCommand(connect: SessionFactory): Command {
 async function inviteHost(session: CommandSession, name: string, options: HostOptions): Promise<void> {
   const { api, settings, terminal } = session;
   if (settings.wrapTtl !== undefined)
-    throw createLocalError('host invite does not support -wrap-ttl', 'Its token is already wrapped.');
+    throw createLocalError('host invite does not support --wrap-ttl', 'Its token is already wrapped.');
   const given = options.hostAddress?.map(requireAddress);
   const own = requireAddress(settings.address);
   const trust = await describeTrust(settings, own);
@@ -86,7 +86,7 @@ async function printHosts({ api, format, terminal }: CommandSession, { group = '
   const hosts = await listHosts(api.forLookup(), { group });
   if (format === 'json') return terminal.print(formatJson(hosts));
   if (hosts.length === 0)
-    return terminal.printError('No hosts. To add one, run: lockstep host invite -group GROUP NAME\n');
+    return terminal.printError('No hosts. To add one, run: lockstep host invite --group GROUP NAME\n');
   const rows = hosts.map((host) => [
     host.name,
     host.group,
@@ -123,7 +123,7 @@ async function removeHost(session: CommandSession, name: string, options: HostOp
 }
 
 function getGroupPath({ group = '' }: HostOptions, action: string): string {
-  if (!/^[^/]+$/.test(group)) throw createLocalError('-group must be the name of a host group');
+  if (!/^[^/]+$/.test(group)) throw createLocalError('--group must be the name of a host group');
   return `sys/hosts/groups/${group}/${action}`;
 }
 

@@ -37,10 +37,10 @@ const keyArgument = [
 
 function rekey(connect: SessionFactory): Command {
   return command('rekey', 'generate new key shares; requires a threshold of the current shares', [
-    'lockstep rekey -init -key-shares=5 -key-threshold=3 -verify',
-    'lockstep rekey -nonce=$NONCE',
-    'lockstep rekey -verify -nonce=$VERIFICATION_NONCE',
-    'lockstep rekey -status',
+    'lockstep rekey --init --key-shares=5 --key-threshold=3 --verify',
+    'lockstep rekey --nonce=$NONCE',
+    'lockstep rekey --verify --nonce=$VERIFICATION_NONCE',
+    'lockstep rekey --status',
   ])
     .argument(...keyArgument)
     .option('--init', 'start a rekey, and print the nonce that each share holder needs')
@@ -48,13 +48,13 @@ function rekey(connect: SessionFactory): Command {
     .option('--key-threshold <number>', 'the number of shares required to unseal', parseWholeNumber, 3)
     .option(
       '--verify',
-      'with -init: require verification of the new shares; otherwise: submit a new share to verify it',
+      'with --init: require verification of the new shares; otherwise: submit a new share to verify it',
     )
     .option('--nonce <nonce>', 'the nonce of the operation (default: the one in progress)')
     .option('--status', 'show the progress')
     .option('--cancel', 'cancel the operation')
-    .option('--pgp-keys <files>', 'with -init: PGP public keys to encrypt the new shares, one per share')
-    .option('--backup', 'with -init and -pgp-keys: store a backup of the encrypted shares')
+    .option('--pgp-keys <files>', 'with --init: PGP public keys to encrypt the new shares, one per share')
+    .option('--backup', 'with --init and --pgp-keys: store a backup of the encrypted shares')
     .option('--backup-retrieve', 'show the backup of the encrypted shares')
     .option('--backup-delete', 'delete the backup of the encrypted shares')
     .option(
@@ -65,7 +65,7 @@ function rekey(connect: SessionFactory): Command {
     .action(async (key: string | undefined, options: RekeyOptions, self: Command) => {
       const session = connect(self);
       const { api } = session;
-      if (!['barrier', 'recovery'].includes(options.target)) self.error('error: -target must be barrier or recovery');
+      if (!['barrier', 'recovery'].includes(options.target)) self.error('error: --target must be barrier or recovery');
       const at = options.target === 'recovery' ? 'sys/rekey-recovery-key' : 'sys/rekey';
       const request = {
         secret_shares: options.keyShares,
@@ -95,18 +95,21 @@ interface GenerateRootOptions extends StepOptions {
 function generateRoot(connect: SessionFactory): Command {
   const at = 'sys/generate-root';
   return command('generate-root', 'generate a new root token; requires a threshold of key shares', [
-    'lockstep generate-root -init',
-    'lockstep generate-root -nonce=$NONCE',
-    'lockstep generate-root -decode=$ENCODED_TOKEN -otp=$OTP',
+    'lockstep generate-root --init',
+    'lockstep generate-root --nonce=$NONCE',
+    'lockstep generate-root --decode=$ENCODED_TOKEN --otp=$OTP',
   ])
     .argument(...keyArgument)
     .option('--init', 'start, and print the nonce for share holders and the one-time password that decodes the token')
     .option('--nonce <nonce>', 'the nonce of the operation (default: the one in progress)')
     .option('--status', 'show the progress')
     .option('--cancel', 'cancel the operation')
-    .option('--decode <text>', 'decode this encoded token; requires -otp')
-    .option('--otp <password>', 'the one-time password that -init printed')
-    .option('--pgp-key <file>', 'with -init: encrypt the token with this PGP public key instead of a one-time password')
+    .option('--decode <text>', 'decode this encoded token; requires --otp')
+    .option('--otp <password>', 'the one-time password that --init printed')
+    .option(
+      '--pgp-key <file>',
+      'with --init: encrypt the token with this PGP public key instead of a one-time password',
+    )
     .action(async (key: string | undefined, options: GenerateRootOptions, self: Command) => {
       const session = connect(self);
       const { api, terminal } = session;
@@ -125,7 +128,7 @@ function generateRoot(connect: SessionFactory): Command {
 function decodeRootToken(encoded: string, otp: string): string {
   const bytes = Buffer.from(encoded, 'base64');
   if (bytes.length === 0 || bytes.length !== Buffer.byteLength(otp))
-    throw createLocalError('-otp must be as long as the token: give what -init printed');
+    throw createLocalError('--otp must be as long as the token: give what --init printed');
   const password = Buffer.from(otp);
   return Buffer.from(bytes.map((byte, at) => byte ^ (password[at] ?? 0))).toString();
 }
@@ -133,7 +136,7 @@ function decodeRootToken(encoded: string, otp: string): string {
 async function fetchCurrentNonce({ api }: CommandSession, path: string): Promise<string> {
   const nonce = (await api.call('read', path)).data?.['nonce'];
   if (typeof nonce !== 'string' || nonce === '')
-    throw createLocalError('no operation is in progress', 'Start one with -init.');
+    throw createLocalError('no operation is in progress', 'Start one with --init.');
   return nonce;
 }
 

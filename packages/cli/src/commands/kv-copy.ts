@@ -9,7 +9,7 @@ import { createKvSubcommand, type KvMountOption, requireKvV2, resolveKvLocation 
 export function buildKvCopyCommand(connect: SessionFactory, verb: 'move' | 'copy'): Command {
   return createKvSubcommand(verb, `${verb} a secret or folder, with its history`, [
     `lockstep kv ${verb} secret/app/db secret/shop/db`,
-    `lockstep kv ${verb} -r -mount=secret app shop`,
+    `lockstep kv ${verb} -r --mount=secret app shop`,
   ])
     .argument('<target>', 'the new path, in the same mount; it must not exist')
     .option('-r, --recursive', 'treat both paths as folders')

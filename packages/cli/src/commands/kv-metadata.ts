@@ -54,14 +54,14 @@ function flattenAuthor({ created_by: author, ...version }: JsonObject): JsonObje
 
 function put(connect: SessionFactory): Command {
   const base = createKvSubcommand('put', 'change settings', [
-    'lockstep kv metadata put -max-versions=5 -custom-metadata=owner=ops secret/app/db',
+    'lockstep kv metadata put --max-versions=5 --custom-metadata=owner=ops secret/app/db',
   ]);
   return withSettings(base, connect, 'write');
 }
 
 function patch(connect: SessionFactory): Command {
   const base = createKvSubcommand('patch', 'change the settings of an existing secret, and merge its custom metadata', [
-    'lockstep kv metadata patch -rotation-period=90d secret/app/db',
+    'lockstep kv metadata patch --rotation-period=90d secret/app/db',
   ]).option('--remove-custom-metadata <key>', 'can be repeated', collectRepeatedOption);
   return withSettings(base, connect, 'patch');
 }

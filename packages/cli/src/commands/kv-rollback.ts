@@ -20,7 +20,7 @@ interface RollbackOptions extends KvWriteOptions {
 /** Builds the `lockstep kv rollback` command. Unlike Vault's, it needs no read access. */
 export function buildKvRollbackCommand(connect: SessionFactory): Command {
   return createKvSubcommand('rollback', 'write an earlier version again, as the newest', [
-    'lockstep kv rollback -version=2 secret/app/db',
+    'lockstep kv rollback --version=2 secret/app/db',
   ])
     .requiredOption('--version <number>', 'the version to restore', parseWholeNumber)
     .option('--cas <version>', 'only if this is the newest version', parseWholeNumber)

@@ -30,8 +30,8 @@ import { buildKvCopyCommand } from './kv-copy.ts';
 export function buildKvCommand(connect: SessionFactory): Command {
   return command('kv', 'read and write key/value secrets', [
     'lockstep kv put secret/app/db user=app password=@password.txt',
-    'lockstep kv get -field=password secret/app/db',
-    'lockstep kv get -mount=secret app/db',
+    'lockstep kv get --field=password secret/app/db',
+    'lockstep kv get --mount=secret app/db',
   ])
     .addCommand(put(connect))
     .addCommand(patch(connect))
@@ -50,7 +50,7 @@ export function buildKvCommand(connect: SessionFactory): Command {
 function put(connect: SessionFactory): Command {
   return createKvSubcommand('put', 'write a new version', [
     'lockstep kv put secret/app/db user=app password=-',
-    'lockstep kv put -cas=0 secret/new @value.json',
+    'lockstep kv put --cas=0 secret/new @value.json',
     'lockstep kv put secret/app @.env',
   ])
     .argument('<key=value...>', 'the secret; key=@file, key=- (stdin), or @file or - with JSON or .env text')
@@ -88,8 +88,8 @@ function patch(connect: SessionFactory): Command {
 function get(connect: SessionFactory): Command {
   return createKvSubcommand('get', 'read a version', [
     'lockstep kv get secret/app/db',
-    'lockstep kv get -version=2 -field=password secret/app/db',
-    'lockstep kv get -format=env secret/app > .env',
+    'lockstep kv get --version=2 --field=password secret/app/db',
+    'lockstep kv get --format=env secret/app > .env',
   ])
     .option('--version <number>', 'the version to read (default: the latest)', parseWholeNumber)
     .option('--field <name>', 'print only this field of the secret')
@@ -163,7 +163,7 @@ interface VersionOptions extends KvMountOption, ImpactOptions {
 function remove(connect: SessionFactory): Command {
   return createKvSubcommand('delete', 'mark versions as deleted (default: the latest)', [
     'lockstep kv delete secret/app/db',
-    'lockstep kv delete -versions=1,2 secret/app/db',
+    'lockstep kv delete --versions=1,2 secret/app/db',
   ])
     .option('--versions <numbers>', 'separated by commas', parseVersionList)
     .action(async (path: string, options: VersionOptions, self: Command) => {
@@ -181,7 +181,7 @@ function remove(connect: SessionFactory): Command {
 }
 
 function versionsCommand(connect: SessionFactory, name: 'undelete' | 'destroy', summary: string): Command {
-  return createKvSubcommand(name, summary, [`lockstep kv ${name} -versions=1,2 secret/app/db`])
+  return createKvSubcommand(name, summary, [`lockstep kv ${name} --versions=1,2 secret/app/db`])
     .requiredOption('--versions <numbers>', 'separated by commas', parseVersionList)
     .action(async (path: string, options: VersionOptions, self: Command) => {
       const session = connect(self);

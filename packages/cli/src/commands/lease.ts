@@ -16,8 +16,8 @@ interface RevokeOptions {
 export function buildLeaseCommand(connect: SessionFactory): Command {
   return command('lease', 'manage leases', [
     'lockstep lease lookup database/creds/web/4pSj…',
-    'lockstep lease renew -increment=1h database/creds/web/4pSj…',
-    'lockstep lease revoke -prefix database/creds/web',
+    'lockstep lease renew --increment=1h database/creds/web/4pSj…',
+    'lockstep lease revoke --prefix database/creds/web',
   ])
     .addCommand(lookup(connect))
     .addCommand(list(connect))
@@ -47,7 +47,7 @@ function list(connect: SessionFactory): Command {
 }
 
 function renew(connect: SessionFactory): Command {
-  return command('renew', 'renew a lease', ['lockstep lease renew -increment=1h database/creds/web/4pSj…'])
+  return command('renew', 'renew a lease', ['lockstep lease renew --increment=1h database/creds/web/4pSj…'])
     .argument('<lease-id>')
     .option('--increment <duration>', 'the requested time to live')
     .action(async (id: string, options: { readonly increment?: string }, self: Command) => {
@@ -64,8 +64,8 @@ function renew(connect: SessionFactory): Command {
 function revoke(connect: SessionFactory): Command {
   return command('revoke', 'revoke a lease', [
     'lockstep lease revoke database/creds/web/4pSj…',
-    'lockstep lease revoke -prefix database/creds/web',
-    'lockstep lease revoke -force -prefix database/creds/gone',
+    'lockstep lease revoke --prefix database/creds/web',
+    'lockstep lease revoke --force --prefix database/creds/gone',
   ])
     .argument('<lease-id>', 'the lease id, or a path with --prefix')
     .option('--prefix', 'all leases below a path')
@@ -107,7 +107,7 @@ function stuck(connect: SessionFactory): Command {
 
 function resume(connect: SessionFactory): Command {
   return command('resume', 'after a restore or recovery: allow this cluster to change external systems again', [
-    'lockstep lease resume -dry-run',
+    'lockstep lease resume --dry-run',
     'lockstep lease resume',
   ])
     .option('--dry-run', 'only show which leases would be revoked')

@@ -30,7 +30,7 @@ export async function loginWithMethod(
   const names = [...new Set([...logins.keys(), ...clientSideMethods.keys()])].toSorted();
   throw createLocalError(
     `method must be one of token, ${names.join(', ')}, not "${method}"`,
-    'For a plugin, give the path of its login below the mount, such as -login-path=login or -login-path=login/NAME.',
+    'For a plugin, give the path of its login below the mount, such as --login-path=login or --login-path=login/NAME.',
   );
 }
 

@@ -11,13 +11,13 @@ import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
 /** Number of codes that a user may type for one login. It is below the default that starts a lockout. */
 const promptsMax = 3;
 
-/** Parses `-mfa` values of the form `METHOD:[passcode=]CODE` into codes by method ID or name. */
+/** Parses `--mfa` values of the form `METHOD:[passcode=]CODE` into codes by method ID or name. */
 export function parseMfaOptions(values: readonly string[]): ReadonlyMap<string, string> {
   return new Map(
     values.map((value) => {
       const [, method, code] = /^(.+):(?:passcode=)?([^:]+)$/.exec(value) ?? [];
       if (method === undefined || code === undefined)
-        throw createLocalError('-mfa must be METHOD:CODE', 'METHOD is the ID or name of the MFA method.');
+        throw createLocalError('--mfa must be METHOD:CODE', 'METHOD is the ID or name of the MFA method.');
       // The API qualifies a name with its namespace, as in `team/app`, but a login's response does not.
       return [method.slice(method.lastIndexOf('/') + 1), code];
     }),
@@ -56,7 +56,7 @@ export async function completeLogin(
 
 function createMissingCodeError({ constraints }: PendingMfaLogin): CliError {
   const choices = constraints.map((challenges) =>
-    challenges.map(({ methodId, methodName }) => `-mfa=${methodName || methodId}:CODE`).join(' or '),
+    challenges.map(({ methodId, methodName }) => `--mfa=${methodName || methodId}:CODE`).join(' or '),
   );
   return new CliError(
     remoteErrorExitCode,

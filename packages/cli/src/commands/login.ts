@@ -30,15 +30,15 @@ export function buildLoginCommand(connect: SessionFactory): Command {
   return command('login', 'log in, and store the token in the context or in ~/.vault-token', [
     'lockstep login',
     'lockstep login - < token.txt',
-    'lockstep login -method=oidc role=people',
-    'lockstep login -method=userpass username=ann',
-    'lockstep login -method=userpass -mfa=app:123456 username=ann',
-    'lockstep login -method=approle role_id=… secret_id=@secret-id.txt',
-    'lockstep login -method=github',
-    'lockstep login -method=radius -login-path=login/ann -prompt=password',
-    'lockstep login -method=kubernetes role=web',
-    'lockstep login -method=aws role=web header_value=lockstep.example.com',
-    'lockstep login -method=cert -client-cert=web.pem -client-key=web-key.pem name=web',
+    'lockstep login --method=oidc role=people',
+    'lockstep login --method=userpass username=ann',
+    'lockstep login --method=userpass --mfa=app:123456 username=ann',
+    'lockstep login --method=approle role_id=… secret_id=@secret-id.txt',
+    'lockstep login --method=github',
+    'lockstep login --method=radius --login-path=login/ann --prompt=password',
+    'lockstep login --method=kubernetes role=web',
+    'lockstep login --method=aws role=web header_value=lockstep.example.com',
+    'lockstep login --method=cert --client-cert=web.pem --client-key=web-key.pem name=web',
   ])
     .argument('[input...]', 'a token (- reads stdin; omit it to be prompted), or key=value fields for another method')
     .option('--method <name>', 'token, or the type of an auth method, such as userpass or oidc', 'token')
@@ -58,7 +58,7 @@ export function buildLoginCommand(connect: SessionFactory): Command {
     .action(async (input: readonly string[], options: LoginOptions, self: Command) => {
       const session = connect(self);
       if (options.method === 'token' && (options.loginPath ?? options.prompt ?? options.fromEnv) !== undefined)
-        throw createLocalError('-login-path, -prompt and -from-env need -method');
+        throw createLocalError('--login-path, --prompt and --from-env need --method');
       const isStored = options.store && options.tokenOnly !== true;
       if (isStored) requireTokenStore(session);
       const { token, show } =
@@ -106,7 +106,7 @@ async function readFields(
   const fields = { ...(githubToken ? { token: githubToken } : {}), ...(await parseKeyValues(input, readStdin)) };
   const added = fromEnv.map((pair) => {
     const [, name, variable = ''] = /^([\w-]+)=(\w+)$/.exec(pair) ?? [];
-    if (name === undefined) throw createLocalError('-from-env must have the form FIELD=VARIABLE');
+    if (name === undefined) throw createLocalError('--from-env must have the form FIELD=VARIABLE');
     if (!environment[variable]) throw createLocalError(`the variable for the field ${name} is empty or not set`);
     return [name, environment[variable]];
   });

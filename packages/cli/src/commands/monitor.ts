@@ -11,7 +11,7 @@ interface Options {
 export function buildMonitorCommand(connect: SessionFactory): Command {
   return command('monitor', "stream a node's log until interrupted", [
     'lockstep monitor',
-    'lockstep monitor -address=https://node-2.example.com:8200 -log-level=debug -log-format=json',
+    'lockstep monitor --address=https://node-2.example.com:8200 --log-level=debug --log-format=json',
   ])
     .option('--log-level <level>', "trace, debug, info, warn or error; independent of the node's own level", 'info')
     .option('--log-format <format>', 'standard or json (default: standard, or json with --format=json)')

@@ -36,14 +36,14 @@ const secrets: MountCategory = {
   api: 'sys/mounts',
   label: 'secrets engine',
   types: 'kv, pki, transit, ssh',
-  examples: { enable: ['-version=2 kv', '-path=pki-int -max-lease-ttl=8760h pki'], at: 'pki' },
+  examples: { enable: ['--version=2 kv', '--path=pki-int --max-lease-ttl=8760h pki'], at: 'pki' },
 };
 const auth: MountCategory = {
   command: 'auth',
   api: 'sys/auth',
   label: 'auth method',
   types: 'approle, jwt, kubernetes, oidc',
-  examples: { enable: ['approle', '-path=people oidc'], at: 'approle' },
+  examples: { enable: ['approle', '--path=people oidc'], at: 'approle' },
 };
 
 /** Builds the `lockstep secrets` command, which manages secrets engine mounts. */
@@ -100,7 +100,7 @@ function enable(connect: SessionFactory, category: MountCategory): Command {
 }
 
 function tune(connect: SessionFactory, category: MountCategory): Command {
-  const example = `lockstep ${category.command} tune -max-lease-ttl=87600h ${category.examples.at}`;
+  const example = `lockstep ${category.command} tune --max-lease-ttl=87600h ${category.examples.at}`;
   return addEngineOptions(
     category,
     command('tune', "change a mount's settings; omitted settings keep their values", [example]),
@@ -192,7 +192,7 @@ function disable(connect: SessionFactory, category: MountCategory): Command {
 }
 
 function list(connect: SessionFactory, category: MountCategory): Command {
-  return command('list', 'list mounts', [`lockstep ${category.command} list -detailed`])
+  return command('list', 'list mounts', [`lockstep ${category.command} list --detailed`])
     .option('--detailed', 'include TTLs, options and versions')
     .action(async ({ detailed }: { readonly detailed?: boolean }, self: Command) => {
       const { api, format, terminal } = connect(self);

@@ -22,8 +22,8 @@ export function buildNamespaceQuotaCommand(connect: SessionFactory): Command {
   return command('quota', "show a namespace's quotas and usage, or set quotas; they count its descendants too", [
     'lockstep namespace quota shop max_leases=10000 max_mounts=20',
     'lockstep namespace quota shop',
-    'lockstep namespace quota -namespace=shop',
-    'lockstep namespace quota -default max_tokens=2000',
+    'lockstep namespace quota --namespace=shop',
+    'lockstep namespace quota --default max_tokens=2000',
   ])
     .argument('[path]', 'a namespace below the current one; omit it to show the current namespace')
     .argument('[key=value...]', `${namespaceQuotaFields.join(', ')}; 0 is unlimited`)
@@ -75,7 +75,7 @@ export function buildNamespaceAccessCommand(connect: SessionFactory): Command {
   return command('access', 'show or set the addresses and plugins that a namespace may use; needs the root namespace', [
     'lockstep namespace access shop allowed_addresses=10.2.0.0/16:5432,10.3.0.7',
     'lockstep namespace access denied_addresses=10.0.0.0/8',
-    'lockstep namespace access shop -reset',
+    'lockstep namespace access shop --reset',
   ])
     .argument('[path]', 'a namespace below the current one; defaults to the current one, or in root to all')
     .argument('[key=value...]', `${namespaceAccessFields.join(', ')}: comma-separated lists`)

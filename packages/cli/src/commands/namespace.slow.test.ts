@@ -237,8 +237,8 @@ namespaces:
 });
 
 test('suggests checking the namespace only if it does not exist', async () => {
-  expect((await lockstep('secrets list', { VAULT_NAMESPACE: 'absent' })).err).toContain('Check -namespace');
-  expect((await lockstep('read absent/path')).err).not.toContain('Check -namespace');
+  expect((await lockstep('secrets list', { VAULT_NAMESPACE: 'absent' })).err).toContain('Check --namespace');
+  expect((await lockstep('read absent/path')).err).not.toContain('Check --namespace');
 });
 
 test('plan creates a missing mount, and rejects an invalid mount path', async () => {

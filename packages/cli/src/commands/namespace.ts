@@ -20,7 +20,7 @@ const pathHelp = 'relative to the current namespace, such as shop or shop/stagin
 export function buildNamespaceCommand(connect: SessionFactory): Command {
   return command('namespace', 'manage namespaces: isolated mounts, logins, policies and tokens for each team', [
     'lockstep namespace create shop',
-    'lockstep secrets enable -namespace=shop kv-v2',
+    'lockstep secrets enable --namespace=shop kv-v2',
     'lockstep namespace quota shop max_leases=10000',
   ])
     .addCommand(createCommand(connect))
@@ -36,7 +36,7 @@ export function buildNamespaceCommand(connect: SessionFactory): Command {
 }
 
 function createCommand(connect: SessionFactory): Command {
-  return command('create', 'create a namespace', ['lockstep namespace create -custom-metadata=owner=ann shop'])
+  return command('create', 'create a namespace', ['lockstep namespace create --custom-metadata=owner=ann shop'])
     .argument('<path>', pathHelp)
     .option('--custom-metadata <key=value>', 'describe the namespace; may be repeated', collectRepeatedOption)
     .option('--field <name>', 'print only this field')
@@ -50,7 +50,7 @@ function createCommand(connect: SessionFactory): Command {
 
 function patchCommand(connect: SessionFactory): Command {
   return command('patch', "change a namespace's custom metadata", [
-    'lockstep namespace patch -custom-metadata=owner=bob -remove-custom-metadata=trial shop',
+    'lockstep namespace patch --custom-metadata=owner=bob --remove-custom-metadata=trial shop',
   ])
     .argument('<path>', pathHelp)
     .option('--custom-metadata <key=value>', 'set a key; may be repeated', collectRepeatedOption)
@@ -84,7 +84,7 @@ function lookupCommand(connect: SessionFactory): Command {
 }
 
 function listCommand(connect: SessionFactory, operation: 'list' | 'scan', summary: string): Command {
-  return command(operation, summary, [`lockstep namespace ${operation} -detailed`])
+  return command(operation, summary, [`lockstep namespace ${operation} --detailed`])
     .option('--detailed', 'also show ids, states and metadata')
     .action(async ({ detailed }: { readonly detailed?: boolean }, self: Command) => {
       const session = connect(self);
@@ -123,7 +123,7 @@ function lockCommand(connect: SessionFactory): Command {
 }
 
 function unlockCommand(connect: SessionFactory): Command {
-  return command('unlock', 'unlock a namespace', ['lockstep namespace unlock -unlock-key=- shop < key.txt'])
+  return command('unlock', 'unlock a namespace', ['lockstep namespace unlock --unlock-key=- shop < key.txt'])
     .argument('[path]', `${pathHelp}; defaults to the current namespace`)
     .option('--unlock-key <key>', 'the key that lock printed; - reads stdin')
     .action(async (path: string | undefined, { unlockKey }: { readonly unlockKey?: string }, self: Command) => {

@@ -26,7 +26,7 @@ const columns = {
 export function buildMisdatedCommand(connect: SessionFactory): Command {
   return command('misdated', 'list the stored certificates that were issued under a wrong cluster time', [
     'lockstep pki misdated',
-    'lockstep pki misdated -mount=pki -revoke',
+    'lockstep pki misdated --mount=pki --revoke',
   ])
     .option('--mount <path>', 'search only this mount instead of every PKI mount of the namespace')
     .option('--revoke', 'also revoke them, except CA certificates')
@@ -61,7 +61,7 @@ async function* searchMount(
     // Vault ignores the filter, and returns every certificate.
     if (response !== undefined && response.data?.['misdated'] !== true)
       throw createLocalError(
-        `the server of "${mount}" cannot search for misdated certificates; select another mount with -mount`,
+        `the server of "${mount}" cannot search for misdated certificates; select another mount with --mount`,
       );
     const { key_info: page, next_after: next } = response?.data ?? {};
     for (const [serial, details] of Object.entries(isJsonObject(page) ? page : {}))

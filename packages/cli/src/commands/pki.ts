@@ -17,7 +17,7 @@ interface PkiOptions {
 /** Builds the `lockstep pki` command, which manages certificates. Extra `key=value` arguments are passed to the API. */
 export function buildPkiCommand(connect: SessionFactory): Command {
   return command('pki', 'issue and manage certificates', [
-    'lockstep secrets enable -max-lease-ttl=87600h pki',
+    'lockstep secrets enable --max-lease-ttl=87600h pki',
     'lockstep pki generate-root "Example CA" key_type=ec ttl=87600h',
     'lockstep pki role put web allowed_domains=example.com allow_subdomains=true key_type=ec',
     'lockstep pki issue web common_name=a.example.com ttl=24h',
@@ -58,7 +58,7 @@ function pkiSubcommand(name: string, summary: string, examples: readonly string[
 
 function generateRoot(connect: SessionFactory): Command {
   return pkiSubcommand('generate-root', 'generate a self-signed root CA', [
-    'lockstep secrets tune -max-lease-ttl=87600h pki',
+    'lockstep secrets tune --max-lease-ttl=87600h pki',
     'lockstep pki generate-root "Example CA" key_type=ec ttl=87600h',
     'lockstep pki generate-root "Example CA" external_key_ref=hsm:root ttl=87600h',
   ])
@@ -119,7 +119,7 @@ function role(connect: SessionFactory): Command {
 function issue(connect: SessionFactory): Command {
   return pkiSubcommand('issue', 'issue a certificate with a new private key', [
     'lockstep pki issue web common_name=a.example.com ttl=24h',
-    'lockstep pki issue -format=json web common_name=a.example.com > a.json',
+    'lockstep pki issue --format=json web common_name=a.example.com > a.json',
   ])
     .argument('<role>')
     .argument('<key=value...>', 'common_name, alt_names, ip_sans, uri_sans, ttl, …')

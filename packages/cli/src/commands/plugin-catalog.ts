@@ -38,7 +38,7 @@ interface RegisterOptions extends EntryOptions {
 
 function register(connect: SessionFactory): Command {
   return command('register', 'add a file of the plugin directory to the catalog', [
-    'lockstep plugin register -sha256=… secret ldap',
+    'lockstep plugin register --sha256=… secret ldap',
   ])
     .argument('[type]', 'auth, database or secret; without it, the node starts the plugin to detect its type')
     .argument('[name]')
@@ -61,7 +61,7 @@ function register(connect: SessionFactory): Command {
 }
 
 function deregister(connect: SessionFactory): Command {
-  return createEntryCommand('deregister', 'remove a plugin from the catalog', '-version=v1.2.3 secret ldap').action(
+  return createEntryCommand('deregister', 'remove a plugin from the catalog', '--version=v1.2.3 secret ldap').action(
     async (type: string, name: string, { version }: EntryOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
       const response = await api.call('delete', `${catalogPath}/${type}/${name}`, version ? { version } : {});
@@ -84,7 +84,7 @@ function info(connect: SessionFactory): Command {
 }
 
 function list(connect: SessionFactory): Command {
-  return command('list', 'list the registered and built-in plugins', ['lockstep plugin list -detailed secret'])
+  return command('list', 'list the registered and built-in plugins', ['lockstep plugin list --detailed secret'])
     .addArgument(createTypeArgument('[type]'))
     .option('--detailed', 'include the SHA-256 of each file')
     .action(async (type: string | undefined, { detailed }: { readonly detailed?: boolean }, self: Command) => {
@@ -109,15 +109,15 @@ interface ReloadOptions {
 
 function reload(connect: SessionFactory): Command {
   return command('reload', 'restart a plugin in the whole cluster', [
-    'lockstep plugin reload -plugin=ldap',
-    'lockstep plugin reload -mounts=ldap/,auth/radius/',
+    'lockstep plugin reload --plugin=ldap',
+    'lockstep plugin reload --mounts=ldap/,auth/radius/',
   ])
     .option('--plugin <name>', 'restart this plugin for all its mounts')
     .option('--mounts <paths>', 'restart the plugins of these mounts (repeatable)', collectRepeatedOption)
     .addOption(new Option('--scope <scope>', 'accepted as in Vault; every reload is global').choices(['global']))
     .action(async ({ plugin, ...options }: ReloadOptions, self: Command) => {
       const mounts = options.mounts?.flatMap((item) => item.split(','));
-      if ((plugin === undefined) === (mounts === undefined)) throw createLocalError('give either -plugin or -mounts');
+      if ((plugin === undefined) === (mounts === undefined)) throw createLocalError('give either --plugin or --mounts');
       const { api, format, terminal } = connect(self);
       const response = await api.call('write', 'sys/plugins/reload/backend', { plugin, mounts });
       printResponse(terminal, response, { format, done: `Success! Reloaded: ${plugin ?? mounts?.join(', ')}` });

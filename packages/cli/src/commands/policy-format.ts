@@ -11,7 +11,7 @@ import { readFileOrStdin } from '../text-input.ts';
 export function buildPolicyFormatCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
   return command('fmt', 'validate policy files and rewrite them in the standard layout', [
     'lockstep policy fmt web.hcl',
-    'lockstep policy fmt -check policies/*.hcl',
+    'lockstep policy fmt --check policies/*.hcl',
   ])
     .argument('<file...>', 'policies in HCL; - formats stdin to stdout')
     .option('--check', 'change nothing; list the files that are not formatted, and exit with 1 if there are any')

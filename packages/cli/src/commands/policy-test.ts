@@ -19,7 +19,7 @@ interface FileOutcome extends PolicyTestResult {
 export function buildPolicyTestCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
   return command('test', 'test policy files against expectations, without a server', [
     'lockstep policy test web.test.hcl',
-    'lockstep policy test -format=json policies/*.test.hcl',
+    'lockstep policy test --format=json policies/*.test.hcl',
   ])
     .argument('<file...>', 'expectations, in HCL or JSON: docs/auth/policies.md shows how they are written')
     .action(async (files: readonly string[], _options: object, self: Command) => {

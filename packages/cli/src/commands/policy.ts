@@ -41,7 +41,7 @@ export function buildPolicyCommand(connect: SessionFactory, test: Command): Comm
   return command('policy', 'manage access policies', [
     'lockstep policy write web web.hcl',
     'lockstep policy test web.test.hcl',
-    'lockstep token create -orphan -policy=web',
+    'lockstep token create --orphan --policy=web',
   ])
     .addCommand(addImpactOptions(write(connect)))
     .addCommand(read)
@@ -55,7 +55,7 @@ export function buildPolicyCommand(connect: SessionFactory, test: Command): Comm
 function write(connect: SessionFactory): Command {
   return command('write', 'create or replace a policy', [
     'lockstep policy write web web.hcl',
-    'lockstep policy write -dry-run web web.hcl',
+    'lockstep policy write --dry-run web web.hcl',
     'cat web.hcl | lockstep policy write web -',
   ])
     .argument('<name>')

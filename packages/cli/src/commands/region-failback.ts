@@ -25,7 +25,7 @@ interface Findings {
 /** Builds `lockstep region failback`, which reads a stopped node's disk and calls the new primary. */
 export function buildFailbackCommand(connect: SessionFactory): Command {
   return command('failback', "list an old primary node's lost writes, repeat its revocations, and let it rejoin", [
-    'lockstep region failback -f /etc/lockstep/cluster.yaml -dry-run',
+    'lockstep region failback -f /etc/lockstep/cluster.yaml --dry-run',
     'lockstep region failback -f /etc/lockstep/cluster.yaml',
     'lockstep region failback --dir /mnt/old-disk/lockstep',
   ])

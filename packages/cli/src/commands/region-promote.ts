@@ -31,8 +31,8 @@ export function buildPromoteCommand(terminal: Terminal): Command {
     'promote',
     "make this machine's standby region the primary by force, after the primary is lost",
     [
-      'lockstep region promote -f /etc/lockstep/cluster.yaml -dry-run',
-      'lockstep region promote -f /etc/lockstep/cluster.yaml -yes-primary-is-stopped',
+      'lockstep region promote -f /etc/lockstep/cluster.yaml --dry-run',
+      'lockstep region promote -f /etc/lockstep/cluster.yaml --yes-primary-is-stopped',
     ],
   )
     .option('--dry-run', 'only show the window of loss and the node that would be recovered')
@@ -147,6 +147,6 @@ function describeStep(health: JsonObject | undefined): string {
 }
 
 const nextSteps = `The other nodes of the region join again by themselves. Until then there is a single copy: check lockstep region status.
-Older leases do not expire and passwords are not rotated. Review lockstep lease resume -dry-run, then run lockstep lease resume.
+Older leases do not expire and passwords are not rotated. Review lockstep lease resume --dry-run, then run lockstep lease resume.
 Keep the old primary's disks for lockstep region failback.
 `;

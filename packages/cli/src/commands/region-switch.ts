@@ -19,7 +19,7 @@ interface SwitchOptions {
 /** Builds `lockstep region switch`. The cluster carries out the switch; the command starts it and reports its progress. */
 export function buildSwitchCommand(connect: SessionFactory): Command {
   return command('switch', 'make a region the primary, without losing a write', [
-    'lockstep region switch west -dry-run',
+    'lockstep region switch west --dry-run',
     'lockstep region switch west',
   ])
     .argument('<region>', 'the new primary; the current primary cancels a switch')
@@ -29,7 +29,7 @@ export function buildSwitchCommand(connect: SessionFactory): Command {
       const session = connect(self);
       const { api, format, terminal } = session;
       const waitSeconds = tryParseDuration(options.wait) ?? -1;
-      if (waitSeconds < 0) throw createLocalError('-wait must be a duration, such as 60s');
+      if (waitSeconds < 0) throw createLocalError('--wait must be a duration, such as 60s');
       const deadlineMs = performance.now() + 1_000 * waitSeconds;
       const isDryRun = options.dryRun === true;
       const response = await api.call('write', 'sys/regions/switch', { region, dry_run: isDryRun });

@@ -12,7 +12,7 @@ import { buildSwitchCommand } from './region-switch.ts';
 export function buildRegionCommand(connect: SessionFactory, terminal: Terminal): Command {
   return command('region', 'check the regions, or move the primary', [
     'lockstep region status',
-    'lockstep region switch west -dry-run',
+    'lockstep region switch west --dry-run',
   ])
     .addCommand(buildStatusCommand(connect))
     .addCommand(buildSwitchCommand(connect))
@@ -24,7 +24,7 @@ export function buildRegionCommand(connect: SessionFactory, terminal: Terminal):
 function buildStatusCommand(connect: SessionFactory): Command {
   return command('status', "show the primary, and each region's members, lag and seals", [
     'lockstep region status',
-    'lockstep region status -format=json',
+    'lockstep region status --format=json',
   ]).action(async (_options: object, self: Command) => {
     const { api, format, terminal } = connect(self);
     const { data = {}, body } = await api.call('read', 'sys/regions');

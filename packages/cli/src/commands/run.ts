@@ -48,12 +48,12 @@ const attemptsMax = 8;
 /** Builds the `lockstep run` command, which runs a program with secrets in its environment. */
 export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
   return command('run', 'run a command with secrets in its environment', [
-    'lockstep run -service shop-orders -- npm start',
-    'lockstep run -env APP=secret/app/db -env DB=database/creds/orders -- npm start',
-    'lockstep run -env PGUSER=database/creds/orders#username -env PGPASSWORD=database/creds/orders#password -- psql',
-    'lockstep run -login approle,role_id=web,secret_id_file=secret-id -restart -- ./server',
-    'lockstep run -login generic,mount=corp,path=login/web,env.password=CORP_PASSWORD -- ./server',
-    'lockstep run -login github-actions,role=deploy -f .lockstep-env -- ./deploy',
+    'lockstep run --service shop-orders -- npm start',
+    'lockstep run --env APP=secret/app/db --env DB=database/creds/orders -- npm start',
+    'lockstep run --env PGUSER=database/creds/orders#username --env PGPASSWORD=database/creds/orders#password -- psql',
+    'lockstep run --login approle,role_id=web,secret_id_file=secret-id --restart -- ./server',
+    'lockstep run --login generic,mount=corp,path=login/web,env.password=CORP_PASSWORD -- ./server',
+    'lockstep run --login github-actions,role=deploy -f .lockstep-env -- ./deploy',
   ])
     .usage('[options] -- <command...>')
     .argument('<command...>', 'the program and its arguments')
@@ -144,7 +144,7 @@ function mask(values: readonly string[], flags: RunFlags, { printError }: Termin
   const stderr = fstatSync(2);
   if (flags.mask === true && (stderr.isFIFO() || stderr.isSocket())) return printError(commands);
   printError(
-    "lockstep: the values are not masked, because GitHub's runner was not found; use -mask, and do not redirect stderr\n",
+    "lockstep: the values are not masked, because GitHub's runner was not found; use --mask, and do not redirect stderr\n",
   );
 }
 
@@ -172,7 +172,7 @@ function readMappings({ service, env = [], file = [] }: RunFlags): readonly Mapp
   if (mappings.length > 0 || service !== undefined) return mappings;
   throw createLocalError(
     'no secrets are mapped',
-    `Add -service NAME or -env PREFIX=PATH, or put such lines in ${mappingFileDefault}.`,
+    `Add --service NAME or --env PREFIX=PATH, or put such lines in ${mappingFileDefault}.`,
   );
 }
 

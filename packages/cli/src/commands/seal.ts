@@ -18,7 +18,7 @@ export function buildSealCommands(connect: SessionFactory): readonly Command[] {
 function status(connect: SessionFactory): Command {
   return command('status', "show the node's seal status and leader; exits with 2 if it is sealed", [
     'lockstep status',
-    'lockstep status -format=json',
+    'lockstep status --format=json',
   ]).action(async (_options: object, self: Command) => {
     const session = connect(self);
     const { data = {} } = await session.api.call('read', 'sys/seal-status').catch(rethrowAsLocalFailure);
@@ -122,7 +122,7 @@ interface InitOptions {
 function init(connect: SessionFactory): Command {
   return command('init', 'initialize a new cluster: generate the root key and its shares', [
     'lockstep init',
-    'lockstep init -key-shares=1 -key-threshold=1 -format=json > keys.json',
+    'lockstep init --key-shares=1 --key-threshold=1 --format=json > keys.json',
   ])
     .option('--key-shares <number>', 'the number of key shares to generate', parseWholeNumber, 5)
     .option('--key-threshold <number>', 'the number of shares required to unseal', parseWholeNumber, 3)
@@ -214,7 +214,7 @@ function unseal(connect: SessionFactory): Command {
   return command('unseal', 'submit one key share to unseal the node', [
     'lockstep unseal',
     'lockstep unseal - < share.txt',
-    'lockstep unseal -reset',
+    'lockstep unseal --reset',
   ])
     .argument(
       '[key]',
@@ -272,7 +272,7 @@ function sealList(connect: SessionFactory): Command {
 function sealAdd(connect: SessionFactory): Command {
   return command('add', "add a seal from the node's configuration, or switch an existing seal to a new key", [
     'lockstep seal add awskms',
-    'lockstep seal add shamir -key-shares=5 -key-threshold=3',
+    'lockstep seal add shamir --key-shares=5 --key-threshold=3',
   ])
     .argument('<name>', "the seal's name in the node's configuration; shamir for key shares")
     .option('--key-shares <number>', 'the number of key shares to generate', parseWholeNumber, 5)

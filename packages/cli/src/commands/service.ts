@@ -103,13 +103,13 @@ function rollout(connect: SessionFactory): Command {
   return command(
     'rollout',
     "show how far the latest change has spread among a service's hosts, or deliver it at once",
-    ['lockstep service rollout shop-orders', 'lockstep service rollout -now shop-orders'],
+    ['lockstep service rollout shop-orders', 'lockstep service rollout --now shop-orders'],
   )
     .argument('<service>')
     .option('--now', 'reload all hosts at once, without health checks, even if the rollout is halted')
     .addHelpText(
       'after',
-      '\nWithout -now, exits with 0 if no host waits, 2 if the rollout is halted, 3 if it is in progress, and 1 on an error.',
+      '\nWithout --now, exits with 0 if no host waits, 2 if the rollout is halted, 3 if it is in progress, and 1 on an error.',
     )
     .action(async (name: string, { now }: { readonly now?: boolean }, self: Command) => {
       const session = connect(self);
@@ -131,7 +131,7 @@ function rollback(connect: SessionFactory): Command {
   return command(
     'rollback',
     'write an earlier definition of a service as its next version; its secrets do not change',
-    ['lockstep service rollback -version=3 shop-orders'],
+    ['lockstep service rollback --version=3 shop-orders'],
   )
     .argument('<service>')
     .requiredOption('--version <number>', 'a version that lockstep service history shows')
@@ -175,8 +175,8 @@ function compare(connect: SessionFactory): Command {
     [
       'lockstep service compare staging production',
       'lockstep service compare staging: production:shop',
-      'lockstep service compare -services orders-staging orders',
-      'lockstep service compare -services staging/orders production/orders',
+      'lockstep service compare --services orders-staging orders',
+      'lockstep service compare --services staging/orders production/orders',
     ],
   )
     .argument('<from>', 'the environment that works')
@@ -227,7 +227,7 @@ async function pairServices(
 
 function suggest(connect: SessionFactory): Command {
   return command('suggest', "print a definition from a login role's bindings and recorded uses; changes nothing", [
-    'lockstep service suggest -owner=shop -name=shop-orders auth/kubernetes/role/orders > orders.yaml',
+    'lockstep service suggest --owner=shop --name=shop-orders auth/kubernetes/role/orders > orders.yaml',
   ])
     .argument('<role-path>')
     .option('--owner <group>', 'the group that owns the service', '<OWNER>')

@@ -74,7 +74,7 @@ function backup(connect: SessionFactory, terminal: Terminal): Command {
     'save a snapshot to a directory or bucket and delete the oldest ones; for scheduled backups',
     [
       'lockstep snapshot backup /backup/lockstep',
-      'lockstep snapshot backup -last=30 -test-restore=/etc/lockstep/cluster.yaml s3://backups/lockstep',
+      'lockstep snapshot backup --last=30 --test-restore=/etc/lockstep/cluster.yaml s3://backups/lockstep',
     ],
   )
     .argument('<location>', 'a folder, or s3://bucket/prefix')
@@ -138,7 +138,7 @@ function testCommand(terminal: Terminal): Command {
   const cmd = command(
     'test',
     'test a snapshot: restore it into a temporary node, and check that it unseals and serves requests',
-    ['lockstep snapshot test -config=/etc/lockstep/cluster.yaml backup.snapshot'],
+    ['lockstep snapshot test --config=/etc/lockstep/cluster.yaml backup.snapshot'],
   )
     .argument('<file>', fileArgument)
     .requiredOption(
@@ -163,7 +163,7 @@ async function testRestore(terminal: Terminal, file: string, configFile: string)
 function inspect(terminal: Terminal): Command {
   const cmd = command('inspect', "show a snapshot's metadata and verify its checksums, without a server", [
     'lockstep snapshot inspect backup.snapshot',
-    'lockstep snapshot inspect -format=json backup.snapshot',
+    'lockstep snapshot inspect --format=json backup.snapshot',
   ]).argument('<file>', fileArgument);
   return addS3BucketOptions(cmd).action(async (location: string, options: S3BucketOptions, self: Command) => {
     const global: GlobalOptions = self.optsWithGlobals();
@@ -189,8 +189,8 @@ interface RestoreOptions extends S3BucketOptions {
 function restore(connect: SessionFactory): Command {
   const cmd = command('restore', 'restore the whole cluster state, or individual paths, from a snapshot', [
     'lockstep snapshot restore backup.snapshot',
-    'lockstep snapshot restore -force old-cluster.snapshot',
-    'lockstep snapshot restore -path=secret/app/db -dry-run backup.snapshot',
+    'lockstep snapshot restore --force old-cluster.snapshot',
+    'lockstep snapshot restore --path=secret/app/db --dry-run backup.snapshot',
   ])
     .argument('<file>', fileArgument)
     .option(

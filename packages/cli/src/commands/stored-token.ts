@@ -41,7 +41,7 @@ export function storeToken(session: CommandSession, token: string): void {
 export function buildLogoutCommand(connect: SessionFactory): Command {
   return command('logout', 'revoke and delete the token that login stored', [
     'lockstep logout',
-    'lockstep logout -context=prod',
+    'lockstep logout --context=prod',
   ])
     .option('--no-revoke', 'only delete the token, so that its child tokens and leases stay valid')
     .action(async ({ revoke }: { readonly revoke: boolean }, self: Command) => {
@@ -84,7 +84,7 @@ async function revokeToken(api: ApiClient): Promise<string> {
 /** Builds the `lockstep print` command. */
 export function buildPrintCommand(terminal: Terminal): Command {
   const token = command('token', 'print the token that commands use', [
-    'LOCKSTEP_TOKEN=$(lockstep print token) lockstep step-down -address=https://node-2.example.com:8200',
+    'LOCKSTEP_TOKEN=$(lockstep print token) lockstep step-down --address=https://node-2.example.com:8200',
   ]).action((_options: object, self: Command) => {
     const settings = resolveClientSettings(self.optsWithGlobals(), terminal);
     if (settings.token === undefined) throw createLocalError('there is no token', describeTokenSource(settings));

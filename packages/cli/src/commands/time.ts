@@ -45,7 +45,7 @@ export function buildTimeCommand(terminal: Terminal): Command {
 
 function listExamples(name: Correction): readonly string[] {
   const line = `lockstep time ${name} -f /etc/lockstep/cluster.yaml`;
-  return [`${line} -dry-run`, line];
+  return [`${line} --dry-run`, line];
 }
 
 function buildCorrectionCommand(name: Correction, terminal: Terminal): Command {
@@ -101,6 +101,6 @@ function formatOutcome(name: Correction, data: JsonObject, isDryRun: boolean): s
   if (seconds === 0)
     return `The cluster time is not ${relation} most voters' clocks. Nothing was changed. If these clocks are wrong, correct them first.\n`;
   return isDryRun
-    ? `The cluster time would be set ${direction} by ${formatGoDuration(seconds)}. Check that the voters' clocks are right, then omit -dry-run.\n`
+    ? `The cluster time would be set ${direction} by ${formatGoDuration(seconds)}. Check that the voters' clocks are right, then omit --dry-run.\n`
     : `The cluster time was set ${direction} by ${formatGoDuration(seconds)}.\n${nextSteps}`;
 }

@@ -19,7 +19,9 @@ export async function findInheritanceWarning(
   const inherited = getStringArrayField(token, 'identity_policies').filter((name) => !own.includes(name));
   if (inherited.length === 0) return undefined;
   const advice =
-    options.role === undefined ? 'create it again with -orphan' : `set orphan=true in auth/token/roles/${options.role}`;
+    options.role === undefined
+      ? 'create it again with --orphan'
+      : `set orphan=true in auth/token/roles/${options.role}`;
   return (
     `WARNING! The new token shares your entity, so it also has these policies: ${inherited.join(', ')}.\n` +
     `To give it only its own policies, revoke it and ${advice}.\n`

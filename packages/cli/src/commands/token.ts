@@ -33,9 +33,9 @@ interface TokenSelectorOptions {
 /** Builds the `lockstep token` command, which creates, inspects, renews and revokes tokens. */
 export function buildTokenCommand(connect: SessionFactory): Command {
   return command('token', 'manage tokens', [
-    'lockstep token create -orphan -policy=web -ttl=8h',
+    'lockstep token create --orphan --policy=web --ttl=8h',
     'lockstep token lookup',
-    'lockstep token revoke -accessor hvs.acc…',
+    'lockstep token revoke --accessor hvs.acc…',
   ])
     .addCommand(capabilities(connect))
     .addCommand(create(connect))
@@ -46,8 +46,8 @@ export function buildTokenCommand(connect: SessionFactory): Command {
 
 function create(connect: SessionFactory): Command {
   return command('create', 'issue a token', [
-    'lockstep token create -orphan -policy=web -policy=metrics -ttl=8h',
-    'lockstep token create -orphan -policy=web -field=token',
+    'lockstep token create --orphan --policy=web --policy=metrics --ttl=8h',
+    'lockstep token create --orphan --policy=web --field=token',
   ])
     .option('--policy <name>', 'can be repeated', collectRepeatedOption)
     .option('--ttl <duration>', "the token's time to live")
@@ -124,7 +124,7 @@ function capabilities(connect: SessionFactory): Command {
 function lookup(connect: SessionFactory): Command {
   return command('lookup', 'show a token (default: your token)', [
     'lockstep token lookup',
-    'lockstep token lookup -accessor hvs.acc…',
+    'lockstep token lookup --accessor hvs.acc…',
   ])
     .argument('[token]', 'the token or, with --accessor, its accessor; - reads it from stdin')
     .option('--accessor', 'treat the argument as an accessor')
@@ -142,7 +142,7 @@ function lookup(connect: SessionFactory): Command {
 }
 
 function renew(connect: SessionFactory): Command {
-  return command('renew', 'renew a token (default: your token)', ['lockstep token renew -increment=8h'])
+  return command('renew', 'renew a token (default: your token)', ['lockstep token renew --increment=8h'])
     .argument('[token]')
     .option('--accessor', 'treat the argument as an accessor')
     .option('--increment <duration>', 'the requested time to live')
@@ -162,8 +162,8 @@ function renew(connect: SessionFactory): Command {
 function revoke(connect: SessionFactory): Command {
   return command('revoke', 'revoke a token, its child tokens and their leases', [
     'lockstep token revoke hvs.…',
-    'lockstep token revoke -accessor hvs.acc…',
-    'lockstep token revoke -self',
+    'lockstep token revoke --accessor hvs.acc…',
+    'lockstep token revoke --self',
   ])
     .argument('[token]', 'the token or, with --accessor, its accessor; - reads it from stdin')
     .option('--accessor', 'treat the argument as an accessor')

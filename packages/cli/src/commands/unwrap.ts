@@ -7,7 +7,7 @@ import { printResponse } from '../output.ts';
 export function buildUnwrapCommand(connect: SessionFactory): Command {
   return command('unwrap', 'unwrap a response with its single-use wrapping token', [
     'lockstep unwrap hvs.…',
-    'lockstep unwrap -field=secret_id hvs.…',
+    'lockstep unwrap --field=secret_id hvs.…',
   ])
     .argument('[token]', 'the wrapping token, or - for stdin (default: your token)')
     .option('--field <name>', 'print only this field')

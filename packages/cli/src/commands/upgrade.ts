@@ -19,7 +19,7 @@ export function buildUpgradeCommand(connect: SessionFactory): Command {
 function status(connect: SessionFactory): Command {
   return command('status', "show each node's build and the cluster's active data format version", [
     'lockstep upgrade status',
-    'lockstep upgrade status -format=json',
+    'lockstep upgrade status --format=json',
   ]).action(async (_options: object, self: Command) => {
     const { api, format, terminal } = connect(self);
     const { data = {}, body } = await api.call('read', path);
@@ -29,7 +29,7 @@ function status(connect: SessionFactory): Command {
 
 function finish(connect: SessionFactory): Command {
   return command('finish', "enable the new version's features; you can't downgrade afterwards", [
-    'lockstep upgrade finish -dry-run',
+    'lockstep upgrade finish --dry-run',
     'lockstep upgrade finish',
   ])
     .option('--dry-run', 'only show the upgrade status')

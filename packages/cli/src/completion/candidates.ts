@@ -94,7 +94,7 @@ async function findCandidates(line: ParsedLine, current: string, terminal: Termi
   const last = cmd.registeredArguments.at(-1);
   const argument = cmd.registeredArguments[argumentCount] ?? (last?.variadic === true ? last : undefined);
   const values = argument === undefined ? [] : await listArgumentValues(line, { argument, current }, terminal);
-  // Other users choose the names. One such as `-address=HOST` would become an option, and redirect the token.
+  // Other users choose the names. One such as `--address=HOST` would become an option, and redirect the token.
   return values === files ? files : values.filter((value) => !value.startsWith('-'));
 }
 

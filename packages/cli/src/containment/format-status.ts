@@ -44,7 +44,7 @@ export function formatPreview(preview: ContainmentPreview, limit: number): strin
         ? ''
         : `Others may be using ${handedOver} of them: a secret ID, orphan token or certificate can be issued for someone else.`,
       spared.total === 0 ? '' : `It would spare ${formatCredentialCounts(spared.counts)}.`,
-      preview.blocks_caller ? 'It would block your own token, and so needs -force.' : '',
+      preview.blocks_caller ? 'It would block your own token, and so needs --force.' : '',
     ]),
     formatLists(preview, limit),
   ].join('');

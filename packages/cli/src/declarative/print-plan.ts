@@ -35,7 +35,7 @@ export function printPlan({ terminal, format }: CommandSession, plan: ReviewedPl
       terminal.print(brief.has(step) ? formatBriefRow(row) : formatRow(row) + formatDerivedObjects(step));
   }
   if (brief.size > 0)
-    terminal.print(`${formatCount(brief.size, 'service')} shown without details. -format=json has them all.\n`);
+    terminal.print(`${formatCount(brief.size, 'service')} shown without details. --format=json has them all.\n`);
   for (const warning of warnings)
     terminal.print(`? ${getFullPath(warning)}\n    ${formatPrintable(warning.message)}\n`);
   for (const resource of kept) terminal.print(formatKeptResource(resource));

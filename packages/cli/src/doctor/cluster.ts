@@ -33,7 +33,7 @@ function quorumFinding(members: JsonObject): DoctorFinding {
   if (Number(quorum['failures_tolerated']) === 0)
     return createWarningFinding(
       `the cluster can't tolerate a failure (voters: ${voters}); three voters tolerate one`,
-      'lockstep cluster invite -field=token > join-token   (docs/operations/membership.md)',
+      'lockstep cluster invite --field=token > join-token   (docs/operations/membership.md)',
     );
   const reasons = listUnhealthyMembers(members)
     .map((reason) => ` (${reason})`)
@@ -71,7 +71,7 @@ function pauseFindings({ paused }: JsonObject): readonly DoctorFinding[] {
   return [
     createProblemFinding(
       'changes to external systems are paused after a restore or recovery: older leases do not expire, and passwords are not rotated',
-      'lockstep lease resume   (preview with -dry-run)',
+      'lockstep lease resume   (preview with --dry-run)',
     ),
   ];
 }
@@ -81,7 +81,7 @@ function leaseFindings({ lease_count: count }: JsonObject): readonly DoctorFindi
     ? [
         createWarningFinding(
           `${formatValue(count)} leases have ended, but their revocation is failing`,
-          'lockstep lease stuck -namespace=/',
+          'lockstep lease stuck --namespace=/',
         ),
       ]
     : [];

@@ -139,10 +139,10 @@ function diagnoseFailedMember(node: JsonObject): DoctorFinding {
     case 'sealed':
       return createProblemFinding(
         `${name} is sealed, or still starting or joining`,
-        `lockstep unseal -address=${address}   (with auto-unseal, restart the node, and look for unseal-failed in its log)`,
+        `lockstep unseal --address=${address}   (with auto-unseal, restart the node, and look for unseal-failed in its log)`,
       );
     case 'outdated':
-      return createWarningFinding(unchecked, `upgrade it, or run lockstep doctor -address=${address}`);
+      return createWarningFinding(unchecked, `upgrade it, or run lockstep doctor --address=${address}`);
     default:
       return createProblemFinding(unchecked, inspect);
   }

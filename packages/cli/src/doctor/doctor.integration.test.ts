@@ -23,7 +23,7 @@ const healthy: NodeProbeResult = {
 test.each([
   [{}, 'ok', /serves/, undefined],
   [{ health: undefined }, 'problem', /does not answer at https:\/\/node-1:8200/, /systemctl status/],
-  [{ health: { sealed: true } }, 'problem', /is sealed/, /lockstep unseal -address=https:\/\/node-1:8200/],
+  [{ health: { sealed: true } }, 'problem', /is sealed/, /lockstep unseal --address=https:\/\/node-1:8200/],
   [{ health: { sealed: true } }, 'problem', /is sealed/, /with auto-unseal, restart/],
   [{ health: { sealed: true, initialized: false } }, 'problem', /not initialized/, /lockstep init/],
   [{ health: { initialized: false, membership_status: 'joining' } }, 'problem', /is joining/, /cluster members/],

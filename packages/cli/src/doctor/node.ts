@@ -41,7 +41,7 @@ export function diagnoseNode(node: NodeProbeResult, now: Date): readonly DoctorF
     found.push(
       createProblemFinding(
         `${name} is sealed`,
-        `lockstep unseal -address=${address}   (with auto-unseal, restart the node, and look for unseal-failed in its log)`,
+        `lockstep unseal --address=${address}   (with auto-unseal, restart the node, and look for unseal-failed in its log)`,
       ),
     );
   else if (health['ha_connection_healthy'] === false)

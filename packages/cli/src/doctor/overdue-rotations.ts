@@ -21,7 +21,7 @@ export async function checkOverdueRotations(api: ApiClient): Promise<readonly Do
       pages.push((await api.call('read', path, { from: getNext() })).data ?? {});
     const overdue = pages.flatMap(({ rotations }) => [rotations].flat().filter(isJsonObject));
     const findings = overdue.slice(0, namedRotationsMax).map(diagnoseOverdue);
-    const list = `lockstep read -format=json ${path}`;
+    const list = `lockstep read --format=json ${path}`;
     if (overdue.length > namedRotationsMax)
       findings.push(createProblemFinding(`${overdue.length - namedRotationsMax} more rotations are overdue`, list));
     if (!isComplete())

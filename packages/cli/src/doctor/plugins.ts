@@ -52,7 +52,7 @@ function reportMount({ path: mount, name, state, reason }: JsonObject): DoctorFi
   return state === 'failed'
     ? createProblemFinding(
         message,
-        `read the leader's log, then run lockstep plugin reload -plugin=${formatPrintable(name)}`,
+        `read the leader's log, then run lockstep plugin reload --plugin=${formatPrintable(name)}`,
       )
     : createWarningFinding(message, `lockstep read ${path}`);
 }

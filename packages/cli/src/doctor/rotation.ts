@@ -75,7 +75,7 @@ function getConditionFix(condition: string, path: string): string {
   if (condition === 'awaiting-key') return getNextKeyFix(path.replace(/\/rotation$/, ''));
   if (condition === 'awaiting-review') {
     const namespace = path.slice(0, -'sys/access-requests'.length);
-    return `lockstep access requests${namespace && ` -namespace=${namespace}`}   (then approve or deny it)`;
+    return `lockstep access requests${namespace && ` --namespace=${namespace}`}   (then approve or deny it)`;
   }
   const isAboutStandby = condition === 'awaiting-standby' || condition === 'ca-not-replicated';
   return isAboutStandby ? 'lockstep region status' : `lockstep read ${path}`;
@@ -111,7 +111,7 @@ export function diagnoseRotation(
 ): readonly DoctorFinding[] {
   const { stage, problem, issuer_expiration: expiration, next_step: step, next_step_time: time } = status;
   const ca = `the CA of ${mount}/`;
-  const command = `lockstep ${type} rotation status -mount=${mount}`;
+  const command = `lockstep ${type} rotation status --mount=${mount}`;
   const leftMs = Date.parse(formatValue(expiration)) - now.getTime();
   const expiry = `${leftMs > 0 ? 'expires' : 'expired'} at ${formatValue(expiration)}`;
   const createExpiryFinding = leftMs > 0 ? createWarningFinding : createProblemFinding;
@@ -123,7 +123,7 @@ export function diagnoseRotation(
   if (stage === 'awaiting-key')
     return [createWarningFinding(`${ca} needs its next external key by ${formatValue(time)}`, getNextKeyFix(mount))];
   if (stage === 'awaiting-signature') {
-    const fix = `${command} -field=csr   (have it signed, and write the result to ${mount}/intermediate/set-signed)`;
+    const fix = `${command} --field=csr   (have it signed, and write the result to ${mount}/intermediate/set-signed)`;
     return [createExpiryFinding(`${ca} ${expiry}, and its successor needs a signature from the external CA`, fix)];
   }
   const next = `${formatValue(step)}, at ${formatValue(time)}`;

@@ -14,7 +14,7 @@ export async function checkSecretRotations(api: ApiClient): Promise<readonly Doc
   return await readAndDiagnose(api, { path, subject: 'the rotation of KV secrets' }, ({ data = {} }) => {
     const secrets = [data['secrets']].flat().filter(isJsonObject);
     const { overdue, soon } = Object.groupBy(secrets, (secret) => (secret['overdue'] === true ? 'overdue' : 'soon'));
-    const list = `lockstep read -format=json ${path}`;
+    const list = `lockstep read --format=json ${path}`;
     return [
       overdue &&
         createWarningFinding(

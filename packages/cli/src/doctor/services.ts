@@ -46,7 +46,7 @@ async function checkHosts(api: ApiClient): Promise<readonly DoctorFinding[]> {
     return [createWarningFinding('the hosts were not checked', 'allow the token to read sys/hosts')];
   const problems = [
     ['silent', 'stopped reporting', 'lockstep host list'],
-    ['unreported', 'logged in without completing the enrollment', 'lockstep contain -dry-run host:NAME'],
+    ['unreported', 'logged in without completing the enrollment', 'lockstep contain --dry-run host:NAME'],
   ] as const;
   return problems.flatMap(([state, problem, nextStep]) => {
     const found = hosts.filter((host) => host.state === state);
@@ -68,7 +68,7 @@ function diagnoseHealth(health: ServiceHealth): readonly DoctorFinding[] {
     .map(({ namespace, name, message }) =>
       createWarningFinding(
         formatPrintable(`service ${namespace}${name}, ${message}`),
-        formatPrintable(`lockstep service check ${namespace && `-namespace=${namespace} `}${name}`),
+        formatPrintable(`lockstep service check ${namespace && `--namespace=${namespace} `}${name}`),
       ),
     );
   const shortened = findings.length < total - counts.ok ? `; only the worst ${findings.length} follow` : '';

@@ -91,7 +91,7 @@ function stageFiles(files: readonly PlannedFile[], commit: (temporary: string, p
       } catch (cause) {
         throw createLocalError(
           `cannot write the file ${file.path} (${getErrorCode(cause)})`,
-          'Run the command as root, or set -config.',
+          'Run the command as root, or set --config.',
         );
       }
   };
@@ -114,6 +114,9 @@ function prepareDirectoryAsRoot(file: string): void {
     createTrustedDirectory(dirname(file), 0o755);
   } catch (cause) {
     if (!(cause instanceof Error)) throw cause;
-    throw createLocalError(`cannot write the file ${file}: ${cause.message}`, 'Correct the directory, or set -config.');
+    throw createLocalError(
+      `cannot write the file ${file}: ${cause.message}`,
+      'Correct the directory, or set --config.',
+    );
   }
 }

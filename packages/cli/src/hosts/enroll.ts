@@ -30,7 +30,7 @@ export async function enroll(terminal: Terminal, options: EnrollOptions, source 
   if ((caCert ?? namespace ?? ns ?? tlsSkipVerify ?? clientCert ?? clientKey ?? wrapTtl) !== undefined)
     throw createLocalError(
       'agent enroll takes its connection settings from the token',
-      'Only -address can replace one.',
+      'Only --address can replace one.',
     );
   const token = decodeEnrollmentToken(await readToken(terminal, source));
   const regions = options.address === undefined ? token.regions : [['', [options.address]] as const];

@@ -33,7 +33,7 @@ export function encodeEnrollmentToken({ regions, namespace, trust, wrappingToken
 /** @throws {CliError} If the token is malformed. */
 export function decodeEnrollmentToken(text: string): EnrollmentToken {
   const input = text.trim();
-  const hint = 'To get one, run on another machine: lockstep host invite -group GROUP NAME';
+  const hint = 'To get one, run on another machine: lockstep host invite --group GROUP NAME';
   if (!input.startsWith(prefix)) throw createLocalError(`an enrollment token begins with ${prefix}`, hint);
   const { r, n, t, w } = input.length > enrollmentTokenLengthMax ? {} : parsePayload(input.slice(prefix.length));
   const trust = parseTrust(t);

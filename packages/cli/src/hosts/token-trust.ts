@@ -11,7 +11,7 @@ import { enrollmentTokenLengthMax, type TokenTrust } from './enrollment-token.ts
 export async function describeTrust(settings: ClientSettings, address: Address): Promise<TokenTrust> {
   if (address.isPlain) return { kind: 'system' };
   if (settings.skipVerify)
-    throw createLocalError('a host must be able to verify the nodes', 'Replace -tls-skip-verify with -ca-cert.');
+    throw createLocalError('a host must be able to verify the nodes', 'Replace --tls-skip-verify with --ca-cert.');
   const { caFile } = settings;
   if (caFile === undefined) return { kind: 'system' };
   // The file may also have a private key.
@@ -20,7 +20,7 @@ export async function describeTrust(settings: ClientSettings, address: Address):
   if (blocks.length === 0 || pem.length > enrollmentTokenLengthMax / 2)
     throw createLocalError(
       `${caFile} has no certificate, or too many for a token`,
-      "Set -ca-cert to the cluster's CAs.",
+      "Set --ca-cert to the cluster's CAs.",
     );
   // If the node is unreachable, the invitation reports that.
   const presented = blocks.length === 1 ? await fetchChain(settings, address).catch(() => []) : [];
@@ -58,7 +58,7 @@ export async function obtainCaPem(
   throw new CliError(
     remoteErrorExitCode,
     failures.join('; '),
-    'The token was not sent, and is still valid. If this host reaches the cluster at another address, set -address.',
+    'The token was not sent, and is still valid. If this host reaches the cluster at another address, set --address.',
   );
 }
 

@@ -14,10 +14,10 @@ export function formatRollout(name: string, rollout: RolloutStatus): string {
       return { subject: path, from, to: newest.secrets[path] ?? from, command: 'kv', target: path };
     }),
   ].filter(({ from, to }) => from !== to);
-  const undo = changes.map(({ command, from, target }) => `lockstep ${command} rollback -version=${from} ${target}`);
+  const undo = changes.map(({ command, from, target }) => `lockstep ${command} rollback --version=${from} ${target}`);
   const remedies = [
     `Correct the change, or roll it back: ${undo.join('; ') || 'see lockstep kv rollback and lockstep service rollback'}`,
-    `To deliver it to all hosts at once: lockstep service rollout -now ${name}`,
+    `To deliver it to all hosts at once: lockstep service rollout --now ${name}`,
   ];
   return formatLines([
     `The rollout of ${name} is ${state.replace('-', ' ')}.`,

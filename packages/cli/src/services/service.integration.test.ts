@@ -177,7 +177,7 @@ test("check, doctor and history show a tenant's broken service, and rollback rep
     code: 2,
     out: expect.stringMatching(/^1 service: 1 failed.*shop-orders +FAILED +secret secret.shop.typo/s),
   });
-  expect((await lockstep('doctor', root)).out).toContain('lockstep service check -namespace=history/ shop-orders');
+  expect((await lockstep('doctor', root)).out).toContain('lockstep service check --namespace=history/ shop-orders');
   expect((await run('service history shop-orders')).out).toMatch(
     /^Version 2, changed .* by \S*member-of-shop .*\n +- env.API: secret.shop.orders\n +\+ env.API: secret.shop.typo\n\nVersion 1, created/,
   );

@@ -166,7 +166,7 @@ export async function readSecret(
 
 /** Builds the CLI command that reads a secret. */
 export function buildKvGetCommand(namespace: string, { path }: KvMount, name: string): string {
-  return formatCommand('kv get', namespace, [`-mount=${path}`, name]);
+  return formatCommand('kv get', namespace, [`--mount=${path}`, name]);
 }
 
 /** Writes a secret, and returns the warnings. On a versioned mount, fails unless `cas` is the current version (0 for a new secret). */

@@ -120,7 +120,7 @@ async function checkRotations({ from, to, status }: StatusContext, mount: string
   for (const folder of ['config', 'static-roles'])
     for (const name of await listNames(to, `${mount}${folder}`)) {
       if ((await to.request('GET', `${mount}${folder}/${name}`))?.['rotated_by_old_vault'] !== true) continue;
-      const next = `Run: lockstep write -force ${mount}import/take-over`;
+      const next = `Run: lockstep write --force ${mount}import/take-over`;
       status.findings.push({
         kind: 'afterwards',
         path: mount,

@@ -50,7 +50,7 @@ async function recoverRootKey(seal: SealConfiguration, nextShare: NextShare): Pr
   if (guarded === undefined)
     throw new LockstepError(
       'failed-precondition',
-      'the snapshot has no key shares; the leader verifies it with its seal, so omit -verify',
+      'the snapshot has no key shares; the leader verifies it with its seal, so omit --verify',
     );
   const collection = new UnsealShareCollector(guarded, randomBytes);
   for (;;) {

@@ -52,8 +52,8 @@ export function KubernetesGuide({ path }: { readonly path: string }): JSX.Elemen
           <p class="verdict">The login is configured. To test it, run this in a pod:</p>
           <pre>
             {formatCommand('login', namespace, [
-              '-method=kubernetes',
-              `-path=${mount.slice('auth/'.length)}`,
+              '--method=kubernetes',
+              `--path=${mount.slice('auth/'.length)}`,
               `role=${role}`,
             ])}
           </pre>

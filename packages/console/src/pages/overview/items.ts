@@ -53,7 +53,7 @@ export const itemLists: readonly ItemList[] = [
 const withPlaceholder = (path: string): string => path.replace(/\*$/, 'NAME');
 
 function buildRunCommand(namespace: string, variable: string, path: string): string {
-  return formatCommand('run', namespace, ['-env', `${variable}=${withPlaceholder(path)}`, '--', 'COMMAND']);
+  return formatCommand('run', namespace, ['--env', `${variable}=${withPlaceholder(path)}`, '--', 'COMMAND']);
 }
 
 /** Lists the first readable secrets, breadth first. */

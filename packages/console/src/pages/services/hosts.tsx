@@ -42,7 +42,7 @@ export function HostsPage(): JSX.Element {
             <Snippet
               title="To add a host, invite it, and give the token to lockstep agent enroll on the host"
               name="the invite command"
-              text={formatCommand('host invite', namespace, ['-group', 'GROUP', 'NAME'])}
+              text={formatCommand('host invite', namespace, ['--group', 'GROUP', 'NAME'])}
             />
           </>
         )}

@@ -151,7 +151,7 @@ function FirstService(): JSX.Element {
       <Snippet
         title="3. Name it where it runs"
         name="the run command"
-        text={formatCommand('run', namespace, ['-service', 'shop-orders', '--', 'COMMAND'])}
+        text={formatCommand('run', namespace, ['--service', 'shop-orders', '--', 'COMMAND'])}
       />
     </>
   );

@@ -52,7 +52,7 @@ export function carryContainments(runtime: CarryoverRuntime, scanner: Retirement
       if (atRisk.length > 0 && !context.isForced)
         throw new LockstepError(
           'failed-precondition',
-          `${atRisk.length} of the containments that followed the snapshot do not fit in the restore's log entry, and are lost if the leader stops; nothing was restored. Use a newer snapshot, or restore with -force, and then check lockstep contain status against the audit log`,
+          `${atRisk.length} of the containments that followed the snapshot do not fit in the restore's log entry, and are lost if the leader stops; nothing was restored. Use a newer snapshot, or restore with --force, and then check lockstep contain status against the audit log`,
         );
       return { containments: await encodeCarried(runtime, [...carried], retirements) };
     });

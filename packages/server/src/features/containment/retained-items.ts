@@ -16,7 +16,7 @@ export function formatRetainedAction(hosts: ReadonlySet<string> = new Set()): st
     hosts.size === 0
       ? 'A rollout keeps an exposed version for starting hosts.'
       : `An exposed version may remain on ${names}. Start a stopped agent, or run \`lockstep host remove\` if its host is gone.`;
-  return `${cause} Correct what \`lockstep service check\` reports. Then let the rollout finish, or run \`lockstep service rollout -now NAME\`.`;
+  return `${cause} Correct what \`lockstep service check\` reports. Then let the rollout finish, or run \`lockstep service rollout --now NAME\`.`;
 }
 
 /**

@@ -93,7 +93,7 @@ const itemKinds: Record<json.RemainingItem['kind'], readonly [list: ListName, ac
     'replace',
     'Change the secret in the system that accepts it, and write the new value. If some of its values are not secret and stay the same, then dismiss this item.',
   ],
-  'static-account': ['replace', 'Rotate the role once for each of its accounts, as `lockstep contain -rotate` does.'],
+  'static-account': ['replace', 'Rotate the role once for each of its accounts, as `lockstep contain --rotate` does.'],
   key: ['replace', 'Rotate the key, and stop accepting its earlier versions.'],
   login: [
     'replace',

@@ -146,7 +146,7 @@ function requireTriedDefinition({ context: { runtime, scope }, service, revision
   const [state, remedy] = isHalted
     ? ['a halted rollout', 'correct the change']
     : ['a definition that no host has tried', 'wait until a host has passed it'];
-  const rule = `has ${state}, which a confirmation would deliver to all hosts; first ${remedy}, or run lockstep service rollout -now ${service.name}`;
+  const rule = `has ${state}, which a confirmation would deliver to all hosts; first ${remedy}, or run lockstep service rollout --now ${service.name}`;
   throw new ServiceError(service.name, [], rule, 'failed-precondition');
 }
 

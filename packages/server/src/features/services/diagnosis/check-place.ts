@@ -25,14 +25,14 @@ export async function checkPlace(
     const conclude = found.result === 'failed' && members.some(({ report }) => report !== undefined) ? fail : warn;
     const finding = hosts.isComplete
       ? found
-      : conclude(message, found.next_step || `lockstep host list -group ${group}`);
+      : conclude(message, found.next_step || `lockstep host list --group ${group}`);
     return { kind: 'place', subject: group, ...finding };
   });
 }
 
 /** Names only the hosts that deliver the service, because the group's other hosts may belong to other teams. */
 function checkGroup({ service, call }: ServiceContext, group: string, hosts: readonly GroupHost[]): Finding {
-  const invite = `lockstep host invite -group ${group} HOST, and then lockstep agent enroll on that host`;
+  const invite = `lockstep host invite --group ${group} HOST, and then lockstep agent enroll on that host`;
   const naming = hosts.filter(({ report }) => report !== undefined);
   const select = (wanted: GroupHost['state']): readonly GroupHost[] => naming.filter(({ state }) => state === wanted);
   const [contained, revoked, disabled] = [select('contained'), select('revoked'), select('disabled')];

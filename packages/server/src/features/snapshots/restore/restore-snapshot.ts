@@ -277,7 +277,7 @@ export class SnapshotRestorer {
       if (!(cause instanceof LockstepError) || cause.code !== 'failed-precondition') throw cause;
       throw new LockstepError(
         'failed-precondition',
-        'the snapshot was modified or has other keys than this cluster; nothing was changed. Check it with its key shares (lockstep snapshot restore -force -verify FILE), or restore it into a new cluster',
+        'the snapshot was modified or has other keys than this cluster; nothing was changed. Check it with its key shares (lockstep snapshot restore --force --verify FILE), or restore it into a new cluster',
         { cause },
       );
     }
