@@ -46,3 +46,11 @@ export function getBlockScript({ language, text, file }: PageBlock): string {
   if (language === 'sh') return `set -euo pipefail\n${addOutputAssertions(text)}`;
   return file === undefined ? '' : `mkdir -p ${dirname(file)} && cat > ${file} <<'BLOCK'\n${text}BLOCK`;
 }
+
+/** Adapts the restore commands of snapshots.md to a shell on a node, and to the administrator of cluster-file.md. */
+export function adaptRestoreCommands(block: string): string {
+  return block
+    .replace('ssh root@node-1.example.com ', '')
+    .replace('~/latest.snapshot', 'monday.snapshot')
+    .replace('admin password=- < secrets/admin-password', 'mia password="$MIA_PASSWORD"');
+}

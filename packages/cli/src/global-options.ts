@@ -41,7 +41,7 @@ const singleRequestCommands = matchCommands(
   'audit (enable|disable|list|heads)',
   'namespace (create|list|scan|lookup|patch|lock|unlock)',
   '(operator )?(unseal|seal|seal .+|rotate|rotate config|key-status|step-down)',
-  'cluster (members|invites?|revoke-invite|join|promote|demote|remove|transfer|leave|autopilot state)',
+  'cluster (members|invites?|revoke-invite|join|adopt-ca|promote|demote|remove|transfer|leave|autopilot state)',
   'region (status|unset-primary)',
   'operator raft (list-peers|autopilot .+)',
 );

@@ -35,6 +35,7 @@ export const sudoPaths: readonly (readonly [string, string])[] = [
   ['delete', 'sys/auth/{path}'],
   ['read', 'sys/auth/{path}/tune'],
   ['write', 'sys/auth/{path}/tune'],
+  ['write', 'sys/cluster/adopt-ca'],
   ['write', 'sys/cluster/demote'],
   ['write', 'sys/cluster/invite'],
   ['list', 'sys/cluster/invites'],

@@ -7,6 +7,7 @@ import { importRecordKey } from './import-records.ts';
 import {
   clusterAddressKey,
   clusterCaStorageKey,
+  retainedClusterCasStorageKey,
   autopilotConfigStorageKey,
   mountPendingDeletionStorageKey,
   factVersionStorageKey,
@@ -28,6 +29,7 @@ import {
   autopilotSettingsCodec,
   clusterAddressSetCodec,
   clusterCaCodec,
+  retainedClusterCasCodec,
   importRecordCodec,
   memberIntentCodec,
   type MountRecord,
@@ -75,6 +77,7 @@ export function applySystemFact(state: WritableState, fact: SystemFact, at: Appl
     case 'leaderVersionRecorded':
       return appendVersionHistory(state, { version: fact.version, sinceMs: at.timeMs });
     case 'clusterCaCreated':
+    case 'clusterCasRetained':
     case 'inviteCreated':
     case 'inviteUsed':
     case 'invitesDeleted':
@@ -118,6 +121,8 @@ function applyClusterFact(state: WritableState, fact: ClusterFact): undefined {
   switch (fact.type) {
     case 'clusterCaCreated':
       return putOrDelete(state, clusterCaStorageKey, clusterCaCodec.encode(fact));
+    case 'clusterCasRetained':
+      return putOrDelete(state, retainedClusterCasStorageKey, retainedClusterCasCodec.encode(fact));
     case 'inviteCreated':
       state.put(inviteStorageKey(fact.id), storedInviteCodec.encode({ ...fact, use: undefined }));
       return undefined;

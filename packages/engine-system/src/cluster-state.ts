@@ -2,6 +2,7 @@ import { readTimedRecord } from '@lockstep/contract/cluster-time';
 import type { ReadableState } from '@lockstep/contract/state';
 import {
   clusterCaStorageKey,
+  retainedClusterCasStorageKey,
   autopilotConfigStorageKey,
   desiredMemberRoleStorageKey,
   inviteStorageKey,
@@ -11,15 +12,22 @@ import {
   autopilotSettingsCodec,
   type ClusterCa,
   clusterCaCodec,
+  retainedClusterCasCodec,
   memberIntentCodec,
   type StoredInvite,
   storedInviteCodec,
 } from './facts.generated.ts';
 
-/** Returns the cluster's CA, or undefined if none exists yet. It is created when the first node is invited to join. */
+/** Returns the cluster's CA. A cluster with configured `members` has none until it invites a node. */
 export function readClusterCa(state: Pick<ReadableState, 'get'>): ClusterCa | undefined {
   const stored = state.get(clusterCaStorageKey);
   return stored === undefined ? undefined : clusterCaCodec.decode(stored);
+}
+
+/** Returns the CAs that a restore or an adoption has replaced, most recent first. */
+export function readRetainedClusterCas(state: Pick<ReadableState, 'get'>): readonly ClusterCa[] {
+  const stored = state.get(retainedClusterCasStorageKey);
+  return stored === undefined ? [] : retainedClusterCasCodec.decode(stored).cas;
 }
 
 export function readInvite(state: Pick<ReadableState, 'get' | 'rewoundMs'>, id: string): StoredInvite | undefined {

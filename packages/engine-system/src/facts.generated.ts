@@ -537,6 +537,15 @@ export const pluginPinnedCodec: wire.MessageCodec<PluginPinned> = wire.message({
   engineClass: wire.text(3),
 });
 
+/** Replaces the list of CAs that the cluster does not use, but that an operator can adopt. */
+export interface RetainedClusterCas {
+  /** The most recently replaced CA is first. */
+  readonly cas: readonly ClusterCa[];
+}
+export const retainedClusterCasCodec: wire.MessageCodec<RetainedClusterCas> = wire.message({
+  cas: wire.repeatedEmbed(1, clusterCaCodec),
+});
+
 export type SystemFact =
   | ({ readonly type: 'mountEnabled' } & MountRecord)
   | ({ readonly type: 'mountDisabled' } & MountDisabled)
@@ -569,7 +578,8 @@ export type SystemFact =
   | ({ readonly type: 'mountPluginChanged' } & MountPluginChanged)
   | ({ readonly type: 'externalKeyConfigStored' } & ExternalKeyConfig)
   | ({ readonly type: 'externalKeyConfigDeleted' } & ExternalKeyConfigDeleted)
-  | ({ readonly type: 'pluginPinned' } & PluginPinned);
+  | ({ readonly type: 'pluginPinned' } & PluginPinned)
+  | ({ readonly type: 'clusterCasRetained' } & RetainedClusterCas);
 export const systemFacts: wire.Codec<SystemFact> = wire.createFactCodec({
   mountEnabled: [1, mountRecordCodec],
   mountDisabled: [2, mountDisabledCodec],
@@ -602,6 +612,7 @@ export const systemFacts: wire.Codec<SystemFact> = wire.createFactCodec({
   externalKeyConfigStored: [29, externalKeyConfigCodec],
   externalKeyConfigDeleted: [30, externalKeyConfigDeletedCodec],
   pluginPinned: [31, pluginPinnedCodec],
+  clusterCasRetained: [32, retainedClusterCasCodec],
 });
 
 /** State record of all quotas. They share one record because every request reads them. */

@@ -24,6 +24,7 @@ export const recentlyDisabledMountPrefix = 'left/';
 
 /** Storage key of the cluster's CA. */
 export const clusterCaStorageKey = 'cluster/authority';
+export const retainedClusterCasStorageKey = 'cluster/retained-authorities';
 /** Storage key of the autopilot settings. The defaults apply if it is absent. */
 export const autopilotConfigStorageKey = 'cluster/autopilot';
 export const invitePrefix = 'cluster/invite/';

@@ -16,6 +16,7 @@ import {
   readCodeBlocks,
   type TestInfrastructure,
 } from './site.ts';
+import { adaptRestoreCommands } from '../../docs/page-commands.ts';
 
 const writePauseMs = 150;
 const login = 'printf %s "$MIA_PASSWORD" | lockstep login -method=userpass username=mia password=-';
@@ -242,11 +243,8 @@ async function verifyAuditLog(site: TestInfrastructure, machine: Machine): Promi
 
 async function restoreOnNewNodes(run: Run): Promise<void> {
   await startCluster(run, run.machines.slice(4, 7), '');
-  // Remove the documented step that trusts the cluster CA. As the page says, it is not needed if the listeners have
-  // their own certificates.
-  const script = readCodeBlocks('snapshots.md', 'With auto-unseal')
-    .join('')
-    .replace(/^export LOCKSTEP_CACERT=.*$/m, '');
+  // The listeners have their own certificates, so the cluster adopts no CA.
+  const script = adaptRestoreCommands(readCodeBlocks('snapshots.md', 'With auto-unseal')[1] ?? '');
   assert.match(await run.run(run.getMachine('node-5'), script), /was_waiting +true/);
 }
 

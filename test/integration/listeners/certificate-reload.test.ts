@@ -127,8 +127,7 @@ test('a node renews its own certificate with the same key, names and CA, but not
     parsePemBlocks(readFileSync(join(identity, name), 'utf8'), name)[0]?.der ?? expect.unreachable();
   const ca = { certificate: readDer('ca.pem'), pkcs8: readDer('authority.key') };
   const { publicKey } = parseCertificate(readDer('node.pem'), 'node.pem');
-  // Creating an invitation copies the CA key into the replicated state, so the key file can then be deleted.
-  await member.data('POST', 'sys/cluster/invite', {});
+  // The replicated state has the CA key.
   rmSync(join(identity, 'authority.key'), { force: true });
   const hosts = ['node-1.example.com', '127.0.0.1', '::1'];
   const old = issueNodeCertificate(ca, {

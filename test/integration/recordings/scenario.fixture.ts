@@ -201,9 +201,9 @@ export class BackwardCompatibilityScenario {
   async #recordMembership(): Promise<void> {
     const id = '00'.repeat(8);
     const invite = { key: Buffer.alloc(32), note: 'for b', isVoter: true, createdMs: 0, expiresMs: 86_400_000 };
-    const settings = { ...autopilotDefaults, cleansUpDeadServers: true, minQuorum: 3 };
     const facts: readonly SystemFact[] = [
       { type: 'clusterCaCreated', certificate: Buffer.from('certificate'), pkcs8: Buffer.from('key') },
+      { type: 'clusterCasRetained', cas: [{ certificate: Buffer.from('earlier'), pkcs8: Buffer.from('key') }] },
       { type: 'inviteCreated', id, ...invite },
       { type: 'inviteCreated', id: '01'.repeat(8), ...invite },
       { type: 'inviteUsed', id, node: 2, pin: 'ab'.repeat(32) },
@@ -211,7 +211,7 @@ export class BackwardCompatibilityScenario {
       { type: 'memberIntentSet', node: 3, isVoter: false, isRemoved: false },
       { type: 'memberIntentSet', node: 4, isVoter: true, isRemoved: false },
       { type: 'memberIntentSet', node: 4, isVoter: false, isRemoved: true },
-      { type: 'autopilotConfigured', ...settings },
+      { type: 'autopilotConfigured', ...autopilotDefaults, cleansUpDeadServers: true, minQuorum: 3 },
       { type: 'leaderVersionRecorded', version: '0.2.0' },
     ];
     await this.#recordFacts({

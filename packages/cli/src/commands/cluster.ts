@@ -8,6 +8,7 @@ import { createLocalError } from '../failure.ts';
 import { parseWholeNumber } from '../option-values.ts';
 import { formatJson, printResponse, formatValue } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
+import { buildAdoptCaCommand } from './cluster-adopt-ca.ts';
 import { buildAutopilotCommand } from './cluster-autopilot.ts';
 import { buildBootstrapCommand } from './cluster-bootstrap.ts';
 import { buildRecoverCommand } from './cluster-recover.ts';
@@ -28,6 +29,7 @@ export function buildClusterCommand(connect: SessionFactory, terminal: Terminal)
     invites(connect),
     revoke(connect),
     join(connect),
+    buildAdoptCaCommand(connect),
     buildMembershipChangeCommand(connect, {
       name: 'promote',
       summary: 'promote a learner to voter',

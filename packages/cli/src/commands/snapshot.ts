@@ -259,7 +259,7 @@ async function restoreFull(
   if (format === 'json') terminal.print(formatJson(restored));
   else
     terminal.print(
-      `${formatTable(toSortedRows(restored))}${restored['sealed'] === true ? sealedHint : ''}${resumeHint}`,
+      `${formatTable(toSortedRows(restored))}${restored['sealed'] === true ? sealedHint : ''}${resumeHint}${force ? adoptionHint : ''}`,
     );
 }
 
@@ -320,6 +320,8 @@ Only the snapshot's tokens and logins are valid now. To allow changes to externa
 Accounts that were leased after the snapshot have lost their leases. Some must be deleted manually: see docs/operations/snapshots.md.
 Certificates that were issued after the snapshot are no longer revoked or contained. If you have contained a principal, run: lockstep contain status.
 `;
+
+const adoptionHint = `If this cluster replaces a lost one whose CA the hosts trust, run: lockstep cluster adopt-ca OLD_CA_FILE.\n`;
 
 const sealedHint = `
 Every node is sealed now. Unseal each with the keys of the cluster that the file was saved from: lockstep unseal.

@@ -1,38 +1,85 @@
 import { randomBytes } from 'node:crypto';
 import { readClusterCa } from '@lockstep/engine-system/cluster-state';
+import type { ClusterCa } from '@lockstep/engine-system/facts.generated';
+import { clusterCaStorageKey } from '@lockstep/engine-system/keys';
 import { isIssuedBy, type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { encodePem, parsePemBlocks } from '@lockstep/x509/pem';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { isRenewalDue, issueNodeCertificate } from '../features/cluster/cluster-ca.ts';
-import { certificateRenewalIntervalMs } from '../features/cluster/limits.ts';
+import { certificateRenewalIntervalMs, clusterCaPollIntervalMs } from '../features/cluster/limits.ts';
+import { requestDeadlineMs } from '../limits.ts';
 import { logTaskFailure } from '../telemetry/log.ts';
 import { NodeIdentityStore } from './bootstrap/node-identity.ts';
 import { listHostsNotInCertificate } from './listener-certificate.ts';
-import type { NodeContext } from './node-context.ts';
+import { canServeReads, type NodeContext } from './node-context.ts';
 import { createBootstrapCaReader } from './open-members.ts';
 
 /**
  * Periodically renews the certificate that the cluster CA issued to this node, and adds the configured names that it
- * lacks. The listeners reload it from its file.
+ * lacks. Replaces it when the cluster adopts another CA. The listeners reload it from its file.
  *
  * @returns A function that renews the certificate immediately if it needs renewal. It never rejects.
  */
 export function startCertificateRenewal(node: NodeContext, opened: AsyncDisposableStack): () => Promise<void> {
   let pending: Promise<void> | undefined;
-  const check = (): Promise<void> => {
-    pending ??= renewIfDue(node)
+  const run = (task: () => Promise<void>): Promise<void> => {
+    const next = (pending ?? Promise.resolve())
+      .then(task)
       .catch((error: unknown) => logTaskFailure(node.log, 'certificate-renewal-failed', error))
       .finally(() => {
-        pending = undefined;
+        if (pending === next) pending = undefined;
       });
-    return pending;
+    pending = next;
+    return next;
   };
-  const timer = setInterval(() => void check(), certificateRenewalIntervalMs).unref();
+  const follow = createCaFollower(node);
+  const renew = (): Promise<void> => follow().then(() => renewIfDue(node));
+  const timers = [
+    setInterval(() => void run(renew), certificateRenewalIntervalMs).unref(),
+    setInterval(() => void (pending ?? (node.readiness.isCaughtUp && run(follow))), clusterCaPollIntervalMs).unref(),
+  ];
   opened.defer(async () => {
-    clearInterval(timer);
+    for (const timer of timers) clearInterval(timer);
     await pending;
   });
-  return check;
+  return () => run(renew);
+}
+
+/** Returns a function that replaces `node.pem` and `ca.pem` if the cluster has another CA. */
+function createCaFollower(node: NodeContext): () => Promise<void> {
+  const { config, runtime, log, wallMs } = node;
+  const store = new NodeIdentityStore(config.dataDirectory);
+  let installed: Uint8Array | undefined;
+  const findOtherCa = (): ClusterCa | undefined => {
+    if (config.advertisedHosts === undefined || !canServeReads(node)) return undefined;
+    const state = runtime.state(clusterMounts.system);
+    // A restored state has the snapshot's CA until the leader writes this cluster's back. Nobody has chosen that CA.
+    const ca = state.version(clusterCaStorageKey) > runtime.rollback.version ? readClusterCa(state) : undefined;
+    installed ??= parsePemCertificate(store.readKeys().authorityPem, 'ca.pem').der;
+    return ca === undefined || Buffer.compare(ca.certificate, installed) === 0 ? undefined : ca;
+  };
+  return async () => {
+    if (findOtherCa() === undefined) return;
+    // A node that is catching up can see an earlier CA. The read also shows that the peers accept this node's key.
+    await runtime.confirmRead(performance.now() + requestDeadlineMs);
+    const ca = findOtherCa();
+    if (ca === undefined) return;
+    const certificate = issueNodeCertificate(ca, {
+      publicKey: parsePemCertificate(config.peer.certPem, 'node.pem').publicKey,
+      // This CA did not sign the names in node.pem, so they come from the configuration.
+      hosts: [...(config.advertisedHosts ?? []), ...(config.certificateNames ?? [])],
+      name: config.node.name,
+      nowMs: wallMs(),
+      random: randomBytes,
+    });
+    await store.deleteCaKey();
+    await store.writeChain({
+      certificatePem: encodePem('CERTIFICATE', certificate),
+      authorityPem: encodePem('CERTIFICATE', ca.certificate),
+    });
+    installed = ca.certificate;
+    log.info('cluster-ca-adopted');
+  };
 }
 
 async function renewIfDue({

@@ -4,6 +4,7 @@ import { newestFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Secret } from '@lockstep/contract/secret';
 import { encodeFactVersionUpgrade } from '@lockstep/engine-system/fact-version';
+import { type ClusterCa, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { Barrier } from '@lockstep/seal/barrier';
 import { initialiseSeals } from '@lockstep/seal/initialise';
 import { encryptWithPgp, type PgpKey, formatShares } from '@lockstep/seal/pgp-keys';
@@ -35,17 +36,20 @@ export async function prepareClusterInitialization(options: {
   readonly seals: readonly SealMethod[];
   /** The root token to use. Generated if omitted. */
   readonly rootToken?: Secret;
+  /** The CA that this node created at bootstrap. It is stored at once, so that every snapshot contains it. */
+  readonly ca?: ClusterCa | undefined;
   readonly nowMs: number;
   readonly random: Random;
   readonly signal: AbortSignal;
 }): Promise<ClusterInitialization> {
-  const { clusterId, nowMs, random } = options;
+  const { clusterId, ca, nowMs, random } = options;
   const { configuration, rootKey, shares } = await initialiseSeals(options);
   const { token, facts } = createRootToken({
     random,
     nowMs,
     ...(options.rootToken === undefined ? {} : { token: options.rootToken }),
   });
+  const caFacts = ca === undefined ? [] : [systemFacts.encode({ type: 'clusterCaCreated', ...ca })];
   const bootstrapTransaction = encodeTransaction({
     expects: [],
     facts: [
@@ -54,6 +58,7 @@ export async function prepareClusterInitialization(options: {
         factVersion: newestFactVersion,
         fact: encodeFactVersionUpgrade(newestFactVersion),
       },
+      ...caFacts.map((fact) => ({ mount: rootNamespaceMounts.system, factVersion: newestFactVersion, fact })),
       ...buildVersionHistoryFacts({ get: () => undefined }, newestFactVersion),
       { mount: internalMountId, factVersion: newestFactVersion, fact: hostFacts.encode({ type: 'timeCheckpointed' }) },
       toUsesFactRecord(newestFactVersion, { type: 'recordingStarted' }),

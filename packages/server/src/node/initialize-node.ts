@@ -13,6 +13,7 @@ import type { Secret } from '@lockstep/contract/secret';
 import { clusterInitRetryMs, requestDeadlineMs } from '../limits.ts';
 import { pause } from '../features/cluster/pause.ts';
 import type { NodeContext } from './node-context.ts';
+import { createBootstrapCaReader } from './open-members.ts';
 import { commitControlEntry } from '../features/seals/commit-control.ts';
 
 /**
@@ -62,6 +63,7 @@ async function commitInitialization(
   const initialized = await prepareClusterInitialization({
     ...options,
     clusterId: node.config.clusterId,
+    ca: createBootstrapCaReader(node.config)(),
     nowMs: node.wallMs(),
     random: randomBytes,
     signal: AbortSignal.timeout(requestDeadlineMs),

@@ -33,7 +33,7 @@ export function createJoinTlsResolver(
 }
 
 export interface JoinCertificateOptions {
-  /** Returns the cluster CA, or undefined before the first invitation or while this node is sealed. */
+  /** Returns the cluster CA, or undefined if there is none or this node is sealed. */
   readonly authority: () => ClusterCa | undefined;
   readonly name: string;
   readonly random: Call['random'];

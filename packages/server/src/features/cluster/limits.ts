@@ -33,6 +33,15 @@ export const nodeCertificateValidityYears = 20;
  */
 export const certificateRenewalIntervalMs = 60_000;
 
+/** Interval at which a node checks whether the cluster CA was replaced. An operator waits for this. */
+export const clusterCaPollIntervalMs = 2_000;
+
+/** Maximum number of replaced cluster CAs in the state. Each restore into a new cluster adds one. */
+export const retainedClusterCasMax = 8;
+
+/** Maximum length of a cluster CA's certificate in PEM, which has about 650 characters. */
+export const clusterCaPemLengthMax = 8_192;
+
 /** Amount by which certificates are backdated to tolerate clock skew. */
 export const certificateBackdateMs: number = 3_600_000;
 

@@ -15,6 +15,7 @@ import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.gene
 import { fetchMembers } from './leader-requests.ts';
 import { fetchAutopilotState, buildAutopilotReply } from './autopilot-state.ts';
 import { type MembershipChangeDependencies, changeNodeMembership, transferLeadership } from './change-members.ts';
+import { adoptCaRoute } from './adopt-ca.ts';
 import { joinRoutes, type JoinRouteDependencies } from './join-routes.ts';
 import { buildMembersReply } from './member-replies.ts';
 import { buildRecoveryHistoryReply } from '../../apply/recoveries.ts';
@@ -69,6 +70,7 @@ export function memberRoutes(options: MemberRouteDependencies): Engine {
       ...clusterRoutes(options),
       ...upgradeRoutes(options),
       ...joinRoutes({ ...options, rules: () => buildChangeDependencies(options).rules }),
+      adoptCaRoute,
       ...vaultRoutes(options),
     ],
   });

@@ -11,6 +11,7 @@ import { decodeTransaction, encodeTransaction } from '../../apply/transaction.ts
 import { requestDeadlineMs } from '../../limits.ts';
 import type { LogWriter } from '../../request/runtime-interfaces.ts';
 import { partialFileSuffix, writeNewFileAtomically } from '@lockstep/storage/snapshot-archive/write-new-file';
+import { buildCaReplacementFacts } from './adopt-ca.ts';
 import { membershipWriteRetryMs } from './limits.ts';
 
 export interface MembershipPreserverOptions {
@@ -36,7 +37,7 @@ interface SavedRecords {
 
 /**
  * Preserves the cluster CA and each member's desired role (voter or learner) across a snapshot restore. A restore keeps
- * the members but replaces the state that holds this data.
+ * the members but replaces the state that holds this data. The snapshot's CA is retained, so that an operator can adopt it.
  *
  * The leader copies the data before the restore, and writes it back to the state afterwards. A forced restore may wait
  * for an unseal, so its copy is also saved to a file.
@@ -109,7 +110,7 @@ export class MembershipPreserver {
     await writeNewFileAtomically(this.#file, (write) => write(bytes));
   }
 
-  #buildChanges(facts: readonly CarriedFact[]): Parameters<LogWriter['recordFacts']>[0] {
+  #buildChanges(facts: readonly SystemFact[]): Parameters<LogWriter['recordFacts']>[0] {
     const { factVersion } = this.#options.runtime;
     return {
       facts: facts.map((fact) => ({ mount: clusterMounts.system, factVersion, fact: systemFacts.encode(fact) })),
@@ -135,9 +136,16 @@ export class MembershipPreserver {
     const { runtime } = this.#options;
     const deadline = performance.now() + requestDeadlineMs;
     await runtime.confirmRead(deadline);
-    const facts =
+    const state = runtime.state(clusterMounts.system);
+    const carried =
       saved.restoredIndex === runtime.restoredIndex ? [] : saved.facts.filter((fact) => !this.#isSuperseded(fact));
-    if (facts.length > 0) await runtime.recordFacts(this.#buildChanges(facts), deadline);
+    const facts = carried.flatMap((fact) =>
+      fact.type === 'clusterCaCreated' ? buildCaReplacementFacts(state, fact) : [fact],
+    );
+    // This write must not undo a concurrent adoption.
+    const key = clusterCaStorageKey;
+    const expects = [{ kind: 'unchanged', mount: clusterMounts.system, key, version: state.version(key) } as const];
+    if (facts.length > 0) await runtime.recordFacts({ ...this.#buildChanges(facts), expects }, deadline);
     await rm(this.#file, { force: true });
     this.#saved = undefined;
   }

@@ -11,6 +11,7 @@ import {
   refuseNulls,
   textField,
 } from '@lockstep/contract/fields';
+import type { StateRollback } from '@lockstep/contract/rollback';
 import type { HostReport } from '@lockstep/contract/service-reports';
 import { agentStoppedError } from '@lockstep/service/names';
 import { findValidToken } from '../../request/authenticate.ts';
@@ -72,7 +73,9 @@ export function storeReport(call: Call, stored: StoredHost, report: HostReport):
     );
   const json = JSON.stringify(sanitizeReport(report));
   const isChanged = json !== readHostReportJson(call.state, stored.name);
-  if (!isChanged && call.now - stored.contactMs < contactResolutionMs) return { reply: {} };
+  const isRecent =
+    call.now - stored.contactMs < contactResolutionMs && !isReportRestored(stored, call.cluster.rollback());
+  if (!isChanged && isRecent) return { reply: {} };
   const { intervalMs, burst } = reportRate;
   const nextReportMs = Math.max(call.now, stored.nextReportMs) + intervalMs;
   if (nextReportMs - call.now > burst * intervalMs)
@@ -85,6 +88,11 @@ export function storeReport(call: Call, stored: StoredHost, report: HostReport):
     facts: [{ type: 'hostReported', name: stored.name, contactMs: call.now, nextReportMs, reportJson }],
     reply: {},
   };
+}
+
+/** Reports whether a host's last report predates a restore or forced recovery, after which the host may not reach the cluster. */
+export function isReportRestored({ contactMs }: StoredHost, rollback: StateRollback): boolean {
+  return !rollback.isPromotion && contactMs < rollback.timeMs;
 }
 
 function sanitizeReport({ agent_version: agentVersion, services }: HostReport): HostReport {

@@ -19,15 +19,17 @@ import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { getCallScope, type Scope } from '../../request/scope.ts';
 import { getScanState } from '../inventory/credentials.ts';
 import { getStore } from '../containment/store.ts';
+import { isReportRestored } from './host-reports.ts';
 import { hostSilenceMs } from './limits.ts';
 import { hasSecretId } from './secret-ids.ts';
 
 type Reader = Pick<StateReader, 'state'>;
+type ReportReader = Pick<StateReader, 'state' | 'rollback'>;
 type ScopedCall = Pick<Call, 'namespace' | 'now'>;
 
 /** Yields the hosts of a group, or of the namespace if `group` is empty, in the order of their names. No read is tracked. */
 export async function* scanGroupHosts(
-  runtime: Reader,
+  runtime: ReportReader,
   call: ScopedCall,
   group: string,
   after = '',
@@ -42,18 +44,22 @@ export async function* scanGroupHosts(
 }
 
 /** Yields the namespace's hosts that are silent or report retained versions. It parses no other report, and tracks no read. */
-export async function* scanOutdatedHosts(runtime: Reader, scope: Scope, nowMs: number): AsyncGenerator<EnrolledHost> {
+export async function* scanOutdatedHosts(
+  runtime: ReportReader,
+  scope: Scope,
+  nowMs: number,
+): AsyncGenerator<EnrolledHost> {
   const state = getScanState(runtime, scope.mounts.identity);
   for await (const key of scanKeys(state, hostPrefix)) {
     const stored = readHost(state, key.slice(hostPrefix.length));
     if (stored === undefined) continue;
-    if (nowMs - stored.contactMs >= hostSilenceMs || readHostReportJson(state, stored.name).includes('"retained":'))
+    if (isHostSilent(runtime, stored, nowMs) || readHostReportJson(state, stored.name).includes('"retained":'))
       yield formatHost(runtime, scope, stored, nowMs);
   }
 }
 
 export async function listHosts(
-  runtime: Reader,
+  runtime: ReportReader,
   call: ScopedCall,
   { name, group, after, limit }: Record<'name' | 'group' | 'after', string> & { readonly limit: number },
 ): Promise<HostList> {
@@ -79,11 +85,11 @@ export function listHostPrincipals(runtime: Reader, scope: Scope, stored: Stored
   ];
 }
 
-function formatHost(runtime: Reader, scope: Scope, stored: StoredHost, nowMs: number): EnrolledHost {
+function formatHost(runtime: ReportReader, scope: Scope, stored: StoredHost, nowMs: number): EnrolledHost {
   const json = readHostReportJson(getScanState(runtime, scope.mounts.identity), stored.name);
   const report: HostReport = json === '' ? { agent_version: '', services: [] } : JSON.parse(json);
   const state = readHostState(runtime, scope, stored);
-  const isSilent = nowMs - stored.contactMs >= hostSilenceMs;
+  const isSilent = isHostSilent(runtime, stored, nowMs);
   return {
     name: stored.name,
     group: stored.group,
@@ -96,6 +102,10 @@ function formatHost(runtime: Reader, scope: Scope, stored: StoredHost, nowMs: nu
       ready: service.ready && !isSilent && state === 'enrolled',
     })),
   };
+}
+
+function isHostSilent(runtime: ReportReader, stored: StoredHost, nowMs: number): boolean {
+  return nowMs - stored.contactMs >= hostSilenceMs || isReportRestored(stored, runtime.rollback);
 }
 
 /** Returns `enrolled` also for a silent host. */

@@ -91,11 +91,16 @@ export class NodeIdentityStore {
   }
 
   async writeIdentity(identity: NodeIdentity, keys: Omit<NodeKeys, 'keyPem'>): Promise<void> {
-    await this.writeCertificate(keys.certificatePem);
-    await this.write('ca.pem', withTrailingNewline(keys.authorityPem));
+    await this.writeChain(keys);
     const { isBootstrapNode, ...rest } = identity;
     const stored = { ...rest, [bootstrapNodeKey]: isBootstrapNode };
     await this.write('node.json', `${JSON.stringify(stored, undefined, 2)}\n`);
+  }
+
+  /** Writes `ca.pem` last, so that a node repeats a change of the CA that a crash has interrupted. */
+  async writeChain({ certificatePem, authorityPem }: Omit<NodeKeys, 'keyPem'>): Promise<void> {
+    await this.writeCertificate(certificatePem);
+    await this.write('ca.pem', withTrailingNewline(authorityPem));
   }
 
   async writeCertificate(pem: string): Promise<void> {

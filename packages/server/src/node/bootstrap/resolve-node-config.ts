@@ -13,6 +13,7 @@ import type { AutoJoinConfig } from '../../features/cluster/auto-join/protocol.t
 import { joinCluster } from './join-cluster.ts';
 import { decodeJoinToken } from '../../features/cluster/join-token.ts';
 import { NodeIdentityStore, type NodeIdentity } from './node-identity.ts';
+import { listAdvertisedHosts } from '../../features/cluster/hosts.ts';
 import { dropReplacedIdentity, rejoinIfRequested } from './rejoin-cluster.ts';
 import { waitForJoinToken } from './waiting-node.ts';
 import { DataDirectory } from '../../disk/data-directory.ts';
@@ -87,7 +88,7 @@ async function autoJoinWhileListening(
 
 /** Builds the full configuration of a node that has bootstrapped or joined a cluster. */
 export function buildNodeConfig(config: DynamicMembershipConfig, identity: NodeIdentity): NodeConfig {
-  const { name, http, grpc, peer, advertised: _, joinTokenFile: __, ...common } = config;
+  const { name, http, grpc, peer, advertised, joinTokenFile: _, ...common } = config;
   const store = new NodeIdentityStore(config.dataDirectory);
   const { keyPem, certificatePem, authorityPem } = store.readKeys();
   const own = { certPem: `${certificatePem}${authorityPem}`, keyPem, files: store.tlsFiles };
@@ -102,6 +103,7 @@ export function buildNodeConfig(config: DynamicMembershipConfig, identity: NodeI
     http: withTls(http),
     grpc: withTls(grpc),
     peer: { ...peer, certPem: certificatePem, keyPem },
+    advertisedHosts: listAdvertisedHosts(advertised),
     members: identity.members,
     isJoining: !identity.isBootstrapNode,
     incarnation: identity.incarnation,

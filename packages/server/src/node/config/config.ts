@@ -96,6 +96,8 @@ export interface NodeConfig {
    * Raft log is created.
    */
   readonly incarnation: number | undefined;
+  /** Host names and IP addresses that the node advertises. Absent with configured `members`. */
+  readonly advertisedHosts?: readonly string[];
   /** Host names and IP addresses for the node's certificate, in addition to the advertised ones. */
   readonly certificateNames?: readonly string[] | undefined;
   readonly caConfigMap?: CaConfigMap | undefined;

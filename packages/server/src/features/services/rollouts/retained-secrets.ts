@@ -18,7 +18,10 @@ export async function listRetainedSecrets(
   paths: ReadonlySet<string>,
 ): Promise<readonly RetainedSecret[]> {
   if (paths.size === 0) return [];
-  const context: RolloutContext = { ...given, runtime: { state: (mount) => getScanState(given.runtime, mount) } };
+  const context: RolloutContext = {
+    ...given,
+    runtime: { state: (mount) => getScanState(given.runtime, mount), rollback: given.runtime.rollback },
+  };
   return [...(await listRevisionSecrets(context, paths)), ...(await listReportedSecrets(context, paths))];
 }
 
