@@ -25,6 +25,7 @@ import { collectRepeatedOption } from '../option-values.ts';
 import { formatJson } from '../output.ts';
 
 interface FileOptions extends ClusterFileOptions {
+  readonly verbose?: boolean;
   readonly prune?: boolean;
   readonly acceptLoss?: readonly string[];
 }
@@ -105,6 +106,10 @@ function createFileCommand(name: string, summary: string): Command {
     .addOption(createFileOption().makeOptionMandatory())
     .addOption(createRecursiveOption())
     .option(
+      '--verbose',
+      `show every service in full${name === 'drift' ? '' : ', with the policies and roles that it derives'}`,
+    )
+    .option(
       '--prune',
       'delete undeclared resources in the collections that the file uses, and report those that can grant policies; ' +
         'keep whatever a file cannot recreate',
@@ -119,7 +124,7 @@ function createFileCommand(name: string, summary: string): Command {
 /** Builds and prints the plan for the files. */
 async function showPlan(
   session: CommandSession,
-  { prune, acceptLoss: acceptedLosses = [], ...files }: FileOptions,
+  { verbose = false, prune, acceptLoss: acceptedLosses = [], ...files }: FileOptions,
   purpose: 'plan' | 'drift' | 'apply',
 ): Promise<ReviewedPlan> {
   const { api, terminal } = session;
@@ -130,7 +135,7 @@ async function showPlan(
   const built = await buildPlan(api, declared, prune === true ? { acceptedLosses } : undefined);
   const plan = purpose === 'drift' ? built : await reviewServices(session, built, purpose);
   const reviewed = await reviewPlan(session, plan, purpose !== 'drift');
-  printPlan(session, reviewed);
+  printPlan(session, reviewed, verbose);
   return reviewed;
 }
 
@@ -160,31 +165,41 @@ async function approvePlan(
 }
 
 const done = { create: 'created', change: 'changed', delete: 'deleted' } as const;
-/** The lines of a plan with this many steps are numbered. */
-const numberedStepsMin = 100;
+/** Number of applied steps between two lines of progress. */
+const stepsPerProgressLine = 100;
 
 /**
- * Applies the steps in order, and returns those that it applied. After a failure, running `apply` again continues with
- * the remaining changes.
+ * Applies the steps in order, prints the totals, and returns the steps that it applied. After a failure, it lists them,
+ * and running `apply` again continues with the remaining changes.
  */
 export async function applyPlanSteps(
   session: Pick<CommandSession, 'api' | 'terminal'>,
   steps: readonly PlanStep[],
 ): Promise<readonly PlanStep[]> {
+  const { printError } = session.terminal;
   const applied: PlanStep[] = [];
   const acceptedByNamespace = new Map<string, ReadonlySet<string>>();
-  for (const [index, step] of steps.entries()) {
-    if (isServiceStep(step)) {
-      const { namespace = '' } = step;
-      const accepted = acceptedByNamespace.get(namespace) ?? (await listAcceptedServices(session, steps, namespace));
-      acceptedByNamespace.set(namespace, accepted);
-      if (!accepted.has(step.path)) continue;
+  const isAccepted = async ({ namespace = '', path }: PlanStep): Promise<boolean> => {
+    const accepted = acceptedByNamespace.get(namespace) ?? (await listAcceptedServices(session, steps, namespace));
+    acceptedByNamespace.set(namespace, accepted);
+    return accepted.has(path);
+  };
+  try {
+    for (const step of steps) {
+      if (isServiceStep(step) && !(await isAccepted(step))) continue;
+      await applyPlanStep(session.api, step);
+      applied.push(step);
+      if (applied.length % stepsPerProgressLine === 0)
+        printError(`applied ${applied.length} of ${steps.length} changes\n`);
     }
-    await applyPlanStep(session.api, step);
-    applied.push(step);
-    const count = steps.length < numberedStepsMin ? '' : ` (${index + 1} of ${steps.length})`;
-    session.terminal.printError(`${done[step.kind]} ${getFullPath(step)}${count}\n`);
+  } catch (error) {
+    for (const step of applied) printError(`${done[step.kind]} ${getFullPath(step)}\n`);
+    throw error;
   }
+  const totals = Object.entries(done).map(
+    ([kind, verb]) => `${applied.filter((step) => step.kind === kind).length} ${verb}`,
+  );
+  if (steps.length > 0) printError(`Applied: ${totals.join(', ')}.\n`);
   return applied;
 }
 

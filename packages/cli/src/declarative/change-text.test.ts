@@ -5,6 +5,11 @@ test.each([
   [7200, '1h', ['x: 7200 → 1h']],
   [null, 'a\nb\n', ['x:', '+ a', '+ b']],
   ['a\nb\nc\nd\nold\ne\n', 'a\nb\nc\nd\nnew\ne\n', ['x:', '…', 'c', 'd', '- old', '+ new', 'e']],
+  [undefined, '1h', ['x: 1h']],
+  ['a\nb\nc', 'b\nd', ['x:', '- a', 'b', '- c', '+ d']],
+  ['a\r\nb', 'a\nb', ['x: only its spacing changes']],
+  ['path "a" {}', 'path "a"  {}\npath "ab" {}', ['x:', 'path "a"  {}', '+ path "ab" {}']],
+  ['#\npath "a {" {}', '#\npath "a  {" {}', ['x:', '#', '- path "a {" {}', '+ path "a  {" {}']],
 ])('formats a change from %j to %j', (now, desired, lines) => {
   expect(formatFieldChange('x', { now, wanted: desired }).trim().split(/\n */)).toEqual(lines);
 });

@@ -1,4 +1,3 @@
-import * as util from 'node:util';
 import type { Json } from '@lockstep/client/client';
 import { formatValue, replaceControlCharacters } from '../output.ts';
 
@@ -6,26 +5,63 @@ import { formatValue, replaceControlCharacters } from '../output.ts';
 const diffLinesMax = 4_000;
 const contextLines = 2;
 
-/** Formats one changed field of a plan. Multiline text, such as a policy, is shown as a line diff. */
+/**
+ * Formats one changed field of a plan. Multiline text, such as a policy, is shown as a line diff.
+ *
+ * @param now - Undefined if the resource is new.
+ */
 export function formatFieldChange(
   field: string,
-  { now, wanted: desired }: { readonly now: Json; readonly wanted: Json },
+  { now, wanted: desired }: { readonly now: Json | undefined; readonly wanted: Json },
 ): string {
-  const [before, after] = [toLines(now), toLines(desired)];
+  const [before, after] = [toLines(now ?? null), toLines(desired)];
   const isDiff = typeof desired === 'string' && Math.max(before.length, after.length) > 1;
-  // The CLI package also runs on Node 20, which has no `diff`.
-  if (!isDiff || typeof util.diff !== 'function' || before.length + after.length > diffLinesMax)
-    return replaceControlCharacters(`    ${field}: ${formatValue(now)} → ${formatValue(desired)}\n`);
-  const lines = util.diff(before, after);
+  if (!isDiff || before.length + after.length > diffLinesMax) {
+    const values = now === undefined ? [desired] : [now, desired];
+    const text = values.map((value) => formatValue(value).replace(/\n$/, '')).join(' → ');
+    return replaceControlCharacters(`    ${field}: ${text}\n`);
+  }
+  const lines = diffLines(before, after);
+  const isChanged = (line: string): boolean => !line.startsWith(' ');
+  if (!lines.some(isChanged)) return replaceControlCharacters(`    ${field}: only its spacing changes\n`);
   const isShown = (at: number): boolean =>
-    lines.slice(Math.max(0, at - contextLines), at + contextLines + 1).some(([server]) => server !== 0);
-  const shown = lines.map(([server, line], at) => {
-    if (isShown(at)) return `      ${server === 0 ? ' ' : server === 1 ? '-' : '+'} ${line}\n`;
+    lines.slice(Math.max(0, at - contextLines), at + contextLines + 1).some(isChanged);
+  const shown = lines.map((line, at) => {
+    if (isShown(at)) return `      ${line}\n`;
     return at === 0 || isShown(at - 1) ? '        …\n' : '';
   });
-  return replaceControlCharacters(`    ${field}:\n${shown.join('')}`.replaceAll('\r\n', '\n'));
+  return replaceControlCharacters(`    ${field}:\n${shown.join('')}`);
 }
 
 function toLines(value: Json): readonly string[] {
-  return value === null ? [] : formatValue(value).trimEnd().split('\n');
+  return value === null ? [] : formatValue(value).trimEnd().split(/\r?\n/);
+}
+
+/**
+ * Returns the lines of both texts, each after `-`, `+` or a space, by their longest common subsequence. The CLI package
+ * also runs on Node 20, which has no `util.diff`.
+ */
+function diffLines(before: readonly string[], after: readonly string[]): readonly string[] {
+  const [old, next] = [before.map(removeAlignment), after.map(removeAlignment)];
+  const stride = next.length + 1;
+  const lengths = new Uint16Array((old.length + 1) * stride);
+  const countCommon = (i: number, j: number): number => lengths[i * stride + j] ?? 0;
+  for (let i = old.length - 1; i >= 0; i--)
+    for (let j = next.length - 1; j >= 0; j--)
+      lengths[i * stride + j] =
+        old[i] === next[j] ? countCommon(i + 1, j + 1) + 1 : Math.max(countCommon(i + 1, j), countCommon(i, j + 1));
+  const lines: string[] = [];
+  for (let [i, j] = [0, 0]; i < old.length || j < next.length; ) {
+    if (old[i] === next[j]) {
+      lines.push(`  ${after[j++]}`);
+      i++;
+    } else if (i < old.length && countCommon(i + 1, j) === countCommon(i, j)) lines.push(`- ${before[i++]}`);
+    else lines.push(`+ ${after[j++]}`);
+  }
+  return lines;
+}
+
+/** Authors align the braces of a policy's rules, so one longer path would otherwise change every line. */
+function removeAlignment(line: string): string {
+  return line.replace(/^(path "[^"\\]*") +\{/, '$1 {');
 }

@@ -48,7 +48,7 @@ test('plans and applies the documented example, leaving no drift', async () => {
   expect(planned.out).toMatch(/^\+ sys\/mounts\/apps\n/);
   expect(planned.out).not.toMatch(/change-me-soon|canary-shop/);
   expect((await node.call('GET', 'sys/mounts/apps')).status).toBe(400);
-  expect(await lockstep('apply', example)).toMatchObject({ code: 0, err: expect.stringContaining('created pki\n') });
+  expect(await lockstep('apply', example)).toMatchObject({ code: 0, out: expect.stringContaining('+ pki\n') });
   expect(await lockstep('drift', example)).toEqual({ code: 0, out: 'Nothing differs.\n', err: '' });
   const login = await node.call('POST', 'auth/userpass/login/mia', { body: { password: 'change-me-soon' } });
   const { client_token: token } = login.body['auth'] as { readonly client_token: string };
@@ -236,22 +236,28 @@ test.each([
   expect((await lockstep('apply', text.replace('VALUE', first))).code).toBe(0);
   const changed = text.replace('VALUE', second);
   expect(await lockstep('drift', changed)).toMatchObject({ code: 2, err: '' });
-  expect((await lockstep('apply', changed)).err).toMatch(/^changed \S+\n$/);
+  expect((await lockstep('apply', changed)).err).toBe('Applied: 0 created, 1 changed, 0 deleted.\n');
   expect((await lockstep('drift', changed)).code).toBe(0);
 });
 
 test('apply fails if the cluster stores another value, and still applies the rest', async () => {
   const text = 'objects: { identity/entity/name/mia: { policies: [Web] } }\nsecrets: { apps/later: { a: b } }';
   const { code, err } = await lockstep('apply', text);
-  expect(err).toMatch(/created apps\/later\n.*cluster\.yaml:1: identity\S+ still differs in policies/);
+  expect(err).toMatch(/Applied: 1 created.*\n.*cluster\.yaml:1: identity\S+ still differs in policies/);
   expect(code).toBe(2);
+});
+
+test('a failed apply lists the changes that it made', async () => {
+  const text = 'mounts: { partial: { type: pki } }\nobjects: { partial/roles/a: { key_type: ec, key_bits: 7 } }';
+  expect((await lockstep('apply', text)).err).toMatch(/^created sys\/mounts\/partial\nError: /);
 });
 
 test('an SSH CA is created once', async () => {
   const text = 'mounts: { ssh: { type: ssh } }\nobjects: { ssh/config/ca: { key_type: ed25519 } }';
   expect(await lockstep('apply', text)).toMatchObject({
     code: 0,
-    err: expect.stringContaining('created ssh/config/ca'),
+    out: expect.stringContaining('+ ssh/config/ca'),
+    err: 'Applied: 2 created, 0 changed, 0 deleted.\n',
   });
   expect((await lockstep('drift', text)).code).toBe(0);
 });
@@ -282,7 +288,7 @@ test('plan hides declared secrets with any name, before and after their mount ex
   const before = await lockstep('plan', mounts + objects);
   await lockstep('apply', mounts);
   for (const { out } of [before, await lockstep('plan', mounts + objects)]) {
-    for (const line of ['provider_config', 'default_role: n/a → shown', 'plugin_name: n/a → shown', 'pin'])
+    for (const line of ['provider_config', 'default_role: shown', 'plugin_name: shown', 'pin'])
       expect(out).toContain(`    ${line}\n`);
     expect(out).not.toContain('canary');
   }

@@ -39,7 +39,10 @@ const read = async (path: string): Promise<JsonObject> => (await node.call('GET'
 
 async function expectRepairedDrift(file: object, field: string): Promise<void> {
   expect(await lockstep('drift', file)).toMatchObject({ code: 2, out: expect.stringContaining(`    ${field}`) });
-  expect(await lockstep('apply', file)).toMatchObject({ code: 0, err: expect.stringMatching(/^(changed \S+\n)+$/) });
+  expect(await lockstep('apply', file)).toMatchObject({
+    code: 0,
+    err: expect.stringMatching(/^Applied: 0 created, [1-9]\d* changed, 0 deleted.\n$/),
+  });
   expect(await lockstep('drift', file)).toEqual(noDrift);
 }
 

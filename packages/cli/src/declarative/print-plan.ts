@@ -13,11 +13,11 @@ import { formatDerivedObjects } from './services/service-text.ts';
 const signs = { create: '+', change: '~', delete: '-' } as const;
 const reenableWarning =
   '    RE-ENABLES a disabled entity. To keep it disabled, declare it with its aliases and disabled: true.\n';
-/** A service takes about 25 lines. Each further one gets a single line. */
+/** Each further new service gets a single line. */
 const detailedServicesMax = 10;
 
 /** Prints the changes, the kept resources, the deletions, the impact and the totals. Sensitive fields have no values. */
-export function printPlan({ terminal, format }: CommandSession, plan: ReviewedPlan): void {
+export function printPlan({ terminal, format }: CommandSession, plan: ReviewedPlan, isVerbose: boolean): void {
   const { steps, kept, warnings, impact } = plan;
   const rows = steps.map((step, index) => toRow(plan, step, index));
   const changes = rows.filter(({ change }) => change !== 'delete');
@@ -27,15 +27,21 @@ export function printPlan({ terminal, format }: CommandSession, plan: ReviewedPl
       formatJson([...changes, ...warnings.map(toWarningRow), ...kept.map(toKeptRow), ...deletions]),
     );
   if (rows.length + kept.length + warnings.length === 0) return terminal.print('Nothing differs.\n');
-  const services = steps.filter(isServiceStep).filter(({ obstacles = [] }) => obstacles.length === 0);
-  const brief = new Set<PlanStep>(services.slice(detailedServicesMax));
+  const services = steps
+    .filter(isServiceStep)
+    .filter(({ kind, obstacles = [] }) => kind === 'create' && obstacles.length === 0);
+  const brief = new Set<PlanStep>(isVerbose ? [] : services.slice(detailedServicesMax));
   for (const [index, row] of changes.entries()) {
     const step = steps[index];
-    if (step !== undefined)
-      terminal.print(brief.has(step) ? formatBriefRow(row) : formatRow(row) + formatDerivedObjects(step));
+    if (step === undefined) continue;
+    // If a field's value is hidden, only the derived policy shows what the service can read.
+    const derived = isVerbose || row.fields.some((field) => !('wanted' in field)) ? formatDerivedObjects(step) : '';
+    terminal.print(brief.has(step) ? `+ ${row.path}\n` : formatRow(row) + derived);
   }
   if (brief.size > 0)
-    terminal.print(`${formatCount(brief.size, 'service')} shown without details. --format=json has them all.\n`);
+    terminal.print(`${formatCount(brief.size, 'new service')} shown without details. --verbose shows them.\n`);
+  else if (!isVerbose && steps.some(({ derived }) => derived !== undefined))
+    terminal.print('--verbose shows the policies and roles that services derive.\n');
   for (const warning of warnings)
     terminal.print(`? ${getFullPath(warning)}\n    ${formatPrintable(warning.message)}\n`);
   for (const resource of kept) terminal.print(formatKeptResource(resource));
@@ -89,11 +95,6 @@ function toWarningRow(warning: Plan['warnings'][number]) {
   return { path: getFullPath(warning), change: 'warn', fields: [], reason: warning.message };
 }
 
-function formatBriefRow({ path, change, fields, drift }: ReturnType<typeof toRow>): string {
-  const names = [...fields.map(({ field }) => field), ...(drift === undefined ? [] : ['derived objects'])];
-  return `${signs[change]} ${path}${change === 'create' ? '' : ` (${names.join(', ')})`}\n`;
-}
-
 function formatRow({
   path,
   change,
@@ -112,7 +113,10 @@ function formatRow({
       : '',
     ...fields.map((item) =>
       'wanted' in item
-        ? formatFieldChange(item.field, { now: item.now ?? null, wanted: item.wanted ?? null })
+        ? formatFieldChange(item.field, {
+            now: item.now ?? (change === 'create' ? undefined : null),
+            wanted: item.wanted ?? null,
+          })
         : `    ${item.field}\n`,
     ),
     ...drift.map((message) => `    ${formatPrintable(message)}\n`),

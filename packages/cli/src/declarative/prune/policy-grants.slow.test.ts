@@ -165,8 +165,8 @@ test('an export declares every grant, and a change of each granting field is fou
       await cluster.write(path, { ...(path === resource && getRequiredFields(path)), [field]: value });
       objects[resource] = file.objects[resource];
     }
-    const { code, err } = await cluster.lockstep('apply', { objects });
-    expect([code, err.match(/(?<=^changed ).*/gm)?.toSorted()]).toEqual([0, Object.keys(objects).toSorted()]);
+    const { code, out } = await cluster.lockstep('apply', { objects });
+    expect([code, out.match(/(?<=^[~!] ).*/gm)?.toSorted()]).toEqual([0, Object.keys(objects).toSorted()]);
   }
 });
 

@@ -170,7 +170,7 @@ test('a plan has deletions last with what they lose, and totals', async () => {
   const line = '--ns team --prune --accept-loss auth/people/users/gone';
   const { out } = await cluster.lockstep(`plan ${line}`, file);
   expect(out.replaceAll(/[\d-]{10} \d\d:\d\d/g, 'TIME')).toBe(`+ sys/policies/acl/new
-    policy: n/a → path "a" { capabilities = ["read"] }
+    policy: path "a" { capabilities = ["read"] }
 + auth/people/users/new
 ? auth/people/users/kept
     undeclared, and can grant policies; kept because deleting it loses passwords

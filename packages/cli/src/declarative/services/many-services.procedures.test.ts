@@ -33,7 +33,7 @@ test('applies 1,000 services, and continues after the CLI is killed', { timeout:
   const lines: string[] = [];
   for await (const line of createInterface(child.stderr)) {
     lines.push(line);
-    if (line.endsWith('(300 of 1000)')) child.kill('SIGKILL');
+    if (line === 'applied 300 of 1000 changes') child.kill('SIGKILL');
   }
   expect(await exit, lines.slice(-5).join('\n')).toEqual([null, 'SIGKILL']);
   expect(lines).toContain('checked 200 of 1000 services');

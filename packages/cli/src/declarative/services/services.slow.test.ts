@@ -107,7 +107,7 @@ test("one file can declare an owner record's policies and a service that needs t
 describe('plan and apply', () => {
   test('shows the derived objects on an empty cluster, applies once, and then changes nothing', async () => {
     const planned = await harness.lockstep('plan -format=json', example);
-    const { out } = await harness.lockstep('plan', example);
+    const { out } = await harness.lockstep('plan --verbose', example);
     expect(out).toContain(`    derives ${policyPath}\n`);
     expect(out).toContain('      path "secret/data/shop/orders" {\n');
     expect(out).toContain('    derives auth/spiffe/role/service-shop-orders\n');
@@ -117,6 +117,17 @@ describe('plan and apply', () => {
     expect(JSON.parse(planned.out).at(-1).derived[0]).toEqual({ path: policyPath, data: { policy } });
     expect(await harness.lockstep('apply', example)).toEqual(unchanged);
     expect(await harness.lockstep('drift --prune', example)).toEqual(unchanged);
+  });
+
+  test('shows only the changed fields of a service, and its policy if a value is hidden', async () => {
+    const { succeed } = await openNamespace(example);
+    const addVariable = (name: string) => ({
+      services: { 'shop-orders': { ...orders, env: { ...orders.env, [name]: 'secret/shop/pay' } } },
+    });
+    expect((await succeed('plan', addVariable('PAY'))).out).toMatch(
+      /^~ sys\/services\/shop-orders\n {4}env.PAY: n\/a → secret\/shop\/pay\n--verbose .*\n\nImpact: .*\n\nPlan: .*\n$/,
+    );
+    expect((await succeed('plan', addVariable('pay_key'))).out).toContain('path "secret/data/shop/pay"');
   });
 
   test('warns about a secret or field that an applied service lacks', async () => {
@@ -149,7 +160,7 @@ describe('plan and apply', () => {
   test('creates a child namespace with its services', async () => {
     const { succeed, exists } = await openNamespace();
     const file = { namespaces: { staging: withCertificate() } };
-    expect((await succeed('apply', file)).out).toContain('derives pki/roles/service-shop-web');
+    expect((await succeed('apply --verbose', file)).out).toContain('derives pki/roles/service-shop-web');
     expect(await exists('staging/pki/roles/service-shop-web')).toBe(true);
     expect(await succeed('apply', file)).toEqual(unchanged);
   });
@@ -182,7 +193,10 @@ describe('plan and apply', () => {
     const { succeed } = await openNamespace(file);
     file.policies.other = 'path "a" { capabilities = ["read"] }';
     file.services['shop-cart'] = orders;
-    expect((await succeed('apply', file)).err).toContain('created sys/services/shop-cart');
+    expect(await succeed('apply', file)).toMatchObject({
+      out: expect.stringContaining('+ sys/services/shop-cart'),
+      err: expect.stringContaining('Applied: 2 created'),
+    });
   });
 
   test('writes no service if the server refuses one after the other steps', async () => {
@@ -237,7 +251,7 @@ describe('a team member', () => {
     const { succeed, exists, logInMember } = await openNamespace(example);
     const token = await logInMember();
     const file = { secrets, services: { 'shop-cart': cart, 'shop-orders': orders } };
-    expect((await succeed('plan', file, token)).out).toContain('path "secret/data/shop/cart"');
+    expect((await succeed('plan --verbose', file, token)).out).toContain('path "secret/data/shop/cart"');
     await succeed('apply', file, token);
     expect(await succeed('drift --prune', file, token)).toEqual(unchanged);
     const { out } = await succeed('apply --prune --yes', { services: { 'shop-cart': orders } }, token);
@@ -261,7 +275,7 @@ describe('a team member', () => {
     await write('sys/policies/acl/reader', { policy: 'path "*" { capabilities = ["read"] }' });
     const token = formatValue((await write('auth/token/create', { policies: ['reader'] }))['client_token']);
     const file = { services: { 'shop-cart': cart } };
-    expect((await succeed('plan', file, token)).out).toContain('path "secret/data/shop/cart"');
+    expect((await succeed('plan --verbose', file, token)).out).toContain('path "secret/data/shop/cart"');
     expect((await lockstep('apply', file, token)).err).toContain('needs create and update on sys/services/shop-cart');
   });
 });
