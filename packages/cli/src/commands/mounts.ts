@@ -15,6 +15,7 @@ interface EnableOptions {
   readonly maxLeaseTtl?: string;
   readonly version?: string;
   readonly options?: readonly string[];
+  readonly listingVisibility?: string;
   readonly pluginVersion?: string;
   readonly pluginWaitsForStandby?: string;
   readonly auditNonHmacRequestKeys?: readonly string[];
@@ -130,6 +131,7 @@ function tune(connect: SessionFactory, category: MountCategory): Command {
 function addEngineOptions({ command: name }: MountCategory, cmd: Command): Command {
   cmd
     .option('--options <key=value>', 'an option of the engine or plugin (repeatable)', collectRepeatedOption)
+    .option('--listing-visibility <unauth|hidden>', 'whether the mount is listed before login, as on the login page')
     .option('--plugin-version <version>', 'the registered version of a plugin; tune switches to it at once')
     .addOption(
       new Option(
@@ -165,6 +167,7 @@ function buildMountConfig(options: EnableOptions): JsonObject {
   return {
     ...(options.defaultLeaseTtl === undefined ? {} : { default_lease_ttl: options.defaultLeaseTtl }),
     ...(options.maxLeaseTtl === undefined ? {} : { max_lease_ttl: options.maxLeaseTtl }),
+    ...(options.listingVisibility === undefined ? {} : { listing_visibility: options.listingVisibility }),
     ...(options.pluginVersion === undefined ? {} : { plugin_version: options.pluginVersion }),
     ...(options.pluginWaitsForStandby === undefined
       ? {}
