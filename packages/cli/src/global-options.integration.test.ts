@@ -128,9 +128,28 @@ test.each([
   ['lease list none/', /^Keys\n----\n$/],
   ['pki role list', /^Keys\n----\n$/],
   ['lease stuck', /^No leases are stuck/],
-  ['--help', /^Use secrets:\n[^]*^Log in:\n {2}login[^]*^Other commands:\n[^]*^ {2}help /m],
+  ['help --all', /^Use secrets:\n[^]*^Log in:\n {2}login[^]*^Other commands:\n[^]*^ {2}help /m],
 ])('prints the result of %s', async (line, pattern) => {
   expect(await succeed(line)).toMatch(pattern);
+});
+
+test("fits tables to a terminal, other than those of Vault's commands", async () => {
+  const terminal = createTerminal(home, {
+    VAULT_ADDR: node.http,
+    VAULT_CACERT: node.caFile,
+    VAULT_TOKEN: node.rootToken,
+  });
+  const print = async (line: string) => (await runCli(line, { ...terminal, width: 60 })).out;
+  expect(await print('cluster members')).toMatch(/^(?:.{1,60}\n)+ {2}API: https:\S+\n\n/);
+  expect(await succeed('cluster members')).toMatch(/^Id .* API\n.*\n.* https:\S+\n\n/);
+  for (const line of ['secrets list --detailed', 'kv get team/kv/app/db'])
+    expect(await print(line)).toBe(await succeed(line));
+});
+
+test('auth tune sets the listing visibility', async () => {
+  await succeed('auth enable --path=listed userpass');
+  await succeed('auth tune --listing-visibility=unauth listed');
+  expect(await succeed('read --field=listing_visibility sys/auth/listed/tune')).toBe('unauth');
 });
 
 test('auth explain prints one line for each failure', async () => {

@@ -13,6 +13,7 @@ const terminal: Terminal = {
   print: (line) => process.stdout.write(line),
   printError: (line) => process.stderr.write(line),
   isStdoutTty: process.stdout.isTTY,
+  width: process.stdout.columns || undefined,
   isInteractive: stdin.isTTY && process.stdout.isTTY && process.stderr.isTTY,
   readStdin: async (decode = decodeUtf8) => decode(await buffer(stdin), 'stdin'),
   promptHidden: stdin.isTTY ? promptHidden : undefined,

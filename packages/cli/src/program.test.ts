@@ -901,8 +901,20 @@ test('lease stuck prints one line for each lease', async () => {
 });
 
 describe('help', () => {
+  test.each(['--help', '-h', '-help', 'help', '--ns=a --help'])('%s fits one screen', async (line) => {
+    const { code, out } = await lockstep(line);
+    expect(code).toBe(0);
+    expect(out).toMatch(/^(?:.{0,80}\n){10,24}$/);
+    expect(out).toContain('lockstep help --all');
+  });
+
+  test('the short help names only commands that exist', async () => {
+    const listCommands = async (line: string) => (await lockstep(line)).out.match(/^ {2}\w\S+/gm) ?? [line];
+    expect(await listCommands('help --all')).toEqual(expect.arrayContaining([...(await listCommands('--help'))]));
+  });
+
   test.each([
-    '',
+    '--all',
     'kv',
     'kv get',
     'kv metadata put',

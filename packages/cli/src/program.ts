@@ -12,7 +12,9 @@ import {
 } from './failure.ts';
 import { addGlobalOptions, findFixedFormat, listGlobalOptions, requireSupportedOptions } from './global-options.ts';
 import { findFormatSetting } from './settings.ts';
+import { shortHelp } from './short-help.ts';
 import type { Terminal } from './terminal.ts';
+import { withTerminalWidth } from './terminal-width.ts';
 import { requireIntactText } from './text-input.ts';
 
 /**
@@ -32,7 +34,7 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
     const program = await buildProgram(normalized, terminal, (code) => {
       exitCode = code;
     });
-    await program.parseAsync(normalized, { from: 'user' });
+    await withTerminalWidth(terminal, () => program.parseAsync(normalized, { from: 'user' }));
     return exitCode;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : localErrorExitCode;
@@ -76,7 +78,6 @@ export async function buildProgram(
   const connect = createSessionFactory(terminal, exitWith);
   const program = addGlobalOptions(new Command('lockstep'))
     .description('A secrets cluster: secrets, certificates and short-lived credentials.')
-    .addHelpText('after', environmentHelp)
     .hook('preAction', async (_program, cmd) => {
       requireSupportedOptions(cmd);
       if (printsYaml(cmd, terminal)) print = (await import('./yaml-output.ts')).createYamlPrinter(output.print);
@@ -91,7 +92,9 @@ export async function buildProgram(
     for (const cmd of (await Promise.all(loading)).flat()) program.addCommand(cmd.helpGroup(heading));
   }
   configureCommand(program.commandsGroup(helpHeadings.shell).helpCommand(true), terminal);
-  return program;
+  return args.includes('--all')
+    ? program.configureHelp({ subcommandTerm: (cmd) => cmd.name() }).addHelpText('after', environmentHelp)
+    : program.configureHelp({ formatHelp: () => shortHelp });
 }
 
 /** A field is printed as it is in every format, even if its value is JSON. */

@@ -3,6 +3,8 @@ export interface Terminal {
   readonly print: (text: string) => void;
   readonly printError: (text: string) => void;
   readonly isStdoutTty?: boolean;
+  /** The number of characters in a line. Undefined unless stdout is a terminal that reports its size. */
+  readonly width?: number | undefined;
   /** True if stdin, stdout and stderr are all terminals, so that the user sees a question and can answer it. */
   readonly isInteractive?: boolean;
   /** By default, input that is not UTF-8 is an error. */

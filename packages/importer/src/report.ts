@@ -165,7 +165,11 @@ export class ImportReport {
     };
   }
 
-  asText(isDryRun: boolean, headings: readonly [toDo: string, done: string] = ['To move', 'Moved']): string {
+  asText(
+    isDryRun: boolean,
+    width?: number,
+    headings: readonly [toDo: string, done: string] = ['To move', 'Moved'],
+  ): string {
     const rows = [...this.#tallies].map(([group, { moved, same }]) => [group, String(moved), String(same)]);
     const findingRows = this.#findings.map(({ kind, path, reason }) => [kind, path, reason]);
     const left = Object.values(this.#counts).reduce((sum, count) => sum + count, 0) - this.#findings.length;
@@ -173,9 +177,9 @@ export class ImportReport {
     return [
       mountRows.length === 0
         ? ''
-        : `${formatMultiColumnTable(['Mount', 'Type', 'Served by', 'Next step'], mountRows)}\n`,
+        : `${formatMultiColumnTable(['Mount', 'Type', 'Served by', 'Next step'], mountRows, { width })}\n`,
       formatMultiColumnTable(['What', headings[isDryRun ? 0 : 1], 'Same'], rows),
-      findingRows.length === 0 ? '' : `\n${formatMultiColumnTable(['Finding', 'Path', 'Why'], findingRows)}`,
+      findingRows.length === 0 ? '' : `\n${formatMultiColumnTable(['Finding', 'Path', 'Why'], findingRows, { width })}`,
       left === 0 ? '' : `and ${left} more\n`,
     ].join('');
   }

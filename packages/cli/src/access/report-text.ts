@@ -1,7 +1,7 @@
 // Other users choose the names in a report, so all of its text passes through `formatLines` or `formatSection`.
 import type { Evidence, ObjectReference, Page, Report, ReportedCaller } from '@lockstep/contract/access-reports';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { formatPrintable } from '../output.ts';
+import { formatFittedTable } from '../terminal-width.ts';
 
 /** A table's cells by heading. A column without any text is omitted. */
 export type Columns<T> = { readonly [heading: string]: (item: T) => string };
@@ -18,16 +18,13 @@ export function formatSection<T>(
 ): string {
   if (items.length === 0) return '';
   const used = Object.entries(columns).filter(([, cell]) => items.some((item) => cell(item) !== ''));
-  const [headings, underlines, ...rows] = formatMultiColumnTable(
+  const table = formatFittedTable(
     used.map(([heading]) => heading),
     items.map((item) => used.map(([, cell]) => formatPrintable(cell(item)) || '-')),
-  ).split('\n');
-  const body = items.flatMap((item, at) => [
-    rows[at],
-    ...listDetails(item).map((line) => `  ${formatPrintable(line)}`),
-  ]);
+    items.map((item) => listDetails(item).map(formatPrintable)),
+  );
   const count = items.length < total ? `first ${items.length} of ${total}` : total;
-  return `\n${formatLines([`${title} (${count})`])}${[headings, underlines, ...body].join('\n')}\n`;
+  return `\n${formatLines([`${title} (${count})`])}${table}`;
 }
 
 /** Ends each line with a newline, and omits the empty ones. */

@@ -14,7 +14,6 @@ import { shuffleAddresses } from '@lockstep/client/address-selector';
 import { RequestError } from '@lockstep/client/request-error';
 import { tryParseDuration } from '@lockstep/contract/duration';
 import type { Command } from 'commander';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { command } from '../command.ts';
 import type { CommandContext } from '../command-groups.ts';
 import { CliError, createLocalError, localErrorExitCode, remoteErrorExitCode } from '../failure.ts';
@@ -22,6 +21,7 @@ import { formatJson, replaceControlCharacters } from '../output.ts';
 import { type GlobalOptions, resolveClientSettings, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { readVersion } from '../version.ts';
+import { formatFittedTable } from '../terminal-width.ts';
 
 interface AgentOptions extends GlobalOptions {
   readonly config: string;
@@ -232,9 +232,9 @@ function formatStatus({ items, workloads }: AgentStatus): string {
       .map(({ name, expiresMs, error = '-' }) => [owner.name, name, formatTime(expiresMs) ?? '-', error]),
   );
   return [
-    formatMultiColumnTable(['Workload', 'Ready', 'SPIFFE ID'], summary),
-    formatMultiColumnTable(['Workload', 'File', 'State', 'Expires', 'Version'], files),
-    formatMultiColumnTable(['Workload', 'Item', 'Expires', 'Last error'], details),
+    formatFittedTable(['Workload', 'Ready', 'SPIFFE ID'], summary),
+    formatFittedTable(['Workload', 'File', 'State', 'Expires', 'Version'], files),
+    formatFittedTable(['Workload', 'Item', 'Expires', 'Last error'], details),
     ...workloads.flatMap(describeService),
   ].join('\n');
 }

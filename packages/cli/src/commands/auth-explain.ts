@@ -1,10 +1,10 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
 import { isJsonObject } from '@lockstep/contract/json';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';
 import { CliError, remoteErrorExitCode } from '../failure.ts';
 import { formatJson, formatPrintable, formatTable, formatValue } from '../output.ts';
+import { formatFittedTable } from '../terminal-width.ts';
 
 /** Fields that a failed login must match, ignoring case. */
 interface LoginFailureFilter {
@@ -89,5 +89,5 @@ function formatFailures(failures: readonly JsonObject[]): string {
   const rows = failures.map((failure) =>
     headings.map((heading) => formatPrintable(failure[heading.toLowerCase()]) || '-'),
   );
-  return formatMultiColumnTable(headings, rows);
+  return formatFittedTable(headings, rows);
 }

@@ -1,10 +1,10 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
 import { getObjectField, isJsonObject } from '@lockstep/contract/json';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { command, type SessionFactory } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { formatJson, printResponse, formatValue } from '../output.ts';
+import { formatFittedTable } from '../terminal-width.ts';
 
 const configuration = 'sys/storage/raft/autopilot/configuration';
 
@@ -90,7 +90,7 @@ function formatState(data: JsonObject): string {
   ]);
   const pauseReason =
     data['paused_reason'] === '' ? '' : `Membership changes are paused: ${formatValue(data['paused_reason'])}.\n`;
-  return `${formatMultiColumnTable(['Id', 'Name', 'Status', 'Last contact', 'Last entry', 'Healthy'], rows)}
+  return `${formatFittedTable(['Id', 'Name', 'Status', 'Last contact', 'Last entry', 'Healthy'], rows)}
 The cluster is ${data['healthy'] === true ? '' : 'not '}healthy: ${formatValue(data['failure_tolerance'])} healthy voters may be lost.
 ${pauseReason}`;
 }

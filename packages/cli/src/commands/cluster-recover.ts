@@ -3,7 +3,6 @@ import { dirname, resolve } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
 import type { RecoveryConfigFileOrDirectory, RecoveryResult } from '@lockstep/server/node/recovery/recover-node';
 import type { Command } from 'commander';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { readNodeConfigFromClusterFile } from '../bootstrap/node-from-file.ts';
 import { command } from '../command.ts';
 import { CliError, createLocalError } from '../failure.ts';
@@ -11,6 +10,7 @@ import { collectRepeatedOption } from '../option-values.ts';
 import { formatJson, type TableRow, formatTable } from '../output.ts';
 import { type GlobalOptions, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
+import { formatFittedTable } from '../terminal-width.ts';
 
 /** The options that select a stopped node's data directory. */
 export interface DataDirectoryOptions {
@@ -172,7 +172,7 @@ function formatRecovery(recovery: RecoveryResult): string {
     getProbeResult(recovery, member.node),
     member.node === self.node ? 'the only member' : 'removed permanently',
   ]);
-  return `${formatTable(rows)}\n${formatMultiColumnTable(['Id', 'Name', 'Role', 'Peers', 'Probe', 'Then'], members)}\n${recovery.isDone ? nextSteps : describeConsequences(recovery)}`;
+  return `${formatTable(rows)}\n${formatFittedTable(['Id', 'Name', 'Role', 'Peers', 'Probe', 'Then'], members)}\n${recovery.isDone ? nextSteps : describeConsequences(recovery)}`;
 }
 
 function getProbeResult({ probes }: RecoveryResult, node: number): string {

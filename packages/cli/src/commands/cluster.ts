@@ -1,7 +1,6 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
 import { getObjectArrayField, getObjectField, isJsonObject } from '@lockstep/contract/json';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { type NodeResponse } from '../api.ts';
 import { command, type SessionFactory, type CommandSession } from '../command.ts';
 import { createLocalError } from '../failure.ts';
@@ -14,6 +13,7 @@ import { buildBootstrapCommand } from './cluster-bootstrap.ts';
 import { buildRecoverCommand } from './cluster-recover.ts';
 import { listUnhealthyMembers } from '../unhealthy-members.ts';
 import { readFileOrStdin } from '../text-input.ts';
+import { formatFittedTable } from '../terminal-width.ts';
 
 /** Builds the `lockstep cluster` command, which manages cluster membership. */
 export function buildClusterCommand(connect: SessionFactory, terminal: Terminal): Command {
@@ -82,7 +82,7 @@ function formatMembers(data: JsonObject): string {
   ]);
   const { voters = 0, quorum, failures_tolerated: tolerated, failures_left: left } = getQuorum(data, 'quorum');
   const unhealthy = listUnhealthyMembers(data).map((reason) => `${reason}.\n`);
-  return `${formatMultiColumnTable(headings, rows)}
+  return `${formatFittedTable(headings, rows)}
 ${formatValue(voters)} voters, ${formatValue(quorum)} are a quorum: ${formatValue(tolerated)} may fail, ${formatValue(left)} more as things are now.
 ${unhealthy.join('')}Membership ${formatValue(data['membership_index'])}${data['is_joint'] === true ? ', which is being changed' : ''}, epoch ${formatValue(data['epoch'])}.
 `;
@@ -144,7 +144,7 @@ function invites(connect: SessionFactory): Command {
       const use = invitation['used_by'] === '' ? 'nobody' : formatValue(invitation['used_by']);
       return [id, formatValue(invitation['expires_at']), use, formatValue(invitation['note'])];
     });
-    terminal.print(formatMultiColumnTable(['Id', 'Ends', 'Used by', 'Note'], rows));
+    terminal.print(formatFittedTable(['Id', 'Ends', 'Used by', 'Note'], rows));
   });
 }
 
@@ -263,7 +263,7 @@ function printPlan({ terminal, format, exitWith }: CommandSession, response: Nod
     name.replaceAll('_', ' '),
     ...quorums.map((quorum) => (quorum[name] === undefined ? '' : formatValue(quorum[name]))),
   ]);
-  terminal.print(formatMultiColumnTable(heading, rows));
+  terminal.print(formatFittedTable(heading, rows));
   if (!isDryRun) return;
   const refusals = getObjectArrayField(data, 'refusals').map((refusal) => `  ${formatValue(refusal['text'])}\n`);
   terminal.print(

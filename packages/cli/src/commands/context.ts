@@ -1,7 +1,6 @@
 import { resolve } from 'node:path';
 import { parseAddress } from '@lockstep/client/addresses';
 import type { Command } from 'commander';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { command } from '../command.ts';
 import {
   deleteContext,
@@ -18,6 +17,7 @@ import { formatJson } from '../output.ts';
 import { type GlobalOptions, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { defaultPort, isSameAddress } from '../token-source.ts';
+import { formatFittedTable } from '../terminal-width.ts';
 
 /** Builds the `lockstep context` command, which saves the settings of clusters under names. */
 export function buildContextCommand(terminal: Terminal): Command {
@@ -110,7 +110,7 @@ function list(terminal: Terminal): Command {
         namespace,
         hasToken ? 'yes' : 'no',
       ]);
-      terminal.print(formatMultiColumnTable(['', 'Name', 'Address', 'Namespace', 'Token'], rows));
+      terminal.print(formatFittedTable(['', 'Name', 'Address', 'Namespace', 'Token'], rows));
     },
   );
 }

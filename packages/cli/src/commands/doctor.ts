@@ -5,6 +5,7 @@ import { checkCluster } from '../doctor/check-cluster.ts';
 import type { DoctorFinding } from '../doctor/finding.ts';
 import { diagnoseLocalFiles } from '../doctor/machine.ts';
 import { formatJson } from '../output.ts';
+import { listResultLines } from '../terminal-width.ts';
 import { requestCorrection } from './time.ts';
 
 const exitProblem = 2;
@@ -49,5 +50,5 @@ export function buildDoctorCommand(connect: SessionFactory): Command {
 }
 
 function formatFinding({ level, message, fix }: DoctorFinding): string {
-  return `${level.padEnd(9)}${message}\n${fix === undefined ? '' : `         → ${fix}\n`}`;
+  return `${listResultLines(level, message, fix).join('\n')}\n`;
 }

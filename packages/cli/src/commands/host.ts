@@ -1,6 +1,5 @@
 import { type Address, parseAddress } from '@lockstep/client/addresses';
 import type { HostInvitation } from '@lockstep/contract/service-reports';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import type { Command } from 'commander';
 import { addImpactOptions, approveWrite, type ImpactOptions } from '../access/approve-change.ts';
 import { decodeReport } from '../access/read-report.ts';
@@ -11,6 +10,7 @@ import { describeTrust } from '../hosts/token-trust.ts';
 import { formatJson, formatPrintable } from '../output.ts';
 import { listHosts } from '../services/requests.ts';
 import { defaultPort, isSameAddress } from '../token-source.ts';
+import { formatFittedTable } from '../terminal-width.ts';
 
 interface HostOptions extends ImpactOptions {
   readonly group?: string;
@@ -99,7 +99,7 @@ async function printHosts({ api, format, terminal }: CommandSession, { group = '
     services.filter(({ error }) => error !== '').map((service) => [name, service.name, service.error]),
   );
   const formatRows = (headings: readonly string[], all: readonly (readonly string[])[]): string =>
-    formatMultiColumnTable(
+    formatFittedTable(
       headings,
       all.map((row) => row.map(formatPrintable)),
     );

@@ -72,7 +72,7 @@ export function buildImportStatusCommand(
       await checkMigration({ from, to, status, namespace: '', ignored, printProgress }, quietSeconds);
       const verdict = getVerdict(status);
       const isJson = options.json === true || resolveOutputFormat(options, terminal) === 'json';
-      terminal.print(isJson ? formatJson({ verdict, ...status }) : formatStatus(status));
+      terminal.print(isJson ? formatJson({ verdict, ...status }) : formatStatus(status, terminal.width));
       if (verdict !== 'safe') exitWith(exitCodes[verdict]);
     });
 }

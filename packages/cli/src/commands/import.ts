@@ -78,7 +78,7 @@ export function buildImportCommand(terminal: Terminal, exitWith: (code: number) 
         rethrowAsCliError(error);
       },
     );
-    terminal.print(isJson ? formatJson(report.asJson(isDryRun)) : report.asText(isDryRun));
+    terminal.print(isJson ? formatJson(report.asJson(isDryRun)) : report.asText(isDryRun, terminal.width));
     if (!report.isConsistent) exitWith(remoteErrorExitCode);
   });
   const status = buildImportStatusCommand(terminal, exitWith, (options) =>

@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import { isJsonObject } from '@lockstep/contract/json';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { listIfAny } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { createLocalError } from '../failure.ts';
 import { formatJson, formatPrintable, printResponse, printKeys } from '../output.ts';
+import { formatFittedTable } from '../terminal-width.ts';
 
 interface RevokeOptions {
   readonly prefix?: boolean;
@@ -101,7 +101,7 @@ function stuck(connect: SessionFactory): Command {
     const rows = leases.map(({ namespace = '/', lease_id: id, attempts, first_failure: since, error }) =>
       [namespace, id, attempts, since, error].map(formatPrintable),
     );
-    terminal.print(formatMultiColumnTable(['Namespace', 'Lease', 'Attempts', 'Since', 'Error'], rows));
+    terminal.print(formatFittedTable(['Namespace', 'Lease', 'Attempts', 'Since', 'Error'], rows));
   });
 }
 

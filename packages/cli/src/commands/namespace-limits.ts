@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
 import type { JsonObject } from '@lockstep/client/client';
 import { getObjectField } from '@lockstep/contract/json';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import type { ApiClient } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { createLocalError } from '../failure.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { defaultQuotasPath, namespaceAccessFields, namespaceQuotaFields, parseDescendantPath } from '../namespaces.ts';
 import { formatJson, formatValue, printResponse } from '../output.ts';
+import { formatFittedTable } from '../terminal-width.ts';
 
 interface LimitOptions {
   readonly reset?: boolean;
@@ -67,7 +67,7 @@ function formatQuotas(data: JsonObject): string {
     data[name] === 0 ? 'unlimited' : formatValue(data[name]),
     ...(usage === undefined ? [] : [formatValue(usage[name.slice('max_'.length)])]),
   ]);
-  return formatMultiColumnTable(['Quota', 'Limit', ...(usage === undefined ? [] : ['Used'])], rows);
+  return formatFittedTable(['Quota', 'Limit', ...(usage === undefined ? [] : ['Used'])], rows);
 }
 
 /** Builds the `lockstep namespace access` command. */

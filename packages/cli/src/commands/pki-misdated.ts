@@ -1,12 +1,12 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
 import { isJsonObject } from '@lockstep/contract/json';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { type ApiClient, listIfAny } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { listNonBuiltInMounts } from '../declarative/list-resources.ts';
 import { createLocalError } from '../failure.ts';
 import { formatJson, formatPrintable } from '../output.ts';
+import { formatFittedTable } from '../terminal-width.ts';
 
 interface MisdatedOptions {
   readonly mount?: string;
@@ -74,5 +74,5 @@ async function* searchMount(
 function formatCertificates(found: readonly JsonObject[]): string {
   if (found.length === 0) return 'No stored certificate is misdated.\n';
   const rows = found.map((one) => Object.values(columns).map((field) => formatPrintable(one[field])));
-  return formatMultiColumnTable(Object.keys(columns), rows);
+  return formatFittedTable(Object.keys(columns), rows);
 }

@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
 import type { JsonObject } from '@lockstep/client/client';
 import { isJsonObject } from '@lockstep/contract/json';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { addImpactOptions, approveChange, type ImpactOptions } from '../access/approve-change.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { formatJson, printResponse, printKeys, formatValue, formatTable, type TableRow } from '../output.ts';
 import { buildHistoryCommand } from '../object-history.ts';
 import { explainLoginFailures } from './auth-explain.ts';
 import { readFileOrStdin } from '../text-input.ts';
+import { formatFittedTable } from '../terminal-width.ts';
 
 const requestIdPattern = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
 
@@ -110,7 +110,7 @@ function formatExplanation(data: JsonObject): string {
     ]),
     rows.length === 0
       ? ''
-      : `\nRules for this path (* decides)\n${formatMultiColumnTable(['', 'Policy', 'Path', 'Capabilities'], rows)}`,
+      : `\nRules for this path (* decides)\n${formatFittedTable(['', 'Policy', 'Path', 'Capabilities'], rows)}`,
     suggestion === '' ? '' : `\nThis rule would allow it:\n\n${suggestion}\n`,
   ].join('');
 }

@@ -3,7 +3,6 @@ import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Command } from 'commander';
 import { getObjectArrayField } from '@lockstep/contract/json';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import type { ApiClient } from '../api.ts';
 import { CliConnectionError, CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { formatJson, formatValue } from '../output.ts';
@@ -11,6 +10,7 @@ import { resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { connectToLocalNode, localNodeCommand, type LocalNodeOptions } from './break-glass.ts';
 import { describeOperator } from './cluster-recover.ts';
+import { formatFittedTable } from '../terminal-width.ts';
 
 interface PromoteOptions extends LocalNodeOptions {
   readonly dryRun?: boolean;
@@ -93,7 +93,7 @@ function formatPlan(data: JsonObject): string {
     ...['name', 'last_term', 'last_index', 'last_contact'].map((name) => formatValue(member[name] ?? '')),
     formatValue(member['error'] ?? (member['name'] === survivor ? 'survivor' : '')),
   ]);
-  const table = formatMultiColumnTable(['Member', 'Last term', 'Last index', 'Last contact', 'Note'], rows);
+  const table = formatFittedTable(['Member', 'Last term', 'Last index', 'Last contact', 'Note'], rows);
   if (lastIndex === undefined) return state === 'promoting' ? `${table}\nA promotion is already in progress.\n` : table;
   return `${table}
 The region's log ends at entry ${formatValue(lastIndex)}. Its last applied entry is from ${formatValue(time)}.

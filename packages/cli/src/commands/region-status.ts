@@ -1,7 +1,7 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { getObjectArrayField } from '@lockstep/contract/json';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { formatValue } from '../output.ts';
+import { formatFittedTable } from '../terminal-width.ts';
 
 /** Formats the response of `sys/regions`: a table of the regions, one of their members, and what needs attention. */
 export function formatRegionStatus(data: JsonObject): string {
@@ -29,11 +29,8 @@ export function formatRegionStatus(data: JsonObject): string {
     ]),
   );
   return [
-    formatMultiColumnTable(
-      ['Region', 'Role', 'Reachable', 'Lag (entries)', 'Lag (seconds)', 'Unseals alone'],
-      regionRows,
-    ),
-    formatMultiColumnTable(['Member', 'Region', 'Role', 'State', 'Lag (entries)', 'Lag (seconds)'], memberRows),
+    formatFittedTable(['Region', 'Role', 'Reachable', 'Lag (entries)', 'Lag (seconds)', 'Unseals alone'], regionRows),
+    formatFittedTable(['Member', 'Region', 'Role', 'State', 'Lag (entries)', 'Lag (seconds)'], memberRows),
     [describePrimary(data), ...listWarnings(data)].map((line) => `${line}\n`).join(''),
   ].join('\n');
 }

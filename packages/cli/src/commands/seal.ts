@@ -1,7 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
 import { getObjectField, getStringArrayField, isJsonObject } from '@lockstep/contract/json';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import type { NodeResponse } from '../api.ts';
 import { command, type SessionFactory, type CommandSession } from '../command.ts';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
@@ -9,6 +8,7 @@ import { formatJson, printResponse, type TableRow, formatValue, formatTable } fr
 import { parseWholeNumber } from '../option-values.ts';
 import { readPgpKeys } from './pgp-key-files.ts';
 import { listUnhealthyMembers } from '../unhealthy-members.ts';
+import { formatFittedTable } from '../terminal-width.ts';
 
 /** Builds `status`, `init`, `unseal` and `seal`. */
 export function buildSealCommands(connect: SessionFactory): readonly Command[] {
@@ -264,7 +264,7 @@ function sealList(connect: SessionFactory): Command {
       const seals = Array.isArray(data['seals']) ? data['seals'].filter(isJsonObject) : [];
       const names = ['name', 'type', 'shares', 'threshold', 'on_this_node'];
       const rows = seals.map((item) => names.map((name) => formatValue(item[name])));
-      terminal.print(formatMultiColumnTable(['Name', 'Type', 'Shares', 'Threshold', 'On this node'], rows));
+      terminal.print(formatFittedTable(['Name', 'Type', 'Shares', 'Threshold', 'On this node'], rows));
     },
   );
 }

@@ -291,7 +291,9 @@ async function restoreSelectedPaths(
   const settings = resolveClientSettings(request.self.optsWithGlobals<GlobalOptions>(), terminal);
   const report = await restorePaths(terminal, settings, { ...request, opener, isDryRun, overwrites });
   terminal.print(
-    format === 'json' ? formatJson(report.asJson(isDryRun)) : report.asText(isDryRun, ['To restore', 'Restored']),
+    format === 'json'
+      ? formatJson(report.asJson(isDryRun))
+      : report.asText(isDryRun, terminal.width, ['To restore', 'Restored']),
   );
   if (!report.isConsistent || !report.isAllMoved) exitWith(remoteErrorExitCode);
 }

@@ -3,7 +3,6 @@ import { formatGoDuration } from '@lockstep/contract/duration';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Command } from 'commander';
 import { isJsonObject } from '@lockstep/contract/json';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { command } from '../command.ts';
 import { leadSecondsMin } from '../doctor/time.ts';
 import { createLocalError } from '../failure.ts';
@@ -11,6 +10,7 @@ import { formatJson, formatValue } from '../output.ts';
 import { resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { connectToLocalNode, localNodeCommand, type LocalNodeOptions } from './break-glass.ts';
+import { formatFittedTable } from '../terminal-width.ts';
 
 interface CorrectionOptions extends LocalNodeOptions {
   readonly dryRun?: boolean;
@@ -89,7 +89,7 @@ function formatClocks(data: JsonObject): string {
     .flat()
     .filter(isJsonObject)
     .map(({ name, time }) => [formatValue(name), formatValue(time)]);
-  return formatMultiColumnTable(['Clock', 'Time'], [['cluster time', formatValue(data['cluster_time'])], ...rows]);
+  return formatFittedTable(['Clock', 'Time'], [['cluster time', formatValue(data['cluster_time'])], ...rows]);
 }
 
 function formatOutcome(name: Correction, data: JsonObject, isDryRun: boolean): string {

@@ -1,9 +1,9 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
 import { isJsonObject } from '@lockstep/contract/json';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { command, type SessionFactory } from '../command.ts';
 import { formatJson, formatValue } from '../output.ts';
+import { formatFittedTable } from '../terminal-width.ts';
 
 const path = 'sys/cluster/upgrade';
 
@@ -48,7 +48,7 @@ function formatStatus(data: JsonObject): string {
     program === '' ? 'silent' : formatValue(program),
     program === '' ? '' : formatValue(supportedVersion),
   ]);
-  return `${formatMultiColumnTable(['Id', 'Name', 'Version', 'Fact version'], rows)}\n${describeNextStep(data)}\n`;
+  return `${formatFittedTable(['Id', 'Name', 'Version', 'Fact version'], rows)}\n${describeNextStep(data)}\n`;
 }
 
 function describeNextStep(data: JsonObject): string {

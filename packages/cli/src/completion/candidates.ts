@@ -83,7 +83,7 @@ async function findCandidates(line: ParsedLine, current: string, terminal: Termi
     return values === files ? files : values.map((value) => `${prefix}${value}`);
   }
   if (current.startsWith('-')) {
-    const dashes = current.startsWith('--') ? '--' : '-';
+    const dashes = /^-[^-]/.test(current) ? '-' : '--';
     return listOptions(cmd).map((option) => `${dashes}${option.name()}\t${option.description}`);
   }
   if (cmd.commands.length > 0 && argumentCount === 0) {

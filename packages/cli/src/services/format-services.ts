@@ -7,12 +7,12 @@ import type {
   ServicePlace,
   ServiceStatus,
 } from '@lockstep/contract/service-reports';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
 import { formatAge } from '@lockstep/service/format-age';
 import { listPlaceGroups } from '@lockstep/contract/service-place';
 import { formatCount, formatLines, formatSection, formatTime } from '../access/report-text.ts';
 import { formatPrintable, formatTable } from '../output.ts';
 import type { ListedService } from './requests.ts';
+import { formatFittedTable, listResultLines } from '../terminal-width.ts';
 
 const toPage = <T>(items: readonly T[]) => ({ items, total: items.length });
 
@@ -20,7 +20,7 @@ export function formatServiceList(services: readonly ListedService[]): string {
   const rows = services.map(({ name, owner, runs_on: place, version, updated_time: time }) =>
     [name, owner, formatPlace(place), version, formatTime(time)].map(formatPrintable),
   );
-  return formatMultiColumnTable(['Name', 'Owner', 'Runs on', 'Version', 'Updated (UTC)'], rows);
+  return formatFittedTable(['Name', 'Owner', 'Runs on', 'Version', 'Updated (UTC)'], rows);
 }
 
 export function formatService(service: Service): string {
@@ -65,10 +65,9 @@ function formatPlace(place: ServicePlace): string {
 
 /** Formats each step, and ends with the first failure. */
 export function formatCheck({ name, ok, steps }: ServiceCheck): string {
-  const lines = steps.flatMap(({ kind, subject, result, message, next_step: next }) => [
-    `${(result === 'failed' ? 'FAILED' : result).padEnd(9)}${kind} ${subject}: ${message}`,
-    next === '' ? '' : `         → ${next}`,
-  ]);
+  const lines = steps.flatMap(({ kind, subject, result, message, next_step: next }) =>
+    listResultLines(result === 'failed' ? 'FAILED' : result, formatPrintable(`${kind} ${subject}: ${message}`), next),
+  );
   const first = steps.find(({ result }) => result === 'failed');
   const warnings = steps.filter(({ result }) => result === 'warning').length;
   const doubt = `may not work as declared: no step failed, but the check has ${formatCount(warnings, 'warning')}`;

@@ -8,7 +8,12 @@ const conclusions: { readonly [Verdict in StatusVerdict]: string } = {
   unknown: 'Do not switch off the source Vault: some checks could not be completed.',
 };
 
-export function formatStatus(status: MigrationStatus): string {
+/** @param width - The terminal's width in characters, if the tables must fit one. */
+export function formatStatus(status: MigrationStatus, width?: number): string {
+  const formatSection = (headings: readonly string[], rows: readonly (readonly string[])[]): string =>
+    rows.length === 0
+      ? ''
+      : formatMultiColumnTable(headings, rows.slice(0, tableRowsMax), { width }) + formatOmitted(rows.length);
   const uses = status.recent_uses.map((use) => [
     use.time,
     use.mount || 'old tokens',
@@ -41,11 +46,6 @@ export function formatStatus(status: MigrationStatus): string {
     verdict === 'safe' ? formatFindings('When it is stopped', status, 'afterwards') : '',
   ];
   return sections.filter((section) => section !== '').join('\n');
-}
-
-function formatSection(headings: readonly string[], rows: readonly (readonly string[])[]): string {
-  if (rows.length === 0) return '';
-  return `${formatMultiColumnTable(headings, rows.slice(0, tableRowsMax))}${formatOmitted(rows.length)}`;
 }
 
 function formatFindings(heading: string, { findings }: MigrationStatus, kind: StatusFinding['kind']): string {
