@@ -7,10 +7,14 @@ import type { Terminal } from './terminal.ts';
  * @throws {CliError} If the user declines, or stdin is not a terminal.
  */
 export async function requireConfirmation(terminal: Terminal, action: string): Promise<void> {
-  const answer = await terminal.prompt?.(`${action.charAt(0).toUpperCase()}${action.slice(1)}? Type yes to continue: `);
-  if (answer?.trim() !== 'yes')
+  if (!(await askForConfirmation(terminal, `${action.charAt(0).toUpperCase()}${action.slice(1)}?`)))
     throw createLocalError(
       `this would ${action}, and was not confirmed`,
       'Nothing was changed. In a script, pass --yes.',
     );
+}
+
+/** Returns false if the user declines, or stdin is not a terminal. */
+export async function askForConfirmation(terminal: Terminal, question: string): Promise<boolean> {
+  return (await terminal.prompt?.(`${question} Type yes to continue: `))?.trim() === 'yes';
 }

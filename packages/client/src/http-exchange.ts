@@ -78,8 +78,8 @@ export type HttpRequestResult =
       readonly headers: IncomingMessage['headers'];
       readonly body: Buffer;
     }
-  /** The connection failed, so the request was not sent. `isRefused` is set if nothing listens at the address. */
-  | { readonly kind: 'not-sent'; readonly message: string; readonly isRefused?: true }
+  /** The connection failed, so the request was not sent. */
+  | { readonly kind: 'not-sent'; readonly message: string }
   | { readonly kind: 'lost'; readonly message: string };
 
 /** Sends one request and buffers the response. Never rejects. Does not follow redirects, which could leak the token. */
@@ -110,11 +110,7 @@ export function sendHttpRequest(
       end(
         isConnected
           ? { kind: 'lost', message: `no response from ${address.text}: ${error.message}` }
-          : {
-              kind: 'not-sent',
-              message: `cannot connect to ${address.text}: ${describeNetworkError(error)}`,
-              ...('code' in error && error.code === 'ECONNREFUSED' ? { isRefused: true } : {}),
-            },
+          : { kind: 'not-sent', message: `cannot connect to ${address.text}: ${describeNetworkError(error)}` },
       );
     const onConnect = (): void => {
       isConnected = true;

@@ -58,8 +58,8 @@ export const staticRotationMarginMs: number = 10 * 60_000;
 export const namesPerFindingMax = 20;
 /** Time that a take-over waits for the operator to stop the source Vault. Requests for its mounts are held meanwhile. */
 export const sourceStopTimeoutMs: number = 10 * 60_000;
-/** Time after which a take-over stops waiting for a source Vault that neither responds nor refuses connections. */
-export const sourceUnknownTimeoutMs = 15_000;
+/** Time after which a take-over asks the operator about nodes of the source Vault that do not respond. */
+export const sourceUnknownTimeoutMs = 5_000;
 /** Time for which reads from a running source Vault may fail during a take-over. They also fail while it shuts down. */
 export const sourceReadFailureTimeoutMs = 15_000;
 export const sourceProbeTimeoutMs = 3_000;

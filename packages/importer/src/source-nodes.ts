@@ -1,12 +1,14 @@
 // Finds out whether the source Vault has stopped. A standby would continue its rotations, so every node counts.
-import { hostname } from 'node:os';
 import { type HttpNodeConnectionPool, sendHttpRequest } from '@lockstep/client/http-exchange';
-import { getObjectArrayField, type JsonObject } from '@lockstep/contract/json';
+import { getObjectArrayField } from '@lockstep/contract/json';
 import { sourceProbeTimeoutMs } from './limits.ts';
 import { getStringField, type MigrationClient } from './migration-client.ts';
 
-/** A node is `stopped` if it is sealed, or refuses connections at its own address. Any other may still be running. */
-export type SourceState = 'running' | 'stopped' | 'unknown';
+/** Only a seal proves that a node has stopped. A dead tunnel, a load balancer or a firewall also refuses connections. */
+export type SourceState =
+  | { readonly kind: 'running' | 'sealed' }
+  /** No node is known to run, and the nodes at `addresses` are not known to be sealed. */
+  | { readonly kind: 'unknown'; readonly addresses: readonly string[] };
 
 /** Returns a function that reads the state of the source's current nodes. */
 export async function watchSourceNodes(
@@ -16,36 +18,19 @@ export async function watchSourceNodes(
   const listed = getObjectArrayField(await source.request('GET', 'sys/ha-status'), 'nodes');
   const addresses = listed.length > 1 ? listed.map((node) => getStringField(node, 'api_address')) : [source.address];
   const nodes = addresses.map(connect);
-  const probeAll = (): Promise<readonly SourceState[]> =>
-    Promise.all(nodes.map((node, index) => probe(node, isDirect(node, listed[index]))));
-  // A firewall also refuses connections, so a refusal counts only if the node was reachable before.
-  const reachedAll = (await probeAll()).every((state) => state === 'running');
-  const areDistinct = new Set(addresses).size === addresses.length;
+  // One response says nothing about unlisted nodes, or about others that share the address.
+  const probesEachNode = new Set(addresses).size === listed.length;
   return async () => {
-    const states = await probeAll();
-    if (states.includes('running')) return 'running';
-    return reachedAll && areDistinct && !states.includes('unknown') ? 'stopped' : 'unknown';
+    const states = await Promise.all(nodes.map(probe));
+    if (states.includes('running')) return { kind: 'running' };
+    const unknown = addresses.filter((_, index) => !probesEachNode || states[index] === 'unknown');
+    return unknown.length === 0 ? { kind: 'sealed' } : { kind: 'unknown', addresses: [...new Set(unknown)] };
   };
 }
 
-/**
- * Reports whether `node` has the address that the source's node advertises. A tunnel or a load balancer also refuses connections
- * when it ends. A loopback address must be that of the same machine, because a port forward often keeps the port.
- *
- * @param listed - The node's entry in `sys/ha-status`.
- */
-function isDirect({ address }: HttpNodeConnectionPool, listed: JsonObject | undefined): boolean {
-  const [used, own] = [address.text, getStringField(listed, 'api_address')].map((text) =>
-    URL.parse(text)?.host.replace(/^(?:localhost|127[.\d]+|0\.0\.0\.0|\[::1?\])(?=:|$)/, 'localhost'),
-  );
-  if (used === undefined || used !== own) return false;
-  return !used.startsWith('localhost') || getStringField(listed, 'hostname') === hostname();
-}
-
-async function probe(node: HttpNodeConnectionPool, trustsRefusal: boolean): Promise<SourceState> {
+async function probe(node: HttpNodeConnectionPool): Promise<SourceState['kind']> {
   const request = { method: 'GET', target: '/v1/sys/seal-status', headers: {}, body: undefined };
   const result = await sendHttpRequest(node, { ...request, timeoutMs: sourceProbeTimeoutMs });
-  if (result.kind === 'not-sent' && result.isRefused === true && trustsRefusal) return 'stopped';
   if (result.kind !== 'response' || result.status !== 200) return 'unknown';
-  return /"sealed":\s*true/.test(result.body.toString()) ? 'stopped' : 'running';
+  return /"sealed":\s*true/.test(result.body.toString()) ? 'sealed' : 'running';
 }

@@ -32,6 +32,8 @@ export interface TakeOverOptions {
   /** Opens a connection to one node of the source Vault. */
   readonly connect: (address: string) => HttpNodeConnectionPool;
   readonly logProgress: (line: string) => void;
+  /** Asks the operator a question. Returns false unless the answer is yes. */
+  readonly confirm: (question: string) => Promise<boolean>;
 }
 
 interface WaitingMount {
@@ -41,6 +43,10 @@ interface WaitingMount {
   readonly mount: Mount;
   readonly copier: RawMountCopier;
   readonly isForwarded: boolean;
+}
+
+interface SourceWatch extends Pick<TakeOverOptions, 'confirm'>, Pick<MigrationContext, 'getTimeMs'> {
+  readonly readState: () => Promise<SourceState>;
 }
 
 const manualStep = 'run lockstep write --force sys/import/take-over in each namespace';
@@ -65,7 +71,7 @@ export async function takeOverMounts(base: MigrationContext, options: TakeOverOp
     signal.throwIfAborted();
     const paths = waiting.map(({ namespace, mount }) => `${namespace}${mount.path}`).join(', ');
     options.logProgress(`${paths}: copied; requests are held. Stop all nodes of the source Vault now.`);
-    await copyUntilStopped(waiting, readState, signal);
+    await copyUntilStopped(waiting, { readState, confirm: options.confirm, getTimeMs: base.getTimeMs }, signal);
   });
   for (const one of waiting)
     await startMount(base.report, one, options.logProgress, `keep the source Vault stopped, and ${manualStep}`);
@@ -245,33 +251,45 @@ async function holdDuring(
 /** Copies the changes that the source's timers make. A read that the stop interrupts is discarded. */
 async function copyUntilStopped(
   waiting: readonly WaitingMount[],
-  readState: () => Promise<SourceState>,
+  watch: SourceWatch,
   signal: AbortSignal,
 ): Promise<void> {
   const startMs = performance.now();
   let runningMs = startMs;
   let failingSinceMs: number | undefined;
-  for (let state = await readState(); state !== 'stopped'; state = await readState()) {
+  for (let state = await watch.readState(); state.kind !== 'sealed'; state = await watch.readState()) {
     signal.throwIfAborted();
-    if (state === 'running') runningMs = performance.now();
-    if (performance.now() - runningMs > sourceUnknownTimeoutMs)
-      throw new ImportError(
-        'remote',
-        'the source Vault does not respond, and may still be running behind a tunnel, a proxy or a firewall',
-        `If all of its nodes are stopped, ${manualStep}. Otherwise, repeat this command.`,
-      );
+    const isRunning = state.kind === 'running';
+    if (isRunning) runningMs = performance.now();
+    const silentMs = performance.now() - runningMs;
+    if (state.kind === 'unknown' && silentMs > sourceUnknownTimeoutMs)
+      return await requireConfirmedStop(watch, state.addresses, silentMs);
     if (performance.now() - startMs > sourceStopTimeoutMs)
       throw new ImportError('remote', 'the source Vault is still running', 'Repeat this command when you can stop it.');
-    const failure = state === 'running' ? await copyStagedEntries(waiting) : undefined;
+    const failure = isRunning ? await copyStagedEntries(waiting) : undefined;
     if (failure !== undefined && performance.now() - (failingSinceMs ?? Infinity) > sourceReadFailureTimeoutMs)
       throw new ImportError(
         'remote',
         failure,
         'Keep the source Vault running, or start it again. Correct the error, and repeat this command.',
       );
-    if (state === 'running') failingSinceMs = failure === undefined ? undefined : (failingSinceMs ?? performance.now());
+    if (isRunning) failingSinceMs = failure === undefined ? undefined : (failingSinceMs ?? performance.now());
     await setTimeout(takeOverPollIntervalMs);
   }
+}
+
+/** The question names a time, because the copy lacks the changes of a node that kept running while it was unreachable. */
+async function requireConfirmedStop(watch: SourceWatch, addresses: readonly string[], silentMs: number): Promise<void> {
+  const time = new Date(watch.getTimeMs() - silentMs).toISOString().replace(/\.\d+/, '');
+  const problem = `source Vault was last seen running at ${time}, and is not known to be sealed at ${addresses.join(', ')}`;
+  if (!(await watch.confirm(`The ${problem}. A failed tunnel looks the same. Did its last node stop at that time?`)))
+    throw new ImportError(
+      'remote',
+      `the ${problem}; it may still run behind a tunnel, a proxy or a firewall`,
+      `If its last node stopped at that time, ${manualStep}. Otherwise, repeat this command.`,
+    );
+  if ((await watch.readState()).kind === 'running')
+    throw new ImportError('remote', 'the source Vault responds again', 'No mount was started. Repeat this command.');
 }
 
 /** Copies each mount once. Ends at the first mount that cannot be read, and returns the reason. */

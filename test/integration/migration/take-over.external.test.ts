@@ -209,7 +209,11 @@ test("Vault's AWS engine moves with its static key, and the cluster deletes an I
     code: 0,
     text: expect.stringContaining('skipped aws/'),
   });
-  expect(await takeOver(() => source.close())).toMatchObject({ code: 0 });
+  expect(await takeOver(() => source.close())).toMatchObject({
+    code: 2,
+    text: expect.stringContaining('sys/import/take-over'),
+  });
+  await node.data('POST', 'sys/import/take-over', {});
 
   expect(await node.data('GET', 'aws/static-creds/ann')).toMatchObject({
     access_key: Object(staticKey['data']).access_key,

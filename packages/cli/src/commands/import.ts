@@ -17,6 +17,7 @@ import { reportUnsupportedPathsInAuditLog } from '@lockstep/importer/used-paths'
 import { type Command, Option } from 'commander';
 import { createApiClient } from '../api.ts';
 import { command } from '../command.ts';
+import { askForConfirmation } from '../confirm.ts';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import { readImportSecretsFile } from '../import/supplied-secrets.ts';
 import { createLockoutGuard } from '../import/lockout-guard.ts';
@@ -174,6 +175,7 @@ async function runImport(
       isRecursive: options.recursive,
       connect: (address) => openConnectionPool({ ...sourceSettings, address }),
       logProgress,
+      confirm: (question) => askForConfirmation(terminal, question),
     });
   } else if (options.switch === true) {
     if (options.mount === undefined) await switchAllMounts(migration, logProgress);
