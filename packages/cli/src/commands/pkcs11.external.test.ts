@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { createSoftHsm, hasSoftHsm, type SoftHsm } from '@lockstep/pkcs11/softhsm.fixture';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
@@ -74,6 +75,17 @@ describe('a node with a PKCS#11 token', () => {
       await restart({ ...seal, ...key, mechanism: 'RSA_PKCS_OAEP' });
       expect(await cluster.lockstep('seal add pkcs11')).toMatchObject({ code: 0 });
     }
+  });
+
+  test('selects the token by its serial number', async () => {
+    const env = { ...process.env, ...hsm.environment };
+    const slots = execFileSync('softhsm2-util', ['--show-slots'], { env, encoding: 'utf8' });
+    const serial = /Serial number: +(\w+)/.exec(slots)?.[1];
+    const bySerial = { ...seal, token_label: undefined, serial };
+    await restart([bySerial, { ...bySerial, name: 'other', serial: '0123' }]);
+    expect(await cluster.node.data('GET', 'sys/seal-status')).toMatchObject({ sealed: false });
+    expect((await cluster.lockstep('seal add other')).err).toMatch(/0123.*is not present/);
+    await restart(seal);
   });
 
   test('doctor names a node whose token cannot unseal it', async () => {

@@ -46,6 +46,26 @@ describe('seal configuration', () => {
     expect(JSON.stringify(found)).not.toContain('canary');
   });
 
+  test.each(['BAO', 'VAULT'])('reads a PKCS#11 seal from the %s_ variables', (prefix) => {
+    const token = { lib: '/lib/hsm.so', token_label: 'a', slot: '1', serial: '2', pin: 'canary' };
+    const key = { key_label: 'b', key_id: '0x03', mechanism: 'RSA_PKCS_OAEP', rsa_oaep_hash: 'sha1' };
+    const variables = Object.entries({ ...token, ...key }).map(([name, value]) => [
+      `${prefix}_HSM_${name.toUpperCase()}`,
+      value,
+    ]);
+    const [found] = read(undefined, {
+      [`${prefix}_SEAL_TYPE`]: 'pkcs11',
+      VAULT_HSM_SLOT: '9',
+      ...Object.fromEntries(variables),
+    });
+    expect(found).toMatchObject({
+      login: { library: '/lib/hsm.so', token: { label: 'a', slot: '1', serial: '2' } },
+      key: { label: 'b', id: '03' },
+      ciphers: ['rsa-oaep-sha1'],
+    });
+    expect(Object(found).login.pin.revealText()).toBe('canary');
+  });
+
   test('overrides the environment and allows several seals of one type', () => {
     const seals = [
       { type: 'awskms', name: 'frankfurt', region: 'eu-central-1', kms_key_id: 'a' },

@@ -64,7 +64,10 @@ export function createSealsSchema(context: ConfigParseOptions): z.ZodType<readon
       [entry, createListSchema(entry).min(1, countRule).max(sealsPerClusterMax, countRule)],
       'must be an object or a list',
     )
-    .prefault({ type: context.env['LOCKSTEP_SEAL_TYPE'] ?? context.env['VAULT_SEAL_TYPE'] ?? 'shamir' })
+    .prefault({
+      type:
+        context.env['LOCKSTEP_SEAL_TYPE'] ?? context.env['BAO_SEAL_TYPE'] ?? context.env['VAULT_SEAL_TYPE'] ?? 'shamir',
+    })
     .transform(
       withConfigErrorsAsZodIssues((input) => {
         const seals = [input].flat().filter((seal) => seal !== undefined);

@@ -219,7 +219,7 @@ function commonKeys(context: ConfigParseOptions) {
     disk: diskSchema(isDev).describe('Free space thresholds for the data directory.'),
     raft: raftConfigSchema.describe('Election timings. Use the same values on every node.'),
     seal: createSealsSchema(context).describe(
-      'One seal or a list. Default: the type in `LOCKSTEP_SEAL_TYPE` or `VAULT_SEAL_TYPE`, or else `shamir`.',
+      'One seal or a list. Default: the type in `LOCKSTEP_SEAL_TYPE`, `BAO_SEAL_TYPE` or `VAULT_SEAL_TYPE`, or else `shamir`.',
     ),
     audit: createAuditDevicesSchema(file).describe('Audit devices of this node.'),
     audit_by_api: createAuditApiRestrictionsSchema(file)
