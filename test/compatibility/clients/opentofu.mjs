@@ -35,7 +35,10 @@ async function inventory() {
   ]);
 }
 
-for (const file of readdirSync(sources).filter((one) => one !== 'provider.tf')) {
+// OpenBao has no GitHub auth method.
+const omitted = ['provider.tf', ...(env.SERVER === 'openbao' ? ['github.tf'] : [])];
+
+for (const file of readdirSync(sources).filter((one) => !omitted.includes(one))) {
   const name = file.replace('.tf', '');
   mkdirSync(name);
   for (const one of [file, 'provider.tf']) copyFileSync(join(sources, one), join(name, one));

@@ -1,8 +1,12 @@
 // Sources that take parameters, or that expire without a lease.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
 import { parseVolumeAttributes } from '@lockstep/agent/csi/volume-attributes';
 import { openSource } from '@lockstep/agent/sources/source';
 import type { JsonObject } from '@lockstep/client';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { repositoryRoot } from '../../../scripts/source-tree.ts';
 import { Machine, startAgentCluster } from './agent.fixture.ts';
 import type { SecretsCluster } from './secrets-cluster.fixture.ts';
 
@@ -69,13 +73,47 @@ test('keeps issued values across refreshes and a restart', async () => {
   );
 });
 
-test('replaces an identity token between refreshes, and is not ready with an expired one', async () => {
+test("reloads a service once in an identity token's lifetime", async () => {
+  await cluster.write('identity/oidc/role/reloading', { key: 'web', ttl: '1h' });
+  const machine = await Machine.create(cluster, 'reloading', { token_policies: 'hosts,issued', token_ttl: '24h' });
+  onTestFinished(() => machine.stop());
+  const files = { jwt: { from: 'identity/oidc/token/reloading', field: 'token' } };
+  const reload = ['sh', '-c', 'echo reload >> "$0"', machine.getPath('reloads')];
+  const awaitRefreshes = async (): Promise<void> => {
+    for (const count of ['1', '2', '3']) {
+      await cluster.write('secret/data/shared/refreshes', { data: { count } });
+      await machine.waitFor(() => machine.read('other/count') === count);
+    }
+  };
+  await cluster.write('secret/data/shared/refreshes', { data: { count: '0' } });
+  await machine.start({
+    app: { files, reload },
+    other: { files: { count: { from: 'secret/shared/refreshes', field: 'count' } } },
+  });
+  await machine.waitUntilReady('app', 'other');
+  await awaitRefreshes();
+  expect(machine.read('reloads')).toBe('reload\n');
+
+  machine.clockOffsetMs = 50 * 60_000;
+  await machine.start();
+  await machine.waitFor(() => machine.read('reloads') !== 'reload\n');
+  await awaitRefreshes();
+  expect(machine.read('reloads')).toBe('reload\nreload\n');
+});
+
+test('replaces an identity token between refreshes, and fails agent status with an expired one', async () => {
   await cluster.write('identity/oidc/role/short', { key: 'web', ttl: '3s' });
   const machine = await start('short', { jwt: { from: 'identity/oidc/token/short', field: 'token' } }, 3_600_000);
-  const first = machine.read('app/jwt');
-  await machine.waitFor(() => machine.read('app/jwt') !== first);
-  machine.clockOffsetMs = 3_000;
-  expect(machine.agent?.status().workloads).toMatchObject([{ isReady: false, files: [{ state: 'expired' }] }]);
+  const args = [join(repositoryRoot, 'packages/cli/src/main.ts'), 'agent', 'status', '--config', machine.configFile];
+  const readExitCode = async () => (await once(spawn(process.execPath, args, { stdio: 'ignore' }), 'exit'))[0];
+  const readFile = () => machine.agent?.status().workloads[0]?.files[0];
+  await cluster.write('identity/oidc/role/short', { key: 'web', ttl: '5m' });
+  await machine.waitFor(() => (readFile()?.expiresMs ?? 0) > Date.now() + 60_000);
+  expect(await readExitCode()).toBe(0);
+
+  await cluster.node.data('DELETE', 'identity/oidc/role/short');
+  machine.clockOffsetMs = 5 * 60_000;
+  expect([readFile()?.state, await readExitCode()]).toEqual(['expired', 2]);
 });
 
 test("gives a template the issuer's certificate", async () => {

@@ -10,6 +10,7 @@ import org.springframework.vault.client.*;
 import org.springframework.vault.core.*;
 import org.springframework.vault.core.VaultKeyValueOperationsSupport.KeyValueBackend;
 import org.springframework.vault.core.env.VaultPropertySource;
+import org.springframework.vault.core.lease.LeaseEndpoints;
 import org.springframework.vault.core.lease.SecretLeaseContainer;
 import org.springframework.vault.core.lease.event.AfterSecretLeaseRenewedEvent;
 import org.springframework.vault.support.*;
@@ -110,20 +111,34 @@ public class SpringVault {
     });
     check("database lease container", () -> {
       var container = new SecretLeaseContainer(vault);
-      var renewed = new CompletableFuture<String>();
-      container.setMinRenewal(Duration.ofSeconds(1));
-      container.setExpiryThreshold(Duration.ofSeconds(6));
-      container.addErrorListener((event, error) -> renewed.completeExceptionally(error));
-      container.addLeaseListener(event -> {
-        if (event instanceof AfterSecretLeaseRenewedEvent) renewed.complete(event.getLease().getLeaseId());
-      });
-      container.requestRenewableSecret("database/creds/short");
-      container.afterPropertiesSet();
-      container.start();
-      var lease = renewed.get(60, TimeUnit.SECONDS);
+      var lease = awaitRenewal(container);
       container.destroy();
       equal(vault.list("sys/leases/lookup/database/creds/short").stream().anyMatch(lease::endsWith), false);
     });
+    // Older versions use sys/renew by default. Only the default policy allows this token to renew.
+    if (System.getenv("SERVER").equals("lockstep")) check("database lease renewal at sys/renew", () -> {
+      var token = vault.opsForToken().create(VaultTokenRequest.builder().withPolicy("app").build()).getToken();
+      var container = new SecretLeaseContainer(connect(new TokenAuthentication(token)));
+      container.setLeaseEndpoints(LeaseEndpoints.Legacy);
+      awaitRenewal(container);
+      container.stop();
+      vault.opsForToken().revoke(token);
+    });
+  }
+
+  /** Leases a database account, and returns the lease's ID after its first renewal. */
+  static String awaitRenewal(SecretLeaseContainer container) throws Exception {
+    var renewed = new CompletableFuture<String>();
+    container.setMinRenewal(Duration.ofSeconds(1));
+    container.setExpiryThreshold(Duration.ofSeconds(6));
+    container.addErrorListener((event, error) -> renewed.completeExceptionally(error));
+    container.addLeaseListener(event -> {
+      if (event instanceof AfterSecretLeaseRenewedEvent) renewed.complete(event.getLease().getLeaseId());
+    });
+    container.requestRenewableSecret("database/creds/short");
+    container.afterPropertiesSet();
+    container.start();
+    return renewed.get(60, TimeUnit.SECONDS);
   }
 
   static void system() {

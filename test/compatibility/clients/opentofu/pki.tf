@@ -73,13 +73,20 @@ resource "vault_pki_secret_backend_crl_config" "app" {
   auto_rebuild = true
 }
 
+provider "vault" {
+  alias       = "retrying"
+  max_retries = 15
+}
+
 resource "vault_pki_secret_backend_config_cluster" "app" {
-  backend = vault_mount.issuing.path
+  backend = vault_pki_secret_backend_intermediate_set_signed.app.backend
   path    = "https://127.0.0.1/v1/tf-issuing"
 }
 
+# This is written before the cluster's path, which it needs. The provider retries a 500, but not a 400.
 resource "vault_pki_secret_backend_config_acme" "app" {
-  backend    = vault_pki_secret_backend_config_cluster.app.backend
+  provider   = vault.retrying
+  backend    = vault_mount.issuing.path
   enabled    = true
   eab_policy = "always-required"
 }
