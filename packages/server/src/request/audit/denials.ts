@@ -47,6 +47,8 @@ const denialWire = message({
 const denialPathBytesMax = 320;
 const policyBytesMax = 192;
 const nameBytesMax = 64;
+/** Room for two capabilities, `needsSudo`, and the path's tag, length and trailing slash. */
+const routeBytesMax = 22;
 /** Maximum length of the encrypted id that identifies a denied request. It leaves room for future fields. */
 export const denialIdLengthMax = 2048;
 
@@ -58,7 +60,11 @@ export class DenialIdCodec {
     this.#sealer = new ClientHeldValueEncryptor(sealController, 'denial');
   }
 
-  createId(denied: Denial): string {
+  /**
+   * The capabilities and the canonical path depend on the route, so their size would reveal whether a mount exists. The
+   * plaintext is therefore padded to a size that depends only on the caller and on the path that it sent.
+   */
+  createId(denied: Denial, requestPath: string): string {
     const bounded: Denial = {
       ...denied,
       displayName: fits([denied.displayName], nameBytesMax) ? denied.displayName : '',
@@ -67,13 +73,19 @@ export class DenialIdCodec {
       equivalentPath: fits([denied.path, denied.equivalentPath], denialPathBytesMax) ? denied.equivalentPath : '',
       broken: fits([denied.broken], nameBytesMax * 2) ? denied.broken : 'a parameter is not allowed',
     };
-    return this.#sealer.seal(denialWire.encode(bounded)).toString('base64url');
+    const encoded = denialWire.encode(bounded);
+    const callerBytes = denialWire.encode({ ...bounded, path: '', anyOf: [], needsSudo: false }).length;
+    const size = callerBytes + Math.min(Buffer.byteLength(requestPath), denialPathBytesMax) + routeBytesMax;
+    // No field's tag is zero, so leading zeros are unambiguous.
+    const padded = Buffer.concat([Buffer.alloc(Math.max(0, size - encoded.length)), encoded]);
+    return this.#sealer.seal(padded).toString('base64url');
   }
 
   /** Decrypts a denial id. Throws `invalid-input` if this cluster did not issue it. */
   open(id: string): Denial {
     try {
-      const opened = denialWire.decode(this.#sealer.open(Buffer.from(id.trim(), 'base64url')));
+      const padded = this.#sealer.open(Buffer.from(id.trim(), 'base64url'));
+      const opened = denialWire.decode(padded.subarray(padded.findIndex((byte) => byte !== 0)));
       return { ...opened, anyOf: opened.anyOf.map((name) => name as Capability) };
     } catch (cause) {
       if (cause instanceof LockstepError && cause.code === 'sealed') throw cause;

@@ -139,14 +139,17 @@ export class RequestAuditor {
   ): string {
     const caller = this.#callers.get(request)?.token;
     const { accessor = '', displayName = '', policies = [], namespace: tokenNamespace = '' } = caller ?? {};
-    return this.denials.createId({
-      ...refused,
-      accessor,
-      displayName,
-      policies,
-      tokenNamespace,
-      namespace: encodeNamespaceId(request.scope?.id ?? rootNamespace),
-    });
+    return this.denials.createId(
+      {
+        ...refused,
+        accessor,
+        displayName,
+        policies,
+        tokenNamespace,
+        namespace: encodeNamespaceId(request.scope?.id ?? rootNamespace),
+      },
+      request.path,
+    );
   }
 
   /** @param routed - The mount and route that the path matches. A built-in mount may be omitted. */
