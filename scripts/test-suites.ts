@@ -38,7 +38,8 @@ export function getTestLogFolder(file: string): string {
   return join(tmpdir(), 'lockstep-test-logs', relative(repositoryRoot, file));
 }
 
-function getSuiteName(file: string): string {
+/** Returns the suite of a test file, whose path is relative to the repository root. */
+export function getSuiteName(file: string): string {
   const [innermost] = Object.entries(suiteFolders)
     .flatMap(([suite, folders]) => folders.map((folder) => ({ suite, folder })))
     .filter(({ folder }) => file.startsWith(`${folder}/`))

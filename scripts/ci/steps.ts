@@ -264,6 +264,11 @@ export const defaultSuites: readonly string[] = rows.flatMap(({ tier, suites = {
   tier === 'quick' ? Object.keys(suites) : [],
 );
 
+/** Returns the name of the step that runs a Vitest suite. */
+export function findSuiteStep(suite: string): string | undefined {
+  return rows.find(({ suites = {} }) => suite in suites)?.name;
+}
+
 function listLongVariant(row: Row): readonly Row[] {
   if (row.longOptions === undefined) return [];
   return [{ test: row.name, ...row, name: `${row.name}-long`, tier: 'long', options: row.longOptions }];

@@ -269,6 +269,23 @@ raceEveryPair(
   { 'a poll': (node, body) => isAccepted(node, 'POST', 'auth/oidc/oidc/poll', { body }) },
 );
 
+/** Returns a token request with a new authorization code of the cluster's own provider. */
+async function authorizeApplication(): Promise<Body> {
+  const path = 'identity/oidc/client/wiki';
+  await write(path, { redirect_uris: redirectUri, assignments: 'allow_all' });
+  const { client_id, client_secret } = await cluster.first.data('GET', path);
+  const secret_id = await write('auth/approle/role/web/secret-id', {}, 'data.secret_id');
+  const token = await write('auth/approle/login', { role_id: 'web', secret_id }, 'auth.client_token');
+  const client = { client_id, redirect_uri: redirectUri };
+  const request = { token, body: { ...client, response_type: 'code', scope: 'openid' } };
+  const { body } = await send(cluster.first, 'POST', 'identity/oidc/provider/default/authorize', request);
+  return { ...client, client_secret, grant_type: 'authorization_code', code: body['code'] };
+}
+
+raceEveryPair("the OIDC provider's code", authorizeApplication, {
+  'a token request': (node, body) => isAccepted(node, 'POST', 'identity/oidc/provider/default/token', { body }),
+});
+
 async function getAcmeNonce(): Promise<string> {
   const url = new URL('/v1/pki/acme/new-nonce', cluster.nodes[0]!.http);
   const ca = readFileSync(cluster.caFile, 'utf8');

@@ -128,6 +128,19 @@ describe('reports', () => {
 });
 
 describe('removal and containment', () => {
+  test('a host reads no secret, and mints no SVID of another group', async () => {
+    await node.data('POST', 'sys/services/reports', { owner: 'shop', runs_on: { hosts: 'analytics' } });
+    const token = await (await HostMachine.enroll(node, 'curious')).logIn();
+    const mint = async (group: string, name: string): Promise<number> => {
+      const body = { audience: 'lockstep', workload: { name } };
+      return (await node.call('POST', `spiffe/role/hosts-${group}/mintjwt`, { token, body })).status;
+    };
+    expect([await mint('web', 'orders'), await mint('web', 'reports'), await mint('analytics', 'reports')]).toEqual([
+      200, 400, 403,
+    ]);
+    expect((await node.call('GET', 'secret/data/shop/orders', { token })).status).toBe(403);
+  });
+
   test('a removed host stays refused after its name has enrolled again, and is no incident', async () => {
     const old = await HostMachine.enroll(node, 'replaced');
     const hostToken = await old.logIn();
