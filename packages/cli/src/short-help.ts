@@ -16,7 +16,7 @@ Control access:
   contain    block a stolen host, token or person
 Operate a cluster:
   dev        run a local development cluster
-  server     run one node
+  config     write and check cluster files
   doctor     check for current and upcoming problems
   snapshot   back up and restore the cluster
 
