@@ -52,7 +52,7 @@ export interface Revocation extends Interval {
 
 type Send = <Data = unknown>(path: string, data?: object, options?: RequestOptions) => Promise<Response<Data>>;
 
-/** The clients' view of one run: how they reach the cluster, and what it has told them. */
+/** The clients' view of one run: how they reach the cluster, and the responses that they have received. */
 export class World {
   readonly cluster: SimulatedCluster;
   /** The namespace in which the workloads run, or undefined for the root namespace. */

@@ -413,17 +413,17 @@ describe('secrets that share the lookup of a mount', () => {
     await cluster.write('sys/mounts/hidden', { type: 'kv' });
     for (const name of ['a', 'b']) await cluster.write(`hidden/${name}`, { name });
     const reader = await cluster.createToken({ policies: [await cluster.createPolicy('hidden', ['hidden/*'])] });
-    const stranger = await cluster.createToken({ policies: ['default'] });
+    const outsider = await cluster.createToken({ policies: ['default'] });
     const removeId = (error: unknown): string => String(error).replace(/policy explain [\w-]+/, '');
-    const alone = removeId(await openShared(new MountLookups(), stranger, 'hidden/a'));
+    const alone = removeId(await openShared(new MountLookups(), outsider, 'hidden/a'));
     const mounts = new MountLookups();
-    const raced = await Promise.all([stranger, reader].map((token) => openShared(mounts, token, 'hidden/a')));
+    const raced = await Promise.all([outsider, reader].map((token) => openShared(mounts, token, 'hidden/a')));
     expect(raced[1]).toEqual({ name: 'a' });
 
     lookups.length = 0;
     const both = await Promise.all(['a', 'b'].map((name) => openShared(mounts, reader, `hidden/${name}`)));
     expect([both, lookups]).toEqual([[{ name: 'a' }, { name: 'b' }], ['hidden/a']]);
-    expect(removeId(await openShared(mounts, stranger, 'hidden/a'))).toBe(alone);
+    expect(removeId(await openShared(mounts, outsider, 'hidden/a'))).toBe(alone);
   });
 
   it('follow an upgrade to version 2, and tell apart mounts with a common prefix', async () => {

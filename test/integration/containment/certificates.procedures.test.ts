@@ -214,9 +214,9 @@ test('lists imported certificates for those who may use their mount', async () =
   await enableCa('imported');
   await root.ask('imported/import/certs', { certificates: [{ certificate: await sign(root, 'pki/sign/web') }] });
   await root.enroll('veteran');
-  await root.enroll('stranger', 'default');
-  for (const name of ['veteran', 'stranger']) await root.block(name);
-  expect([await listValid('veteran'), await listValid('stranger')]).toEqual([['imported-certificate'], []]);
+  await root.enroll('outsider', 'default');
+  for (const name of ['veteran', 'outsider']) await root.block(name);
+  expect([await listValid('veteran'), await listValid('outsider')]).toEqual([['imported-certificate'], []]);
   await root.ask('sys/mounts/imported', 'DELETE');
 });
 

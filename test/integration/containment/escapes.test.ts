@@ -199,14 +199,14 @@ describe("the cluster's own OIDC provider", () => {
   });
 
   test("lists an authorization after its ID token's expiry, because the application's session may last", async () => {
-    const thief = await root.enroll('visitor');
+    const thief = await root.enroll('guest');
     await thief.ask(`${provider}/authorize`, {
       client_id: 'own',
       redirect_uri,
       response_type: 'code',
       scope: 'openid',
     });
-    const { containment } = await root.contain('visitor');
+    const { containment } = await root.contain('guest');
     const items = await listItems(node.runtime, { ...containmentCodec.initial, key: `root/${containment.id}` });
     expect(items.filter((item) => isItemOpen(node.runtime, item, Infinity))).toMatchObject([{ kind: 'id-token' }]);
   });
@@ -292,7 +292,7 @@ describe('a second entity of one credential', () => {
       await logIn('first', 'sub', 'hider', admin);
       return admin;
     };
-    const [parent, stranger] = [await createTenant('parent'), await createTenant('stranger')];
+    const [parent, outsider] = [await createTenant('parent'), await createTenant('outsider')];
     await parent.ask('sys/namespaces/child', {});
     const child = parent.with({ namespace: 'parent/child/' });
     await enable('first', child);
@@ -303,7 +303,7 @@ describe('a second entity of one credential', () => {
     expect.soft(await preview).toMatchObject({ items: [{ path: expected[0] }] });
     await sweepUses();
     expect(listPaths((await parent.contain('first/hider')).review)).toEqual(expected);
-    expect(listPaths((await stranger.contain('first/hider')).review)).toEqual([]);
+    expect(listPaths((await outsider.contain('first/hider')).review)).toEqual([]);
   });
 
   test.for(['own', 'other'])('is listed although the %s mount was disabled and swept', async (which) => {

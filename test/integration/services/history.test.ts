@@ -37,8 +37,8 @@ test.for([toRoute('sys/policy/shop'), 'sys/service-health'])(
   '%s refuses a token with a use limit, and one of another tenant',
   async (path) => {
     const limited = await admin.createToken({ num_uses: 1 });
-    const stranger = (await root.createTenant(`other-${path.length}`)).in(admin.namespace);
-    const statuses = await Promise.all([admin, limited, stranger].map((one) => one.status('GET', path)));
+    const outsider = (await root.createTenant(`other-${path.length}`)).in(admin.namespace);
+    const statuses = await Promise.all([admin, limited, outsider].map((one) => one.status('GET', path)));
     expect(statuses).toEqual([200, 403, 403]);
   },
 );

@@ -175,8 +175,8 @@ test('only an owner skips the slots, and only a host of the service takes one', 
   await team.write('sys/services/shop-elsewhere', { owner: 'shop', runs_on: { hosts: 'other' } });
   const post = (session: Session, target: string, body: { now?: true }) =>
     node.call('POST', `${target}/rollout`, { token: session.token, body });
-  const [stranger, own] = [await createTeam(root, 'other', manageServices), await logInOnHost(a.session, 'web', name)];
-  for (const session of [a.session, own, stranger]) expect((await post(session, path, { now: true })).status).toBe(403);
+  const [outsider, own] = [await createTeam(root, 'other', manageServices), await logInOnHost(a.session, 'web', name)];
+  for (const session of [a.session, own, outsider]) expect((await post(session, path, { now: true })).status).toBe(403);
   expect([(await post(own, path, {})).status, (await post(team, path, {})).status]).toEqual([403, 400]);
   for (const other of ['sys/services/shop-elsewhere', 'sys/services/shop-missing']) {
     expect((await post(a.session, other, {})).text).toContain('is not that of a host on which the service');

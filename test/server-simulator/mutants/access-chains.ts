@@ -19,7 +19,7 @@ export const mutants: readonly ServerMutant[] = [
     name: 'graph-ignores-spellings',
     invariant: 'who-can/missing',
     workloads: ['access-chains'],
-    patches: [{ module: '/reports/request-rules.ts', from: 'yield spelled;', to: 'continue;' }],
+    patches: [{ module: '/reports/request-rules.ts', from: 'yield variant;', to: 'continue;' }],
   },
   {
     name: 'graph-omits-child-tokens-of-roles',

@@ -8,7 +8,7 @@ import { type FileSpec, type Mapping } from '@lockstep/service/delivery/file-spe
 import { parseServiceVariables } from '@lockstep/service/delivery/parse-variables';
 import { listPaths, listSuppliers } from '@lockstep/service/delivery/variables';
 import type { Requester, SpiffeSpec } from '../workload/options.ts';
-import { requireApplied } from '../workload/send-request.ts';
+import { fetchResponse } from '../workload/send-request.ts';
 import { deliveryBytesMax } from './limits.ts';
 
 /** The parts of `Service` in contract/service-reports.ts that a delivery uses. `delivery` is not checked yet. */
@@ -30,7 +30,7 @@ export const getLoginRole = (service: string): string => `service-${service}`;
 
 /** @throws {RequestError} */
 export async function readDefinition(client: Requester, service: string, signal: AbortSignal): Promise<Definition> {
-  const { data, etag } = await requireApplied(
+  const { data, etag } = await fetchResponse(
     client,
     { operation: 'read', path: getDefinitionPath(service) },
     { signal },

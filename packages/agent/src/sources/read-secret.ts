@@ -1,7 +1,7 @@
 import type { AppliedOutcome, Client, JsonObject, RefusedOutcome } from '@lockstep/client/client';
 import { RequestError } from '@lockstep/client/request-error';
 import { isTransientFailure } from '@lockstep/client/rotation/responses';
-import { requireApplied } from '../workload/send-request.ts';
+import { fetchResponse } from '../workload/send-request.ts';
 import { toAwsFields } from './aws-fields.ts';
 
 type Requester = Pick<Client, 'request'>;
@@ -115,7 +115,7 @@ export async function writeSource(
     throw refuse('this source takes no parameters, because a write would change it');
   // With the key, the server revokes the lease of an earlier attempt. It can refuse a repeated key for a secret without a lease.
   const options = /\/(creds|sts)\/[^/]+$/.test(path) ? { idempotencyKey } : {};
-  const response = await requireApplied(client, { operation: 'write', path, data }, options);
+  const response = await fetchResponse(client, { operation: 'write', path, data }, options);
   const fields = mountType === 'aws' ? toAwsFields(response.data) : response.data;
   return { fields, lease: response.lease, rotationDelayMs: undefined };
 }

@@ -8,13 +8,13 @@ interface Request {
   readonly data?: JsonObject;
 }
 
-/** Returns the data of a response. See {@link requireApplied}. */
+/** Returns the data of a response. See {@link fetchResponse}. */
 export async function sendRequest(client: Requester, request: Request, options: RequestOptions): Promise<JsonObject> {
-  return (await requireApplied(client, request, options)).data;
+  return (await fetchResponse(client, request, options)).data;
 }
 
 /** @throws {RequestError} For a denial, the message names the path and the required capability. */
-export async function requireApplied(
+export async function fetchResponse(
   client: Requester,
   { operation, path, data }: Request,
   options: RequestOptions,

@@ -72,8 +72,8 @@ function* iterateSpellings({ runtime }: ReportContext, access: Access, paths: Re
       if (!matchesPath(toLowerCase(pattern), (prefix + path).toLowerCase())) continue;
       const given = pattern.stem.split('/').map((segment) => (segment === '+' ? '' : segment));
       const segments = (prefix + path).split('/').map((one, at) => (given[at] ?? '') + one.slice(given[at]?.length));
-      const spelled = segments.join('/').slice(prefix.length);
-      if (spelled !== path && canonicalize(spelled) === path.toLowerCase()) yield spelled;
+      const variant = segments.join('/').slice(prefix.length);
+      if (variant !== path && canonicalize(variant) === path.toLowerCase()) yield variant;
     }
   }
 }
