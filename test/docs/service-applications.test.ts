@@ -147,12 +147,12 @@ test('PgBouncer serves a client with its own account, and follows a changed pass
   await expect(connect(password)).rejects.toThrow('authentication failed');
 });
 
-test('a removed host group loses its account, and the remaining group gets a new one', async () => {
+test('a removed host group loses its account, and the remaining group keeps its own', async () => {
   const logIn = (host: HostMachine): Promise<string> => runIn(host, 'mastodon', logInAs('$DB_USER', '$DB_PASS'));
   const accounts = [await logIn(web), await logIn(jobs)];
   await site.run("sed -i 's/web, jobs/web/' variables.yaml; lockstep apply -yes -f variables.yaml");
   await expect
-    .poll(() => site.postgresql.query('SELECT FROM pg_roles WHERE rolname IN ($1, $2)', accounts))
-    .toEqual([]);
-  await expect.poll(() => logIn(web)).toMatch(/^v-/);
+    .poll(() => site.postgresql.query('SELECT rolname FROM pg_roles WHERE rolname IN ($1, $2)', accounts))
+    .toEqual([{ rolname: accounts[0] }]);
+  expect(await logIn(web)).toBe(accounts[0]);
 });

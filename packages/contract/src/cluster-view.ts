@@ -49,8 +49,8 @@ export interface ClusterView {
   readonly isContained: (links: readonly Link[]) => boolean;
   /** Reports whether a login satisfies the current MFA enforcements of the call's namespace and its ancestors. */
   readonly satisfiesMfa: (login: EarlierLogin) => boolean;
-  /** Returns the links that an SVID inherits from the service which has its ID. Any other ID has none. */
-  readonly listServiceLinks: (spiffeId: string) => readonly Link[];
+  /** Returns the links that an SVID of `role` inherits from the service which has its ID. Any other ID has none. */
+  readonly listServiceLinks: (spiffeId: string, role: string) => readonly Link[];
   /** Returns the services that use a KV secret, if any. `path` is as in a definition, such as `secret/shop/orders`. */
   readonly findSecretConsumers: (path: string) => SecretConsumers | undefined;
   /** Reports whether the call's namespace has a child namespace with this name, ignoring case. */

@@ -9,7 +9,7 @@ import type { Link } from '@lockstep/contract/provenance.generated';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import type { ServiceDelivery } from '@lockstep/contract/service-reports';
 import { nameReservationMs } from '@lockstep/service/limits';
-import { getServiceIdPath, namePattern } from '@lockstep/service/names';
+import { getHostGroupRoleName, getServiceIdPath, namePattern } from '@lockstep/service/names';
 import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
 import type { ServiceRecord } from '../apply/services/facts.generated.ts';
 import { readServiceRecord } from '../apply/services/records.ts';
@@ -25,12 +25,20 @@ export const placeItemPrefix = 'place/';
 export const suspendedPlace = '-';
 export const getPlaceItemId = (id: NamespaceId, { name }: ServiceRecord): string => `${placeItemPrefix}${id}/${name}`;
 
-/** Returns the principal that a service's deletion or move retires. The name of every other login has a slash. */
-export const deriveServicePrincipal = (namespace: NamespaceId, name: string): string =>
-  derivePrincipal(namespace, 'login', name);
+/**
+ * Returns the principal that a service's deletion or move retires, or with `group`, the removal of that host group. The name of
+ * every other login has a slash.
+ */
+export const deriveServicePrincipal = (namespace: NamespaceId, name: string, group?: string): string =>
+  derivePrincipal(namespace, 'login', group === undefined ? name : `${name}@${group}`);
 
-export function findServiceRetirement(runtime: Reader, namespace: NamespaceId, name: string): Block | undefined {
-  return findRetirement(runtime.state(clusterMounts.token), deriveServicePrincipal(namespace, name));
+export function findServiceRetirement(
+  runtime: Reader,
+  namespace: NamespaceId,
+  name: string,
+  group?: string,
+): Block | undefined {
+  return findRetirement(runtime.state(clusterMounts.token), deriveServicePrincipal(namespace, name, group));
 }
 
 /** Reports whether a service was deleted or moved within `nameReservationMs`. */
@@ -39,16 +47,18 @@ export function isNameReserved(runtime: Reader, namespace: NamespaceId, name: st
   return block !== undefined && logTimeMs < block.blockedMs + nameReservationMs;
 }
 
-/**
- * Returns the links that a new credential of a service inherits. The link to the service has the earliest time that its
- * block allows. The current time could be later than a retirement that has not committed yet.
- */
+/** Returns the links that a new credential of a service inherits. */
 export function listServiceLinks(runtime: Reader, namespace: NamespaceId, service: ServiceRecord): readonly Link[] {
-  const { releasedMs = 0 } = findServiceRetirement(runtime, namespace, service.name) ?? {};
-  return [
-    ...listPlaceLinks(runtime, namespace, service),
-    createLink(deriveServicePrincipal(namespace, service.name), releasedMs),
-  ];
+  return [...listPlaceLinks(runtime, namespace, service), createServiceLink(runtime, namespace, service.name)];
+}
+
+/**
+ * Returns a link to a service, or to the service in one host group. It has the earliest time that its block allows. The current
+ * time could be later than a retirement that has not committed yet.
+ */
+export function createServiceLink(runtime: Reader, namespace: NamespaceId, name: string, group?: string): Link {
+  const { releasedMs = 0 } = findServiceRetirement(runtime, namespace, name, group) ?? {};
+  return createLink(deriveServicePrincipal(namespace, name, group), releasedMs);
 }
 
 /**
@@ -64,14 +74,24 @@ function listPlaceLinks(runtime: Reader, namespace: NamespaceId, service: Servic
   }));
 }
 
-/** Like {@link listServiceLinks}, for the service that has a SPIFFE ID. Any other ID has none. */
-export function listSpiffeIdLinks(runtime: Reader, namespace: NamespaceId, spiffeId: string): readonly Link[] {
+/** Like {@link listServiceLinks}, for the service that has a SPIFFE ID. Any other ID has none. The `role` of a host group adds its link. */
+export function listSpiffeIdLinks(
+  runtime: Reader,
+  namespace: NamespaceId,
+  spiffeId: string,
+  role: string,
+): readonly Link[] {
   const name = spiffeId.slice(spiffeId.lastIndexOf('/') + 1);
   if (!spiffeId.endsWith(getServiceIdPath(name)) || !namePattern.test(name)) return [];
   const service = findService(runtime, namespace, name);
   if (service === undefined) return [];
   const { spiffe }: ServiceDelivery = JSON.parse(service.deliveryJson);
-  return spiffe?.id === spiffeId ? listServiceLinks(runtime, namespace, service) : [];
+  if (spiffe?.id !== spiffeId) return [];
+  const prefix = getHostGroupRoleName('');
+  const grouped = role.startsWith(prefix)
+    ? [createServiceLink(runtime, namespace, name, role.slice(prefix.length))]
+    : [];
+  return [...listServiceLinks(runtime, namespace, service), ...grouped];
 }
 
 /** Unwraps the links of each place that its service has left, or that no owner record covers and nobody has confirmed. */

@@ -63,7 +63,10 @@ export async function writeService(
       'failed-precondition',
     );
   if (before === undefined) expectBelow(call.state, serviceCountKey, servicesPerNamespaceMax);
-  if (before === undefined) requireRoomToRetire(runtime, call, { kind: 'owner', name: definition.owner });
+  const [groups, oldGroups] = [listPlaceGroups(definition.runs_on), listPlaceGroups(before?.definition.runs_on)];
+  // Each group can need a retirement of its own.
+  if (before === undefined || (groups.length > 1 && groups.some((group) => !oldGroups.includes(group))))
+    requireRoomToRetire(runtime, call, { kind: 'owner', name: definition.owner });
   const expansion = await expandIfAllowed(requests, service);
   const derived = await writeObjects(requests, { ...service, ...expansion }, before);
   await updateHostGroups(requests, service, expansion, before);
@@ -86,7 +89,7 @@ export async function writeService(
   const isUnchanged =
     before !== undefined && serviceRecordCodec.encode(before).equals(serviceRecordCodec.encode(record));
   if (isUnchanged && parentFacts.length === 0) return { reply };
-  const revocations = hasMoved ? [buildRevocation(runtime, call, before)] : [];
+  const revocations = hasMoved ? listMoveRevocations(runtime, call, before, groups) : [];
   return {
     facts: [{ type: 'serviceWritten', ...record }],
     parentFacts: [...parentFacts, ...revocations],
@@ -270,8 +273,26 @@ function buildRecord(
 const buildReply = ({ warnings }: NestedRequests, data: JsonObject): Decision<ServiceFact>['reply'] =>
   warnings.length === 0 ? { data } : { data, warnings };
 
-function buildRevocation(runtime: Runtime, call: Call, { name, createdMs, definition }: StoredService): FactRecord {
-  const principal = deriveServicePrincipal(call.namespace.id, name);
+/** The host groups that remain keep their credentials. */
+function listMoveRevocations(
+  runtime: Runtime,
+  call: Call,
+  before: StoredService,
+  groups: readonly string[],
+): readonly FactRecord[] {
+  const oldGroups = listPlaceGroups(before.definition.runs_on);
+  const removed = oldGroups.filter((group) => !groups.includes(group));
+  if (removed.length === oldGroups.length) return [buildRevocation(runtime, call, before)];
+  return removed.map((group) => buildRevocation(runtime, call, before, group));
+}
+
+function buildRevocation(
+  runtime: Runtime,
+  call: Call,
+  { name, createdMs, definition }: StoredService,
+  group?: string,
+): FactRecord {
+  const principal = deriveServicePrincipal(call.namespace.id, name, group);
   const team = { kind: 'owner', name: definition.owner } as const;
   return buildRetirement(runtime, call, { principal, team, createdMs, allowsLaterLinks: true });
 }

@@ -20,6 +20,7 @@ import { readIdentity } from '../authenticate.ts';
 import type { StateReader } from '../runtime-interfaces.ts';
 import { getCallScope } from '../scope.ts';
 import {
+  createServiceLink,
   deriveServicePrincipal,
   findServiceRetirement,
   isNameReserved,
@@ -62,16 +63,24 @@ export function confineServiceLogin(
   if (service === undefined) return { grant, subjectFacts: [] };
   const { runs_on: place }: ServiceDefinition = JSON.parse(service.definitionJson);
   if (!('hosts' in place)) return replaceAlias(runtime, call, grant, service.name);
+  const [{ namespace }, groups] = [call.mount, listPlaceGroups(place)];
   // A restore can undo a move, and no block refuses the SVIDs of the place that the service then leaves.
-  const hasMoved = findServiceRetirement(runtime, call.mount.namespace, service.name) !== undefined;
+  const hasMoved = [undefined, ...groups].some(
+    (one) => findServiceRetirement(runtime, namespace, service.name, one) !== undefined,
+  );
   const aliases = listMinterAliases(runtime, call, grant);
-  const prefixes = listPlaceGroups(place).map((group) => formatMetadataAlias(getHostGroupRoleName(group), ''));
-  const isFromPlace = aliases.some((name) => prefixes.some((prefix) => name.startsWith(prefix)));
+  // A host can also mint with another role than its group's, and that SVID lacks the link.
+  const groupLinks = groups.flatMap((group) => {
+    const prefix = formatMetadataAlias(getHostGroupRoleName(group), '');
+    return aliases.some((name) => name.startsWith(prefix))
+      ? createServiceLink(runtime, namespace, service.name, group)
+      : [];
+  });
   // A restore that undoes the addition of a group leaves no retirement.
   const isFromHost = aliases.some((name) => name.startsWith(getHostGroupRoleName('')));
-  if (!isFromPlace && (hasMoved || isFromHost || isFromPredecessor(call, presented, service)))
+  if (groupLinks.length === 0 && (hasMoved || isFromHost || isFromPredecessor(call, presented, service)))
     refuse('the service has moved, and no host of its current group minted the SVID');
-  return { grant, subjectFacts: [] };
+  return { grant: { ...grant, provenance: prependLinks(groupLinks, grant.provenance) }, subjectFacts: [] };
 }
 
 /** Reports whether an SVID was minted for an earlier service of this name. One that a restore or promotion lost has no retirement. */
