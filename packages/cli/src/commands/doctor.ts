@@ -42,6 +42,7 @@ export function buildDoctorCommand(connect: SessionFactory): Command {
           ? undefined
           : () => requestCorrection('rewind', { ...self.opts<DoctorOptions>(), dryRun: true }, terminal);
       const findings = [...(await checkCluster(api, addresses, readLocalTime)), ...localFindings];
+      findings.sort((a, b) => Number(b.level === 'problem') - Number(a.level === 'problem'));
       terminal.print(
         format === 'json' ? formatJson(findings.map((item) => ({ ...item }))) : findings.map(formatFinding).join(''),
       );

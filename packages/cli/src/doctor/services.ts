@@ -6,7 +6,7 @@ import { CliError } from '../failure.ts';
 import { formatPrintable } from '../output.ts';
 import { readServiceHealth, summarizeHealth } from '../services/health.ts';
 import { listHosts, listServices } from '../services/requests.ts';
-import { createOkFinding, createWarningFinding, type DoctorFinding } from './finding.ts';
+import { createOkFinding, createProblemFinding, createWarningFinding, type DoctorFinding } from './finding.ts';
 
 /** One change of a group or a role can affect hundreds of services. */
 const reportedServicesMax = 10;
@@ -55,7 +55,6 @@ async function checkHosts(api: ApiClient): Promise<readonly DoctorFinding[]> {
   });
 }
 
-/** A team's broken service is only a warning, because scripts take a problem as a reason to stop work on the cluster. */
 function diagnoseHealth(health: ServiceHealth): readonly DoctorFinding[] {
   const { total, counts, services, truncated } = health;
   const fix = 'lockstep service check, in each namespace';
@@ -65,12 +64,12 @@ function diagnoseHealth(health: ServiceHealth): readonly DoctorFinding[] {
   if (counts.ok === total) return total === 0 ? rest : [createOkFinding(summarizeHealth(health)), ...rest];
   const findings = services
     .filter(({ result }) => result !== 'ok')
-    .map(({ namespace, name, message }) =>
-      createWarningFinding(
+    .map(({ namespace, name, result, message }) =>
+      (result === 'failed' ? createProblemFinding : createWarningFinding)(
         formatPrintable(`service ${namespace}${name}, ${message}`),
         formatPrintable(`lockstep service check ${namespace && `--namespace=${namespace} `}${name}`),
       ),
     );
-  const shortened = findings.length < total - counts.ok ? `; only the worst ${findings.length} follow` : '';
+  const shortened = findings.length < total - counts.ok ? `; only the worst ${findings.length} are listed` : '';
   return [createWarningFinding(summarizeHealth(health) + shortened, fix), ...findings, ...rest];
 }

@@ -156,11 +156,15 @@ test('doctor reports an edited object, a lost need and a narrowed PKI role', asy
     expect.stringContaining('shop-api, place web-2'),
   ];
   expect(await listFindings()).toEqual([failed, warned]);
+  expect(await lockstep('doctor', root)).toMatchObject({
+    code: 2,
+    out: expect.stringMatching(/^problem +service shop-host/),
+  });
   await root.write('auth/jwt/role/service-other', { role_type: 'jwt', token_policies: ['shop'] });
   await root.write('sys/policies/acl/shop', { policy: policy + rule('secret/data/shop/mail', 'deny') });
   await root.send('PATCH', 'pki/roles/web', { allowed_domains: ['example.net'] });
   expect(await listFindings()).toEqual([
-    expect.stringMatching(/^warning +service other, derived auth.jwt.role.service-other: .*token_policies/),
+    expect.stringMatching(/^problem +service other, derived auth.jwt.role.service-other: .*token_policies/),
     failed,
     warned,
     expect.stringMatching(/^warning +service shop-mail, owner shop: .*secret.*shop.mail/),
