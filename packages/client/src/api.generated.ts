@@ -3194,7 +3194,7 @@ export interface EnrolledHost {
   /** invited, enrolled, silent, contained, revoked or disabled. */
   readonly state: string;
   readonly agent_version: string;
-  /** In RFC 3339 format, and exact to 5 minutes. */
+  /** In RFC 3339 format, and exact to a minute. */
   readonly last_contact_time?: string;
   readonly services: readonly HostServiceReport[];
 }
@@ -3208,8 +3208,8 @@ export interface HostServiceReport {
   /** The ID of the revision that the agent delivers, if it takes part in rollouts. */
   readonly revision: string;
   /**
-   * The KV versions in use after a failed delivery, as `VERSION:PATH`. An unknown version is 0, and `*` stands for all
-   * secrets.
+   * The KV versions that the program has last received, as `VERSION:WRITTEN_MS:PATH`. `*` means that the report had no
+   * room for them.
    */
   readonly retained: readonly string[];
 }

@@ -125,12 +125,12 @@ export interface ManagedLogin {
 }
 
 export interface SecretCatalog {
-  /** Lists the retained versions of a secret, oldest first. */
+  /** Lists the retained versions of a secret, oldest first. `deletionMs` is 0 without a past or scheduled deletion. */
   readonly listVersions: (
     state: ReadableState,
     name: string,
     nowMs: number,
-  ) => readonly Omit<SecretSummary, 'author'>[];
+  ) => readonly (Omit<SecretSummary, 'author'> & { readonly deletionMs: number })[];
   /** Returns the current name of a secret that may have moved. */
   readonly followMoves: (state: ReadableState, name: string) => string;
   readonly findSummary: (state: ReadableState, name: string, nowMs: number) => SecretSummary | undefined;

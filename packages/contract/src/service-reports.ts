@@ -232,13 +232,13 @@ export type EnrolledHost = {
   readonly group: string;
   readonly entity_id: string;
   /**
-   * A `silent` host has not reported for 12 minutes, and none of its services counts as ready. A `revoked` host has lost its
+   * A `silent` host has not reported for 3 minutes, and none of its services counts as ready. A `revoked` host has lost its
    * secret ID. It must be removed and invited again. A `disabled` host has a disabled entity. Someone has logged in with the
    * invitation of an `unreported` host, but has not completed the enrollment. That login ends with the invitation.
    */
   readonly state: 'invited' | 'unreported' | 'enrolled' | 'silent' | 'contained' | 'revoked' | 'disabled';
   readonly agent_version: string;
-  /** Exact to 5 minutes. */
+  /** Exact to a minute. */
   readonly last_contact_time: string | null;
   readonly services: readonly HostServiceReport[];
 };
@@ -266,7 +266,7 @@ export type HostServiceReport = {
   readonly ready: boolean;
   /** The ID of the revision that the agent delivers, if it takes part in rollouts. */
   readonly revision?: string | undefined;
-  /** The KV versions in use after a failed delivery or a stop, as `VERSION:PATH`. An unknown version is 0, and `*` stands for all secrets. */
+  /** The KV versions that the program has last received, as `VERSION:WRITTEN_MS:PATH`. `*` means that the report had no room for them. */
   readonly retained?: readonly string[] | undefined;
   /** The agent's last error, or empty. */
   readonly error: string;

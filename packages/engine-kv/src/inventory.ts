@@ -4,7 +4,7 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { metadataPrefix } from './keys.ts';
 import { listReadBatchSize } from './limits.ts';
 import { isDeletedOrDestroyed, readMetadata } from './records.ts';
-import type { EngineInventory, RouteDeclaration, SecretSummary } from '@lockstep/contract/inventory';
+import type { EngineInventory, RouteDeclaration, SecretCatalog, SecretSummary } from '@lockstep/contract/inventory';
 import { fingerprintValues, hasOnlyNewValues, isRetained, toCopyRevision } from './value-fingerprint.ts';
 import { iterateCopies, iterateSources, readLineage, followMoves } from './lineage.ts';
 
@@ -45,12 +45,13 @@ export function findSecretSummary(state: ReadableState, name: string, nowMs: num
   };
 }
 
-function listVersions(state: ReadableState, name: string, nowMs: number): readonly Omit<SecretSummary, 'author'>[] {
+function listVersions(state: ReadableState, name: string, nowMs: number): ReturnType<SecretCatalog['listVersions']> {
   const { createdMs = 0, versions = [] } = readMetadata(state, name) ?? {};
   return versions.map((one) => ({
     createdMs,
     version: one.version,
     writtenMs: one.createdMs,
+    deletionMs: one.deletionMs,
     isReadable: !isDeletedOrDestroyed(one, nowMs),
   }));
 }

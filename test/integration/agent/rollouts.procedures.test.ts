@@ -190,15 +190,23 @@ it.each([
   expect(await listOpen()).toEqual([]);
 });
 
-it('reports an unknown version if a reload fails for a secret that was created again', async () => {
-  await put('again', { key: 'one' });
-  await declare('again');
-  await startHosts('again', 1, { services: { again: { reload } } });
-  await node.call('DELETE', 'secret/metadata/shop/again');
-  await put('again', { key: 'bad' });
-  const readReport = async () => (await findHost(node, 'again-0'))?.services[0];
-  await waitUntil(async () => (await readReport())?.error.startsWith('reload') === true);
-  expect((await readReport())?.retained).toEqual(['0:secret/shop/again']);
+it.each(['data', 'metadata'])('stops a bad value at one host after a deletion of the %s', async (name) => {
+  const { created_time: time } = await put(name, { key: 'one' });
+  await declare(name);
+  const machines = await startHosts(name, 2);
+  const listReported = () =>
+    Promise.all([0, 1].map(async (index) => (await findHost(node, `${name}-${index}`))?.services[0]?.retained));
+  const first = [`1:${Date.parse(time as string)}:secret/shop/${name}`];
+  expect(await listReported()).toEqual([first, first]);
+  await node.call('DELETE', `secret/${name}/shop/${name}`);
+  await put(name, { key: 'bad' });
+  await waitForHalt(name);
+  expect(listKeys(machines)).toEqual(['one', 'one']);
+  expect(machines.filter((one) => one.read('loaded').includes('=bad'))).toHaveLength(1);
+  expect(await listReported()).toEqual([first, first]);
+  await put(name, { key: 'three' });
+  await expect.poll(() => readRollout(name)).toMatchObject({ state: 'complete' });
+  expect(listKeys(machines)).toEqual(['three', 'three']);
 });
 
 it('keeps an earlier definition without its removed peers, until its account cannot be replaced', async () => {

@@ -380,12 +380,12 @@ test('a check reports a host that has stopped reporting, and then an expired CA'
   const admin = root.in(shop.admin.namespace);
   node.advance(5 * 60_000);
   await report(shop.host, [{}]);
-  node.advance(11 * 60_000);
+  node.advance(2 * 60_000);
   expect((await readCheck(admin)).steps).toContainEqual(
-    expect.objectContaining({ result: 'ok', message: 'named by the agent on web-1, as of 11m ago' }),
+    expect.objectContaining({ result: 'ok', message: 'named by the agent on web-1, as of 2m ago' }),
   );
   node.advance(60_000);
-  expect(await listProblems(admin)).toEqual(['failed place web: no report for 12m: web-1']);
+  expect(await listProblems(admin)).toEqual(['failed place web: no report for 3m: web-1']);
   expect((await readStatus(admin)).instances).toMatchObject([{ state: 'silent', report: { ready: false } }]);
   node.advance(721 * 3_600_000);
   expect(await listProblems(admin)).toContainEqual(expect.stringMatching(/^failed certificate .*expired/));

@@ -2,7 +2,7 @@ import type { ServiceHealth } from '@lockstep/contract/service-reports';
 import { afterAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
-import { enrollHost, report } from './diagnosis.fixture.ts';
+import { enrollHost, readStatus, report } from './diagnosis.fixture.ts';
 import { createShopTenant, job, rule } from './team.fixture.ts';
 
 const node = await startTestNode();
@@ -72,6 +72,17 @@ test("follows each service's own report, and fails once the host is silent", asy
   expect(await list(hosted)).toEqual(['b failed', 'a ok']);
   await report(host, [{ name: 'a' }, { name: 'b' }]);
   expect(await list(hosted)).toEqual(['a ok', 'b ok']);
-  node.advance(13 * 60_000);
+  node.advance(6 * 60_000);
   expect(await list(hosted, 'offset=1')).toEqual(['b failed']);
+});
+
+test('a silent host is not ready after an outage, and fails its service only once it could have reported', async () => {
+  const hosted = root.in('hosted');
+  await node.stop();
+  node.advance(10 * 60_000);
+  await node.start();
+  await expect.poll(() => list(hosted)).toEqual(['a warning', 'b warning']);
+  expect((await readStatus(hosted, 'a')).instances).toMatchObject([{ report: { ready: false } }]);
+  node.advance(60_000);
+  expect(await list(hosted)).toEqual(['a failed', 'b failed']);
 });

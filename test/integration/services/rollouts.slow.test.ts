@@ -72,7 +72,13 @@ async function startService(settings: object = {}) {
     await put('two');
     expect([await a.ask(), await a.fail(), await a.ask(), await b.ask()]).toEqual(['try 2', 'run 1', 'run 1', 'run 1']);
   };
-  return { name, path, secret, put, declare, read, halt, a, b, c, d };
+  /** Returns the `retained` of a host that has the latest version. */
+  const listLatest = async (): Promise<readonly string[]> => {
+    const metadata = await root.read('data.metadata', `secret/data/${secret}`);
+    const { version, created_time: time } = metadata as { version: number; created_time: string };
+    return [`${version}:${Date.parse(time)}:secret/${secret}`];
+  };
+  return { name, path, secret, put, declare, read, halt, listLatest, a, b, c, d };
 }
 
 test.each([
@@ -155,7 +161,7 @@ test('a secret or service that is created again does not continue the rollout', 
   await halt();
   await root.call('DELETE', `secret/metadata/${secret}`);
   await put('one').then(() => put('two'));
-  expect(await b.ask()).toBe('run 2');
+  expect([await b.ask(), await b.ask()]).toEqual(['run 0', 'try 2']);
   await put('three');
   await team.call('DELETE', path);
   await declare();
@@ -204,7 +210,7 @@ test('a containment stays open while a host runs an exposed version, even after 
 });
 
 test('a containment lists a later copy of an exposed secret while a rollout retains it', async () => {
-  const { name, path, secret, put, declare, a, d } = await startService();
+  const { name, path, secret, put, declare, a, b, c, d } = await startService();
   const operator = new Client({ node });
   await (await logInOnHost(d.session, 'web', name)).read('data', `secret/data/${secret}`);
   await operator.contain(d.name);
@@ -217,7 +223,7 @@ test('a containment lists a later copy of an exposed secret while a rollout reta
   expect(listPaths((await operator.readStatus(d.name)).replace)).toEqual(['secret/data/shop/copy']);
   await root.write('secret/destroy/shop/copy', { versions: [1] });
   expect(listPaths((await operator.readStatus(d.name)).replace)).toEqual(['secret/data/shop/copy']);
-  await a.ask();
+  for (const host of [a, b, c]) await host.ask();
   expect(listPaths((await operator.readStatus(d.name)).replace)).toEqual([]);
 });
 
@@ -239,14 +245,14 @@ async function exposeSecret() {
 }
 
 test('a reported version stays exposed if its number is unknown or reused', async () => {
-  const { name, secret, put, isOpen, dismiss, a } = await exposeSecret();
+  const { name, secret, put, listLatest, isOpen, dismiss, a } = await exposeSecret();
+  const retained = await listLatest();
   await dismiss();
   await report(a.session, [{ name, retained: ['*'] }]);
   await root.send('DELETE', `secret/metadata/${secret}`);
   expect.soft(await isOpen()).toBe(true);
-  await report(a.session, [{ name, retained: [`1:secret/${secret}`] }]);
-  node.advance(1_000);
   await put('two');
+  await report(a.session, [{ name, retained }]);
   expect.soft(await isOpen()).toBe(true);
   expect(JSON.stringify(await readCheck(team, name))).toContain('may keep earlier versions');
 });
@@ -256,22 +262,104 @@ test("a dismissal overrides a reported version of a path that the host's service
   await put('two');
   await report(a.session, [{ name: 'other', retained: ['*'] }]);
   expect(await isOpen()).toBe(false);
-  await report(a.session, [{ name: 'other', retained: [`1:secret/${secret}`] }]);
+  await report(a.session, [{ name: 'other', retained: [`1:1:secret/${secret}`] }]);
   expect(await isOpen()).toBe(true);
   await dismiss();
   expect(await isOpen()).toBe(false);
 });
 
-test('a silent host without a reported version has that of its last contact', async () => {
+test('a host without a reported version may have received that of its last contact', async () => {
   const { name, put, isOpen, a, b } = await exposeSecret();
   await report(a.session, [{ name }]);
   node.advance(1_000);
   await put('two');
   await report(b.session, [{ name }]);
-  node.advance(12 * 60_000);
   expect(await isOpen()).toBe(true);
   await root.write('sys/hosts/groups/web/remove', { name: a.name });
   expect(await isOpen()).toBe(false);
+});
+
+test('a containment lists the last confirmed version of a host at once, also after its path is dropped', async () => {
+  const { name, put, declare, listLatest, isOpen, a } = await exposeSecret();
+  await report(a.session, [{ name, retained: await listLatest() }]);
+  await put('two');
+  expect.soft(await isOpen()).toBe(true);
+  await declare({ env: {} });
+  expect.soft(await isOpen()).toBe(true);
+  await root.write('sys/remount', { from: 'secret', to: 'moved' });
+  expect.soft(await isOpen()).toBe(true);
+  await expect.poll(() => root.status('POST', 'sys/remount', { from: 'moved', to: 'secret' })).toBe(200);
+  await report(a.session, [{ name, version: 2, retained: [] }]);
+  expect(await isOpen()).toBe(false);
+});
+
+test('a stopped host with a later version does not reopen a dismissed item once that version is gone', async () => {
+  const { name, secret, put, listLatest, isOpen, dismiss, a } = await exposeSecret();
+  await dismiss();
+  await put('two');
+  await report(a.session, [{ name, ready: false, error: 'the agent has stopped', retained: await listLatest() }]);
+  await root.write(`secret/metadata/${secret}`, { max_versions: 1 });
+  await put('three');
+  node.advance(3 * 60_000);
+  expect(await isOpen()).toBe(false);
+});
+
+test('a host is not updated until its program has the versions of the revision', async () => {
+  const { name, path, put, read, listLatest, a } = await startService();
+  const retained = await listLatest();
+  await put('two');
+  await team.write(`${path}/rollout`, { now: true });
+  const revision = (await read()).newest.id;
+  await report(a.session, [{ name, revision, retained }]);
+  expect((await read()).updated).toEqual([]);
+  await report(a.session, [{ name, revision, retained: await listLatest() }]);
+  expect((await read()).updated).toEqual([a.name]);
+});
+
+test.each([
+  ['data', true, 2],
+  ['data', false, 2],
+  ['metadata', true, 1],
+  ['metadata', false, 1],
+])('one host tries a write that follows a deletion of the %s (noticed: %s)', async (kind, isNoticed, version) => {
+  const { secret, put, a, b, c } = await startService();
+  await root.send('DELETE', `secret/${kind}/${secret}`);
+  if (isNoticed) await c.ask();
+  await put('bad');
+  expect([await a.ask(), await a.ask(), await b.ask()]).toEqual(['run 0', `try ${version}`, 'run 0']);
+  expect([await a.fail(), await a.ask(), await c.ask()]).toEqual(['run 0', 'run 0', 'run 0']);
+  expect(await c.restart()).toBe(`run ${version}`);
+});
+
+test('the first version of a missing secret needs no trial', async () => {
+  const { a, b } = await startService({ env: { A: 'secret/shop/late' } });
+  await root.write('secret/data/shop/late', { data: { key: 'one' } });
+  expect([await a.ask(), await b.ask()]).toEqual(['run 1', 'run 1']);
+});
+
+test('silent hosts add no slots, and do not make one passed host a majority', async () => {
+  const { name, put, a, b, c } = await startService({ rollout: { max_parallel: '50%' } });
+  node.advance(3 * 60_000);
+  await put('two');
+  expect((await readStatus(team, name)).instances.filter((one) => one.report?.ready)).toEqual([]);
+  await a.ask().then(a.pass);
+  expect([await b.ask(), await c.ask()]).toEqual(['try 2', 'run 1']);
+  expect([await b.fail(), await c.restart()]).toEqual(['run 1', 'run 1']);
+});
+
+test('removing a host group revokes only its own tokens and SVIDs, even if it is added again', async () => {
+  const { name, secret, declare, a } = await startService({ runs_on: { hosts: ['web', 'jobs'] } });
+  const { session } = await startHost(name, `${name}-job`, 'jobs');
+  const mint = { audience: 'lockstep', workload: { name } };
+  const jwt = await session.writeFor('data.token', 'spiffe/role/hosts-jobs/mintjwt', mint);
+  const tokens = [await logInOnHost(a.session, 'web', name), await logInOnHost(session, 'jobs', name)];
+  const readAll = () => Promise.all(tokens.map((one) => one.status('GET', `secret/data/${secret}`)));
+  await declare({ runs_on: { hosts: 'web' } });
+  expect(await readAll()).toEqual([200, 403]);
+  await declare();
+  tokens.push(await logInOnHost(session, 'jobs', name));
+  expect(await readAll()).toEqual([200, 403, 200]);
+  await expect(root.as('').write('auth/spiffe/login', { role: `service-${name}`, jwt })).rejects.toThrow('denied');
 });
 
 test('a containment names the stopped host that reopens it, and ignores an unrelated one', async () => {
@@ -279,7 +367,7 @@ test('a containment names the stopped host that reopens it, and ignores an unrel
   const operator = new Client({ node });
   const stopped = { name, ready: false, error: 'the agent has stopped' };
   await root.write('secret/data/shop/unrelated', { data: { key: 'one' } });
-  await report(b.session, [{ ...stopped, name: 'other', retained: ['1:secret/shop/unrelated'] }]);
+  await report(b.session, [{ ...stopped, name: 'other', retained: ['1:1:secret/shop/unrelated'] }]);
   await root.write('secret/data/shop/unrelated', { data: { key: 'two' } });
   for (const { session } of [a, c, d]) await report(session, []);
   await root.write(`${path}/rollout`, { now: true });
@@ -289,7 +377,7 @@ test('a containment names the stopped host that reopens it, and ignores an unrel
   const { id } = (await operator.contain(leaked.token)).containment;
   await put('two');
   expect(await operator.readStatus(id)).toMatchObject({ is_resolved: true });
-  await report(a.session, [{ ...stopped, retained: [`1:secret/${secret}`] }]);
+  await report(a.session, [{ ...stopped, retained: [`1:1:secret/${secret}`] }]);
   await team.call('DELETE', path);
   const { replace } = await operator.readStatus(id);
   expect.soft(replace.items).toMatchObject([{ action: expect.stringContaining(`on ${a.name}.`) }]);
@@ -312,7 +400,7 @@ test('the deletion of one secret does not deliver the halted change of another',
   await root.write('secret/delete/shop/z', { versions: [2] });
   expect(await b.ask()).toBe('run 1,0');
   await putSecond('three');
-  expect([await b.ask(), await b.ask(), await c.ask()]).toEqual(['run 1,3', 'try 2,3', 'run 1,3']);
+  expect([await b.ask(), await b.ask(), await c.ask()]).toEqual(['try 2,3', 'try 2,3', 'run 1,0']);
 });
 
 test('the first host of each group goes alone, and a percentage also applies to each group', async () => {

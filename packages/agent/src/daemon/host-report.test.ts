@@ -12,7 +12,7 @@ it("reports a service's recovery within 30 seconds, while another service's erro
     },
   });
   const recovered = { name: 'orders', version: 1, ready: true, error: '' };
-  for (; second < 240; second++) {
+  for (; second < 60; second++) {
     const orders = second < 10 ? { ...recovered, ready: false, error: 'missing' } : recovered;
     const noisy = { name: 'noisy', version: 1, ready: false, error: `attempt ${second}` };
     await send({ agent_version: '1', services: [orders, noisy] }, second * 1_000, new AbortController().signal);
@@ -23,16 +23,16 @@ it("reports a service's recovery within 30 seconds, while another service's erro
 });
 
 it.each([
-  ['all services are ready', 3, '', [3]],
-  ['a service has not started for five minutes', Infinity, '', [300]],
-  ['a service has failed for 15 seconds, and another has not started', Infinity, 'denied', [15]],
-])('sends its first report when %s', async (_, readySecond, error, expected) => {
+  ['all services are ready', 3, '', [3, 63, 123]],
+  ['a service has not started for a minute', Infinity, '', [60, 120]],
+  ['a service has failed for 15 seconds, and another has not started', Infinity, 'denied', [15, 75]],
+])('sends its first report when %s, and then one each minute', async (_, readySecond, error, expected) => {
   const seconds: number[] = [];
   let second = 0;
   const send = createReportSender({
     request: async () => (seconds.push(second), { kind: 'applied', data: {}, address: '' }),
   });
-  for (; second <= 300; second++) {
+  for (; second <= 125; second++) {
     const services = [1, 2, readySecond].map((at) => ({
       name: `${at}`,
       version: 1,

@@ -58,9 +58,7 @@ export function createReportSender(
     const json = JSON.stringify(report).replaceAll(/policy explain [\w-]+/g, '');
     const isAllowed = nextMs - nowMs <= (hostReportBurst - 1) * hostReportIntervalMs;
     // One service's errors can use up the burst, which must not hide the failure or recovery of another.
-    const states = JSON.stringify(
-      services.map(({ name, version, revision, ready, error }) => [name, version, revision, ready, error === '']),
-    );
+    const states = JSON.stringify(services.map((one) => ({ ...one, error: one.error === '' })));
     const isUrgent = states !== sent.states && nowMs - sent.atMs >= urgentHostReportIntervalMs;
     if (isUrgent || (isAllowed && (json !== sent.json || nowMs - sent.atMs >= hostReportIntervalMs))) {
       const before = sent.json;

@@ -9,10 +9,10 @@ export const metricsConnectionsMax = 16;
 /** Time for which the metrics are reused. One read from a socket can hold thousands of requests, which would block renewals. */
 export const metricsCacheMs = 1_000;
 /** Interval between an enrolled host's reports while nothing changes. */
-export const hostReportIntervalMs: number = 5 * 60_000;
+export const hostReportIntervalMs = 60_000;
 /** Changed reports that are sent at once. Further ones wait for that interval. */
 export const hostReportBurst = 8;
-/** A further report waits only this long if a service's version or readiness has changed. The server accepts that rate. */
+/** A further report waits only this long if a service's versions or readiness have changed. The server accepts that rate. */
 export const urgentHostReportIntervalMs = 30_000;
 /** Time after the agent's start for which a service's error is not reported, while other services are still starting. */
 export const firstErrorReportWaitMsMax = 15_000;

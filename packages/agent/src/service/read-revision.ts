@@ -52,11 +52,13 @@ async function readVersion(
   { path, api_path: apiPath, version, written_ms: writtenMs, is_latest: isLatest }: AssignedSecret,
   signal: AbortSignal,
 ): Promise<Pick<RevisionSecret, 'value' | 'etag' | 'error'>> {
+  // A read of version 0 would return the latest.
+  if (version === 0 && !isLatest) return { error: `${path} was deleted, and its next version waits for the rollout` };
   const query = isLatest ? undefined : { version };
   try {
     const read = await readSecret(client, { path, apiPath, engine: 'kv-v2' }, { idempotencyKey: '', signal, query });
     if (read.writtenMs !== writtenMs) throw new Error(`${path} was replaced while it was read`);
-    return { value: { fields: read.fields, version: read.version }, etag: read.etag };
+    return { value: { fields: read.fields, version: read.version, writtenMs }, etag: read.etag };
   } catch (error) {
     if (!(error instanceof RequestError) || isTransientFailure(error.outcome)) throw error;
     return { error: `cannot read ${path}: ${error.message}` };

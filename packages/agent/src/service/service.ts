@@ -87,7 +87,6 @@ class RunningService implements Workload {
   #firstSession: Session | undefined;
   /** Whether the cluster's last answer was a refusal or an invalid definition, so that the files may be outdated. */
   #isRefused = false;
-  #isStopping = false;
 
   constructor(context: AgentContext, options: ServiceOptions) {
     this.#context = context;
@@ -138,14 +137,13 @@ class RunningService implements Workload {
         version: (revision?.definition ?? definition)?.version ?? 0,
         revision: settled?.id,
         hasPendingChange,
-        retained: this.#running?.workload.listRetained(this.#isStopping),
+        retained: this.#running?.workload.listRetained(),
         note,
       },
     };
   };
 
   readonly stop = async ({ revoke }: { readonly revoke: boolean }): Promise<void> => {
-    this.#isStopping = true;
     await this.#loop.stop();
     this.#rollout?.stop();
     this.#stopWatching();

@@ -86,6 +86,7 @@ export async function openSource(client: SourceClient, options: SourceOptions): 
 export interface UnleasedValue {
   readonly fields: JsonObject;
   readonly version?: string | undefined;
+  readonly writtenMs?: number | undefined;
   /** Set if each request issues another value, so that the source must not poll. */
   readonly validity?: Validity | undefined;
 }
@@ -146,6 +147,11 @@ export class Source {
   /** The ID of the lease, the version of a secret in KV version 2, or a random ID of an issued value. */
   get version(): string | undefined {
     return this.#value.kind === 'leased' ? this.#value.lease.id : this.#value.version;
+  }
+
+  /** See `SecretResponse.writtenMs`. */
+  get writtenMs(): number | undefined {
+    return this.#value.kind === 'leased' ? undefined : this.#value.writtenMs;
   }
 
   /** Whether a policy has denied the last lookup of the lease, so that only a renewal would reveal its revocation. */
@@ -374,7 +380,7 @@ export class Source {
     const response = await (parameters === undefined
       ? read(this.#client, location, { idempotencyKey: this.#idempotencyKey, signal, folderCount, query })
       : writeSource(this.#client, location, parameters, this.#idempotencyKey));
-    const { fields, lease, version, etag, rotationDelayMs = Infinity } = response;
+    const { fields, lease, version, writtenMs, etag, rotationDelayMs = Infinity } = response;
     this.#options.checkFields?.(fields);
     [this.#location, this.#idempotencyKey] = [location, randomUUID()];
     if (lease !== undefined) {
@@ -388,7 +394,7 @@ export class Source {
       this.#setValue({ kind: 'unleased', fields, version: randomUUID(), validity: validity ?? {} });
       return (validity?.replaceAtMs ?? Infinity) - now();
     }
-    this.#setValue({ kind: 'unleased', fields, version });
+    this.#setValue({ kind: 'unleased', fields, version, writtenMs });
     if (etag !== undefined && this.#hold?.set(this.#client, { kind: 'read', path: location.apiPath, etag }) === true)
       return Infinity;
     const jitter = 1 + (pollJitterFraction * randomInt(-1_000, 1_001)) / 1_000;

@@ -27,6 +27,8 @@ export interface SourceValue {
   readonly expiresMs: number | undefined;
   /** Identifies the value without revealing it: a KV version, a lease's ID, a serial number or a token's digest. */
   readonly version?: string | undefined;
+  /** The write time of a KV version. */
+  readonly writtenMs?: number | undefined;
 }
 
 export type ValueSource = FileSource | { readonly kind: 'token' };
@@ -129,7 +131,7 @@ export class WorkloadCredentials {
       const tokenExpiresMs = this.#sessions.reader.getTokenExpiresMs?.() ?? Infinity;
       const tokenEndedMs = tokenExpiresMs <= this.#context.now() ? tokenExpiresMs : Infinity;
       const expiresMs = state?.lease ? Math.min(state.lease.expiresMs, tokenEndedMs) : state?.validity?.expiresAtMs;
-      return state && { fields: state.fields, expiresMs, version: state.version };
+      return state && { fields: state.fields, expiresMs, version: state.version, writtenMs: state.writtenMs };
     }
     const current = this.#certificates.get(getSourceKey(source))?.current;
     if (current === undefined) return undefined;

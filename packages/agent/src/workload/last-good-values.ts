@@ -18,8 +18,6 @@ export interface LastGoodOptions {
   readonly saved: SavedValues;
   /** Returns the health that reports why a source keeps its previous value. */
   readonly getHealth: (key: string) => ItemHealth;
-  /** Called if a secret has other fields without a higher version, as after it was created again. */
-  readonly onReusedVersion: (path: string) => void;
   readonly runStep: RunStep;
 }
 
@@ -43,9 +41,6 @@ export class LastGoodValues {
   async select(signal: AbortSignal): Promise<GetValue> {
     const latest = this.#readLatest();
     const changed = [...latest.keys()].filter((key) => isChanged(this.#good.get(key), latest.get(key)));
-    const reused = changed.filter((key) => Number(this.#good.get(key)?.version) >= Number(latest.get(key)?.version));
-    for (const source of reused.map((key) => this.#sources.get(key)))
-      if (source?.kind === 'secret') this.#options.onReusedVersion(source.path);
     const errors = new Map<string, string>();
     const values = new Map(latest);
     this.#renderedBytes = 0;
@@ -58,9 +53,7 @@ export class LastGoodValues {
       for (const key of changed) {
         const [error] = (await this.#findErrors(files, [key], values.set(key, latest.get(key)), signal)).values();
         if (error === undefined) continue;
-        const good = this.#good.get(key);
-        // A secret that is created again reuses version numbers, so the kept value's number becomes unknown.
-        values.set(key, good && reused.includes(key) ? { ...good, version: '0' } : good);
+        values.set(key, this.#good.get(key));
         errors.set(key, error);
       }
     }

@@ -46,7 +46,9 @@ export interface HealthSpec {
 /** A KV secret whose version a rollout selects. The workload does not read it. */
 export interface PinnedSecret {
   readonly path: string;
-  readonly value?: { readonly fields: JsonObject; readonly version: string | undefined } | undefined;
+  readonly value?:
+    | { readonly fields: JsonObject; readonly version: string | undefined; readonly writtenMs: number }
+    | undefined;
   /** Why the value is missing or outdated. */
   readonly error?: string | undefined;
 }

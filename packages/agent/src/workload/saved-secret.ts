@@ -98,10 +98,10 @@ export class SavedSecret {
   }
 
   #copyState(source: Source): void {
-    const { leaseId: id, expiresAtMs: expiresMs = 0 } = source;
+    const { leaseId: id, expiresAtMs: expiresMs = 0, version, writtenMs, validity } = source;
     const before = this.#state?.lease;
     const lease = id === undefined ? undefined : { id, expiresMs, saved: source.save()?.revealText() ?? '' };
-    this.#state = { fields: source.revealFields(), version: source.version, validity: source.validity, lease };
+    this.#state = { fields: source.revealFields(), version, writtenMs, validity, lease };
     if (before !== undefined && before.id !== id) this.#options.onReplace(before);
     this.#options.onChange();
   }

@@ -6,6 +6,7 @@ import { filesBytesMax, renderedBytesMax } from './limits.ts';
 import type { WorkloadOptions } from './options.ts';
 import { computeDigest } from './state-file.ts';
 import type { RunStep } from './step-queue.ts';
+import { formatRetainedVersion } from '@lockstep/service/retained-version';
 
 export interface WorkloadFile {
   readonly name: string;
@@ -77,7 +78,7 @@ export interface SavedFile {
   readonly base64: string;
   /** The version of each source that the content has. */
   readonly sources?: readonly FileVersion[];
-  /** Its KV versions, as `VERSION:PATH`. */
+  /** Its KV versions, as in `HostServiceReport.retained`. */
   readonly secrets?: readonly string[];
 }
 
@@ -167,8 +168,9 @@ export class FileRenderer {
       const base64 = digest === before?.digest ? before.base64 : Buffer.from(encode()).toString('base64');
       const sources = values.map(({ version, expiresMs }) => ({ version, expiresMs }));
       const secrets = file.sources.flatMap((source, index) => {
-        const { version = '' } = values[index] ?? {};
-        return source.kind === 'secret' && /^\d+$/.test(version) ? `${version}:${source.path}` : [];
+        const { version, writtenMs } = values[index] ?? {};
+        if (source.kind !== 'secret' || writtenMs === undefined) return [];
+        return formatRetainedVersion({ path: source.path, version: Number(version), writtenMs });
       });
       this.#rendered.set(name, { name, digest, base64, sources, secrets });
       this.#getHealth(file).succeed();

@@ -28,7 +28,7 @@ export interface WorkloadState {
   readonly access: DirectoryAccess;
   /** Digest of the files for which the reload command last succeeded. */
   readonly reloadedDigest: string;
-  /** The KV versions that the program has last received, as `VERSION:PATH`. */
+  /** The KV versions that the program has last received, as in `HostServiceReport.retained`. */
   readonly loadedSecrets?: readonly string[];
 }
 

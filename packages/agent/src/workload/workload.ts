@@ -28,6 +28,7 @@ import { StateFile } from './state-file.ts';
 import type { RunStep } from './step-queue.ts';
 import { FileRenderer, type FileSet, listWorkloadFiles, type WorkloadFile } from './workload-files.ts';
 import { listCredentials, type RetiredCredential, revokeCredentials, type WorkloadState } from './workload-state.ts';
+import { parseRetainedVersion } from '@lockstep/service/retained-version';
 
 /**
  * Fills a workload's directory and keeps it current. It continues with the certificates, tokens and leases in `stateDirectory`, and
@@ -49,8 +50,8 @@ export interface StartedWorkload extends Workload {
   readonly pin: (secrets: readonly PinnedSecret[]) => void;
   /** Says whether the program has received those values. */
   readonly getOutcome: () => DeliveryOutcome;
-  /** If a delivery fails or the agent stops, returns the KV versions that the program has last received, as `VERSION:PATH`. */
-  readonly listRetained: (isStopping: boolean) => readonly string[] | undefined;
+  /** Returns the KV versions that the program has last received. For any other secret, it returns the version in the files. */
+  readonly listRetained: () => readonly string[];
 }
 
 type DeliveryOutcome = { readonly kind: 'pending' | 'reloaded' } | { readonly kind: 'failed'; readonly error: string };
@@ -119,7 +120,6 @@ class RunningWorkload implements StartedWorkload {
       files: this.#files,
       getLatest: (source) => this.#credentials.getValue(source),
       saved: saved?.lastGood ?? {},
-      onReusedVersion: (path) => this.#forgetLoadedVersion(path),
       getHealth: (key) => this.#getHealth(`value ${key}`),
       runStep: this.#runStep,
     });
@@ -159,9 +159,10 @@ class RunningWorkload implements StartedWorkload {
     return { kind: isComplete && digest === this.#reloadedDigest ? 'reloaded' : 'pending' };
   };
 
-  readonly listRetained = (isStopping: boolean): readonly string[] | undefined => {
-    const isFailing = [...this.#health.values()].some(({ error }) => error !== undefined);
-    return (isFailing || isStopping) && this.#loadedSecrets.length > 0 ? this.#loadedSecrets : undefined;
+  readonly listRetained = (): readonly string[] => {
+    const loaded = new Set(this.#loadedSecrets.map((one) => parseRetainedVersion(one).path));
+    const rendered = new Set(this.#renderer.save().flatMap(({ secrets = [] }) => secrets));
+    return [...this.#loadedSecrets, ...[...rendered].filter((one) => !loaded.has(parseRetainedVersion(one).path))];
   };
 
   readonly status = (): WorkloadStatus => {
@@ -346,10 +347,6 @@ class RunningWorkload implements StartedWorkload {
       error: healths.find(({ error }) => error !== undefined)?.error,
       failures: healths.reduce((sum, { failures }) => sum + failures, 0),
     };
-  }
-
-  #forgetLoadedVersion(path: string): void {
-    this.#loadedSecrets = this.#loadedSecrets.map((one) => (one.endsWith(`:${path}`) ? `0:${path}` : one));
   }
 
   #listRenderHealths(name: string, sources: readonly ValueSource[]): readonly ItemHealth[] {

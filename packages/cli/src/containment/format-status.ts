@@ -17,6 +17,9 @@ export function formatStatus(status: ContainmentStatus, limit: number): string {
     formatLines([
       `${one.name} is ${one.state === 'released' ? 'released' : 'blocked'}. Remaining: ${summarizeRemaining(status)}.`,
       status.is_resolved ? 'The containment is resolved.' : '',
+      status.closed.items.some(({ kind }) => kind === 'secret')
+        ? 'Only services on hosts report their versions. Pods and other clients may still use a replaced secret.'
+        : '',
       formatSuspended('Suspended services', status),
       `Containment ${one.id}, by ${one.contained_by} at ${formatTime(one.contained_time)} UTC${reason}`,
       one.released_time === null ? '' : `Released by ${one.released_by} at ${formatTime(one.released_time)} UTC`,

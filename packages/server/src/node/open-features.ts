@@ -95,6 +95,7 @@ export class NodeFeatures {
       attachSessionCookie: (context, reply) => attachSessionCookie(runtime, context, reply),
       signWithExternalKey: (request, signal) => signer.signForMount(request, signal),
       listRetainedSecrets: (scope, nowMs, paths) => listRetainedSecrets({ runtime, scope, nowMs }, paths),
+      areHostsReconnecting: () => this.use(registered.hostsFeature).outages.areHostsReconnecting(),
       databasePlugins: () => catalog.list(),
       plugins: runner,
     };

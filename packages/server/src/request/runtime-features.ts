@@ -5,7 +5,7 @@ import type { MountId, NamespaceId, TimeMs } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { RouteTable } from '@lockstep/contract/route-table';
 import type { Secret } from '@lockstep/contract/secret';
-import type { RevisionSecret } from '../apply/services/facts.generated.ts';
+import type { RetainedVersion } from '@lockstep/service/retained-version';
 import type { RequestAuditWriter } from './audit/request-auditor.ts';
 import type { ApiResponse, ApiRequest } from './api-request.ts';
 import type { NodeRouteDescription } from './node-route.ts';
@@ -49,6 +49,8 @@ export interface RuntimeFeatures {
     nowMs: number,
     paths: ReadonlySet<string>,
   ) => Promise<readonly RetainedSecret[]>;
+  /** Reports whether an outage has ended so recently that running agents may not have reported yet. */
+  readonly areHostsReconnecting: () => boolean;
   /** Set in a request worker. */
   readonly worker?: {
     /**
@@ -70,10 +72,10 @@ export interface RuntimeFeatures {
 /** An earlier version of a secret that hosts run, or that a starting host would receive. */
 export interface RetainedSecret {
   readonly service: string;
-  readonly secret: RevisionSecret;
+  readonly secret: RetainedVersion;
   readonly hosts: readonly { readonly name: string; readonly entityId: string }[];
-  /** Whether the service now lacks the path or the host's group. Any host can make such a report. */
-  readonly isUndeclared?: boolean;
+  /** Whether the hosts have not confirmed the version, or the service lacks the path or their group. Any host can report those. */
+  readonly isDismissible?: boolean;
 }
 
 export interface ExternalSignRequest {

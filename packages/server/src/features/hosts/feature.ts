@@ -5,8 +5,15 @@ import { createHostRoutes, withHostTimers } from './routes.ts';
 import { openHostGroup } from '../services/open-host-group.ts';
 import { invitationEdges } from '../services/invitation-edges.ts';
 import { hostEdges, workingHostEdges } from './edges.ts';
+import { outageCheckIntervalMs } from './limits.ts';
+import { OutageMonitor } from './outage-monitor.ts';
 
-export const hostsFeature: Feature = {
+export const hostsFeature: Feature<{ readonly outages: OutageMonitor }> = {
+  create: (node) => ({ outages: new OutageMonitor(node) }),
+  start: ({ outages, opened }) => {
+    const timer = setInterval(() => outages.check(), outageCheckIntervalMs);
+    opened.defer(() => clearInterval(timer));
+  },
   records: [{ mount: 'identity', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'deleted' }],
   edges: [hostEdges, workingHostEdges, invitationEdges],
   routes: ({ runtime, consensus }) => {

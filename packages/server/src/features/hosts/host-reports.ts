@@ -24,6 +24,7 @@ import {
   retainedVersionsMax,
   servicesPerReportMax,
 } from './limits.ts';
+import { unknownVersions } from '@lockstep/service/retained-version';
 
 export const reportFields = refuseNulls({
   agent_version: textField({ description: 'Version of the agent', required: true, max: 64 }),
@@ -35,7 +36,7 @@ export const reportFields = refuseNulls({
       version: integerField({ description: 'Version of the definition that the agent delivers', default: 0 }),
       revision: textField({ description: 'ID of the revision, if the agent takes part in rollouts', max: 16 }),
       retained: listField({
-        description: 'KV versions in use after a failed delivery, as VERSION:PATH',
+        description: 'KV versions that the program has last received, as VERSION:WRITTEN_MS:PATH',
         max: retainedVersionsMax.count,
       }),
       ready: booleanField({ description: 'Whether all files are delivered', default: false }),
@@ -101,7 +102,7 @@ function sanitizeReport({ agent_version: agentVersion, services }: HostReport): 
   let retainedLength = 0;
   const limitRetained = (retained: readonly string[]): readonly string[] => {
     retainedLength += JSON.stringify(retained).length;
-    return retainedLength > retainedVersionsMax.length ? ['*'] : retained.map(toPrintable);
+    return retainedLength > retainedVersionsMax.length ? [unknownVersions] : retained.map(toPrintable);
   };
   return {
     agent_version: toName(agentVersion),

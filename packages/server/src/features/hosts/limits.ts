@@ -4,20 +4,24 @@ export const invitationTtlSeconds = 900;
 export const enrollmentGraceMs = 60_000;
 /** Maximum length of a host's name, which may be a fully qualified domain name. An alias allows no more. */
 export const hostNameLengthMax = 128;
-/** Maximum hosts in one page. Each can have a report of 30 KB. */
+/** Maximum hosts in one page. Each can have a report of 100 KB. */
 export const hostsPerPageMax = 250;
 /** Maximum addresses in an invitation, which a user copies. */
 export const invitationMembersMax = 16;
 
-/** An unchanged report is stored only after this time. 10,000 hosts, which report every 5 minutes, cause 33 writes a second. */
-export const contactResolutionMs: number = 4 * 60_000;
+/** An unchanged report is stored only after this time. 1,000 hosts, which report every minute, cause 17 writes a second. */
+export const contactResolutionMs = 45_000;
 /** Time without a stored report after which a host is silent: it has missed two. */
-export const hostSilenceMs: number = 12 * 60_000;
+export const hostSilenceMs: number = 3 * 60_000;
+/** Time after an outage of the cluster in which a running agent reports: its backoff of 30 seconds, for a login and for the report. */
+export const reconnectionMs = 60_000;
+/** Interval between a node's checks for such an outage. A shorter outage makes no host silent. */
+export const outageCheckIntervalMs = 5_000;
 /** A host may store `burst` changed reports at once, and then one for each interval. */
 export const reportRate = { intervalMs: 30_000, burst: 10 } as const;
 /** Maximum services in a report. A host group has no more. */
 export const servicesPerReportMax = 256;
-/** Maximum retained versions of a service in a report, and their total length in it. Beyond that length, all count as retained. */
-export const retainedVersionsMax = { count: 1_024, length: 4_096 } as const;
+/** Maximum KV versions of a service in a report, and their total length in it. Those beyond that length count as unknown. */
+export const retainedVersionsMax = { count: 1_024, length: 65_536 } as const;
 /** A report keeps this many errors, each shortened to `length` characters. Later ones are replaced by a fixed text. */
 export const reportedErrorsMax = { count: 16, length: 400 } as const;

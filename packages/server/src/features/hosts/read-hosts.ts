@@ -43,19 +43,21 @@ export async function* scanGroupHosts(
   }
 }
 
-/** Yields the namespace's hosts that are silent or report retained versions. It parses no other report, and tracks no read. */
-export async function* scanOutdatedHosts(
-  runtime: ReportReader,
+/** Yields the namespace's hosts with their last reports. It is cheaper than `scanGroupHosts`, and tracks no read. */
+export async function* scanHostReports(
+  runtime: Reader,
   scope: Scope,
-  nowMs: number,
-): AsyncGenerator<EnrolledHost> {
+): AsyncGenerator<readonly [StoredHost, HostReport]> {
   const state = getScanState(runtime, scope.mounts.identity);
   for await (const key of scanKeys(state, hostPrefix)) {
     const stored = readHost(state, key.slice(hostPrefix.length));
-    if (stored === undefined) continue;
-    if (isHostSilent(runtime, stored, nowMs) || readHostReportJson(state, stored.name).includes('"retained":'))
-      yield formatHost(runtime, scope, stored, nowMs);
+    if (stored !== undefined) yield [stored, readReport(runtime, scope, stored)];
   }
+}
+
+function readReport(runtime: Reader, scope: Scope, { name }: StoredHost): HostReport {
+  const json = readHostReportJson(getScanState(runtime, scope.mounts.identity), name);
+  return json === '' ? { agent_version: '', services: [] } : JSON.parse(json);
 }
 
 export async function listHosts(
@@ -85,9 +87,8 @@ export function listHostPrincipals(runtime: Reader, scope: Scope, stored: Stored
   ];
 }
 
-function formatHost(runtime: ReportReader, scope: Scope, stored: StoredHost, nowMs: number): EnrolledHost {
-  const json = readHostReportJson(getScanState(runtime, scope.mounts.identity), stored.name);
-  const report: HostReport = json === '' ? { agent_version: '', services: [] } : JSON.parse(json);
+export function formatHost(runtime: ReportReader, scope: Scope, stored: StoredHost, nowMs: number): EnrolledHost {
+  const report = readReport(runtime, scope, stored);
   const state = readHostState(runtime, scope, stored);
   const isSilent = isHostSilent(runtime, stored, nowMs);
   return {

@@ -15,10 +15,10 @@ import { findCallingHost, toPrintable } from '../hosts/host-reports.ts';
 import { getScanState } from '../inventory/credentials.ts';
 import { resolveCallerPermissions } from '../namespaces/visible-namespaces.ts';
 import { createServiceContext } from './diagnosis/context.ts';
-import { listGroupHosts } from './diagnosis/instances.ts';
+import { type GroupHost, listGroupHosts } from './diagnosis/instances.ts';
 import { requireMembership, requirePermissions } from './ownership.ts';
 import { readService } from './read-services.ts';
-import { classifySecret, getApiPath, isReadable } from './rollouts/revisions.ts';
+import { classifySecret, getApiPath, isDeliverable } from './rollouts/revisions.ts';
 import { type Assignment, Rollout } from './rollouts/rollout.ts';
 import { formatRollout, listParticipants, openRollout } from './diagnosis/rollout.ts';
 
@@ -85,11 +85,11 @@ async function assignRevision(
   request: RolloutRequest,
 ): Promise<Decision<ServiceFact>> {
   const { host, rollout } = openAsHost(runtime, call, name);
-  const listGroups = async (): Promise<readonly string[]> => {
+  const listHosts = async (): Promise<readonly GroupHost[]> => {
     const { items } = await runtime.withoutTracking(() => listGroupHosts(createServiceContext(runtime, call, name)));
-    return listParticipants(items).flatMap(({ state, group }) => (state === 'enrolled' ? group : []));
+    return listParticipants(items);
   };
-  const assignment = await rollout.assign(host, { ...request, error: toPrintable(request.error) }, listGroups);
+  const assignment = await rollout.assign(host, { ...request, error: toPrintable(request.error) }, listHosts);
   const events = rollout.hasEndedRound ? [buildEvent(name)] : [];
   return { facts: rollout.listFacts(), events, reply: { data: formatAssignment(rollout, assignment) } };
 }
@@ -156,7 +156,7 @@ function formatAssignment(rollout: Rollout, { revision, isTrial }: Assignment): 
       is_latest:
         classifySecret(context, secret) === 'latest' && newest.secrets.some(({ path }) => path === secret.path),
     })),
-    is_readable: isReadable(context, revision, newest),
+    is_readable: isDeliverable(context, revision, newest),
     watched: newest.secrets.map(getApiPath),
     etag: rollout.entityTag,
   };

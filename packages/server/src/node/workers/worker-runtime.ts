@@ -117,6 +117,7 @@ function createWorkerFeatures(runtime: Runtime, main: MainThreadClient): Runtime
     },
     // No request runs in a worker during a migration.
     forward: requireMainThread,
+    areHostsReconnecting: requireMainThread,
     listRetainedSecrets: requireMainThread,
     externalTokens: { getResolvedToken: () => undefined, find: requireMainThread, wasValid: requireMainThread },
     wrap: (context, reply) =>

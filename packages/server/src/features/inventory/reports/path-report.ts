@@ -55,7 +55,9 @@ export async function reportPath(context: ReportContext, located: LocatedPath): 
     if (known === undefined || isCurrent(use) || (!isCurrent(known) && known.lastMs < use.lastMs))
       readers.set(identifyReader(use), use);
   }
-  const isWaiting = secret === undefined ? undefined : await createRolloutTest(context, located);
+  // The test reads the report of every host.
+  const isReadOnHosts = [...readers.values()].some(({ caller }) => listHostIds(caller).length > 0);
+  const isWaiting = isReadOnHosts ? await createRolloutTest(context, located) : undefined;
   for (const use of readers.values()) {
     await context.pace();
     const isOutdated = isWaiting?.(use) === true || (!isCurrent(use) && !isAuthor(use));

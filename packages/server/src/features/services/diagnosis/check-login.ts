@@ -165,6 +165,8 @@ export async function checkAuthMount(context: ServiceContext): Promise<Finding> 
   return await failOnError(nextStep, async () => {
     if (isKubernetes) await resolveKubernetesCluster(call);
     else if (findJwtConfig(call) === undefined) return fail('the auth method is not configured', nextStep);
-    return pass('the auth method is configured; only a login tests that it trusts the issuer');
+    return pass(
+      `the auth method is configured; only a login tests that it trusts the issuer, and ${isKubernetes ? 'pods' : 'jobs'} do not report whether they are ready`,
+    );
   });
 }

@@ -5,6 +5,7 @@ import type { GroupHost } from './instances.ts';
 
 const context = {
   service: { name: 'orders', version: 2, updatedMs: 2_000, definition: { runs_on: { hosts: 'web' } } },
+  runtime: { features: { areHostsReconnecting: () => false } },
   call: { now: 3_000 },
 } as ServiceContext;
 const host: GroupHost = {
@@ -15,6 +16,7 @@ const host: GroupHost = {
   last_contact_time: null,
   agent_version: '1',
   contactMs: 1_000,
+  hasEarlierSecret: false,
   report: { name: 'orders', version: 1, ready: false, error: 'the agent has stopped' },
 };
 

@@ -9,6 +9,7 @@ import type { BoundedList, GroupHost } from './instances.ts';
 import { namedHostsMax, scannedHostsMax } from './limits.ts';
 import { fail, type Finding, pass, warn } from './step.ts';
 import { checkAuthMount } from './check-login.ts';
+import { unknownVersions } from '@lockstep/service/retained-version';
 
 export async function checkPlace(
   context: ServiceContext,
@@ -31,7 +32,7 @@ export async function checkPlace(
 }
 
 /** Names only the hosts that deliver the service, because the group's other hosts may belong to other teams. */
-function checkGroup({ service, call }: ServiceContext, group: string, hosts: readonly GroupHost[]): Finding {
+function checkGroup({ runtime, service, call }: ServiceContext, group: string, hosts: readonly GroupHost[]): Finding {
   const invite = `lockstep host invite --group ${group} HOST, and then lockstep agent enroll on that host`;
   const naming = hosts.filter(({ report }) => report !== undefined);
   const select = (wanted: GroupHost['state']): readonly GroupHost[] => naming.filter(({ state }) => state === wanted);
@@ -47,6 +48,8 @@ function checkGroup({ service, call }: ServiceContext, group: string, hosts: rea
     return conclude(`the login was revoked: ${nameHosts(revoked)}`, `lockstep host remove HOST, then ${invite}`);
   if (disabled.length > 0)
     return conclude(`the entity is disabled: ${nameHosts(disabled)}`, 'an operator must enable it, or remove the host');
+  if (silent.length > 0 && runtime.features.areHostsReconnecting())
+    return warn(`no report since the cluster became available: ${nameHosts(silent)}`, 'check again in a minute');
   if (silent.length > 0)
     return conclude(
       `no report for ${formatReportAge(silent, call.now)}: ${nameHosts(silent)}`,
@@ -99,18 +102,20 @@ export function checkAgents(context: ServiceContext, hosts: readonly GroupHost[]
 
 function diagnoseAgent(
   { service: { version, updatedMs } }: ServiceContext,
-  { report, contactMs }: GroupHost,
+  { report, contactMs, hasEarlierSecret }: GroupHost,
 ): Finding | undefined {
   if (report === undefined) return undefined;
   if (report.error === agentStoppedError)
     return fail(agentStoppedError, 'start the agent, or run lockstep host remove if the host is gone');
   const nextStep = 'a running agent retries by itself; if this remains, run lockstep agent status on the host';
   // An error that was reported after the change counts, because it may be why the agent lacks the new version.
-  if (report.version < version && contactMs <= updatedMs && report.error !== agentStoppedError)
+  if (report.version < version && contactMs <= updatedMs)
     return warn(`the host has not yet reported version ${version} of the definition`, 'check again in a minute');
   if (!report.ready) return fail(`the service is not ready: ${report.error || 'it is starting'}`, nextStep);
   if (report.error !== '') return warn(`the agent reports: ${report.error}`, nextStep);
-  if (report.retained !== undefined) return warn('the host may keep earlier versions of its secrets', nextStep);
+  // The step for the rollout covers a host that has a revision.
+  if ((hasEarlierSecret && report.revision === undefined) || report.retained?.includes(unknownVersions) === true)
+    return warn('the host may keep earlier versions of its secrets', nextStep);
   if (report.version === version) return undefined;
   return warn(`the agent delivers version ${report.version} of the definition, and not version ${version}`, nextStep);
 }

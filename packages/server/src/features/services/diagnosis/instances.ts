@@ -7,6 +7,8 @@ import { iterateUsesOfPath } from '../../inventory/uses/read-uses.ts';
 import { scanGroupHosts } from '../../hosts/read-hosts.ts';
 import type { ServiceContext } from './context.ts';
 import { scannedHostsMax, scannedUsesMax } from './limits.ts';
+import { formatRetainedVersion, parseRetainedVersion } from '@lockstep/service/retained-version';
+import { listLatestVersions } from '../rollouts/revisions.ts';
 
 /** A host without the reports of other services. */
 export interface GroupHost extends Omit<EnrolledHost, 'services'> {
@@ -14,6 +16,8 @@ export interface GroupHost extends Omit<EnrolledHost, 'services'> {
   readonly report: HostServiceReport | undefined;
   /** The time of the last report, in milliseconds since the Unix epoch, or 0. */
   readonly contactMs: number;
+  /** Whether the report has another version of a declared secret than the latest. */
+  readonly hasEarlierSecret: boolean;
 }
 
 export interface BoundedList<T> {
@@ -23,13 +27,17 @@ export interface BoundedList<T> {
 
 /** Lists the hosts of the service's groups. A service that does not run on hosts has none. */
 export async function listGroupHosts(context: ServiceContext): Promise<BoundedList<GroupHost>> {
-  const { service } = context;
+  const { runtime, scope, call, service, needs } = context;
+  const latest = listLatestVersions({ runtime, scope, nowMs: call.now }, needs);
+  const [entries, paths] = [new Set(latest.map(formatRetainedVersion)), new Set(latest.map(({ path }) => path))];
+  const isEarlier = (entry: string): boolean => !entries.has(entry) && paths.has(parseRetainedVersion(entry).path);
   const items: GroupHost[] = [];
   for (const group of listPlaceGroups(service.definition.runs_on))
     for (const { services, ...one } of await readHosts(context, group)) {
       if (items.length === scannedHostsMax) return { items, isComplete: false };
       const contactMs = Date.parse(one.last_contact_time ?? '') || 0;
-      items.push({ ...one, contactMs, report: services.find(({ name }) => name === service.name) });
+      const report = services.find(({ name }) => name === service.name);
+      items.push({ ...one, contactMs, report, hasEarlierSecret: report?.retained?.some(isEarlier) === true });
     }
   return { items, isComplete: true };
 }

@@ -18,8 +18,8 @@ export function listParticipants(hosts: readonly GroupHost[]): readonly GroupHos
 export function formatRollout(rollout: Rollout, hosts: BoundedList<GroupHost>): RolloutStatus {
   const { newest, updating } = rollout;
   const others = listParticipants(hosts.items).filter(({ name }) => !updating.includes(name));
-  const { updated = [], waiting = [] } = Object.groupBy(others, ({ report }) =>
-    report?.revision === newest.id ? 'updated' : 'waiting',
+  const { updated = [], waiting = [] } = Object.groupBy(others, ({ report, hasEarlierSecret }) =>
+    report?.revision === newest.id && !hasEarlierSecret ? 'updated' : 'waiting',
   );
   const halt = newest.haltedHost === '' ? null : { host: newest.haltedHost, reason: newest.haltReason };
   const isOpen = !newest.isGood || updating.length + waiting.length > 0;

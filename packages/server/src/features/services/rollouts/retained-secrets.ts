@@ -4,13 +4,26 @@ import { listPlaceGroups } from '@lockstep/contract/service-place';
 import type { EnrolledHost, HostServiceReport } from '@lockstep/contract/service-reports';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { RevisionSecret } from '../../../apply/services/facts.generated.ts';
-import { readConsumerNames, readHostGroup, readRevisions, revisionsPrefix } from '../../../apply/services/records.ts';
+import { readConsumerNames, readRevisions, revisionsPrefix } from '../../../apply/services/records.ts';
 import type { RetainedSecret } from '../../../request/runtime-features.ts';
-import { scanGroupHosts, scanOutdatedHosts } from '../../hosts/read-hosts.ts';
+import { formatHost, scanGroupHosts, scanHostReports } from '../../hosts/read-hosts.ts';
 import { getScanState } from '../../inventory/credentials.ts';
 import { readService } from '../read-services.ts';
-import { classifySecret, findEarlierVersion, isWithdrawn, type RolloutContext } from './revisions.ts';
+import {
+  classifySecret,
+  isWithdrawn,
+  readSecretHistory,
+  type SecretHistory,
+  type RolloutContext,
+} from './revisions.ts';
 import { Rollout } from './rollout.ts';
+import {
+  formatRetainedVersion,
+  type RetainedVersion,
+  parseRetainedVersion,
+  unknownVersions,
+} from '@lockstep/service/retained-version';
+import { agentStoppedError } from '@lockstep/service/names';
 
 /** Lists the versions of the secrets at `paths` that a namespace's rollouts or hosts retain. No read is tracked. */
 export async function listRetainedSecrets(
@@ -25,54 +38,103 @@ export async function listRetainedSecrets(
   return [...(await listRevisionSecrets(context, paths)), ...(await listReportedSecrets(context, paths))];
 }
 
-/** Lists what hosts keep after a failed delivery, or because their agents have stopped. */
+/** Lists the earlier versions that hosts hold by their last reports, however old those are. */
 async function listReportedSecrets(
   context: RolloutContext,
   paths: ReadonlySet<string>,
 ): Promise<readonly RetainedSecret[]> {
   const { runtime, scope, nowMs } = context;
+  const consumers = await readConsumers(context, paths);
+  const histories = new Map<string, SecretHistory>();
+  const getHistory = (path: string): SecretHistory => {
+    const history = histories.get(path) ?? readSecretHistory(context, path);
+    histories.set(path, history);
+    return history;
+  };
+  const found = new Map<string, RetainedSecret & { readonly hosts: Holder[] }>();
+  for await (const [stored, { services }] of scanHostReports(runtime, scope)) {
+    let host: EnrolledHost | undefined;
+    await mapYielding(services, (report) => {
+      const consumer = consumers.get(report.name);
+      const declared = consumer?.groups.includes(stored.group) === true ? consumer.paths : [];
+      const reported = listReportedVersions(report, declared).filter(({ path }) => paths.has(path));
+      // An agent that is still fetching can receive a secret, and crash before its next report.
+      const possible = (isComplete(report, consumer) ? [] : declared)
+        .filter((path) => !reported.some((one) => one.path === path))
+        .flatMap((path) => findFirstVersionSince(getHistory(path), stored.contactMs) ?? []);
+      for (const held of [...reported, ...possible]) {
+        const secret = findEarlierVersion(getHistory(held.path), held);
+        if (secret === undefined) continue;
+        host ??= formatHost(runtime, scope, stored, nowMs);
+        if (!mayRunServices(host)) return;
+        const isDismissible = possible.includes(held) || !declared.includes(held.path);
+        const key = [report.name, isDismissible, formatRetainedVersion(secret)].join();
+        if (!found.has(key)) found.set(key, { service: report.name, secret, isDismissible, hosts: [] });
+        found.get(key)?.hosts.push(toHolder(host));
+      }
+    });
+  }
+  return [...found.values()];
+}
+
+/** A service, with those of the wanted paths that it declares. */
+interface Consumer {
+  readonly version: number;
+  readonly groups: readonly string[];
+  readonly paths: readonly string[];
+}
+
+async function readConsumers(
+  { runtime, scope }: RolloutContext,
+  paths: ReadonlySet<string>,
+): Promise<ReadonlyMap<string, Consumer>> {
   const state = runtime.state(scope.mounts.service);
   const uses = await mapYielding(
     paths,
     (path) => readConsumerNames(state, path)?.map((name) => ({ name, path })) ?? [],
   );
   const usesByService = Map.groupBy(uses.flat(), ({ name }) => name);
-  const found: RetainedSecret[] = [];
-  for await (const host of scanOutdatedHosts(runtime, scope, nowMs)) {
-    const placed = readHostGroup(state, host.group)?.services ?? [];
-    const contactMs = Date.parse(host.last_contact_time ?? '') || 0;
-    await mapYielding(mayRunServices(host) ? host.services : [], (report) => {
-      const { name: service } = report;
-      const declared = placed.includes(service) ? (usesByService.get(service) ?? []).map(({ path }) => path) : [];
-      for (const { path, version } of listHeldVersions(context, host, report, declared)) {
-        const secret = paths.has(path) ? findEarlierVersion(context, path, version, contactMs) : undefined;
-        if (secret !== undefined)
-          found.push({ service, secret, hosts: [toHolder(host)], isUndeclared: !declared.includes(path) });
-      }
-    });
-  }
-  return found;
+  const consumers = await mapYielding(usesByService, ([name, own]) => {
+    const { version = 0, definition } = readService(runtime, scope, name) ?? {};
+    return [
+      name,
+      { version, groups: listPlaceGroups(definition?.runs_on), paths: own.map(({ path }) => path) },
+    ] as const;
+  });
+  return new Map(consumers);
 }
 
-/** Omits the versions of a stored revision. An unknown version is 0. */
-function listHeldVersions(
-  { runtime, scope }: RolloutContext,
-  host: EnrolledHost,
-  { name, version, revision, retained }: HostServiceReport,
+function listReportedVersions(
+  { retained = [] }: HostServiceReport,
   declared: readonly string[],
-): readonly { readonly path: string; readonly version: number | 'last' }[] {
-  if (retained?.includes('*') === true) return declared.map((path) => ({ path, version: 0 }));
-  if (retained !== undefined)
-    return retained.map((one) => ({ path: one.replace(/^\d+:/, ''), version: Number.parseInt(one) || 0 }));
-  if (host.state !== 'silent' || version === 0 || declared.length === 0) return [];
-  const isStored = readRevisions(runtime.state(scope.mounts.service), name).some(({ id }) => id === revision);
-  return isStored ? [] : declared.map((path) => ({ path, version: revision === undefined ? 'last' : 0 }));
+): readonly RetainedVersion[] {
+  if (retained.includes(unknownVersions)) return declared.map((path) => ({ path, version: 0, writtenMs: 0 }));
+  return retained.map(parseRetainedVersion);
+}
+
+/** Reports whether the agent had no further secret to fetch. */
+function isComplete({ version, retained, ready, error }: HostServiceReport, consumer: Consumer | undefined): boolean {
+  return error === agentStoppedError || (retained !== undefined && ready && version === consumer?.version);
+}
+
+/** Returns the oldest version that a read since `timeMs` can have returned. One that is no longer stored has version and time 0. */
+function findFirstVersionSince({ latest, versions }: SecretHistory, timeMs: number): RetainedVersion | undefined {
+  if (latest === undefined || versions.length === 0) return undefined;
+  const found = versions.findLast(({ version, writtenMs }) => writtenMs <= timeMs || version === 1);
+  return { path: latest.path, version: found?.version ?? 0, writtenMs: found?.writtenMs ?? 0 };
+}
+
+/** Returns undefined for the latest version. One that is no longer stored gets the number 0, because its own may be reused. */
+function findEarlierVersion({ latest, versions }: SecretHistory, held: RetainedVersion): RetainedVersion | undefined {
+  const isStored = versions.some(({ version, writtenMs }) => version === held.version && writtenMs === held.writtenMs);
+  if (!isStored) return { ...held, version: 0 };
+  return held.version === latest?.version ? undefined : held;
 }
 
 type Holder = RetainedSecret['hosts'][number];
 
 const toHolder = ({ name, entity_id: entityId }: EnrolledHost): Holder => ({ name, entityId });
-const mayRunServices = ({ state }: EnrolledHost): boolean => state === 'enrolled' || state === 'silent';
+const mayRunServices = ({ state }: EnrolledHost): boolean => ['enrolled', 'silent', 'disabled'].includes(state);
 
 async function listRevisionSecrets(
   context: RolloutContext,

@@ -15,6 +15,7 @@ import { createMountFinder } from '../../../request/mount-finder.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import type { Scope } from '../../../request/scope.ts';
 import type { StoredService } from '../read-services.ts';
+import type { RetainedVersion } from '@lockstep/service/retained-version';
 
 export interface RolloutContext {
   readonly runtime: Pick<StateReader, 'state' | 'rollback'>;
@@ -27,7 +28,7 @@ export function buildNewestRevision(context: RolloutContext, service: StoredServ
   const { name, definition, version, updatedMs, deliveryJson } = service;
   const resolved = resolveNeeds(parseDefinition(name, definition), createMountFinder(context.runtime, context.scope));
   const needs = resolved.filter((need): need is Need => !(need instanceof ServiceError));
-  const secrets = needs.flatMap((need) => (need.kind === 'kv-v2' ? (findLatestVersion(context, need) ?? []) : []));
+  const secrets = listLatestVersions(context, needs);
   return {
     ...revisionCodec.initial,
     id: computeDigest([version, updatedMs, secrets]),
@@ -40,23 +41,44 @@ export function buildNewestRevision(context: RolloutContext, service: StoredServ
   };
 }
 
+export function listLatestVersions(
+  context: RolloutContext,
+  needs: readonly (Need | ServiceError)[],
+): readonly RevisionSecret[] {
+  return needs.flatMap((need) =>
+    need instanceof ServiceError || need.kind !== 'kv-v2' ? [] : (findLatestVersion(context, need) ?? []),
+  );
+}
+
+/** Gives a secret whose metadata is deleted its earlier creation time, which distinguishes it from one that never existed. */
+export function withCreationTimes(revision: Revision, earlier: readonly Revision[]): Revision {
+  const known = earlier.flatMap(({ secrets }) => secrets);
+  const secrets = revision.secrets.map((secret) => ({
+    ...secret,
+    createdMs: secret.createdMs || (known.findLast(({ path }) => path === secret.path)?.createdMs ?? 0),
+  }));
+  return { ...revision, secrets };
+}
+
 export const computeDigest = (value: unknown): string => hash('sha256', JSON.stringify(value)).slice(0, 16);
 
 /**
  * Compares a revision's secret with the state.
  *
  * - `pruned`: `max_versions` has removed the version. Nobody decided that, so hosts may keep it.
- * - `withdrawn`: the version is deleted, destroyed or lost, or a missing secret has been written.
+ * - `rewritten`: the revision records a deletion, and a write has followed. Hosts keep their last value until its trial.
+ * - `withdrawn`: the version is deleted, destroyed or lost, or a secret has been written for the first time.
  */
 export function classifySecret(
   context: RolloutContext,
   secret: RevisionSecret,
-): 'latest' | 'superseded' | 'pruned' | 'withdrawn' {
+): 'latest' | 'superseded' | 'pruned' | 'rewritten' | 'withdrawn' {
   const { path, name, version, writtenMs } = secret;
   const latest = findLatestVersion(context, { path, mount: path.slice(0, -name.length) });
   if (latest?.mount !== secret.mount) return 'withdrawn';
   if (latest.version === version && latest.writtenMs === writtenMs) return 'latest';
-  if (version === 0 || latest.createdMs !== secret.createdMs) return 'withdrawn';
+  if (version === 0) return secret.createdMs === 0 ? 'withdrawn' : 'rewritten';
+  if (latest.createdMs !== secret.createdMs) return 'withdrawn';
   const versions = listVersions(context, secret.mount, name);
   if (version < (versions[0]?.version ?? 0)) return 'pruned';
   const found = versions.find((one) => one.version === version);
@@ -76,6 +98,12 @@ export function isReadable(context: RolloutContext, { needs, secrets }: Revision
   );
 }
 
+/** Like {@link isReadable}, for a running host. It needs no value of a deleted secret, because it has one. */
+export function isDeliverable(context: RolloutContext, revision: Revision, newest: Revision): boolean {
+  const secrets = revision.secrets.filter((secret) => classifySecret(context, secret) !== 'rewritten');
+  return isReadable(context, { ...revision, secrets }, newest);
+}
+
 /**
  * Returns `good` with the latest versions of only its withdrawn secrets, so that other changes still need a trial. Returns undefined
  * if there is no other change, or if hosts could not obtain the result.
@@ -83,31 +111,33 @@ export function isReadable(context: RolloutContext, { needs, secrets }: Revision
 export function replaceWithdrawn(context: RolloutContext, good: Revision, newest: Revision): Revision | undefined {
   const secrets = good.secrets.map((secret) => {
     const latest = newest.secrets.find(({ path }) => path === secret.path);
-    return latest !== undefined && classifySecret(context, secret) === 'withdrawn' ? latest : secret;
+    if (latest === undefined || classifySecret(context, secret) !== 'withdrawn') return secret;
+    return isDeletedBefore(context, secret, latest) ? { ...secret, version: 0, writtenMs: 0 } : latest;
   });
   const isNewest = good.version === newest.version && secrets.every((one) => classifySecret(context, one) === 'latest');
   const repaired = { ...good, id: computeDigest([good.id, secrets]), secrets, haltedHost: '', haltReason: '' };
-  return !isNewest && good.deliveryJson !== '' && isReadable(context, repaired, newest) ? repaired : undefined;
+  return !isNewest && good.deliveryJson !== '' && isDeliverable(context, repaired, newest) ? repaired : undefined;
 }
 
-/**
- * Returns the version of the secret at `path` that a host had at `reportedMs`, unless it is the latest. A version that the state
- * lacks, or whose number was reused since, has no write time.
- */
-export function findEarlierVersion(
-  context: RolloutContext,
-  path: string,
-  version: number | 'last',
-  reportedMs: number,
-): RevisionSecret | undefined {
+/** Reports whether `latest` was written after the deletion of `secret`. Whoever deleted it has then not chosen `latest`. */
+function isDeletedBefore(context: RolloutContext, secret: RevisionSecret, latest: RevisionSecret): boolean {
+  if (secret.version === 0 || latest.mount !== secret.mount) return false;
+  if (latest.createdMs !== secret.createdMs) return true;
+  const { deletionMs = 0 } =
+    listVersions(context, secret.mount, secret.name).find(({ version }) => version === secret.version) ?? {};
+  return deletionMs > 0 && deletionMs < latest.writtenMs;
+}
+
+/** The stored versions of a secret, oldest first. `latest` is undefined unless this cluster serves a KV mount at its path. */
+export interface SecretHistory {
+  readonly latest: RevisionSecret | undefined;
+  readonly versions: readonly Omit<RetainedVersion, 'path'>[];
+}
+
+export function readSecretHistory(context: RolloutContext, path: string): SecretHistory {
   const mount = createMountFinder(context.runtime, context.scope).findMount(path);
   const latest = mount && findLatestVersion(context, { path, mount: mount.path });
-  if (latest === undefined) return undefined;
-  const found = listVersions(context, latest.mount, latest.name).findLast(
-    (one) => one.writtenMs <= reportedMs && (version === 'last' || one.version === version),
-  );
-  if (found?.version === latest.version) return undefined;
-  return { ...latest, version: found?.version ?? 0, writtenMs: found?.writtenMs ?? 0 };
+  return { latest, versions: latest === undefined ? [] : listVersions(context, latest.mount, latest.name) };
 }
 
 export const getApiPath = ({ path, name }: RevisionSecret): string => `${path.slice(0, -name.length)}data/${name}`;

@@ -18,14 +18,17 @@ import {
   buildNewestRevision,
   classifySecret,
   computeDigest,
+  isDeliverable,
   isReadable,
   isWithdrawn,
   replaceWithdrawn,
   type RolloutContext,
+  withCreationTimes,
 } from './revisions.ts';
+import type { EnrolledHost } from '@lockstep/contract/service-reports';
 
-/** Returns the group of each host that takes part. */
-type ListGroups = () => Promise<readonly string[]>;
+/** Returns the hosts that take part. */
+type ListHosts = () => Promise<readonly Pick<EnrolledHost, 'group' | 'state'>[]>;
 
 export interface Assignment {
   readonly revision: Revision;
@@ -50,8 +53,8 @@ export class Rollout {
     this.context = context;
     this.service = service;
     const state = context.runtime.state(context.scope.mounts.service);
-    this.#built = buildNewestRevision(context, service);
     this.#revisions = readRevisions(state, service.name);
+    this.#built = withCreationTimes(buildNewestRevision(context, service), this.#revisions);
     this.#progress = readRolloutProgress(state, service.name);
     this.#stored = { revisions: this.#revisions, progress: this.#progress };
     for (const { host, takenMs } of this.#progress.slots) {
@@ -115,24 +118,20 @@ export class Rollout {
   /**
    * Records a host's result, and decides what it delivers.
    *
-   * @param listGroups - Called once for each revision and host group.
+   * @param listHosts - Called once for each revision and host group.
    */
-  async assign(
-    { name: host, group }: StoredHost,
-    request: RolloutRequest,
-    listGroups: ListGroups,
-  ): Promise<Assignment> {
+  async assign({ name: host, group }: StoredHost, request: RolloutRequest, listHosts: ListHosts): Promise<Assignment> {
     const isInTrial = this.updating.includes(host) && request.trial === this.#last.id;
     if (isInTrial && request.result === 'running' && !isWithdrawn(this.context, this.#last))
       return { revision: this.#last, isTrial: true };
     if (isInTrial && request.result === 'failed') this.#halt(host, request.error);
-    if (isInTrial && request.result === 'passed') await this.#pass(group, listGroups);
+    if (isInTrial && request.result === 'passed') await this.#pass(group, listHosts);
     const isBusy = request.trial !== '' && request.result !== 'passed';
     const held = this.#findHeld(request.revision);
     const needsTrial = held !== undefined && !isBusy && (held.id !== this.#built.id || !this.newest.hasPassed);
     if (needsTrial && this.#takeSlot(host, group)) return { revision: this.#last, isTrial: true };
     if (!isBusy) this.#release(host);
-    return { revision: held ?? this.starting, isTrial: false };
+    return { revision: held ?? (request.revision === '' ? this.starting : this.#replacement), isTrial: false };
   }
 
   /** Returns the facts that store what has changed. */
@@ -148,6 +147,12 @@ export class Rollout {
 
   get #last(): Revision {
     return this.#revisions.at(-1) ?? this.#built;
+  }
+
+  /** The revision of a running host that cannot keep its own. */
+  get #replacement(): Revision {
+    const good = this.#revisions.findLast(({ isGood }) => isGood);
+    return good?.deliveryJson && isDeliverable(this.context, good, this.#built) ? good : this.newest;
   }
 
   get #groups(): readonly string[] {
@@ -186,7 +191,7 @@ export class Rollout {
   #hasFreeSlot(group: string): boolean {
     const passed = this.#progress.groups.find(({ name }) => name === group);
     const taken = this.#progress.slots.filter((slot) => slot.group === group).length;
-    if (this.#groups.length > 1 && taken >= (passed ? this.#countSlots(passed.hostCount) : 1)) return false;
+    if (passed ? taken >= this.#countSlots(passed.hostCount) : this.#groups.length > 1 && taken > 0) return false;
     const { haltedHost, hasPassed } = this.newest;
     return haltedHost === '' && this.#progress.slots.length < (hasPassed ? this.#countSlots() : 1);
   }
@@ -201,12 +206,16 @@ export class Rollout {
     this.#progress = { ...this.#progress, slots: this.#progress.slots.filter((slot) => slot.host !== host) };
   }
 
-  async #pass(group: string, listGroups: ListGroups): Promise<void> {
+  async #pass(group: string, listHosts: ListHosts): Promise<void> {
     const { passedCount, hostCount, groups } = this.#progress;
     this.#progress = { ...this.#progress, passedCount: passedCount + 1 };
     if (!groups.some(({ name }) => name === group)) {
-      const all = await listGroups();
-      const passed = { name: group, hostCount: all.filter((one) => one === group).length };
+      const all = await listHosts();
+      // A silent host may be dead, so it adds no slot to its group. It may also run, so it counts for the majority.
+      const passed = {
+        name: group,
+        hostCount: all.filter((one) => one.group === group && one.state === 'enrolled').length,
+      };
       this.#progress = { ...this.#progress, hostCount: hostCount || all.length || 1, groups: [...groups, passed] };
     }
     if (this.#last.haltedHost === '') this.#updateLast({ hasPassed: true, isGood: true });
