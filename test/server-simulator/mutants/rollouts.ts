@@ -2,7 +2,7 @@ import type { ServerMutant } from '../mutant.ts';
 
 const mutate = (name: string, rule: string, patch: ServerMutant['patches'][number]): ServerMutant => ({
   name,
-  invariant: `rollout/${rule}`,
+  invariant: rule.includes('/') ? rule : `rollout/${rule}`,
   workloads: ['rollouts'],
   patches: [patch],
 });
@@ -22,5 +22,35 @@ export const mutants: readonly ServerMutant[] = [
     module: '/rollouts/revisions.ts',
     from: ' && found.isReadable',
     to: '',
+  }),
+  mutate('write-after-deletion-untried', 'untried-write', {
+    module: '/rollouts/revisions.ts',
+    from: "secret.createdMs === 0 ? 'withdrawn' : 'rewritten'",
+    to: "'withdrawn'",
+  }),
+  mutate('dead-host-ready', 'dead-host-ready', {
+    module: '/hosts/read-hosts.ts',
+    from: ' && !isSilent',
+    to: '',
+  }),
+  mutate('reported-version-matched-by-number', 'dead-host-unlisted', {
+    module: '/rollouts/retained-secrets.ts',
+    from: ' && writtenMs === held.writtenMs',
+    to: '',
+  }),
+  mutate('dropped-path-unlisted', 'dead-host-unlisted', {
+    module: '/rollouts/retained-secrets.ts',
+    from: '({ path }) => paths.has(path)',
+    to: '({ path }) => declared.includes(path)',
+  }),
+  mutate('group-removal-stops-all', 'wrongly-denied/remaining-group', {
+    module: '/services/write-service.ts',
+    from: 'removed.length === oldGroups.length',
+    to: 'true',
+  }),
+  mutate('svid-lacks-group-link', 'wrongly-allowed/removed-group', {
+    module: '/request/service-links.ts',
+    from: ', ...grouped]',
+    to: ']',
   }),
 ];

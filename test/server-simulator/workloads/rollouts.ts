@@ -1,13 +1,17 @@
 // Invariants: the first host tries a revision alone, and later at most `max_parallel` do. A halted revision reaches no further
-// host, and no host keeps a deleted version. See docs/design/rollouts.md.
+// host, and no host keeps a deleted version. A write after a deletion has a trial, and removing a host group stops no other.
+// A silent host is not ready, and keeps a containment open with its last reported version. See docs/design/rollouts.md.
 import type { RolloutAssignment, RolloutRequest } from '@lockstep/contract/rollout-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { startSequence } from '../access-oracle.ts';
-import { allowTeam, enableServiceMounts, enrollHost, removeHosts } from '../service-client.ts';
+import { allowTeam, enableServiceMounts, enrollHost, mintSvid, removeHosts } from '../service-client.ts';
 import type { Workload } from '../workload.ts';
-import { RequestFailure, type World } from '../world.ts';
+import { RequestFailure, requireOk, type World } from '../world.ts';
+import { Suspect } from '../suspect.ts';
+import type { ServiceStatus } from '@lockstep/contract/service-reports';
+import { setTimeout as sleep } from 'node:timers/promises';
 
-/** What an agent knows from its last assignment. `version` is that of the secret. */
+/** What an agent knows from its last assignment. `version` is that of the first secret. */
 interface Replica {
   readonly token: string;
   revision: string;
@@ -15,7 +19,7 @@ interface Replica {
   version: number;
 }
 
-/** A service of one step, whose replicas run version 1 of a secret that has version 2. */
+/** A service of one step, whose replicas run version 1 of a secret that has version 2. Its second secret never changes. */
 interface Deployment {
   readonly name: string;
   readonly limit: number;
@@ -27,18 +31,20 @@ interface Deployment {
 }
 
 export const workload: Workload = {
-  setUp: async (world) => {
+  setUp: async (world, choices) => {
     const { read, write, remove } = world;
     const mounts = [...(await enableServiceMounts(world)), 'sys/mounts/roll-kv'];
     await write('sys/mounts/roll-kv', { type: 'kv-v2' });
     await write('sys/policies/acl/roll', allowTeam('roll-kv/*'));
     await write('identity/group/name/roll', { policies: ['roll'] });
+    await putSecret(world, 'shared', 1);
     const names: string[] = [];
-    const start = (random: SeededRandom, id: number): Promise<Deployment> => {
+    const addName = (id: number): string => {
       if (names.length >= 8) throw new RequestFailure('enough services have run');
       names.push(`roll-${id}`);
-      return deploy(world, random, `roll-${id}`);
+      return `roll-${id}`;
     };
+    const start = (random: SeededRandom, id: number): Promise<Deployment> => deploy(world, random, addName(id));
     return {
       operations: {
         complete: async (random, id) => await complete(await start(random, id), 2),
@@ -57,10 +63,14 @@ export const workload: Workload = {
           await compete('withdrawn', 0);
           requireVersion('withdrawn', 2);
         },
+        deleteAndWrite: async (random, id) => await deleteAndWrite(world, random, await start(random, id)),
+        removeGroup: (random, id) => removeGroup(world, random, addName(id)),
       },
       finish: async () => {
+        names.push('roll-dead');
+        await checkDeadHost(world, choices, 'roll-dead');
         for (const name of names) await remove(`sys/services/${name}`);
-        await removeHosts(world, names);
+        await removeHosts(world, [...names, ...names.map((name) => `${name}-jobs`)]);
         for (const path of [...mounts, 'identity/group/name/roll', 'sys/policies/acl/roll']) await remove(path);
       },
     };
@@ -80,12 +90,81 @@ async function complete(
   requireVersion('complete', version);
 }
 
+async function deleteAndWrite(world: World, random: SeededRandom, deployment: Deployment): Promise<void> {
+  const { name, replicas, send, requireVersion } = deployment;
+  await complete(deployment, 2);
+  const kind = random.pick(['data', 'metadata']);
+  await world.remove(`roll-kv/${kind}/${name}`);
+  const noticed = random.below(replicas.length);
+  await send(replicas.slice(0, noticed));
+  // The times of the deletion and the write must differ.
+  await sleep(5);
+  const version = kind === 'data' ? 3 : 1;
+  await putSecret(world, name, version);
+  await send(replicas.slice(noticed));
+  requireVersion('untried-write', 0);
+  await complete(deployment, version);
+}
+
+async function removeGroup(world: World, random: SeededRandom, name: string): Promise<void> {
+  const expect = startSequence(world, 290);
+  const [path, jobs] = [`sys/services/${name}`, `${name}-jobs`];
+  const place = (...hosts: readonly string[]) => world.write(path, { owner: 'roll', runs_on: { hosts } });
+  const start = async (group: string) => {
+    const host = await enrollHost(world, group, group);
+    const svid = await mintSvid(world, {
+      token: host.token,
+      role: `hosts-${group}`,
+      service: name,
+      isX509: random.chance(0.5),
+    });
+    const { client_token: token } = requireOk(await svid.logIn(), 'service login').auth;
+    return [() => svid.logIn(), () => world.call('read', path, {}, { token })];
+  };
+  await place(name, jobs);
+  const [kept, removed] = [await start(name), await start(jobs)];
+  await place(name);
+  if (random.chance(0.5)) await place(name, jobs);
+  for (const use of kept) await expect('remaining-group', true, use());
+  for (const use of removed) await expect('removed-group', false, use());
+}
+
+/** A host reports once. Its secret is then stolen and replaced. */
+async function checkDeadHost(world: World, random: SeededRandom, name: string): Promise<void> {
+  const { read, write, fail } = world;
+  const [path, secret] = [`sys/services/${name}`, `roll-kv/data/${name}`];
+  const declare = (env: object) => write(path, { owner: 'roll', runs_on: { hosts: name }, env });
+  const { data } = await write<{ created_time: string }>(secret, { data: { key: 'stolen' } });
+  await declare({ A: `roll-kv/${name}` });
+  const { token } = await enrollHost(world, name, name);
+  const services = [
+    { name, version: 1, ready: true, retained: [`1:${Date.parse(data.created_time)}:roll-kv/${name}`] },
+  ];
+  await write('sys/hosts/self', { agent_version: '1', services }, { token });
+  const thief = (await write('auth/token/create', { policies: ['roll'] })).auth;
+  await read(secret, {}, { token: thief.client_token });
+  const suspect = new Suspect(world);
+  await suspect.contain('containment', thief.accessor, { principal: thief.accessor });
+  const isOpen = async () => (await suspect.checkStatus([]))?.replace.items.some((item) => item.path === secret);
+  if ((await isOpen()) === false) fail('containment/omits-read', secret);
+  if (random.chance(0.5)) await world.remove(`roll-kv/metadata/${name}`);
+  await write(secret, { data: { key: 'new' } });
+  if (random.chance(0.5)) await declare({});
+  if ((await isOpen()) === false) fail('rollout/dead-host-unlisted');
+  await world.settle(200_000);
+  const { instances } = (await read<ServiceStatus>(`${path}/status`)).data;
+  if (instances.some(({ report }) => report?.ready === true)) fail('rollout/dead-host-ready');
+  await removeHosts(world, [name]);
+  if ((await isOpen()) === true) fail('rollout/removed-host-listed');
+  await write('sys/containment/release', { principal: suspect.containment?.id });
+}
+
 async function deploy(world: World, random: SeededRandom, name: string): Promise<Deployment> {
   // The step ends before a slot can time out.
   const expect = startSequence(world, 290);
   const limit = 1 + random.below(2);
   await putSecret(world, name, 1);
-  const definition = { owner: 'roll', runs_on: { hosts: name }, env: { A: `roll-kv/${name}` } };
+  const definition = { owner: 'roll', runs_on: { hosts: name }, env: { A: `roll-kv/${name}`, B: 'roll-kv/shared' } };
   await world.write(`sys/services/${name}`, { ...definition, rollout: { max_parallel: limit } });
   const hosts = await Promise.all(['a', 'b', 'c', 'd'].map((suffix) => enrollHost(world, name, `${name}-${suffix}`)));
   const replicas = hosts.map(({ token }): Replica => ({ token, revision: '', trial: '', version: 0 }));
