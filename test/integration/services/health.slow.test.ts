@@ -83,6 +83,6 @@ test('a silent host is not ready after an outage, and fails its service only onc
   await node.start();
   await expect.poll(() => list(hosted)).toEqual(['a warning', 'b warning']);
   expect((await readStatus(hosted, 'a')).instances).toMatchObject([{ report: { ready: false } }]);
-  node.advance(60_000);
+  node.advance(90_000);
   expect(await list(hosted)).toEqual(['a failed', 'b failed']);
 });

@@ -13,8 +13,8 @@ export const invitationMembersMax = 16;
 export const contactResolutionMs = 45_000;
 /** Time without a stored report after which a host is silent: it has missed two. */
 export const hostSilenceMs: number = 3 * 60_000;
-/** Time after an outage of the cluster in which a running agent reports: its backoff of 30 seconds, for a login and for the report. */
-export const reconnectionMs = 60_000;
+/** Time after an outage of the cluster in which a running agent reports: its interval, and a backoff of 30 seconds. */
+export const reconnectionMs = 90_000;
 /** Interval between a node's checks for such an outage. A shorter outage makes no host silent. */
 export const outageCheckIntervalMs = 5_000;
 /** A host may store `burst` changed reports at once, and then one for each interval. */
