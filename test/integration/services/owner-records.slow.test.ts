@@ -120,6 +120,31 @@ describe('a record with policies', () => {
     expect((await team.call('POST', path, { ...production, ...onHosts })).text).toContain(refusal);
   });
 
+  test('lets a member add only plain templates for what she cannot read', async () => {
+    const { admin, team } = await delegate();
+    await admin.write('sys/policies/acl/production', { policy: rule('*', 'read') });
+    const [from, template] = ['secret/prod/orders', '{% if key > "m" %}{{ absent }}{% endif %}'];
+    const write = async (caller: Session, entries: object): Promise<string> => {
+      const { status, text } = await caller.call('POST', path, { ...inJob, ...entries });
+      return status === 200 ? 'ok' : text;
+    };
+    const rejection = 'so its template may only insert fields';
+    const sources = { own: 'flat/shop/orders', live: from };
+    for (const entries of [
+      { env: { A: { from, template } } },
+      { files: { a: { from, template } } },
+      { files: { a: { from: 'svid', template } } },
+      { files: { a: { sources, template: '{{ own[live.key] }}' } } },
+    ])
+      expect(await write(team, entries)).toContain(rejection);
+    expect(await write(team, { env: { A: { from, template: 'a:{{ key | url_encode }}' } } })).toBe('ok');
+    expect(await write(team, { env: { A: { from: sources.own, template } } })).toBe('ok');
+    expect(await write(team, { env: { A: { from, template } } })).toContain(rejection);
+    expect(await write(admin, { env: { A: { from, template } } })).toBe('ok');
+    expect(await write(team, { env: { A: { from, template }, B: { value: 'b' } } })).toBe('ok');
+    expect(await write(team, { env: { A: { from, template: template.replace('"m"', '"n"') } } })).toContain(rejection);
+  });
+
   test('fails the check once it is narrowed, but stops no service', async () => {
     const { admin, team } = await delegate();
     await team.write(path, production);

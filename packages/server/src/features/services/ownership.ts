@@ -85,24 +85,33 @@ export function requireCallerHasNeeds(
 ): void {
   const scope = getCallScope(call);
   const permissions = requirePermissions(runtime, call);
-  const { acl, grants } = permissions;
+  const { acl } = permissions;
   if (listDelegatingRecords(runtime, scope, owner).length > 0 && isMemberOf(runtime, scope, permissions, owner)) {
     const denied = needs.find((need) => deniesNeed(acl, resolveTarget(runtime, scope, need)));
     if (denied === undefined) return;
     const rule = `needs "${denied.apiPath}", which a policy of your token denies; ask another member to write the service`;
     throw new ServiceError(service, denied.keyPath, rule, 'denied');
   }
-  // Each namespace has its own rule for a path. One of them must be without constraints, and none may deny the path.
-  const layers = grants.map((grant) =>
-    combineNamespaceAcls([{ acl: grant.acl, namespacePath: grant.scope.path }], scope.path),
-  );
   for (const need of needs) {
-    const target = resolveTarget(runtime, scope, need);
-    const isUnconstrained = layers.some((layer) => findNeedObstacle(layer, target, need.capability) === undefined);
-    const obstacle = findNeedObstacle(acl, target, need.capability) ?? (isUnconstrained ? undefined : 'constrained');
+    const obstacle = findCallerObstacle(runtime, scope, permissions, need);
     if (obstacle !== undefined)
       throw new ServiceError(service, need.keyPath, describeObstacle(need, obstacle, 'your token'), 'denied');
   }
+}
+
+/** Returns why a caller's own policies do not give it a need, or undefined if they do. */
+export function findCallerObstacle(
+  runtime: MountRouter,
+  scope: Scope,
+  { acl, grants }: Permissions,
+  need: DelegatedAccess,
+): ReturnType<typeof findNeedObstacle> {
+  const target = resolveTarget(runtime, scope, need);
+  // Each namespace has its own rule for a path. One of them must be without constraints, and none may deny the path.
+  const isUnconstrained = grants
+    .map((grant) => combineNamespaceAcls([{ acl: grant.acl, namespacePath: grant.scope.path }], scope.path))
+    .some((layer) => findNeedObstacle(layer, target, need.capability) === undefined);
+  return findNeedObstacle(acl, target, need.capability) ?? (isUnconstrained ? undefined : 'constrained');
 }
 
 /** Returns an error for each need that the group `owner` may not pass on, or one error if there is no such group. */

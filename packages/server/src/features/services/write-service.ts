@@ -37,6 +37,7 @@ import { createMountFinder } from '../../request/mount-finder.ts';
 import { listKvRequirements } from '@lockstep/service/required-fields';
 import { Rollout } from './rollouts/rollout.ts';
 import { findRequestViolation } from './allowed-requests.ts';
+import { requireTemplateAccess } from './template-access.ts';
 
 /**
  * Stores a definition, and makes its derived objects match it. Records nothing if they all do already.
@@ -180,6 +181,7 @@ async function expandIfAllowed(requests: NestedRequests, service: ParsedService)
   if (violation !== undefined) throw violation;
   requireAllowedPlace(runtime, call, service);
   requireCallerHasNeeds(runtime, call, service, needs);
+  requireTemplateAccess(runtime, call, service, needs);
   for (const need of needs) {
     if (need.kind !== 'certificate' && need.kind !== 'allowed') continue;
     const rule =
