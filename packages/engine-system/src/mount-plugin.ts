@@ -82,7 +82,7 @@ export function updateMountPlugin(
   return { ...plugin, version, isStandbyWaived: parseWaiver(config) ?? plugin.isStandbyWaived };
 }
 
-/** Merges options, which only the plugin interprets. As in Vault, an empty value removes an option. */
+/** Merges the options of a plugin's mount, which may have any name. As in Vault, an empty value removes an option. */
 export function mergePluginOptions(
   before: readonly MountOption[],
   given: { readonly [key: string]: string },

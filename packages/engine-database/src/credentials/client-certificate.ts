@@ -1,3 +1,4 @@
+import { capTtlByAccessGrants } from '@lockstep/contract/access-grant-links';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
@@ -12,6 +13,7 @@ import { generateKey, type KeySpec, resolveKeySpec } from '@lockstep/x509/genera
 import { importPrivateKey } from '@lockstep/x509/import-key';
 import { type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { decodePem, encodePem, parsePemBlocks } from '@lockstep/x509/pem';
+import { buildProvenanceExtension } from '@lockstep/x509/provenance-extension';
 import { computeKeyIdentifier } from '@lockstep/x509/public-key';
 import { generateSerial } from '@lockstep/x509/serials';
 import {
@@ -51,12 +53,15 @@ export async function generateClientCertificate(
   const { username, settings, untilMs } = params;
   const { authority, signer, signatureBits, spec } = parseIssuerSettings(settings);
   const { publicKey, pkcs8 } = await generateKey(call, spec);
+  // An auth method may trust the same CA.
+  const signedLinks = call.cluster.signProvenance(call.caller?.provenance ?? [], { spki: publicKey.spki });
   const extensions = [
     leafBasicConstraints,
     buildKeyUsage([0], spec.type),
     buildExtendedKeyUsage(purposes),
     buildSubjectKeyIdentifier(computeKeyIdentifier(publicKey)),
     buildAuthorityKeyIdentifier(authority.subjectKeyId),
+    signedLinks === undefined ? undefined : buildProvenanceExtension(signedLinks),
   ].filter((extension) => extension !== undefined);
   const der = await writeCertificateOffloaded(
     call,
@@ -65,7 +70,7 @@ export async function generateClientCertificate(
       issuer: authority.subject,
       subject: buildSubjectName([], { commonName: username, serialNumber: undefined, userIds: [] }),
       notBeforeMs: call.now - certificateBackdatedMs,
-      notAfterMs: Math.min(untilMs, authority.notAfterMs),
+      notAfterMs: Math.min(untilMs, authority.notAfterMs, call.now + 1_000 * capTtlByAccessGrants(call, Infinity)),
       spki: publicKey.spki,
       extensions,
     },

@@ -5,6 +5,8 @@ import type { ApiRequest } from '../../request/api-request.ts';
 import { type Principal, authenticateRequest } from '../../request/authenticate.ts';
 import type { Authorizer } from '../../request/runtime-interfaces.ts';
 import { requireAllowedByPolicy } from '../../request/pipeline/3-admit/require-allowed.ts';
+import { requireStandingAccess } from '../../request/pipeline/3-admit/standing-access.ts';
+import { resolveMount } from '../../request/resolve-mount.ts';
 import { type ForwardingDestination, leasePathPattern } from './destination.ts';
 import { canonicalizeForwardedRequest } from './forwarded-target.ts';
 import { rootScope } from '../../request/scope.ts';
@@ -39,7 +41,10 @@ export function authorizeForwardedRequest(
     const anyOf = [operation === 'write' ? 'update' : operation] as const;
     const target = canonicalizeForwardedRequest(runtime, request, mount?.path ?? '');
     const usedSudo = needsSudo(request, to);
-    requireAllowedByPolicy(runtime, request, { acl: principal.acl, now, anyOf, target, needsSudo: usedSudo });
+    const access = { acl: principal.acl, now, anyOf, target, needsSudo: usedSudo };
+    requireAllowedByPolicy(runtime, request, access);
+    if (mayIssueCredentials(runtime, to))
+      requireStandingAccess(runtime, request, access, { token: principal.token, scope: rootScope, kind: 'forwarded' });
     use = { token: principal.token, scope: rootScope, target, capability: anyOf[0], nowMs: now, address, usedSudo };
   }
   // Reject a lease id in the body that differs from the one in the path. Vault would use the id in the body, but only
@@ -88,6 +93,13 @@ function isAnonymous(request: ApiRequest, to: ForwardingDestination, { acl }: Pr
   if (rawBody !== undefined || isForwardedLogin(request, to)) return true;
   const isPublic = operation === 'read' && anonymousReads.test(path.slice(to.mount?.path.length));
   return isPublic && acl.findEffectiveRule(path)?.capabilities.has('read') !== true;
+}
+
+/** Only the local copy of a forwarded mount shows that it is a KV mount. */
+function mayIssueCredentials(runtime: Authorizer, { mount }: ForwardingDestination): boolean {
+  if (mount === undefined) return false;
+  const local = resolveMount(runtime, rootScope, 'read', mount.path);
+  return local?.view.path !== mount.path || !['kv', 'kv-v1'].includes(local.engine.kind);
 }
 
 /** Returns true for the token and PKI paths on which Vault requires the `sudo` capability. */

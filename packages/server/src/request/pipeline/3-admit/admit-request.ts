@@ -16,6 +16,7 @@ import type { Runtime } from '../../runtime.ts';
 import type { Authorizer, MountRouter, StateReader } from '../../runtime-interfaces.ts';
 import { NetworkOrigin, RequestCaller } from './request-caller.ts';
 import { requireAllowedByPolicy } from './require-allowed.ts';
+import { requireStandingAccess, temporaryAccessOption } from './standing-access.ts';
 import { findUnknownPolicyWarning } from './unknown-policies.ts';
 import { createInvalidWrappingTokenError } from '../../wrapping/invalid-token-error.ts';
 import { type ScopedRequest, createRootOnlyError } from '../../scope.ts';
@@ -89,8 +90,12 @@ function admit(
   );
   const first = route.authorizedAs?.(call, (parsed.kind === 'ok' ? parsed.values : target.pathParameters) as never);
   const implied = first && acl && new ImpliedRequests(runtime, { request, resolution, acl, call }, first);
-  if (!isPublic && acl !== undefined && implied === undefined)
-    requireAllowedByPolicy(runtime, request, { acl, now, anyOf, needsSudo: route.needsSudo, target });
+  if (!isPublic && principal !== undefined && implied === undefined) {
+    const access = { acl: principal.acl, now, anyOf, needsSudo: route.needsSudo, target };
+    requireAllowedByPolicy(runtime, request, access);
+    if (mount.pluginName !== undefined && mount.view.options[temporaryAccessOption] !== 'true')
+      requireStandingAccess(runtime, request, access, { token: principal.token, scope, kind: 'plugin' });
+  }
   requireOwnDerivedRole(runtime, scope, resolution, caller);
   requireMatchingRequest(request, mount, route);
   if (parsed.kind === 'refused') throw parsed.error;

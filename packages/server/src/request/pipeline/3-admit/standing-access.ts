@@ -1,0 +1,44 @@
+// A plugin or the source Vault issues credentials without links. See "Credentials without links" in docs/design/access-grants.md.
+import { getTokenLinks } from '@lockstep/auth/token/links';
+import { isAccessGrantLink } from '@lockstep/contract/access-grant-links';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { ApiRequest } from '../../api-request.ts';
+import { type Principal, resolvePermissions } from '../../authenticate.ts';
+import type { Authorizer } from '../../runtime-interfaces.ts';
+import type { Scope } from '../../scope.ts';
+import { type AccessCheck, requireAllowedByPolicy } from './require-allowed.ts';
+
+/** The option of a plugin's mount with which an operator states that no auth method accepts its credentials. */
+export const temporaryAccessOption = 'allow_temporary_access';
+
+const reasons = {
+  plugin: `a plugin, because a login with its credentials would outlast the access grant; if no auth method accepts them, an operator can tune the mount with the option ${temporaryAccessOption}=true`,
+  forwarded:
+    'a forwarded mount, because its credentials would outlast the access grant; ask for standing access, or migrate the mount',
+} as const;
+
+/** @throws {LockstepError} `denied` if the token derives from an access grant, or needs one to pass `access`. */
+export function requireStandingAccess(
+  runtime: Authorizer,
+  request: ApiRequest,
+  access: AccessCheck,
+  {
+    token,
+    scope,
+    kind,
+  }: { readonly token: Principal['token']; readonly scope: Scope; readonly kind: keyof typeof reasons },
+): void {
+  const refuse = (): never => {
+    runtime.audit.updateCaller(request, { isAllowed: false });
+    throw new LockstepError('denied', `permission denied: temporary access does not apply to ${reasons[kind]}`);
+  };
+  if (getTokenLinks(token).some(isAccessGrantLink)) refuse();
+  if (token.accessGrants === undefined) return;
+  const { acl } = resolvePermissions(runtime, { ...token, accessGrants: [] }, scope) ?? refuse();
+  try {
+    requireAllowedByPolicy(runtime, request, { ...access, acl });
+  } catch (error) {
+    if (error instanceof LockstepError && error.code === 'denied') refuse();
+    throw error;
+  }
+}

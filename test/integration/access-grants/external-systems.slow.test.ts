@@ -1,0 +1,89 @@
+import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import { Client, setUpFleet } from '../containment/fleet.fixture.ts';
+import { PluginDirectory } from '../plugins/scripted-mounts.fixture.ts';
+import { allow, createTeam, decide } from './team.fixture.ts';
+
+const directory = new PluginDirectory();
+const [node, database] = await Promise.all([
+  startTestNode({ hasTls: true, settings: directory.settings }),
+  startPostgresql(),
+]);
+const root = new Client({ node });
+const sourceVault = createServer((_request, response) => response.end('{"sealed":false,"data":{}}'));
+
+beforeAll(() => setUpFleet(root, database));
+afterAll(async () => {
+  await node.close();
+  await database.stop();
+  sourceVault.close();
+  directory[Symbol.dispose]();
+});
+
+test("a database's client certificate and its logins end with the access grant or a containment", async () => {
+  await root.ask('sys/mounts/ca', { type: 'pki' });
+  const ca = await root.ask<{ certificate: string; private_key: string }>('ca/root/generate/exported', {
+    common_name: 'Databases',
+    key_type: 'ec',
+  });
+  await root.ask('database/roles/tls', {
+    db_name: 'main',
+    creation_statements: 'CREATE ROLE "{{name}}" LOGIN',
+    credential_type: 'client_certificate',
+    credential_config: { ca_cert: ca.certificate, ca_private_key: ca.private_key, key_type: 'ec' },
+  });
+  await root.ask('auth/cert/certs/databases', { certificate: ca.certificate });
+  const issue = async (client: Client): Promise<Client> => {
+    const issued = await client.ask<{ client_certificate: string; private_key: string }>('database/creds/tls');
+    return client.with({ cert: issued.client_certificate, key: issued.private_key });
+  };
+  const { mia, grant } = await createTeam(root, 'database/creds/tls');
+  const id = await grant();
+  const [granted, stolen] = [await issue(mia), await issue(await root.enroll('thief'))];
+  const logins = [await granted.obtain('auth/cert/login'), await stolen.obtain('auth/cert/login')];
+  await decide(mia, id, 'end');
+  await root.block('entity:thief');
+  expect(await Promise.all(logins.map((login) => login.works()))).toEqual([false, false]);
+  await expect(granted.obtain('auth/cert/login')).rejects.toThrow('permission denied');
+  expect(new X509Certificate(granted.options.cert ?? '').validToDate.getTime() - Date.now()).toBeLessThan(301_000);
+});
+
+describe('a mount whose credentials have no links', () => {
+  const refusal = 'temporary access does not apply';
+
+  beforeAll(async () => {
+    await directory.mount(node, 'acme');
+    await directory.mount(node, 'sso', { type: 'auth' });
+    await once(sourceVault.listen(0, '127.0.0.1'), 'listening');
+    await root.ask('sys/forwarding', { address: `http://127.0.0.1:${Object(sourceVault.address()).port}`, token: 'a' });
+    await root.ask('sys/mounts/old-kv', { type: 'kv-v2' });
+    for (const mount of ['old', 'old-kv', 'auth/old'])
+      await root.ask(`sys/forwarding/mounts/${mount}`, { revert: true });
+  });
+
+  test.each(['acme/creds/a', 'auth/sso/data/a', 'old/creds/a', 'auth/old/role/a/secret-id'])(
+    'allows %s only with standing access',
+    async (path) => {
+      const { name, mia, grant } = await createTeam(root, '*');
+      await grant();
+      const derived = await mia.obtain('auth/approle/login', await mia.issueSecretId('jobs'));
+      const body = { ttl: 60 };
+      for (const client of [mia, derived]) await expect(client.ask(path, body)).rejects.toThrow(refusal);
+      await root.ask(`sys/policy/${name}-own`, allow(path));
+      await root.ask(`identity/group/name/${name}-mia`, { policies: `${name}-own` });
+      await mia.ask(path, body);
+    },
+  );
+
+  test('allows temporary access to forwarded KV secrets, and to a plugin that an operator has exempted', async () => {
+    const { mia, grant } = await createTeam(root, '*');
+    await grant();
+    await mia.ask('old-kv/data/a');
+    await root.ask('sys/mounts/acme/tune', { options: { allow_temporary_access: 'true' } });
+    expect(await mia.ask('acme/creds/a', { ttl: 3_600 }, 'lease_duration')).toBeLessThanOrEqual(300);
+  });
+});
