@@ -45,4 +45,22 @@ export const mutants: readonly ServerMutant[] = [
     workloads: ['access-grants'],
     patches: [{ module: '/access-grants/leader-tasks.ts', from: 'keysById.get(id) ?? []', to: '[]' }],
   },
+  {
+    name: 'access-grant-aws-login',
+    invariant: 'wrongly-allowed/access-grant/aws-login',
+    workloads: ['access-grants'],
+    patches: [{ module: '/aws/log-in.ts', from: 'caller.arn.endsWith(temporaryNameSuffix)', to: 'false' }],
+  },
+  {
+    name: 'access-grant-equivalent-path-unlinked',
+    invariant: 'wrongly-allowed/access-grant/lifted-denial',
+    workloads: ['access-grants'],
+    patches: [{ module: '/used-access-grants.ts', from: '...listEquivalentPathRules(combined, target),', to: '' }],
+  },
+  {
+    name: 'access-grant-without-mfa',
+    invariant: 'wrongly-allowed/access-grant/without-mfa',
+    workloads: ['access-grants'],
+    patches: [{ module: '/request/access-grants.ts', from: 'unsatisfied.length === 0', to: 'true' }],
+  },
 ];

@@ -1,10 +1,12 @@
 // The only lines of the source that a simulation changes.
 import { patchSources } from '../../support/patch-sources.ts';
+import { stsPatches } from './sts.ts';
 
 const publish = (channel: string, message: string): string =>
   `$& process.getBuiltinModule('diagnostics_channel').channel('simulation.${channel}').publish(${message});`;
 
 patchSources([
+  ...stsPatches,
   // coverage.ts observes facts and routes.
   {
     module: '/apply/apply-transaction.ts',

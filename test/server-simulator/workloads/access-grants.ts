@@ -5,6 +5,7 @@ import { startSequence } from '../access-oracle.ts';
 import type { Workload } from '../workload.ts';
 import { allow, anonymous, type Credential, inRoot, minuteMs, pickRecent, requireOk, type World } from '../world.ts';
 import { restoreSnapshot, snapshotPath } from '../faults/rollbacks.ts';
+import { roleArn, signLogin, stsEndpoint } from '../platform/sts.ts';
 
 const requests = 'sys/access-requests';
 const job = 'auth/staff/role/job';
@@ -31,9 +32,7 @@ interface AccessGrant {
 export const workload: Workload = {
   setUp: async (world) => {
     const { call, write, fail } = world;
-    await write('sys/auth/staff', { type: 'approle' });
-    await write(job, { role_id: 'job' });
-    await write('sys/policies/acl/granted', allow(job, `${job}/secret-id`, 'auth/token/create-orphan'));
+    await configure(world);
     const grants: AccessGrant[] = [];
     return {
       operations: {
@@ -43,6 +42,9 @@ export const workload: Workload = {
           await issueCredentials(world, grant, random.pick(['service', 'batch']));
         },
         issue: (random) => issueCredentials(world, pickRecent(random, grants), random.pick(['service', 'batch'])),
+        logInWithAws: (random) => logInWithAws(world, pickRecent(random, grants)),
+        liftDenial: (_random, id) => liftDenial(world, `lifted-${id}`),
+        enforceMfa: (_random, id) => enforceMfa(world, `enforced-${id}`),
         end: async (random) => {
           const grant = pickRecent(random, grants);
           const [cause, end] = random.pick(Object.entries(listEndings(world, grant)));
@@ -74,6 +76,60 @@ export const workload: Workload = {
     };
   },
 };
+
+async function configure({ write }: World): Promise<void> {
+  await write('sys/auth/staff', { type: 'approle' });
+  await write(job, { role_id: 'job' });
+  await write('sys/policies/acl/granted', allow(job, `${job}/secret-id`, 'auth/token/create-orphan', 'cloud/sts/a'));
+  await write('sys/policies/acl/no-secret-ids', {
+    policy: `${allow('auth/staff/*').policy}\npath "auth/staff/role/+/secret-id" { capabilities = ["deny"] }`,
+  });
+  await write('sys/mounts/cloud', { type: 'aws' });
+  await write('cloud/config/root', {
+    access_key: 'AKIAEXAMPLE',
+    secret_key: 'example',
+    sts_endpoint: stsEndpoint,
+    iam_endpoint: stsEndpoint,
+  });
+  await write('cloud/roles/a', { credential_type: 'assumed_role', role_arns: roleArn });
+  await write('sys/auth/cloud', { type: 'aws' });
+  await write('auth/cloud/config/client', { sts_endpoint: stsEndpoint });
+  await write('auth/cloud/role/a', { bound_iam_principal_arn: roleArn, resolve_aws_unique_ids: false });
+}
+
+async function logInWithAws(world: World, { requester }: AccessGrant): Promise<void> {
+  const expect = startSequence(world);
+  for (const caller of [{}, requester]) {
+    const { data } = await world.write<{ session_token: string }>('cloud/sts/a', { role_session_name: 'own' }, caller);
+    const login = world.call('write', 'auth/cloud/login', signLogin(data.session_token), anonymous);
+    await expect('access-grant/aws-login', caller !== requester, login);
+  }
+}
+
+/** The access grant has no rule for the request's path, and only overrides the denial of an equivalent one. */
+async function liftDenial(world: World, name: string): Promise<void> {
+  const { call, write } = world;
+  const expect = startSequence(world, ttlSeconds);
+  const { id, requester } = await obtainGrant(world, name, false);
+  await write(`identity/group/name/${name}-team`, { policies: 'no-secret-ids' });
+  const secret_id = crypto.randomUUID();
+  await write(`${job}/custom-secret-id`, { secret_id }, requester);
+  const logIn = () => call('write', 'auth/staff/login', { role_id: 'job', secret_id }, anonymous);
+  await expect('access-grant/lifted-denial', true, logIn());
+  await write(`${requests}/${id}/end`, {}, requester);
+  await expect('access-grant/lifted-denial', false, logIn());
+}
+
+async function enforceMfa(world: World, name: string): Promise<void> {
+  const { call, read, write, remove } = world;
+  const expect = startSequence(world, ttlSeconds);
+  const { requester } = await obtainGrant(world, name, false);
+  const { id } = (await read<{ id: string }>(`identity/group/name/${name}`)).data;
+  const { method_id } = (await write<{ method_id: string }>('identity/mfa/method/totp', { issuer: name })).data;
+  await write(`identity/mfa/login-enforcement/${name}`, { mfa_method_ids: method_id, identity_group_ids: id });
+  await expect('access-grant/without-mfa', false, call('read', job, {}, requester));
+  for (const path of [`login-enforcement/${name}`, `method/totp/${method_id}`]) await remove(`identity/mfa/${path}`);
+}
 
 async function createPerson({ write }: World, role_id: string): Promise<Person> {
   await write(`auth/staff/role/${role_id}`, { role_id });
