@@ -78,5 +78,5 @@ test('every example creates a token that inherits no entity', () => {
   );
   expect(examples.length).toBeGreaterThan(5);
   // A token for another namespace never gets its creator's entity.
-  expect(examples.filter((example) => !/ -(orphan|namespace)\b/.test(example))).toEqual([]);
+  expect(examples.filter((example) => !/ --(orphan|namespace)\b/.test(example))).toEqual([]);
 });
