@@ -7,6 +7,7 @@ import { fleetBenchmark } from './fleet/bench-fleet.ts';
 import { layersBenchmark } from './layers/bench-layers.ts';
 import { benchLeases } from './leases/bench-leases.ts';
 import { scaleBenchmarks } from './scale/benches.ts';
+import { soakBenchmark } from './soak/bench-soak.ts';
 import { parseScenarios, vaultApiBenchmarks } from './vault/benches.ts';
 import { benchRequestWorkers, defaultWorkerScenarios } from './workers/bench-workers.ts';
 import type { Benchmark } from './benchmark.ts';
@@ -22,6 +23,7 @@ export const benchmarks: { readonly [name: string]: Benchmark } = {
   allocation: allocationBenchmark,
   cost: costBenchmark,
   fleet: fleetBenchmark,
+  soak: soakBenchmark,
   layers: layersBenchmark,
   leases: {
     usage: `  leases      time to revoke many leases at once, and the effect on other requests

@@ -2,7 +2,6 @@
 import { execSync } from 'node:child_process';
 import { statSync } from 'node:fs';
 import type { Client, JsonObject } from '@lockstep/client/client';
-import { startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import type { BenchmarkArgs } from '@lockstep/test/support/benchmark-args';
 import { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import { requestOrThrow } from '@lockstep/test/faults/grants/request-or-throw';
@@ -14,6 +13,7 @@ import { openFailoverClient } from '@lockstep/test/support/pki-cluster';
 import { requireStringField } from '@lockstep/test/support/require-string-field';
 import { pause, waitUntil } from '@lockstep/test/support/wait';
 import type { Benchmark } from '../benchmark.ts';
+import { configureDatabase } from './configure-database.ts';
 import { declareServices, enrollHost, prepareTeam, servicesPerGroup } from './enroll-hosts.ts';
 import { FleetProcesses } from './fleet-processes.ts';
 import type { AgentLogin } from './simulated-agent.ts';
@@ -311,26 +311,6 @@ async function createLogins(
   };
   await Promise.all(Array.from({ length: setupConcurrency }, createSome));
   return logins;
-}
-
-/** Starts PostgreSQL, and creates a role whose leases need no renewal during the run. */
-async function configureDatabase(root: Client, resources: AsyncDisposableStack): Promise<void> {
-  const postgresql = await startDevPostgresql(18_400);
-  if ('missing' in postgresql) throw new Error(`cannot start PostgreSQL: ${postgresql.missing}`);
-  resources.defer(() => postgresql.stop());
-  const connection = {
-    plugin_name: 'postgresql-database-plugin',
-    connection_url: `postgresql://{{username}}:{{password}}@127.0.0.1:${postgresql.port}/postgres?sslmode=disable`,
-    allowed_roles: 'fleet',
-  };
-  const role = {
-    db_name: 'fleet',
-    creation_statements: `CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}'`,
-    default_ttl: '24h',
-  };
-  await requestOrThrow(root, ['write', 'sys/mounts/database', { type: 'database' }]);
-  await requestOrThrow(root, ['write', 'database/config/fleet', { ...connection, ...postgresql.login }]);
-  await requestOrThrow(root, ['write', 'database/roles/fleet', role]);
 }
 
 /** Cumulative costs by name, for each running process. */

@@ -40,6 +40,15 @@ export async function declareServices(root: Client, group: string): Promise<void
   }
 }
 
+/** Deletes what {@link declareServices} has created. */
+export async function deleteServices(root: Client, group: string): Promise<void> {
+  for (const service of listServices(group)) {
+    await requestOrThrow(root, ['delete', `sys/services/${service}`]);
+    for (const name of ['api', 'key'])
+      await requestOrThrow(root, ['delete', `secret/metadata/fleet/${service}/${name}`]);
+  }
+}
+
 /** Sends the requests of `lockstep host invite` and `lockstep agent enroll`. */
 export async function enrollHost(root: Client, group: string, name: string): Promise<AgentLogin> {
   const write = (path: string, data: JsonObject, token?: string) => requestOrThrow(root, ['write', path, data], token);

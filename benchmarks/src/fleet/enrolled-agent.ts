@@ -15,11 +15,15 @@ import {
   type WorkloadRecord,
 } from './simulated-agent.ts';
 
+export interface EnrolledAgent extends SimulatedAgent {
+  readonly stop: () => Promise<void>;
+}
+
 /** Fails for version 0 of the common secret. */
 const reload = ['sh', '-c', '! grep -qsx COMMON_VERSION=0 "$LOCKSTEP_DIRECTORY/env"'];
 
 /** Starts the whole agent of an enrolled host in a new folder below `parent`. Its records follow the files that it writes. */
-export function startEnrolledAgent(connection: ClientOptions, login: AgentLogin, parent: string): SimulatedAgent {
+export function startEnrolledAgent(connection: ClientOptions, login: AgentLogin, parent: string): EnrolledAgent {
   const config = writeConfig(join(parent, login.name), login);
   const records = new Map(config.services.map(({ name }) => [name, createRecord()]));
   const hostRecord = createRecord();
@@ -42,7 +46,7 @@ export function startEnrolledAgent(connection: ClientOptions, login: AgentLogin,
     const status = agent.status();
     return [status, ...status.workloads].flatMap(({ items }) => items.map(({ expiresMs }) => expiresMs));
   };
-  return { context, records: [hostRecord, ...records.values()], listExpiries };
+  return { context, records: [hostRecord, ...records.values()], listExpiries, stop: () => agent.stop() };
 }
 
 function writeConfig(folder: string, { name, roleId, secretId, services = [], reloads = 0 }: AgentLogin): AgentConfig {
