@@ -137,7 +137,8 @@ jobs:
       - name: Publish the files
         run: |
           notes="See the [changelog]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/CHANGELOG.md)."
-          gh release create "$GITHUB_REF_NAME" --verify-tag --title "Lockstep $VERSION" --notes "$notes" .lockstep/release/*
+          case "$VERSION" in *-*) prerelease=true ;; *) prerelease=false ;; esac
+          gh release create "$GITHUB_REF_NAME" --verify-tag --prerelease="$prerelease" --title "Lockstep $VERSION" --notes "$notes" .lockstep/release/*
         env:
           GH_TOKEN: ${{ github.token }}
       # Go finds the module in the folder api/ under the tag api/VERSION. The commit belongs to no branch.

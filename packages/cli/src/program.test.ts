@@ -942,6 +942,9 @@ describe('help', () => {
 
   test('the version', async () => {
     for (const line of ['version', '--version', '-version'])
-      expect(await lockstep(line)).toMatchObject({ code: 0, out: expect.stringMatching(/^Lockstep \d+\.\d+\.\d+\n$/) });
+      expect(await lockstep(line)).toMatchObject({
+        code: 0,
+        out: expect.stringMatching(/^Lockstep \d+\.\d+\.\d+(-rc\.\d+)?\n$/),
+      });
   });
 });

@@ -1,3 +1,4 @@
+import { version } from '@lockstep/server/version';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
@@ -51,7 +52,7 @@ describe('reports', () => {
     'lockstep_requests_total{operation="read",transport="http",code="not-found"}',
     'lockstep_request_seconds_count{operation="write"}',
     'lockstep_unsealed',
-    'lockstep_build_info{version="0.1.0"}',
+    `lockstep_build_info{version="${version}"}`,
     'vault_core_unsealed',
     'vault_core_active',
     'vault_core_handle_request_count',

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
+import { version } from '@lockstep/server/version';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
@@ -50,7 +51,7 @@ async function readOrWriteWord(node: TestNode, value?: string): Promise<unknown>
 test('new features stay disabled and a downgrade works until every node is upgraded', async () => {
   await restart(nodeAt(0), newer);
   await restart(nodeAt(1), newer);
-  const blocker = `node node-3 runs 0.1.0, which supports fact version ${newestFactVersion}: update it`;
+  const blocker = `node node-3 runs ${version}, which supports fact version ${newestFactVersion}: update it`;
   await waitForBlocker(blocker);
   expect(await runUpgradeCommand('status')).toContain(blocker);
   expect(await runUpgradeCommand('finish')).toContain(blocker);
