@@ -35,6 +35,12 @@ export const requestsInFlightMax = 20_000;
  * leader tells it the write's log index, and must then look up the result.
  */
 export const cachedApplyResultsMax = 1024;
+
+/**
+ * A cached value or ACL is evicted after one or two such intervals without a use. Otherwise, the entries of deleted tokens
+ * and services would fill both caches, which can take 300 MB.
+ */
+export const cacheEvictionIntervalMs: number = 10 * 60_000;
 /** Lifetime of an idempotency record, measured by the timestamps of log entries. */
 export const idempotencyTtlMs = 600_000;
 /** Maximum length of an idempotency key. Keys are hashed, so longer ones have no benefit. */

@@ -38,12 +38,7 @@ export class PlaintextCache {
     this.delete(fullKey);
     const bytes = estimateBytes(fullKey, cell);
     if (bytes > this.#halfBytesMax) return;
-    if (this.#youngBytes + bytes > this.#halfBytesMax) {
-      this.#old = this.#young;
-      this.#oldBytes = this.#youngBytes;
-      this.#young = new Map();
-      this.#youngBytes = 0;
-    }
+    if (this.#youngBytes + bytes > this.#halfBytesMax) this.evictIdle();
     this.#young.set(fullKey, compact(cell));
     this.#youngBytes += bytes;
   }
@@ -68,6 +63,14 @@ export class PlaintextCache {
       this.#old.delete(fullKey);
       this.#oldBytes -= estimateBytes(fullKey, old);
     }
+  }
+
+  /** Evicts the values that were not used since the previous eviction. */
+  evictIdle(): void {
+    this.#old = this.#young;
+    this.#oldBytes = this.#youngBytes;
+    this.#young = new Map();
+    this.#youngBytes = 0;
   }
 
   clear(): void {

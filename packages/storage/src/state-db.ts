@@ -269,6 +269,11 @@ export class StateDb {
     return this.#queue.sync();
   }
 
+  /** Evicts the cached values that were not used since the previous call. */
+  evictIdlePlaintext(): void {
+    this.#values.evictIdle();
+  }
+
   /** Clears cached plaintext and the secret key used for state digests. Called when the node is sealed. */
   clearPlaintext(): void {
     this.#values.clear();

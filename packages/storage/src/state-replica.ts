@@ -135,6 +135,11 @@ export class StateReplica {
     for (const [fullKey, { index }] of this.#overlay) if (index <= next.index) this.#overlay.delete(fullKey);
   }
 
+  /** Evicts the cached values that were not used since the previous call. */
+  evictIdlePlaintext(): void {
+    this.#values.evictIdle();
+  }
+
   clearPlaintext(): void {
     this.#values.clear();
   }

@@ -52,6 +52,10 @@ export class StateValueReader {
     this.#cache.onWrite(fullKey, cell);
   }
 
+  evictIdle(): void {
+    this.#cache.evictIdle();
+  }
+
   clear(): void {
     this.#cache.clear();
   }

@@ -26,6 +26,8 @@ interface CompiledAcl {
   readonly expanded: Map<string, TemplateExpandedAcl & { readonly stamp: string }>;
   /** The entry's share of the cache's size, including `expanded`.  */
   size: number;
+  /** True if the ACL was not used since the last call of `evictIdle`. */
+  isIdle: boolean;
 }
 
 /** A caller's entity, with its groups in the namespace whose policies are evaluated. */
@@ -95,14 +97,24 @@ export class AclCache {
       return cached.acl;
     }
     if (cached !== undefined) this.#evict(key, cached);
-    const entry: CompiledAcl = { sources, acl: buildAcl(sources), expanded: new Map(), size: 0 };
+    const entry: CompiledAcl = { sources, acl: buildAcl(sources), expanded: new Map(), size: 0, isIdle: false };
     this.#markUsed(key, entry);
     this.#byAcl.set(entry.acl, entry);
     this.#grow(entry, entry.acl.size + key.length);
     return entry.acl;
   }
 
+  /** Evicts the ACLs that were not used since the previous call, such as those of deleted services. */
+  evictIdle(): void {
+    this.#newest = undefined;
+    for (const [key, entry] of this.#compiled) {
+      if (entry.isIdle) this.#evict(key, entry);
+      entry.isIdle = true;
+    }
+  }
+
   #markUsed(key: string, entry: CompiledAcl): void {
+    entry.isIdle = false;
     this.#compiled.delete(key);
     this.#compiled.set(key, entry);
     this.#newest = entry;

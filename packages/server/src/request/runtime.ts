@@ -24,7 +24,7 @@ import type { RequestAuditor } from './audit/request-auditor.ts';
 import { AclCache } from './caller-acl.ts';
 import type { ApiResponse, ApiRequest } from './api-request.ts';
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
-import { jobDeadlineMs, requestDeadlineMs } from '../limits.ts';
+import { jobDeadlineMs, cacheEvictionIntervalMs, requestDeadlineMs } from '../limits.ts';
 import type { MountResourceCache } from './mount-resource-cache.ts';
 import { RateLimiter } from './pipeline/2-limit/rate-limiter.ts';
 import type { WorkerPool } from '../offload/worker-pool.ts';
@@ -59,7 +59,7 @@ import { JobFailureLog } from '../telemetry/job-failures.ts';
 import { emptyIdentity } from '@lockstep/contract/identity-template';
 
 export interface RuntimeOptions {
-  readonly state: Pick<StateDb, 'mountState' | 'restored'>;
+  readonly state: Pick<StateDb, 'mountState' | 'restored' | 'evictIdlePlaintext'>;
   readonly replicatedLog: ReplicatedLog;
   readonly audit: RequestAuditor;
   /** The scheduler of this thread. */
@@ -118,6 +118,8 @@ export class Runtime implements Authorizer, EngineRunner {
   #steppedRead: ReadTime | undefined;
   /** True until a read shows the end of the step, which therefore also applies to a time from `estimateNowMs`. */
   #isStepDelayed = false;
+  /** Log time of the next eviction of idle cache entries. */
+  #nextEvictionMs = 0;
 
   constructor(options: RuntimeOptions) {
     this.scheduler = options.scheduler;
@@ -207,6 +209,11 @@ export class Runtime implements Authorizer, EngineRunner {
   async confirmRead(deadline: number): Promise<TimeMs> {
     const read = await this.withoutTracking(() => this.#options.replicatedLog.confirmRead(deadline));
     this.#logTimeBaseMs = read.timeMs - performance.now();
+    if (read.timeMs >= this.#nextEvictionMs) {
+      this.#nextEvictionMs = read.timeMs + cacheEvictionIntervalMs;
+      this.acls.evictIdle();
+      this.#options.state.evictIdlePlaintext();
+    }
     const steppedMs = this.#steppedRead?.timeMs ?? 0;
     if (read.timeMs >= steppedMs) this.#isStepDelayed = read.stepMs > 0;
     // A read with the same time and no step shows that the clocks were corrected.
