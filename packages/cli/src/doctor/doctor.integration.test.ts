@@ -171,7 +171,7 @@ test('a node is diagnosed while it runs, has a failing job, denies the token, is
   expect(await doctor()).toContain('no snapshot was ever saved');
   const snapshot = join(node.config.dataDirectory, '..', 'saved.snapshot');
   for (const verb of ['save', 'restore']) await doctor(node.rootToken, ['snapshot', verb, snapshot]);
-  expect(await doctor()).toMatch(/^2 .*a snapshot was saved at.*no recovery keys.*lockstep lease resume/s);
+  expect(await doctor()).toMatch(/^2 .*lockstep lease resume.*a snapshot was saved at.*no recovery keys/s);
   await node.call('PUT', 'sys/leases/resume');
   expect(await doctor()).toMatch(/^0 /);
   const plaintext = `-address=${node.http.replace('https:', 'http:')}`;
