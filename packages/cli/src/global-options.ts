@@ -57,7 +57,7 @@ const commandsWithoutContext = matchCommands(
 const commandsByFixedFormat = {
   table: matchCommands(
     'dev|server|run|csi-driver|completion|version|logout|print token|policy fmt|plugin new',
-    'agent( enroll| validate| revoke)?|context (set|use|delete)',
+    'agent( enroll| add-service| validate| revoke)?|config (new|add-.+)|context (set|use|delete)',
     '(operator raft )?snapshot (backup|test)',
   ),
   json: matchCommands('(config )?schema|audit heads|contain export'),

@@ -17,6 +17,7 @@ import type { Command } from 'commander';
 import { command } from '../command.ts';
 import type { CommandContext } from '../command-groups.ts';
 import { CliError, createLocalError, localErrorExitCode, remoteErrorExitCode } from '../failure.ts';
+import { collectRepeatedOption } from '../option-values.ts';
 import { formatJson, replaceControlCharacters } from '../output.ts';
 import { type GlobalOptions, resolveClientSettings, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
@@ -63,6 +64,7 @@ export function buildAgentCommand({ terminal, exitWith }: CommandContext): Comma
     .option('--config <file>', 'the configuration; SIGHUP reads it again', '/etc/lockstep/agent.yaml')
     .action(withOptions((options) => runAgent(terminal, options)))
     .addCommand(buildEnrollCommand(terminal))
+    .addCommand(buildAddServiceCommand(terminal))
     .addCommand(status)
     .addCommand(validate)
     .addCommand(revoke);
@@ -81,6 +83,23 @@ function buildEnrollCommand(terminal: Terminal): Command {
     )
     .action(
       withOptions(async (options, [source]) => (await import('../hosts/enroll.ts')).enroll(terminal, options, source)),
+    );
+}
+
+function buildAddServiceCommand(terminal: Terminal): Command {
+  return command('add-service', "write a service's systemd unit, create its user, and start it with its secrets", [
+    'lockstep agent add-service shop-orders -- /opt/orders/bin/server --port 8000',
+    "lockstep agent add-service shop-orders --health='curl -fs localhost:8000' -- python3 /opt/orders/app.py",
+  ])
+    .argument('<name>', 'the service; its unit and its Unix user get the same name')
+    .argument('<command...>', 'the program and its arguments, after --')
+    .option('--env <name=value>', 'set a variable that is not secret; repeatable', collectRepeatedOption)
+    .option('--health <command>', 'a shell command that the agent runs after a change (default: systemctl is-active)')
+    .option('--dry-run', 'only print the unit')
+    .action(
+      withOptions(async (options, args) =>
+        (await import('../hosts/add-service.ts')).addService(terminal, options, args),
+      ),
     );
 }
 

@@ -12,9 +12,16 @@ import {
   listClusterFiles,
 } from '../declarative/file-options.ts';
 import { findCallerLockoutInPlan } from '../declarative/lockout/find-lockout.ts';
-import { applyPlanStep, buildPlan, getFullPath, type PlanStep, requirePossibleSteps } from '../declarative/plan.ts';
+import {
+  applyPlanStep,
+  buildPlan,
+  getFullPath,
+  type PlanStep,
+  requirePasswords,
+  requirePossibleSteps,
+} from '../declarative/plan.ts';
 import { printPlan } from '../declarative/print-plan.ts';
-import { readClusterFile, readClusterFileForPlan } from '../declarative/read-file.ts';
+import { readClusterFileForApply, readClusterFileForPlan } from '../declarative/read-file.ts';
 import { type ReviewedPlan, reviewPlan } from '../declarative/review-plan.ts';
 import { buildClusterFileSchema } from '../declarative/schema.ts';
 import { warnAboutMissingSecrets } from '../declarative/services/missing-secrets.ts';
@@ -129,10 +136,11 @@ async function showPlan(
 ): Promise<ReviewedPlan> {
   const { api, terminal } = session;
   if (acceptedLosses.length > 0 && prune !== true) throw createLocalError('--accept-loss requires --prune');
-  const read = purpose === 'apply' ? readClusterFile : readClusterFileForPlan;
+  const read = purpose === 'apply' ? readClusterFileForApply : readClusterFileForPlan;
   const declared = read(listClusterFiles(files), terminal.environment);
   await requireCurrentNamespace(api);
   const built = await buildPlan(api, declared, prune === true ? { acceptedLosses } : undefined);
+  if (purpose === 'apply') requirePasswords(built.steps);
   const plan = purpose === 'drift' ? built : await reviewServices(session, built, purpose);
   const reviewed = await reviewPlan(session, plan, purpose !== 'drift');
   printPlan(session, reviewed, verbose);

@@ -7,6 +7,7 @@ import { applyClusterFileOnFirstStart } from '../bootstrap/first-start.ts';
 import { readNodeConfigFromClusterFile } from '../bootstrap/node-from-file.ts';
 import { buildValidateCommand } from '../bootstrap/validate-command.ts';
 import { formatJson } from '../output.ts';
+import { buildStartingFileCommands } from '../starting-files/commands.ts';
 import type { Terminal } from '../terminal.ts';
 import type { ConfigSource } from '@lockstep/server/node/config/config';
 
@@ -68,9 +69,9 @@ export function buildConfigCommand(terminal: Terminal): Command {
     const { buildConfigJsonSchema } = await import('@lockstep/server/node/config/config-schema');
     terminal.print(`${JSON.stringify(buildConfigJsonSchema(), undefined, 2)}\n`);
   });
-  return command('config', 'check node configurations and cluster files', [])
-    .addCommand(buildValidateCommand(terminal))
-    .addCommand(schema);
+  const config = command('config', "write a cluster's starting files, add a team, or check the files", []);
+  for (const cmd of buildStartingFileCommands(terminal)) config.addCommand(cmd);
+  return config.addCommand(buildValidateCommand(terminal)).addCommand(schema);
 }
 
 /** Returns the selected node's configuration from the cluster file. */

@@ -38,7 +38,7 @@ export function listClusterFiles({ file: paths = [], recursive = false }: Cluste
 }
 
 /** Skips hidden entries, such as `.git`, and does not follow links to directories. */
-function listDirectory(directory: string, isRecursive: boolean): readonly string[] {
+export function listDirectory(directory: string, isRecursive: boolean): readonly string[] {
   return readdirSync(directory, { withFileTypes: true })
     .filter(({ name }) => !name.startsWith('.'))
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))

@@ -140,6 +140,15 @@ export function requirePossibleSteps(steps: readonly PlanStep[], outcome = 'Noth
   );
 }
 
+/** Throws if a step would set a password whose file or variable is missing. */
+export function requirePasswords(steps: readonly PlanStep[]): void {
+  for (const { kind, declared, differences } of steps) {
+    const error = declared?.unresolved?.get('password');
+    if (error !== undefined && (kind === 'create' || differences.some(({ field }) => field === 'username')))
+      throw error;
+  }
+}
+
 /** Returns the relative path of the namespace that a `namespace` resource declares. */
 export function getChildNamespace({ namespace = '', path }: DeclaredResource): string {
   return `${namespace}${path.slice('sys/namespaces/'.length)}/`;

@@ -68,6 +68,20 @@ export function readClusterFile(
   return resources;
 }
 
+/**
+ * Like {@link readClusterFile}, but tolerates a missing password of an account, which only its creation needs. Check the
+ * plan with `requirePasswords`.
+ */
+export function readClusterFileForApply(
+  files: readonly string[],
+  environment: EnvAndFileReferenceSources['environment'],
+): readonly DeclaredResource[] {
+  const resources = readClusterFileForPlan(files, environment);
+  for (const { kind, unresolved = [] } of resources)
+    for (const [field, error] of unresolved) if (kind !== 'object' || field !== 'password') throw error;
+  return resources;
+}
+
 /** Like {@link readClusterFile}, but tolerates references to missing variables and files. Do not apply the result. */
 export function readClusterFileForPlan(
   files: string | readonly string[],

@@ -1,7 +1,7 @@
-// The files that `agent enroll` writes: the configuration, and next to it the secret ID and the CA.
+// The files that `agent enroll` and `agent add-service` write: the configuration, and next to it the secret ID and the CA.
 import { chmodSync, existsSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, parse, resolve } from 'node:path';
-import { parseAgentConfig } from '@lockstep/agent/config/agent-config';
+import { parseAgentConfig, readServiceNames } from '@lockstep/agent/config/agent-config';
 import { parseSettings } from '@lockstep/service/delivery/setting';
 import { createTrustedDirectory } from '@lockstep/agent/directory/open-directory';
 import type { HostCredentials } from '@lockstep/contract/service-reports';
@@ -16,7 +16,7 @@ export interface AgentFiles extends Pick<EnrollmentToken, 'regions' | 'namespace
   readonly services: readonly string[];
 }
 
-interface PlannedFile {
+export interface PlannedFile {
   readonly path: string;
   readonly text: string;
   readonly mode: number;
@@ -30,7 +30,40 @@ export function requireWritableFiles(files: AgentFiles): void {
 }
 
 export function writeAgentFiles(files: AgentFiles, credentials: HostCredentials): void {
-  stageFiles(planFiles(files, credentials), renameSync);
+  replaceFiles(planFiles(files, credentials));
+}
+
+export function replaceFiles(files: readonly PlannedFile[]): void {
+  stageFiles(files, renameSync);
+}
+
+/**
+ * Returns a valid configuration with an entry that restarts the service's unit. The entry keeps its earlier settings.
+ *
+ * @param health - A shell command that replaces the health check.
+ */
+export function planServiceEntry(configFile: string, name: string, health: string | undefined): PlannedFile {
+  const document = parseDocument(readOptionalFile(configFile) ?? '', { schema: 'failsafe' });
+  if (!isMap(document.get('services')))
+    document.set(
+      'services',
+      document.createNode(Object.fromEntries(readServiceNames(configFile).map((key) => [key, {}]))),
+    );
+  const path = ['services', name];
+  if (!document.hasIn(path) || isScalar(document.getIn(path, true))) document.setIn(path, document.createNode({}));
+  const entry = document.getIn(path);
+  if (!isMap(entry) || entry.has('user') || entry.has('group'))
+    throw createLocalError(
+      `${configFile}: ${name} must have no user, group or YAML alias, because its unit gets a user of its own`,
+    );
+  const setCommand = (key: string, ...words: readonly string[]): void =>
+    entry.set(key, document.createNode(words, { flow: true }));
+  if (!entry.has('reload')) setCommand('reload', 'systemctl', 'try-restart', name);
+  if (health !== undefined) setCommand('health', 'sh', '-c', health);
+  if (!entry.has('health')) setCommand('health', 'systemctl', 'is-active', name);
+  const text = document.toString({ lineWidth: 0 });
+  parseAgentConfig(text, configFile);
+  return { path: configFile, text, mode: statSync(configFile).mode & 0o777 };
 }
 
 function planFiles(files: AgentFiles, credentials: HostCredentials): readonly PlannedFile[] {

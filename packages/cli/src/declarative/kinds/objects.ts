@@ -44,13 +44,15 @@ export const genericResourceHandler: ResourceHandler = {
       ? { policy_document: current['policy_document'] }
       : {}),
   }),
-  write: async (api, { path, data }, current) => {
+  write: async (api, { path, data, unresolved }, current) => {
     // Do not overwrite an existing account's password. The user or the `rotate-root` endpoint may have changed it.
     const { password: _, ...others } = data;
     const isSameAccount =
       current !== undefined &&
       current['password'] === undefined &&
       (data['username'] ?? current['username']) === current['username'];
+    const missingPassword = isSameAccount ? undefined : unresolved?.get('password');
+    if (missingPassword !== undefined) throw missingPassword;
     // The transit engine ignores a write to an existing encryption key, so update the key's `/config` path instead.
     const isTransitKey = current?.['supports_encryption'] !== undefined;
     // A cluster file has only the text of a policy, and a write without this option would turn it off.

@@ -1,0 +1,78 @@
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { findServiceAccount } from '@lockstep/agent/config/accounts';
+import { readAgentConfig } from '@lockstep/agent/config/agent-config';
+import { createLocalError } from '../failure.ts';
+import type { Terminal } from '../terminal.ts';
+import { readOptionalFile } from '../user-files.ts';
+import { planServiceEntry, replaceFiles } from './agent-files.ts';
+import { formatServiceUnit, unitHeader } from './service-unit.ts';
+
+export interface AddServiceOptions {
+  readonly config: string;
+  readonly env?: readonly string[];
+  readonly health?: string;
+  readonly dryRun?: boolean;
+}
+
+/** The configuration that the agent's units read. */
+const unitConfigFile = '/etc/lockstep/agent.yaml';
+const unitFolder = '/etc/systemd/system';
+const unitFolders = ['/etc', '/run', '/usr/local/lib', '/usr/lib', '/lib'].map((base) => `${base}/systemd/system`);
+
+/** Runs `lockstep agent add-service`. Repeating it is safe, and restarts the program. */
+export function addService(
+  terminal: Terminal,
+  options: AddServiceOptions,
+  [name = '', ...command]: readonly string[],
+): void {
+  const { directory } = readAgentConfig(options.config);
+  const text = formatServiceUnit({ name, directory, command, variables: options.env ?? [] });
+  const config = planServiceEntry(options.config, name, options.health);
+  if (options.dryRun === true) return terminal.print(text);
+  if (process.geteuid?.() !== 0 || resolve(options.config) !== unitConfigFile)
+    throw createLocalError(
+      `agent add-service needs root, and the configuration ${unitConfigFile}`,
+      'To only print the unit, add --dry-run.',
+    );
+  if (findUnit('lockstep-agent-wait@') === undefined)
+    throw createLocalError("the agent's units are not installed", 'See step 4 of docs/services/prepare.md.');
+  const existing = findUnit(name);
+  if (existing !== undefined && readOptionalFile(existing)?.startsWith(unitHeader) !== true)
+    throw createLocalError(
+      `${existing} already exists`,
+      'Nothing was changed. To keep a unit, see docs/services/nginx.md.',
+    );
+  prepareUser(name);
+  const unit = `${name}.service`;
+  replaceFiles([config, { path: join(unitFolder, unit), text, mode: 0o644 }]);
+  terminal.print(`Wrote ${join(unitFolder, unit)} and ${options.config}. Waiting for the service's secrets.\n`);
+  runProgram(['systemctl', 'daemon-reload']);
+  runProgram(['systemctl', 'reload', 'lockstep-agent'], 'Start lockstep-agent, and run this command again.');
+  const hint = `To find the cause, run lockstep agent status ${name} and journalctl -u ${name}.`;
+  if (existing !== undefined) runProgram(['systemctl', 'try-restart', unit], hint);
+  runProgram(['systemctl', 'enable', '--now', unit], hint);
+  terminal.print(`Success! Started ${name}.\n`);
+}
+
+function findUnit(name: string): string | undefined {
+  return unitFolders.map((folder) => join(folder, `${name}.service`)).find((file) => existsSync(file));
+}
+
+function prepareUser(name: string): void {
+  // getent(1) exits with 2 if the key is not found.
+  if (spawnSync('getent', ['passwd', name]).status === 2)
+    runProgram(['useradd', '--system', '--user-group', '--shell', '/usr/sbin/nologin', name]);
+  if (findServiceAccount(name).access.kind !== 'group')
+    throw createLocalError(
+      `the user "${name}" must not be root, and must have a group of its own`,
+      'No file was changed.',
+    );
+}
+
+function runProgram([program = '', ...args]: readonly string[], hint?: string): void {
+  const { status, error, stderr } = spawnSync(program, args, { encoding: 'utf8' });
+  if (status !== 0)
+    throw createLocalError(`${program} ${args.join(' ')} failed: ${error?.message ?? stderr.trim()}`, hint);
+}

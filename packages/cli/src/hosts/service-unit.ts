@@ -1,0 +1,66 @@
+import { join } from 'node:path';
+import { createLocalError } from '../failure.ts';
+
+export interface ServiceUnit {
+  /** The name of the service, its unit and its Unix user. */
+  readonly name: string;
+  /** The agent's `directory`. */
+  readonly directory: string;
+  readonly command: readonly string[];
+  /** Variables as `NAME=VALUE`. */
+  readonly variables: readonly string[];
+}
+
+/** The first line of each unit that `agent add-service` may replace. */
+export const unitHeader = '# Written by lockstep agent add-service. Make changes with systemctl edit.\n';
+
+/**
+ * Returns a systemd unit that starts the command with the service's variables, once the agent has delivered them.
+ *
+ * @throws {CliError} If systemd would misread a value.
+ */
+export function formatServiceUnit({ name, directory, command, variables }: ServiceUnit): string {
+  // systemd takes a number for a user ID, and allows 31 characters in a portable user name.
+  if (!/^[a-z]([a-z\d-]{0,29}[a-z\d])?$/.test(name))
+    throw createLocalError(
+      `"${name}" cannot name a Unix user: it must start with a letter, and have up to 31 lower-case letters, digits and inner hyphens`,
+    );
+  // A prefix such as + would run the program as root.
+  if (!/^(\/[^"'\\$\p{Cc}]+|\w[\w.+-]*)$/u.test(command[0] ?? ''))
+    throw createLocalError('the program must be a name or an absolute path, without quotes, backslashes or $');
+  if (variables.some((variable) => !/^[A-Za-z_]\w*=/.test(variable)))
+    throw createLocalError('--env must be NAME=VALUE');
+  // EnvironmentFile takes a pattern, and has no quoting.
+  if (/[*?[\\\p{Cc}]/u.test(directory))
+    throw createLocalError("systemd cannot read a file in the agent's directory; rename it");
+  const environment = variables.length === 0 ? '' : `Environment=${variables.map(quoteWord).join(' ')}\n`;
+  return `${unitHeader}[Unit]
+Description=${name}
+Wants=lockstep-agent-wait@${name}.service
+After=lockstep-agent-wait@${name}.service
+StartLimitIntervalSec=0
+
+[Service]
+Type=exec
+User=${name}
+${environment}EnvironmentFile=${join(directory, name, 'env').replaceAll('%', '%%')}
+ExecStart=${command.map((word) => quoteWord(word).replaceAll('$', () => '$$')).join(' ')}
+Restart=on-failure
+RestartSec=5
+NoNewPrivileges=yes
+PrivateTmp=yes
+LimitCORE=0
+
+[Install]
+WantedBy=multi-user.target
+`;
+}
+
+/** Quotes a word as in systemd.syntax(7), and escapes the specifiers of systemd.unit(5). */
+function quoteWord(word: string): string {
+  if (/^[\w./:=,@+-]+$/.test(word)) return word;
+  const escaped = word
+    .replaceAll(/["\\]/g, String.raw`\$&`)
+    .replaceAll(/\p{Cc}/gu, (control) => `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  return `"${escaped.replaceAll('%', '%%')}"`;
+}

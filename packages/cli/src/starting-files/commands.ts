@@ -1,0 +1,121 @@
+import { type Command, Option } from 'commander';
+import { command } from '../command.ts';
+import { createLocalError } from '../failure.ts';
+import type { Terminal } from '../terminal.ts';
+import {
+  askForCluster,
+  askForTeam,
+  type ClusterOptions,
+  createAsk,
+  hasPlace,
+  parseAnswer,
+  type TeamOptions,
+} from './answers.ts';
+import { ConfigFolder, secretsFolder } from './config-folder.ts';
+import { buildClusterFiles, buildMountFiles, buildTeamFile, buildUserFiles, type TeamAnswers } from './templates.ts';
+
+interface FolderOption {
+  readonly folder: string;
+}
+
+interface NewOptions extends ClusterOptions, TeamOptions, FolderOption {
+  readonly cluster: boolean;
+  readonly trustDomain?: string;
+  readonly team?: string;
+}
+
+/** Builds `lockstep config new`, `add-team` and `add-user`. They write files, and contact no cluster. */
+export function buildStartingFileCommands(terminal: Terminal): readonly Command[] {
+  const create = command('new', 'write the starting files of a cluster: its nodes, secrets, mounts and first team', [
+    'lockstep config new    # asks on a terminal',
+    'lockstep config new --nodes=a.example.com,b.example.com,c.example.com --trust-domain=example.org',
+    'lockstep config new --no-cluster --trust-domain=example.org --team=shop --members=ann --hosts=web',
+  ])
+    .option('--nodes <names>', "the nodes' host names, separated by commas or spaces")
+    .option('--load-balancer <name>', "a further DNS name for the nodes' certificates")
+    .option('--seal <settings>', 'a seal, such as type=awskms,kms_key_id=alias/lockstep (default: a new key file)')
+    .addOption(
+      new Option(
+        '--no-cluster',
+        "for a running cluster or a namespace: add only the mounts that the folder's files lack",
+      ).conflicts(['nodes', 'loadBalancer', 'seal']),
+    )
+    .option('--trust-domain <name>', "your organization's name in the identity of each service")
+    .option('--team <name>', 'also add this team')
+    .action((options: NewOptions) => writeStartingFiles(terminal, options));
+  const team = command('add-team', "write a team's policy, group and owner record, and the logins of new members", [
+    'lockstep config add-team shop --members=ann,mia --hosts=web --github=acme/shop@main',
+  ])
+    .argument('<name>', 'the team, which gets secret/NAME/ and the services NAME-*')
+    .action(async (name: string, options: TeamOptions & FolderOption) => {
+      const answers = await askForTeam(createAsk(terminal, hasPlace(options)), name, options);
+      extendFolder(terminal, options, (folder) => addTeam(folder, answers));
+      terminal.print(`Next, run: lockstep apply -f ${options.folder}\n`);
+    });
+  const user = command('add-user', "write a person's login, with a generated password", [
+    'lockstep config add-user lee',
+  ])
+    .argument('<name>', 'the login name')
+    .action((name: string, options: FolderOption) => {
+      extendFolder(terminal, options, (folder) => addUser(folder, parseAnswer('user', name)));
+      terminal.print(`Next, add ${name} to the members of a group, and run: lockstep apply -f ${options.folder}\n`);
+    });
+  return [addTeamOptions(create), addTeamOptions(team), user].map((cmd) =>
+    cmd.option('--folder <path>', "the folder of the cluster's files; no file is replaced", '.'),
+  );
+}
+
+function addTeamOptions(cmd: Command): Command {
+  return cmd
+    .option('--members <names>', "the team's members, separated by commas")
+    .option('--hosts <groups>', 'the host groups on which its services may run')
+    .option('--kubernetes <namespaces>', 'the Kubernetes namespaces in which they may run')
+    .option('--github <branches>', 'the branches whose GitHub jobs may be its services, as REPOSITORY@BRANCH')
+    .option('--gitlab <branches>', 'the same for GitLab');
+}
+
+async function writeStartingFiles(terminal: Terminal, options: NewOptions): Promise<void> {
+  const ask = createAsk(
+    terminal,
+    options.trustDomain !== undefined && (options.nodes !== undefined || !options.cluster),
+  );
+  const cluster = options.cluster ? await askForCluster(ask, options) : undefined;
+  const domain = options.trustDomain ?? (await ask("Your organization's domain, for the identities of services"));
+  const trustDomain = parseAnswer('--trust-domain', domain);
+  const name = options.team ?? (await ask('Name of the first team (empty for none)'));
+  if (name === undefined && (hasPlace(options) || options.members !== undefined))
+    throw createLocalError('members and places need --team');
+  const team = name === undefined ? undefined : await askForTeam(ask, name, options);
+  extendFolder(terminal, options, (folder) => {
+    if (cluster !== undefined) folder.add(buildClusterFiles(cluster));
+    folder.add(buildMountFiles(trustDomain, folder.listDeclaredPaths()));
+    if (team !== undefined) addTeam(folder, team);
+  });
+  if (cluster === undefined) return terminal.print(`Next, run: lockstep apply -f ${options.folder}\n`);
+  if (cluster.nodes.size < 3)
+    terminal.printError('Warning: with fewer than three nodes, the failure of one stops the cluster.\n');
+  terminal.print(`Git ignores ${secretsFolder}/. Keep an offline copy, because a restore needs it.\n`);
+  terminal.print('Next, start the nodes: see step 4 of docs/operations/production.md.\n');
+}
+
+function extendFolder(terminal: Terminal, { folder }: FolderOption, addFiles: (folder: ConfigFolder) => void): void {
+  for (const file of ConfigFolder.extend(folder, addFiles)) terminal.print(`Wrote ${file}\n`);
+}
+
+function addTeam(folder: ConfigFolder, team: TeamAnswers): void {
+  const declared = requireMount(folder, 'sys/mounts/secret');
+  folder.add([buildTeamFile(team)]);
+  for (const member of team.members) if (!declared.has(`identity/entity/name/${member}`)) addUser(folder, member);
+}
+
+function addUser(folder: ConfigFolder, name: string): void {
+  requireMount(folder, 'sys/auth/userpass');
+  folder.add(buildUserFiles(name));
+}
+
+/** Refuses the wrong folder, from which `--prune` would delete the cluster's other policies. Returns the declared paths. */
+function requireMount(folder: ConfigFolder, path: string): ReadonlySet<string> {
+  const declared = folder.listDeclaredPaths();
+  if (declared.has(path)) return declared;
+  throw createLocalError(`no file in the folder declares ${path}; pass --folder, or first run lockstep config new`);
+}

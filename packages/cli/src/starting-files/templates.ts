@@ -1,0 +1,125 @@
+// The text of the files that `lockstep config new`, `add-team` and `add-user` write.
+import { hash, randomBytes } from 'node:crypto';
+import type { Json, JsonObject } from '@lockstep/client/client';
+import { stringify } from 'yaml';
+import { type NewFile, secretsFolder } from './config-folder.ts';
+
+export interface ClusterAnswers {
+  /** Host names by node name. */
+  readonly nodes: ReadonlyMap<string, string>;
+  readonly loadBalancer: string | undefined;
+  /** If undefined, the cluster gets a static seal with a new key. */
+  readonly seal: JsonObject | undefined;
+}
+
+export interface TeamAnswers {
+  readonly name: string;
+  readonly members: readonly string[];
+  /** The entries of the owner record's `runs_on`. */
+  readonly places: readonly JsonObject[];
+}
+
+/** Formats a value on one line, and quotes text that YAML would read as something else. */
+const inline = (value: Json): string =>
+  stringify(value, { collectionStyle: 'flow', lineWidth: 0, blockQuote: false }).trimEnd();
+
+const createSecret = (name: string, content: string | Buffer): NewFile => ({
+  name: `${secretsFolder}/${name}`,
+  content,
+});
+
+const createPassword = (user: string): NewFile => createSecret(`${user}-password`, randomBytes(16).toString('hex'));
+
+/** Returns `cluster.yaml` and its secrets. It names no external system, so it can also start the target of a restore. */
+export function buildClusterFiles({ nodes, loadBalancer, seal }: ClusterAnswers): readonly NewFile[] {
+  const metricsToken = randomBytes(32).toString('hex');
+  const settings = [
+    ...[...nodes].map(([name, host]) => `  ${inline(name)}: ${inline(host)}`),
+    `secret_file: ${secretsFolder}/cluster-secret`,
+    `seal: ${inline(seal ?? { type: 'static', key_file: `${secretsFolder}/seal.key` })}`,
+    ...(loadBalancer === undefined ? [] : [`node_certificate_names: [${inline(loadBalancer)}]`]),
+    `metrics_token_sha256: "${hash('sha256', metricsToken)}"`,
+  ];
+  const content = `# The nodes, and what they create at their first start. Each node has a copy, so declare all else in other files.
+cluster:
+  nodes:
+  ${settings.join('\n  ')}
+mounts:
+  secret: { type: kv-v2 }
+auth:
+  userpass: { type: userpass }
+policies:
+  admin: path "*" { capabilities = ["create", "read", "update", "patch", "delete", "list", "scan", "sudo"] }
+  backup: path "sys/storage/raft/snapshot" { capabilities = ["read", "sudo"] }
+objects:
+  auth/userpass/users/admin: { password: { file: ${secretsFolder}/admin-password }, token_policies: [admin], token_ttl: 1h }
+identity:
+  entities/admin: { aliases: { auth/userpass: admin } }
+`;
+  return [
+    ...(seal === undefined ? [createSecret('seal.key', randomBytes(32))] : []),
+    createSecret('cluster-secret', `${randomBytes(32).toString('base64')}\n`),
+    createSecret('metrics-token', metricsToken),
+    createPassword('admin'),
+    { name: 'cluster.yaml', content },
+  ];
+}
+
+/** Returns `mounts.yaml` with what services need, except for the API paths in `declared`. Returns no file if none is left. */
+export function buildMountFiles(trustDomain: string, declared: ReadonlySet<string>): readonly NewFile[] {
+  const sections = {
+    mounts: { secret: { type: 'kv-v2' }, spiffe: { type: 'spiffe' } },
+    auth: { userpass: { type: 'userpass' }, approle: { type: 'approle' }, spiffe: { type: 'spiffe' } },
+    objects: {
+      // Each login of a service on a host signs a JWT, and ES256 is cheaper than the default.
+      'spiffe/config': { trust_domain: trustDomain, jwt_signing_algorithm: 'ES256' },
+      'auth/spiffe/config': { trust_domain: trustDomain, profile: 'local', mount: 'spiffe', audience: 'lockstep' },
+    },
+  };
+  const lines = Object.entries(sections).flatMap(([section, entries]) => {
+    const missing = Object.entries<JsonObject>(entries)
+      .filter(([name]) => !declared.has(section === 'objects' ? name : `sys/${section}/${name}`))
+      .map(([name, fields]) => `  ${name}: ${inline(fields)}`);
+    return missing.length === 0 ? [] : [`${section}:`, ...missing];
+  });
+  const content = `# The mounts with which hosts and services log in.\n${lines.join('\n')}\n`;
+  return lines.length === 0 ? [] : [{ name: 'mounts.yaml', content }];
+}
+
+export function buildTeamFile({ name, members, places }: TeamAnswers): NewFile {
+  const formatList = (items: readonly Json[]): string => items.map((item) => `\n      - ${inline(item)}`).join('');
+  const content = `policies:
+  # What the members can do, and the most that they can give to a service.
+  ${inline(name)}: |
+    path "sys/services/${name}-*"    { capabilities = ["create", "read", "update", "delete"] }
+    path "secret/data/${name}/*"     { capabilities = ["create", "read", "update", "patch", "delete"] }
+    path "secret/metadata/${name}/*" { capabilities = ["read", "list"] }
+    path "secret/subkeys/${name}/*"  { capabilities = ["read"] }
+    path "secret/undelete/${name}/*" { capabilities = ["update"] }
+    path "database/creds/${name}"    { capabilities = ["read"] }
+    path "pki/issue/${name}"         { capabilities = ["update"] }
+    # A CA rotation waits, for a limited time, until the team's services report the new trust bundle.
+    path "pki/trust-bundle/report"    { capabilities = ["update", "delete"] }
+    path "spiffe/trust_bundle/report" { capabilities = ["update", "delete"] }
+identity:
+  groups/${name}:
+    policies: [${inline(name)}]
+    members:${formatList(members) || ' []'}
+objects:
+  # The owner record: where the team's services may run.
+  sys/service-owners/${name}:
+    runs_on:${formatList(places)}
+`;
+  return { name: `team-${name}.yaml`, content };
+}
+
+/** Returns a person's login and password. The login has its own file, because a person can be in several teams. */
+export function buildUserFiles(name: string): readonly NewFile[] {
+  const password = createPassword(name);
+  const content = `objects:
+  auth/userpass/users/${name}: { password: { file: ${password.name} }, token_ttl: 8h }
+identity:
+  entities/${name}: { aliases: { auth/userpass: ${inline(name)} } }
+`;
+  return [password, { name: `user-${name}.yaml`, content }];
+}
