@@ -18,14 +18,14 @@ const objects: { readonly [path: string]: JsonFields } = {
   ...Object.fromEntries(['pki', 'spiffe'].map((type) => [`sys/mounts/${type}`, { type }])),
   ...Object.fromEntries(['approle', 'jwt', 'spiffe', 'userpass'].map((type) => [`sys/auth/${type}`, { type }])),
   ...Object.fromEntries(
-    ['orders/stripe', 'orders/db', 'billing/bank', 'deploy/registry', 'legacy/ftp'].map((name) => [
+    ['shop/orders', 'shop/db', 'billing/bank', 'deploy/registry', 'legacy/ftp'].map((name) => [
       `secret/data/${name}`,
       { data: { key: 'old' } },
     ]),
   ),
   'sys/policies/acl/admin': allow('create,read,update,delete,list,sudo', '*'),
   'sys/policies/acl/hosts': allow('update', 'spiffe/role/hosts/mint*'),
-  'sys/policies/acl/orders': allow('read', 'secret/data/orders/*', 'secret/data/legacy/*'),
+  'sys/policies/acl/orders': allow('read', 'secret/data/shop/*', 'secret/data/legacy/*'),
   'sys/policies/acl/web': allow('update', 'pki/issue/web'),
   'sys/policies/acl/billing': allow('read', 'secret/data/billing/*'),
   'sys/policies/acl/deploy': allow('read', 'secret/data/deploy/*'),
@@ -86,7 +86,7 @@ export async function setUpShop(node: TestNode): Promise<ShopTokens> {
     await send(agent, 'spiffe/role/hosts/mintx509', { public_key: key, workload: request.workload });
     const { data } = await send(agent, 'spiffe/role/hosts/mintjwt', request);
     const token = await logIn('spiffe/login', { jwt: data.token });
-    for (const name of ['stripe', 'db']) await send(token, `secret/data/orders/${name}`);
+    for (const name of ['orders', 'db']) await send(token, `secret/data/shop/${name}`);
     await send(token, 'pki/issue/web', { common_name: `${host}.example.org` });
     return token;
   };

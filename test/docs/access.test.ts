@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
-import { mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -27,8 +27,9 @@ afterEach(() => node.close());
 /** Returns the stdout and stderr of a guide's commands. `prelude` runs before them. */
 async function runGuide(page: string, prelude = ''): Promise<string> {
   using home = mkdtempDisposableSync(join(tmpdir(), 'lockstep-access-page-'));
-  writeFileSync(join(home.path, 'new-key'), 'new');
-  // These machines have AppRoles of their own. incidents.test.ts has invited hosts.
+  mkdirSync(join(home.path, 'secrets'));
+  writeFileSync(join(home.path, 'secrets/new-key'), 'new');
+  // These machines have AppRoles of their own. test/sequence has invited hosts.
   const commands = extractShellScript(readFileSync(join(repositoryRoot, 'docs/access', page), 'utf8'))
     .replaceAll('role/hosts-web/', 'role/hosts/')
     .replaceAll(/^lockstep host .*$/gm, '');
@@ -100,36 +101,20 @@ test('remove-unused.md removes only what is unused', async () => {
   for (const name of ['secret/legacy/ftp', 'auth/approle/role/legacy', 'legacy'])
     expect(output).toMatch(new RegExp(`^${name} +unused`, 'm'));
   expect(output).toMatch(/^biling +auth\/approle\/role\/billing$/m);
-  expect(await canRead('ordersOnWeb1', 'orders/stripe')).toBe(true);
+  expect(await canRead('ordersOnWeb1', 'shop/orders')).toBe(true);
   expect(await canRead('ordersOnWeb1', 'legacy/ftp')).toBe(false);
-});
-
-test('temporary-access.md grants, ends and reviews access', async () => {
-  let prelude = '';
-  for (const [name, groups] of Object.entries({ ana: ['shop', 'on-call'], lee: ['leads'] })) {
-    const body = { password: 'password' };
-    await node.data('POST', `auth/userpass/users/${name}`, body);
-    const { auth } = JSON.parse((await node.call('POST', `auth/userpass/login/${name}`, { body })).text);
-    for (const group of groups)
-      await node.data('POST', `identity/group/name/${group}`, { member_entity_ids: [auth.entity_id] });
-    prelude += `${name}=${auth.client_token}\n`;
-  }
-  const output = await runGuide('temporary-access.md', prelude);
-  for (const text of ['State: pending', 'access-grant', 'ana ended it', 'no approver has reviewed it'])
-    expect(output).toContain(text);
-  expect(output).toMatch(/^State: active until .* \(emergency\)$/m);
 });
 
 test('change-a-policy.md names the denied workloads in the dry run, the plan and the apply', async () => {
   const output = await runGuide('change-a-policy.md');
-  expect(output.match(/ web-2 .* read secret\/orders\/stripe .* denied$/gm)).toHaveLength(3);
+  expect(output.match(/ web-2 .* read secret\/shop\/orders .* denied$/gm)).toHaveLength(3);
   expect(output).toContain('exit code 2');
-  expect(await canRead('ordersOnWeb2', 'orders/stripe')).toBe(false);
+  expect(await canRead('ordersOnWeb2', 'shop/orders')).toBe(false);
 });
 
 test('rotate-a-key.md waits until every reader has the new key', async () => {
   // The services restart while the guide waits.
-  const read = 'LOCKSTEP_TOKEN=$token lockstep kv get secret/orders/stripe > /dev/null';
+  const read = 'LOCKSTEP_TOKEN=$token lockstep kv get secret/shop/orders > /dev/null';
   const prelude = `sleep() { for token in $ordersOnWeb1 $ordersOnWeb2; do ${read}; done; command sleep "$1"; }`;
   const output = await runGuide('rotate-a-key.md', prelude);
   expect(output).toMatch(
@@ -146,21 +131,13 @@ test('leaked-token.md ends the token without printing it', async () => {
   expect(await canRead('billing', 'billing/bank')).toBe(false);
 });
 
-test("stolen-host.md ends one host's workloads, also after the release", async () => {
-  const output = await runIncidentGuide('stolen-host.md', 'echo new > new-password');
+test("stolen-host.md lets an on-call operator end the workloads of a machine's own AppRole, also after the release", async () => {
+  const output = await runIncidentGuide('stolen-host.md');
   expect(output).toMatch(/^jwt-svid +spiffe\/role\/hosts\/mintjwt /m);
   expect(output).toMatch(/^Revoked: 2 tokens, 1 secret ID, 1 certificate$/m);
-  expect(output).toContain('Remaining: 2 valid elsewhere.');
-  expect(await canRead('ordersOnWeb1', 'orders/db')).toBe(false);
-  expect(await canRead('ordersOnWeb2', 'orders/db')).toBe(true);
-});
-
-test('departed-colleague.md spares the machines that she enrolled', async () => {
-  await node.call('POST', 'auth/approle/role/billing', { token: tokens.mia, body: { token_ttl: '1h' } });
-  expect(await runIncidentGuide('departed-colleague.md')).toMatch(/^Spared \([^]*^secret-id +web-1 /m);
-  expect(await canRead('mia', 'billing/bank')).toBe(false);
-  expect(await canRead('billing', 'billing/bank')).toBe(true);
-  expect(await canRead('ordersOnWeb1', 'orders/db')).toBe(true);
+  expect(output).toContain('Remaining: 2 valid elsewhere, 1 to replace.');
+  expect(await canRead('ordersOnWeb1', 'shop/db')).toBe(false);
+  expect(await canRead('ordersOnWeb2', 'shop/db')).toBe(true);
 });
 
 test("compromised-ci-job.md ends the job's token, also after the release", async () => {

@@ -7,7 +7,7 @@ test('every command of docs/delivery/agent.md does what the page says', async ()
   const site = await ServiceSite.start();
   onTestFinished(() => site.close());
   await site.prepare();
-  await site.follow(site.readSections('docs/services/vm.md', /^[12]\./).replace(/^```python.*?^```$/ms, ''));
+  await site.follow(site.readSections('docs/services/vm.md', /^[12]\./));
   const page = site.readPage('docs/delivery/agent.md');
   const script = extractShellScript(page).replaceAll('8100', String((await reservePorts()).http));
   const output = await site.runAsAdministrator(

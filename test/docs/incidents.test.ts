@@ -1,11 +1,12 @@
 // Follows the incident guides on a cluster that Mia has prepared by docs/services. The tests run in order.
+// test/sequence has the ordinary cases of a stolen host and a departed colleague.
 import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Session } from '../integration/namespaces/tenants.fixture.ts';
 import { logInOnHost, rule } from '../integration/services/team.fixture.ts';
 import { ServiceSite } from './service-site.fixture.ts';
 
-const secrets = { STRIPE: 'secret/shop/stripe', DB: 'secret/shop/db' };
+const secrets = { DB: 'secret/shop/db' };
 let site: ServiceSite;
 let root: Session;
 let mia: string;
@@ -32,18 +33,17 @@ async function runAgent(host: string): Promise<string> {
   return token.trim();
 }
 
-/** Follows the sections of a guide with this site's secrets and hosts. */
+/** Follows the sections of a guide with this site's secrets. */
 async function follow(name: string, heading: RegExp, edit = (text: string): string => text): Promise<string> {
-  await site.run(`echo new-${++replacements} | tee new-key > new-password`);
+  await site.run(`echo new-${++replacements} > secrets/new-key`);
   const page = site
     .readSections(`docs/access/${name}.md`, heading)
-    .replaceAll(/secret\/(orders|billing)\//g, 'secret/shop/')
-    .replace(/ssh root@web-1 .* enroll/, 'lockstep agent enroll -config web-1/agent.yaml');
+    .replaceAll('secret/billing/', 'secret/shop/');
   return await site.followAsAdministrator(edit(page));
 }
 
 async function expectResolved(file: string): Promise<ContainmentStatus> {
-  const record: ContainmentStatus = JSON.parse(await site.run(`cat ${file}`));
+  const record: ContainmentStatus = JSON.parse(await site.run(`cat ~/${file}`));
   expect(record).toMatchObject({ is_resolved: true, evidence: { is_complete: true, is_dismissed: false } });
   return record;
 }
@@ -56,13 +56,13 @@ beforeAll(async () => {
   await root.write('auth/userpass/users/mia', { password: 'example', token_policies: 'admin' });
   mia = await logIn('userpass/login/mia');
   const runAsMia = (script: string): Promise<string> => site.runAsAdministrator(`LOCKSTEP_TOKEN=${mia}\n${script}`);
-  await site.follow(site.readSections('docs/services/prepare.md', /^[1-3]\./), runAsMia);
+  await site.prepare(runAsMia);
   await runAsMia(`for host in web-1 web-2; do
     mkdir $host && echo 'directory: run' > $host/agent.yaml
     lockstep host invite -group web $host | lockstep agent enroll -config $host/agent.yaml -service shop-orders
   done`);
   const ann = root.as(await logIn('userpass/login/ann'));
-  for (const name of ['stripe', 'db', 'bank']) await ann.write(`secret/data/shop/${name}`, { data: { key: 'old' } });
+  for (const name of ['db', 'bank']) await ann.write(`secret/data/shop/${name}`, { data: { key: 'old' } });
   const files = { 'tls.pem': { from: 'pki/issue/shop', common_name: 'shop.example.com', format: 'pem' } };
   await ann.write('sys/services/shop-orders', { owner: 'shop', runs_on: { hosts: 'web' }, env: secrets, files });
 });
@@ -82,20 +82,13 @@ test.each(['live', 'revoked'])('a %s token that read one secret leaves two follo
   expect(await readAs(token)).toBe(403);
 });
 
-test('a stolen host is resolved, and its replacement runs the service', async () => {
-  const stolen = await runAgent('web-1');
-  expect(await readAs(stolen)).toBe(200);
-  await follow('stolen-host', /^[1-3]\./);
-  await expectResolved('incident.json');
-  expect([await readAs(stolen), await readAs(await runAgent('web-1'))]).toEqual([403, 200]);
-});
-
 test('the colleague who created the CA and invited the hosts is offboarded without an outage', async () => {
   const running = await runAgent('web-2');
   await follow('departed-colleague', /^[12]\./);
   const changes = (await readStatus('mia')).review.items.map(({ path }) => path);
   expect(changes).toEqual(expect.arrayContaining(['pki/root/generate/internal', 'sys/hosts/groups/web/invite']));
-  await follow('departed-colleague', /^3\./, (page) => page.replace('auth/approle/role/billing', changes.join(' ')));
+  await site.runAsAdministrator(`lockstep delete auth/userpass/users/mia; lockstep contain dismiss mia ${changes.join(' ')}`);
+  await follow('departed-colleague', /^4\./);
   expect((await expectResolved('offboarding.json')).revoked.certificates).toBe(0);
   expect([await readAs(mia), await readAs(running), await readAs(await runAgent('web-2'))]).toEqual([403, 200, 200]);
 });

@@ -42,9 +42,9 @@ test('the example configuration is valid', () => {
   expect(start).toMatchObject({ kind: 'dynamic', config: { advertised: { peer: 'node-1.example.com:8201' } } });
 });
 
-test('every command of docs/operations/membership.md and docs/operations/upgrade.md works', async () => {
+test('every command of docs/operations/membership.md works', async () => {
   const first = cluster.getNode('node-1');
-  let script = extractShellScript(page + readFileSync(join(repositoryRoot, 'docs/operations/upgrade.md'), 'utf8'))
+  let script = extractShellScript(page)
     .replaceAll('/etc/lockstep/node.json', first.configFile)
     .replaceAll('/var/lib/lockstep', first.dataDirectory);
   for (const { name, http } of cluster.nodes) script = script.replaceAll(`https://${name}.example.com:8200`, http);

@@ -1,4 +1,5 @@
-import { dirname, join } from 'node:path';
+import { existsSync } from 'node:fs';
+import { delimiter, dirname, join } from 'node:path';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 
 /**
@@ -11,6 +12,12 @@ export const docCommandEnv: { readonly [name in 'PATH' | 'NODE_COMPILE_CACHE' | 
     NODE_COMPILE_CACHE: join(repositoryRoot, 'node_modules', '.cache', 'node'),
     LOCKSTEP_REQUEST_WORKERS: process.env['LOCKSTEP_REQUEST_WORKERS'] ?? '0',
   };
+
+/** Finds a file of `.ci/install-tools`, relative to a directory on the `PATH`. */
+export const findTool = (path: string): string | undefined =>
+  docCommandEnv.PATH.split(delimiter)
+    .map((directory) => join(directory, path))
+    .find((file) => existsSync(file));
 
 /** Joins the `sh` blocks of a Markdown page into one bash script, so that they share variables. */
 export function extractShellScript(page: string): string {
@@ -54,3 +61,6 @@ export function adaptRestoreCommands(block: string): string {
     .replace('~/latest.snapshot', 'monday.snapshot')
     .replace('admin password=- < secrets/admin-password', 'mia password="$MIA_PASSWORD"');
 }
+
+/** Reports whether a block belongs on a host: a file with an absolute path, or commands that say so. */
+export const isForHost = ({ file, text }: PageBlock): boolean => file?.startsWith('/') ?? text.startsWith('# On the host');

@@ -1,5 +1,5 @@
 // Follows the guides in docs/services as Ann, who has only her team's policy. The tests run in order.
-// test/kubelet follows the guide for Kubernetes.
+// test/kubelet follows the guide for Kubernetes, and test/sequence those for a VM and a changed secret.
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { parse as parseYaml } from 'yaml';
 import { listBlocks } from './page-commands.ts';
@@ -88,24 +88,8 @@ describe('on a host', () => {
   beforeAll(async () => {
     if (!isRoot) return;
     await site.installHost();
-    expect(await site.followAsAdministrator(readSections('prepare', /^4\./))).toMatch(/^web-1 +web +enrolled/m);
-  });
-
-  test('Python connects to PostgreSQL as its own Unix user, and restarts with a changed secret', async () => {
-    await site.follow(readGuide('vm'));
+    await site.follow(readSections('vm', /^\d/));
     await expect.poll(listAccounts).toEqual([expect.stringMatching(/^v-.*shop/)]);
-    await site.run('lockstep kv put secret/shop/orders key=second');
-    await expect.poll(listAccounts).toHaveLength(2);
-    const pid = '$(cat /run/shop-orders.service.pid)';
-    expect(await site.runOnHost(`stat -c %U /proc/${pid}; grep -z ^API_KEY /proc/${pid}/environ`)).toBe(
-      'shop-orders\nAPI_KEY=second\0',
-    );
-  });
-
-  test('a member changes the secret, waits for its rollout, and rolls it back', async () => {
-    expect(await site.follow(readGuide('change-a-secret'))).toContain('The rollout of shop-orders is complete.');
-    await expect.poll(() => site.runOnHost('cat /run/lockstep/shop-orders/env')).toContain('API_KEY=example');
-    await expect.poll(() => site.run('lockstep service rollout shop-orders')).toContain('complete');
   });
 
   test('nginx serves its certificate, and then the one of a changed definition', async () => {
@@ -131,7 +115,7 @@ describe('on a host', () => {
 
   test("removing the host drops its service's account", async () => {
     const [account] = await listAccounts();
-    await site.followAsAdministrator(readSections('prepare', /^Remove/));
+    await site.runAsAdministrator('lockstep host remove web-1');
     await expect.poll(() => site.postgresql.query('SELECT FROM pg_roles WHERE rolname = $1', [account])).toEqual([]);
   });
 });
@@ -145,7 +129,7 @@ test('a member compares two environments, and sees what production lacks before 
     ${prepare}`);
   await site.run(`
     cp ${site.node.caFile} ca.pem
-    ${logIn.replace('username=ann', '$& password=example')}
+    ${logIn.replace('username=ann', '$& password=@environment/secrets/ann-password')}
     echo 'services: { shop-a: { owner: shop, runs_on: { hosts: web }, env: { A: secret/shop/a } } }' > a.yaml
     lockstep kv put -context=staging secret/shop/a key=1
     lockstep apply -context=staging -f a.yaml`);

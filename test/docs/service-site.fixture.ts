@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { once } from 'node:events';
-import { cpSync, existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
@@ -13,15 +13,9 @@ import { reservePorts } from '../support/cluster/ports.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
-import { docCommandEnv, getBlockScript, listBlocks, type PageBlock } from './page-commands.ts';
+import { docCommandEnv, findTool, getBlockScript, isForHost, listBlocks, type PageBlock } from './page-commands.ts';
 
 const agentFile = '/etc/lockstep/agent.yaml';
-
-/** Finds a file of `.ci/install-tools`, relative to a directory on the `PATH`. */
-const findTool = (path: string): string | undefined =>
-  docCommandEnv.PATH.split(delimiter)
-    .map((directory) => join(directory, path))
-    .find((file) => existsSync(file));
 
 export class ServiceSite {
   /** The workstation's home and working directory. */
@@ -60,7 +54,8 @@ export class ServiceSite {
     const { port } = this.postgresql;
     return readFileSync(join(repositoryRoot, page), 'utf8')
       .replaceAll('db.example.com:5432/shop?sslmode=verify-full', `127.0.0.1:${port}/postgres`)
-      .replaceAll('PGHOST=db.example.com PGDATABASE=shop', `PGHOST=127.0.0.1 PGPORT=${port} PGDATABASE=postgres`)
+      .replaceAll(/^.*db-ca\.pem.*\n/gm, '')
+      .replaceAll('db.example.com --env PGDATABASE=shop', `127.0.0.1 --env PGPORT=${port} --env PGDATABASE=postgres`)
       .replaceAll('https://token.actions.githubusercontent.com', this.issuer)
       .replaceAll('https://lockstep.example.com:8200', this.node.http)
       .replaceAll('listen 443', `listen 127.0.0.1:${this.#httpsPort}`);
@@ -74,10 +69,13 @@ export class ServiceSite {
       .join('\n');
   }
 
-  /** Follows prepare.md up to the hosts, and logs in as Ann. */
-  async prepare(): Promise<void> {
-    await this.followAsAdministrator(this.readSections('docs/services/prepare.md', /^[1-3]\./));
-    await this.run('lockstep login -no-print -method=userpass username=ann password=example');
+  /** Follows prepare.md without the hosts, and logs in as the team's only member, Ann, whose password is `example`. */
+  async prepare(run = (script: string): Promise<string> => this.runAsAdministrator(script)): Promise<void> {
+    const page = this.readSections('docs/services/prepare.md', /^([23]\.|Connect other)/);
+    await run('lockstep config new --no-cluster --trust-domain=example.org');
+    await this.follow(page.replace('ann,mia', 'ann --gitlab=acme/shop@main').replaceAll('lockstep apply -f .', ''));
+    await run('printf example > secrets/ann-password; lockstep apply -f .');
+    await this.run('lockstep login --no-print --method=userpass username=ann password=example');
   }
 
   /** Runs a script on the workstation, and returns its output. Without a token in `env`, it has that of the last login. */
@@ -95,8 +93,7 @@ export class ServiceSite {
   }
 
   runAsAdministrator(script: string): Promise<string> {
-    const passwords = { DB_PASSWORD: this.postgresql.admin.password, ANN_PASSWORD: 'example' };
-    return this.run(script, { LOCKSTEP_TOKEN: this.node.rootToken, ...passwords });
+    return this.run(script, { LOCKSTEP_TOKEN: this.node.rootToken, DB_PASSWORD: this.postgresql.admin.password });
   }
 
   runOnHost(script: string): Promise<string> {
@@ -107,9 +104,8 @@ export class ServiceSite {
   async follow(page: string, run = (script: string): Promise<string> => this.run(script)): Promise<string> {
     let output = '';
     for (const block of listBlocks(page)) {
-      const isOnHost = block.file?.startsWith('/') ?? block.text.startsWith('# On the host');
       const script = getBlockScript(block.file === agentFile ? this.#addToAgentFile(block) : block);
-      output += await (isOnHost ? this.runOnHost(script) : run(script));
+      output += await (isForHost(block) ? this.runOnHost(script) : run(script));
     }
     return output;
   }
@@ -118,15 +114,15 @@ export class ServiceSite {
     return this.follow(page, (script) => this.runAsAdministrator(script));
   }
 
-  /** Gives web-1 the archive, real users, Python with psycopg, and nginx with a unit. It needs root. */
+  /** Enrolls web-1, and gives it Python with psycopg, and nginx with a unit. It needs root. */
   async installHost(): Promise<void> {
     const [nginx, psycopg] = [findTool('nginx') ?? findTool('../sbin/nginx'), findTool('../share/psycopg')];
     if (nginx === undefined || psycopg === undefined) throw new Error('run .ci/install-tools FOLDER nginx psycopg');
-    await this.runOnHost('ln -sf /usr/sbin/useradd /usr/local/bin/ && mkdir /etc/nginx /var/lib/nginx');
+    await this.runOnHost('ln -s /opt/lockstep/bin/lockstep /usr/local/bin/ && mkdir /etc/nginx /var/lib/nginx');
     const root = join(this.folder, 'web-1');
     const copies = {
       'opt/lockstep/bin': join(this.folder, 'bin'),
-      'opt/lockstep/deploy/systemd': join(repositoryRoot, 'deploy/systemd'),
+      'etc/systemd/system': join(repositoryRoot, 'deploy/systemd'),
       'opt/python': psycopg,
       'usr/local/bin/nginx': nginx,
       // psycopg looks for libpq there.
@@ -140,6 +136,8 @@ export class ServiceSite {
       'etc/systemd/system/nginx.service': '[Service]\nExecStart=nginx\nExecReload=nginx -s reload\n',
     };
     for (const [file, text] of Object.entries(files)) writeFileSync(join(root, file), text, { mode: 0o755 });
+    await this.runAsAdministrator('lockstep host invite --group web web-1 | ssh root@web-1 lockstep agent enroll');
+    await this.runOnHost('systemctl enable --now lockstep-agent && lockstep agent status --wait=60s');
   }
 
   /** Returns an ID token of the CI system. */

@@ -44,10 +44,11 @@ function readSection(page: string, title: string): string {
   return sections.find((text) => text.startsWith(title)) ?? assert.fail(`${page} has no section "${title}"`);
 }
 
-/** Runs numbered steps of the production guide for a cluster of one node. The guest is also the workstation. */
+/** Runs numbered steps of the production guide for a cluster of one node. The guest is also the workstation, with the archive's CLI. */
 function runProductionSteps(...steps: readonly number[]): Promise<string> {
   const script = extractShellScript(steps.map((step) => readSection('operations/production.md', `${step}.`)).join('\n'))
-    .replaceAll(/( +node-[23]:)? node-[23]\.example\.com/g, '')
+    .replace(/^cd ~\/lockstep-release\nnpm install .*$/m, '')
+    .replaceAll(/ node-[23]\.example\.com/g, '')
     .replaceAll('node-3.', 'node-1.')
     .replace('" = 3 ]', '" = 1 ]');
   return guest.run(`ssh() { env -i -C /root PATH="$PATH" HOME=/root bash -c "umask 022; \${*:2}"; }
@@ -78,7 +79,7 @@ test('the production guide starts a node, which runs as its own user with a requ
   await runProductionSteps(4);
   await waitFor('journalctl -u lockstep --grep first-start-done');
   await runProductionSteps(5);
-  await guest.run(`curl -sSf --cacert ${caFile} -d '{"password":"'$(cat lockstep-cluster/admin-password)'"}' \
+  await guest.run(`curl -sSf --cacert ${caFile} -d '{"password":"'$(cat lockstep-cluster/secrets/admin-password)'"}' \
     ${address}/v1/auth/userpass/login/admin | grep -oP '"client_token":"\\K[^"]+' > admin-token`);
   expect(await guest.run(`stat -c %U /proc/${await show('lockstep', 'MainPID')}`)).toBe('lockstep');
   expect(await guest.run('journalctl -u lockstep --grep request-workers')).toContain('"workers":1');
@@ -163,7 +164,7 @@ test("the image runs a node with the chart's security context", async () => {
     seal: { type: 'static', key_file: 'seal.key' },
   };
   await guest.run(`echo '${JSON.stringify({ cluster })}' > cluster.yaml
-    install -D -o 1000 -m 600 -t /etc/pod cluster.yaml lockstep-cluster/{cluster-secret,seal.key}`);
+    install -D -o 1000 -m 600 -t /etc/pod cluster.yaml lockstep-cluster/secrets/{cluster-secret,seal.key}`);
   const paths = { config: '/etc/lockstep', data: '/var/lib/lockstep', audit: '/var/log/lockstep', tmp: '/tmp' };
   const container = {
     name: server.name,

@@ -195,17 +195,17 @@ async function waitForVoters(site: TestInfrastructure, machine: Machine, count: 
 }
 
 async function upgrade(run: Run): Promise<void> {
-  const [save = '', restart = ''] = readCodeBlocks('upgrade.md', 'Upgrade each node');
+  const [save = '', restart = '', finish = ''] = ['1. Back up', '3. Restart each node', '4. Finish'].map((heading) => readCodeBlocks('upgrade.md', heading)[0]);
   const machine = run.getMachine('node-2');
   await run.run(machine, save);
   for (const one of listRunning(run)) {
     one.installation = run.current;
-    await run.run(one, restart.replaceAll('node-4', one.name));
+    await run.run(one, restart.replaceAll(/(root@)?\$nodes?/g, `${one.name}.example.com`));
     await run.load.progress();
   }
   for (const one of run.machines) one.installation = run.current;
   assert.match(await run.run(machine, 'lockstep upgrade status'), /Until then you can downgrade/);
-  await run.run(machine, readCodeBlocks('upgrade.md', 'Finish').join(''));
+  await run.run(machine, finish);
   assert.match(await run.run(machine, 'lockstep upgrade status'), /No upgrade is pending/);
 }
 

@@ -1,0 +1,187 @@
+// Follows the sequence of docs/README.md on one cluster, with the pages' own commands and a release's files. The test adds only
+// checks, the theft and the loss of machines. Each step continues from the previous one.
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { appendFileSync, cpSync, globSync, mkdirSync, mkdtempDisposableSync, readFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { repositoryRoot } from '../../scripts/source-tree.ts';
+import { getTestLogFolder } from '../../scripts/test-suites.ts';
+import { getBlockScript, isForHost, listBlocks } from '../docs/page-commands.ts';
+import { waitTimeoutMs } from '../support/wait.ts';
+import { buildReleases, nextVersion } from './build-releases.ts';
+import { startSite } from './site.ts';
+
+const cleanup = new AsyncDisposableStack();
+const logs = getTestLogFolder(import.meta.filename);
+const bothHosts = ['web-1', 'web-2'];
+/** Scripts that succeed until the containments, and never again. */
+const endedAccess: string[] = [];
+let site: string;
+let hasFailed = false;
+
+beforeAll(async () => {
+  mkdirSync(logs, { recursive: true });
+  site = cleanup.use(mkdtempDisposableSync(join(tmpdir(), 'lockstep-site-'))).path;
+  await buildReleases(join(site, 'releases'));
+  cleanup.use(await startSite(site, join(site, 'releases')));
+});
+beforeEach(({ skip }) => skip(hasFailed, 'an earlier step failed'));
+afterEach(({ task }) => {
+  hasFailed ||= task.result?.state === 'fail';
+  for (const file of globSync('*/var/log/journal', { cwd: site })) cpSync(join(site, file), join(logs, file.replace(/\/.*/, '.log')));
+});
+afterAll(() => cleanup.disposeAsync());
+
+/** Runs a script on the workstation, and returns its output and its errors. */
+async function run(script: string): Promise<string> {
+  const transcript = join(logs, 'workstation.log');
+  appendFileSync(transcript, `\n$ ${script}\n`);
+  const execution = promisify(execFile)(join(site, 'shell'), [`exec < /dev/null 2>&1; set -eo pipefail\n${script}`], { timeout: 5 * waitTimeoutMs });
+  execution.child.stdout?.on('data', (text: string) => appendFileSync(transcript, text));
+  const { stdout } = await execution.catch((error: { readonly stdout: string }) => {
+    throw new Error(`${error.stdout.slice(-2_000)}\nThis script failed:\n${script}`);
+  });
+  return stdout.trim();
+}
+
+const runOn = (host: string, script: string): Promise<string> => run(`ssh root@${host} bash -e <<'HOST'\n${script}\nHOST`);
+
+/** Follows the sections of a guide whose headings match, by default its numbered steps. */
+async function follow(page: string, heading = /^\d\./, hosts = bothHosts): Promise<string> {
+  const sections = readFileSync(join(repositoryRoot, 'docs', `${page}.md`), 'utf8').split(/^##+ /m);
+  const blocks = sections.filter((section) => heading.test(section)).flatMap(listBlocks);
+  assert(blocks.length > 0, `${page} has no commands under ${heading}`);
+  const outputs: string[] = [];
+  for (const block of blocks) {
+    const script = getBlockScript(block.language === 'bash' ? { ...block, language: 'sh' } : block);
+    if (isForHost(block)) for (const host of hosts) outputs.push(await runOn(host, script));
+    else outputs.push(await run(script.replace('hosts="web-1 web-2"', `hosts="${hosts.join(' ')}"`)));
+  }
+  return outputs.join('\n');
+}
+
+/** Expects that the folder describes the whole cluster, also in a clone that has no secrets. */
+async function expectNoDrift(): Promise<void> {
+  const output = await run(`(
+    LOCKSTEP_TOKEN=$(lockstep login --token-only --method=userpass username=admin password=@secrets/admin-password)
+    git init -q && git add -A && rm -rf ~/clone && git checkout-index -a --prefix=$HOME/clone/
+    unset DB_PASSWORD; cd ~/clone; test ! -e secrets
+    lockstep drift -f . --prune; lockstep apply -f . --prune)`);
+  expect(output).toContain('Nothing differs');
+}
+
+const logInToDatabase = 'PGPASSWORD=$DB_PASSWORD psql -h db.example.com -U $DB_USERNAME -c "" shop';
+
+/** Expects that the program runs as its own user on both hosts, with this key and an account that works. */
+async function expectService(key: string): Promise<void> {
+  const inspect = (host: string): Promise<string> =>
+    run(`(process=/proc/$(cat $SITE/${host}/run/shop-orders.service.pid)
+      export $(grep -zE '^(API|DB)_' $process/environ | xargs -0)
+      grep -q "^connected as $DB_USERNAME" $SITE/${host}/var/log/journal; ${logInToDatabase}
+      echo $(ssh root@${host} stat -c %U $process) $API_KEY)`);
+  for (const host of bothHosts) await expect.poll(() => inspect(host), { interval: 1_000 }).toBe(`shop-orders ${key}`);
+  await expect.poll(() => run('lockstep service check shop-orders')).toContain('has all that it needs');
+}
+
+async function expectAccess(...scripts: readonly string[]): Promise<void> {
+  for (const script of scripts) await run(script);
+  endedAccess.push(...scripts);
+}
+
+async function expectEndedAccess(): Promise<void> {
+  for (const script of endedAccess)
+    await expect(run(script)).rejects.toThrow(/permission denied|invalid (role or secret ID|username or password)|authentication failed/);
+}
+
+test('install a cluster', async () => {
+  const output = await follow('operations/production');
+  expect(output).toContain('3 voters, of which 1 more may fail');
+  expect(output.match(/^(warning|problem).*/gm)).toEqual([expect.stringContaining('only one audit device')]);
+  expect(await run('lockstep plan -f . --prune')).not.toMatch(/^[-~?] /m);
+});
+
+test('prepare it, add two teams, and enroll hosts', async () => {
+  expect((await follow('services/prepare')).match(/^web-\d +web +enrolled/gm)).toHaveLength(2);
+  await run('lockstep config add-team search --members=mia,lee --hosts=search; lockstep apply -f . --prune');
+  await expectNoDrift();
+});
+
+test('deploy a service', async () => {
+  await follow('services/vm', /./);
+  await expectService('example');
+  await expectNoDrift();
+  await expect(runOn('web-1', 'lockstep agent add-service lockstep-agent -- true')).rejects.toThrow('already exists');
+  await expect(runOn('web-1', 'lockstep agent add-service root -- true')).rejects.toThrow('must not be root');
+  // A repeated command restarts the program.
+  await follow('services/vm', /^3\./, ['web-2']);
+});
+
+test('change its secret, and roll it back', async () => {
+  expect(await follow('services/change-a-secret', /^[12]\./)).toContain('The rollout of shop-orders is complete.');
+  await expectService('new');
+  await follow('services/change-a-secret', /^(3\.|Replace)/);
+  await expectService('example');
+});
+
+test('approve temporary access', async () => {
+  const output = await follow('access/temporary-access');
+  for (const text of ['State: pending', 'access-grant', 'mia ended it']) expect(output).toContain(text);
+  await expect(run('LOCKSTEP_TOKEN=$mia lockstep kv get secret/billing/bank')).rejects.toThrow('permission denied');
+  expect(await follow('access/temporary-access', /^Take/)).toMatch(/no approver has reviewed it[^]*\(emergency\)/);
+  await expectNoDrift();
+});
+
+test('contain a host, and replace it', async () => {
+  await run('mkdir ~/stolen; cp -L $SITE/web-1/{etc/lockstep/*,run/lockstep/shop-orders/{env,token}} ~/stolen');
+  await expectAccess(
+    `lockstep write auth/approle/login role_id=$(awk '/role_id/ { print $2 }' ~/stolen/agent.yaml) secret_id=$(cat ~/stolen/agent-secret-id)`,
+    'LOCKSTEP_TOKEN=$(cat ~/stolen/token) lockstep read secret/data/shop/orders',
+    `(. ~/stolen/env; ${logInToDatabase})`,
+  );
+  await follow('access/stolen-host', /^([12]\.|If you cannot wait)/);
+  await expect.poll(() => run('lockstep contain status web-1')).toContain('The containment is resolved.');
+  await follow('access/stolen-host', /^3\./);
+  expect(await runOn('web-1', 'cat /run/lockstep/shop-orders/env')).toContain('API_KEY=example');
+  await run('destroy-machine web-1');
+  await follow('services/prepare', /^4\./, ['web-1']);
+  await follow('services/vm', /^3\./, ['web-1']);
+  await expectService('replaced');
+  await expectEndedAccess();
+  await expectNoDrift();
+});
+
+test('offboard a person', async () => {
+  await expectAccess(
+    `lockstep login --token-only --method=userpass username=mia password=${await run('cat secrets/mia-password')}`,
+    'LOCKSTEP_TOKEN=$mia lockstep token lookup',
+  );
+  expect(await follow('access/departed-colleague')).toContain('The containment is resolved.');
+  await expectEndedAccess();
+  await expectNoDrift();
+});
+
+test('back up, and upgrade', async () => {
+  await run('cd ~/lockstep-next');
+  await follow('operations/install', /^Verify/);
+  expect(await follow('operations/upgrade', /^[1-3]\./)).toContain('Until then you can downgrade');
+  await expect(follow('operations/upgrade', /^2\./)).rejects.toThrow('File exists');
+  await run('cd ~/lockstep-cluster');
+  await follow('operations/upgrade', /^4\./);
+  expect(await run('lockstep upgrade status')).toContain('No upgrade is pending');
+  await expect.poll(() => run(`lockstep host list | grep -cF ' ${nextVersion}'`)).toBe('2');
+  await expectService('replaced');
+});
+
+test('lose the cluster, and restore it', async () => {
+  await run('destroy-machine $nodes');
+  await follow('operations/production', /^2\./);
+  await follow('operations/snapshots', /^With auto-unseal/);
+  await follow('operations/production', /^7\./);
+  await follow('services/change-a-secret', /^2\./);
+  await expectService('new');
+  await expectEndedAccess();
+  await expectNoDrift();
+});
