@@ -88,6 +88,9 @@ describe('on a host', () => {
   beforeAll(async () => {
     if (!isRoot) return;
     await site.installHost();
+  });
+
+  test('the service that the following guides examine starts', async () => {
     await site.follow(readSections('vm', /^\d/));
     await expect.poll(listAccounts).toEqual([expect.stringMatching(/^v-.*shop/)]);
   });

@@ -37,10 +37,15 @@ async function buildNextArchive(from: string, to: string): Promise<void> {
   await bash(`tar -xzf '${from}' --transform 's/^lockstep-${version}/lockstep-${nextVersion}/'`, work.path);
   for (const file of globSync(`${work.path}/*/{,node_modules/@lockstep/*/}package.json`))
     writeManifest(dirname(file), { ...readManifest(dirname(file)), version: nextVersion });
-  for (const file of globSync(`${work.path}/*/node_modules/@lockstep/contract/src/fact-version.js`)) {
-    const [source, declaration] = [readFileSync(file, 'utf8'), `newestFactVersion = ${newestFactVersion}`];
-    assert(source.includes(declaration));
-    writeFileSync(file, source.replace(declaration, '$& + 1'));
-  }
+  const changes = [
+    ['contract/src/fact-version.js', `newestFactVersion = ${newestFactVersion}`, '$& + 1'],
+    ['server/src/version.js', `'${version}'`, `'${nextVersion}'`],
+  ] as const;
+  for (const [module, before, after] of changes)
+    for (const file of globSync(`${work.path}/*/node_modules/@lockstep/${module}`)) {
+      const source = readFileSync(file, 'utf8');
+      assert(source.includes(before), `${module} lacks ${before}`);
+      writeFileSync(file, source.replace(before, after));
+    }
   await bash(`tar -I 'gzip -1' -cf '${to}' *`, work.path);
 }
