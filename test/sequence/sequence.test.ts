@@ -176,10 +176,15 @@ test('back up, and upgrade', async () => {
 });
 
 test('lose the cluster, and restore it', async () => {
+  // The hosts run a version that the snapshot lacks.
+  await run('lockstep kv patch secret/shop/orders key=lost');
+  await expectService('lost');
   await run('destroy-machine $nodes');
   await follow('operations/production', /^2\./);
   await follow('operations/snapshots', /^With auto-unseal/);
   await follow('operations/production', /^7\./);
+  await run('lockstep upgrade finish; lockstep doctor');
+  await expectService('replaced');
   await follow('services/change-a-secret', /^2\./);
   await expectService('new');
   await expectEndedAccess();
