@@ -36,9 +36,7 @@ async function runAgent(host: string): Promise<string> {
 /** Follows the sections of a guide with this site's secrets. */
 async function follow(name: string, heading: RegExp, edit = (text: string): string => text): Promise<string> {
   await site.run(`echo new-${++replacements} > secrets/new-key`);
-  const page = site
-    .readSections(`docs/access/${name}.md`, heading)
-    .replaceAll('secret/billing/', 'secret/shop/');
+  const page = site.readSections(`docs/access/${name}.md`, heading).replaceAll('secret/billing/', 'secret/shop/');
   return await site.followAsAdministrator(edit(page));
 }
 
@@ -87,7 +85,9 @@ test('the colleague who created the CA and invited the hosts is offboarded witho
   await follow('departed-colleague', /^[12]\./);
   const changes = (await readStatus('mia')).review.items.map(({ path }) => path);
   expect(changes).toEqual(expect.arrayContaining(['pki/root/generate/internal', 'sys/hosts/groups/web/invite']));
-  await site.runAsAdministrator(`lockstep delete auth/userpass/users/mia; lockstep contain dismiss mia ${changes.join(' ')}`);
+  await site.runAsAdministrator(
+    `lockstep delete auth/userpass/users/mia; lockstep contain dismiss mia ${changes.join(' ')}`,
+  );
   await follow('departed-colleague', /^4\./);
   expect((await expectResolved('offboarding.json')).revoked.certificates).toBe(0);
   expect([await readAs(mia), await readAs(running), await readAs(await runAgent('web-2'))]).toEqual([403, 200, 200]);

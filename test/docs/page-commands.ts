@@ -63,4 +63,5 @@ export function adaptRestoreCommands(block: string): string {
 }
 
 /** Reports whether a block belongs on a host: a file with an absolute path, or commands that say so. */
-export const isForHost = ({ file, text }: PageBlock): boolean => file?.startsWith('/') ?? text.startsWith('# On the host');
+export const isForHost = ({ file, text }: PageBlock): boolean =>
+  file?.startsWith('/') ?? text.startsWith('# On the host');

@@ -8,7 +8,9 @@ import { startSite } from './site.ts';
 
 const [argument] = process.argv.slice(2);
 if (argument === undefined || argument.startsWith('-')) {
-  console.error('usage: node test/sequence/main.ts FOLDER\n\nBuilds two releases in FOLDER unless it exists, and starts a site.');
+  console.error(
+    'usage: node test/sequence/main.ts FOLDER\n\nBuilds two releases in FOLDER unless it exists, and starts a site.',
+  );
   process.exit(2);
 }
 const releases = resolve(argument);

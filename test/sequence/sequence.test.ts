@@ -19,6 +19,8 @@ const logs = getTestLogFolder(import.meta.filename);
 const bothHosts = ['web-1', 'web-2'];
 /** Scripts that succeed until the containments, and never again. */
 const endedAccess: string[] = [];
+/** An agent reconnects with a backoff, and reports once a minute. */
+const slowly = { interval: 1_000, timeout: 3 * waitTimeoutMs };
 let site: string;
 let hasFailed = false;
 
@@ -31,7 +33,8 @@ beforeAll(async () => {
 beforeEach(({ skip }) => skip(hasFailed, 'an earlier step failed'));
 afterEach(({ task }) => {
   hasFailed ||= task.result?.state === 'fail';
-  for (const file of globSync('*/var/log/journal', { cwd: site })) cpSync(join(site, file), join(logs, file.replace(/\/.*/, '.log')));
+  for (const file of globSync('*/var/log/journal', { cwd: site }))
+    cpSync(join(site, file), join(logs, file.replace(/\/.*/, '.log')));
 });
 afterAll(() => cleanup.disposeAsync());
 
@@ -39,7 +42,9 @@ afterAll(() => cleanup.disposeAsync());
 async function run(script: string): Promise<string> {
   const transcript = join(logs, 'workstation.log');
   appendFileSync(transcript, `\n$ ${script}\n`);
-  const execution = promisify(execFile)(join(site, 'shell'), [`exec < /dev/null 2>&1; set -eo pipefail\n${script}`], { timeout: 5 * waitTimeoutMs });
+  const execution = promisify(execFile)(join(site, 'shell'), [`exec < /dev/null 2>&1; set -eo pipefail\n${script}`], {
+    timeout: 5 * waitTimeoutMs,
+  });
   execution.child.stdout?.on('data', (text: string) => appendFileSync(transcript, text));
   const { stdout } = await execution.catch((error: { readonly stdout: string }) => {
     throw new Error(`${error.stdout.slice(-2_000)}\nThis script failed:\n${script}`);
@@ -47,7 +52,8 @@ async function run(script: string): Promise<string> {
   return stdout.trim();
 }
 
-const runOn = (host: string, script: string): Promise<string> => run(`ssh root@${host} bash -e <<'HOST'\n${script}\nHOST`);
+const runOn = (host: string, script: string): Promise<string> =>
+  run(`ssh root@${host} bash -e <<'HOST'\n${script}\nHOST`);
 
 /** Follows the sections of a guide whose headings match, by default its numbered steps. */
 async function follow(page: string, heading = /^\d\./, hosts = bothHosts): Promise<string> {
@@ -82,8 +88,8 @@ async function expectService(key: string): Promise<void> {
       export $(grep -zE '^(API|DB)_' $process/environ | xargs -0)
       grep -q "^connected as $DB_USERNAME" $SITE/${host}/var/log/journal; ${logInToDatabase}
       echo $(ssh root@${host} stat -c %U $process) $API_KEY)`);
-  for (const host of bothHosts) await expect.poll(() => inspect(host), { interval: 1_000 }).toBe(`shop-orders ${key}`);
-  await expect.poll(() => run('lockstep service check shop-orders')).toContain('has all that it needs');
+  for (const host of bothHosts) await expect.poll(() => inspect(host), slowly).toBe(`shop-orders ${key}`);
+  await expect.poll(() => run('lockstep service check shop-orders'), slowly).toContain('has all that it needs');
 }
 
 async function expectAccess(...scripts: readonly string[]): Promise<void> {
@@ -93,7 +99,9 @@ async function expectAccess(...scripts: readonly string[]): Promise<void> {
 
 async function expectEndedAccess(): Promise<void> {
   for (const script of endedAccess)
-    await expect(run(script)).rejects.toThrow(/permission denied|invalid (role or secret ID|username or password)|authentication failed/);
+    await expect(run(script)).rejects.toThrow(
+      /permission denied|invalid (role or secret ID|username or password)|authentication failed/,
+    );
 }
 
 test('install a cluster', async () => {
@@ -142,7 +150,7 @@ test('contain a host, and replace it', async () => {
     `(. ~/stolen/env; ${logInToDatabase})`,
   );
   await follow('access/stolen-host', /^([12]\.|If you cannot wait)/);
-  await expect.poll(() => run('lockstep contain status web-1')).toContain('The containment is resolved.');
+  await expect.poll(() => run('lockstep contain status web-1'), slowly).toContain('The containment is resolved.');
   await follow('access/stolen-host', /^3\./);
   expect(await runOn('web-1', 'cat /run/lockstep/shop-orders/env')).toContain('API_KEY=example');
   await run('destroy-machine web-1');
@@ -183,8 +191,8 @@ test('lose the cluster, and restore it', async () => {
   await follow('operations/production', /^2\./);
   await follow('operations/snapshots', /^With auto-unseal/);
   await follow('operations/production', /^7\./);
-  await run('lockstep upgrade finish; lockstep doctor');
   await expectService('replaced');
+  await run('lockstep upgrade finish; lockstep doctor');
   await follow('services/change-a-secret', /^2\./);
   await expectService('new');
   await expectEndedAccess();

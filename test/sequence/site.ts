@@ -24,7 +24,9 @@ export async function startSite(folder: string, releases: string): Promise<Async
   assert(cosign !== undefined && psycopg !== undefined, 'run .ci/run setup sequence, and put its tools on the PATH');
   const programs = [process.execPath, findTool('npm') ?? assert.fail('npm is missing'), cosign].map(dirname);
   const variables = Object.entries({
-    PATH: [`${home}/npm/bin`, join(import.meta.dirname, '../docs/machines'), ...programs, '/usr/bin:/usr/sbin'].join(':'),
+    PATH: [`${home}/npm/bin`, join(import.meta.dirname, '../docs/machines'), ...programs, '/usr/bin:/usr/sbin'].join(
+      ':',
+    ),
     HOME: home,
     SITE: folder,
     DB_PASSWORD: 'database-password',

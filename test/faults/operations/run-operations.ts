@@ -195,7 +195,9 @@ async function waitForVoters(site: TestInfrastructure, machine: Machine, count: 
 }
 
 async function upgrade(run: Run): Promise<void> {
-  const [save = '', restart = '', finish = ''] = ['1. Back up', '3. Restart each node', '4. Finish'].map((heading) => readCodeBlocks('upgrade.md', heading)[0]);
+  const [save = '', restart = '', finish = ''] = ['1. Back up', '3. Restart each node', '4. Finish'].map(
+    (heading) => readCodeBlocks('upgrade.md', heading)[0],
+  );
   const machine = run.getMachine('node-2');
   await run.run(machine, save);
   for (const one of listRunning(run)) {
