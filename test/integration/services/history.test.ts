@@ -116,3 +116,15 @@ test('drops the oldest deleted objects before they fill a storage quota, but no 
   expect((await read('sys/policy/p29', small)).versions).toHaveLength(2);
   expect((await read('sys/policy/p0', small)).versions).toHaveLength(3);
 });
+
+test('accepts one of several concurrent writes of a service with the same cas', async () => {
+  const path = 'sys/services/shop-contended';
+  const write = (cas: number | null, id: number) =>
+    team.status('POST', path, { owner: 'shop', runs_on: job, env: { ID: { value: `${cas}-${id}` } }, cas });
+  for (const cas of [1, -1, null]) expect(await write(cas, 0)).toBe(400);
+  for (const cas of [0, 1]) {
+    const statuses = await Promise.all([0, 1, 2, 3].map((id) => write(cas, id)));
+    expect(statuses.toSorted((a, b) => a - b)).toEqual([200, 400, 400, 400]);
+    expect(await team.read('data.env.ID.value', path)).toBe(`${cas}-${statuses.indexOf(200)}`);
+  }
+});

@@ -14,6 +14,12 @@ export const mutants: readonly ServerMutant[] = [
     ],
   },
   {
+    name: 'service-cas-ignored',
+    invariant: 'lost-write/service-creation',
+    workloads: ['services'],
+    patches: [{ module: '/services/write-service.ts', from: 'requireVersion(name, before, cas);', to: '' }],
+  },
+  {
     name: 'owner-record-ignored',
     invariant: 'service-exceeds/owner-record',
     workloads: ['services'],

@@ -92,6 +92,7 @@ export const workload: Workload = {
       },
       finish: async () => {
         await remove(recordPath);
+        await checkConcurrentCreation(world);
         await checkRestriction(site);
         await checkAddedGroup(site);
         if (world.cluster.machines.length === 1 && choices.chance(0.5)) await checkExpiry(world);
@@ -279,6 +280,14 @@ async function checkDelivery(site: Site, service: Service): Promise<void> {
       await readSecret(world, service, token, definition.secret);
       await world.write(`shop-ca/issue/service-${name}`, { common_name: `${name}.example.com` }, { token });
     });
+}
+
+/** Of two concurrent writes with `cas` 0, exactly one creates the service. */
+async function checkConcurrentCreation({ call, remove, fail }: World): Promise<void> {
+  const path = 'sys/services/shop-new';
+  const writes = groups.map((hosts) => call('write', path, { owner: 'shop', runs_on: { hosts }, cas: 0 }));
+  if ((await Promise.all(writes)).filter(({ ok }) => ok).length !== 1) fail('lost-write/service-creation');
+  await remove(path);
 }
 
 /** An administrator's restriction outlasts a team's writes, moves and deletion. */

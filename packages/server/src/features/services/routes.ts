@@ -40,6 +40,7 @@ const writeFields = {
     rollout: objectField({ description: 'Has max_parallel, the number or percentage of hosts that reload together' }),
     files: objectField({ description: "Maps a file's name to its source and format" }),
     peers: listField({ description: 'Services that may call this one', max: peersMax }),
+    cas: integerField({ description: 'Write only if this is the current version; 0 writes only a new service' }),
     dry_run: booleanField({ description: 'Change nothing, and return the derived objects', default: false }),
   }),
   body: bodyField({ description: 'The definition. Any other key is an error' }),
@@ -72,9 +73,9 @@ function createChangeRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
       summary: 'Create or replace a service, with its policy and roles',
       fields: writeFields,
       exists: (call, fields) => call.state.get(servicePrefix + fields.name) !== undefined,
-      handle: (call, { name: service, dry_run: isDryRun, body, ...definition }) => {
-        const unknown = { ...body, name: undefined, dry_run: undefined };
-        return writeService(runtime, call, parseDefinition(service, { ...unknown, ...definition }), { isDryRun });
+      handle: (call, { name: service, dry_run: isDryRun, cas, body, ...definition }) => {
+        const unknown = { ...body, name: undefined, dry_run: undefined, cas: undefined };
+        return writeService(runtime, call, parseDefinition(service, { ...unknown, ...definition }), { isDryRun, cas });
       },
     }),
     route.reviewed({

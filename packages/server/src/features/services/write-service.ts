@@ -43,17 +43,19 @@ import { requireTemplateAccess } from './template-access.ts';
  * Stores a definition, and makes its derived objects match it. Records nothing if they all do already.
  *
  * @param isDryRun - True to run every check, and return the derived objects instead of recording them.
+ * @param cas - The version that the service must have, or 0 if it must not exist.
  * @throws {ServiceError}
  */
 export async function writeService(
   runtime: Runtime,
   call: Call,
   service: ParsedService,
-  { isDryRun }: { readonly isDryRun: boolean },
+  { isDryRun, cas }: { readonly isDryRun: boolean; readonly cas: number | undefined },
 ): Promise<Decision<ServiceFact>> {
   const { name, definition } = service;
   const requests = new NestedRequests(runtime, call);
   const before = readService(runtime, requests.scope, name);
+  requireVersion(name, before, cas);
   for (const owner of new Set([before?.definition.owner ?? definition.owner, definition.owner]))
     requireMembership(runtime, call, name, owner);
   if (before === undefined && readCounter(call.state.get(serviceCountKey)) >= servicesPerNamespaceMax)
@@ -97,6 +99,12 @@ export async function writeService(
     events: [buildEvent('write', name)],
     reply,
   };
+}
+
+function requireVersion(name: string, current: StoredService | undefined, cas: number | undefined): void {
+  if (cas === undefined || cas === (current?.version ?? 0)) return;
+  const problem = cas === 0 ? 'already exists; choose another name' : `does not have version ${cas}; read it again`;
+  throw new LockstepError('failed-precondition', `service "${name}" ${problem}`, { field: 'cas' });
 }
 
 /**
