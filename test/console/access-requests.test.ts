@@ -65,7 +65,9 @@ test('one person asks, another approves, and the first ends the access', async (
   await waitForRow(ann.page, /^ann .* shop-production for 150 minutes .*INC-1234 Awaits approval End /);
   expect(await readSecret()).toBe(403);
 
-  await openRequests(ben.page, 'ben');
+  await logInWithPassword(ben.page, 'ben', 'correct horse');
+  await ben.page.getByText('ann asks for shop-production').waitFor();
+  await ben.page.getByRole('link', { name: 'Access requests' }).click();
   await decide(ben.page, 'Approve');
   await waitForRow(ann.page, /Active .* Approved by ben/);
   expect(await readSecret()).toBe(200);

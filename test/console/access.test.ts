@@ -177,14 +177,14 @@ describe('the access reports', () => {
   );
 });
 
-describe('the overview page', () => {
+describe('the home page', () => {
   browserTest('reads the unused objects once, and does not call an unrecorded one unused', async (page, urls) => {
     const warning = page.getByText('The role "reports" names the unknown policy "paymnets"');
-    await follow(page, 'Overview');
+    await follow(page, 'Home');
     await warning.waitFor();
     await follow(page, 'Secrets');
     await waitForTitle(page, 'Secrets');
-    await follow(page, 'Overview');
+    await follow(page, 'Home');
     await warning.waitFor();
     expect(urls.filter((url) => url.includes('sys/access/unused'))).toHaveLength(1);
     await follow(page, 'Unused access');
@@ -193,7 +193,7 @@ describe('the overview page', () => {
   });
 
   browserTest('lists a secret whose rotation date has passed', async (page) => {
-    await follow(page, 'Overview');
+    await follow(page, 'Home');
     await follow(page.getByRole('list', { name: 'Status' }), 'Secret rotation');
     await follow(page, 'secret/archive/fax');
     await page.getByText('Rotation is due in 6 days').waitFor();
@@ -201,7 +201,7 @@ describe('the overview page', () => {
     await page.getByLabel('Rotation period', { exact: true }).fill('1s');
     await press(page, 'Save');
     await page.getByText('Rotation is overdue').waitFor();
-    await follow(page, 'Overview');
+    await follow(page, 'Home');
     await page.getByText('secret/archive/fax is overdue').waitFor();
   });
 });
@@ -290,7 +290,7 @@ describe('a containment', () => {
     await page.getByRole('dialog').getByRole('alert').waitFor();
     await press(page, 'Cancel');
 
-    await follow(page, 'Overview');
+    await follow(page, 'Home');
     await page.getByText('1 open containment').waitFor();
     await write(secret, { data: { key: 'made-up-3' } });
     await follow(page, 'Containments');
@@ -305,7 +305,7 @@ describe('a containment', () => {
     await page.getByText('Contained: 1 valid elsewhere').waitFor();
     await confirm(page, 'Release');
     await page.getByText('Released: 1 valid elsewhere').waitFor();
-    await follow(page, 'Overview');
+    await follow(page, 'Home');
     await page.getByText('entity:web-2: 1 valid elsewhere').waitFor();
     await page.goBack();
     await dismiss(/^Dismiss spiffe/);

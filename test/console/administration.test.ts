@@ -90,7 +90,7 @@ async function readClusterFile(page: Page): Promise<string> {
 
 /** Follows the CA guide and issues a certificate. Returns the chain, leaf first, and the cluster file. */
 async function setUpCa(page: Page, mount: string, signer = '') {
-  await follow(page, 'Overview');
+  await follow(page, 'Home');
   await follow(page, /^Certificate authority/);
   await fill(page, { 'Mount path': mount });
   await press(page, 'Continue');
@@ -112,7 +112,7 @@ async function setUpCa(page: Page, mount: string, signer = '') {
 /** Follows the database guide, with a mistake that its test reveals, and logs in with new credentials. */
 async function setUpDatabase(page: Page): Promise<string> {
   const { port, login } = database!;
-  await follow(page, 'Overview');
+  await follow(page, 'Home');
   await follow(page, /^Database/);
   await press(page, 'Continue');
   const url = `postgresql://{{username}}:{{password}}@127.0.0.1:${port}/postgres`;
@@ -317,7 +317,7 @@ describe('pages', () => {
     await call('POST', 'sys/mounts/expiring', { type: 'pki' });
     await call('POST', 'expiring/root/generate/internal', { common_name: 'Old', key_type: 'ec', ttl: '245h' });
     await node.call('POST', 'auth/people/login/ada', { body: { password: 'wrong' } });
-    await follow(page, 'Overview');
+    await follow(page, 'Home');
     const row = (text: RegExp): Promise<void> => page.getByRole('listitem').filter({ hasText: text }).waitFor();
     await row(/^Attention.*expiring\/ \(default issuer\) expires in 10 days/);
     await row(/^Attention.*auth\/people\/ada from 127\.0\.0\.1/);
@@ -329,7 +329,7 @@ describe('pages', () => {
     }).then((response) => response.bytes());
     await follow(page, 'Tools');
     await page.getByRole('heading', { level: 1, name: 'Tools' }).waitFor();
-    await follow(page, 'Overview');
+    await follow(page, 'Home');
     await row(/^OKLast snapshotSaved .* ago/);
   });
 

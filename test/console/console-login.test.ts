@@ -125,7 +125,7 @@ browserTest('sends a password to the namespace of a link only after the user cho
   };
   const parameters = 'namespace=shop&with=staff&method=ldap&mount=staff';
   const listed = page.waitForResponse('**/sys/internal/ui/mounts');
-  await page.goto(`${node.http}/ui/?${parameters}#/overview?${parameters}`);
+  await page.goto(`${node.http}/ui/?${parameters}#/?${parameters}`);
   await listed;
   await page.getByRole('tab', { name: 'User name' }).click();
   expect(await submitPassword()).toEqual([undefined, '/v1/auth/userpass/login/sam']);

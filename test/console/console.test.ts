@@ -303,7 +303,7 @@ describe('other pages', () => {
     await write('fleet/config', { key_lifetime: '30h' });
     await write('fleet/federation/partner.example', { endpoint_url: 'https://127.0.0.1:1/', defer_bundle_fetch: true });
     await expect.poll(async () => (await consoleNode.call('GET', 'fleet/rotation')).text).toContain('partner.example');
-    await open(page, '#/overview');
+    await open(page, '#/');
     await page.getByText('fleet/ cannot fetch the bundle of partner.example').waitFor();
     await open(page, '#/engines/fleet');
     await page.getByRole('link', { name: 'Issuers' }).click();

@@ -85,7 +85,8 @@ describe('a narrow policy', () => {
     await mine.first().waitFor();
     expect((await mine.allInnerTexts()).slice(0, 2)).toEqual(['secret/web/db', 'secret/web/cdn/token']);
     expect(await page.locator('main').innerText()).not.toMatch(/Not checked|Guided setup|signing-key|billing/);
-    expect(await listSections(page)).toEqual(['Overview', 'Secrets', 'Tools']);
+    expect(await listSections(page)).toEqual(['Home', 'Environments', 'Secrets', 'Tools']);
+    await page.getByText('Nothing was checked').waitFor();
 
     const line = await copy(page, 'for secret/web/db', 'Copy command');
     const token = (await write('auth/userpass/login/ada', { password: 'pw' })).auth.client_token;
@@ -131,7 +132,14 @@ describe('a narrow policy', () => {
       'lockstep run --env DB=database/creds/orders -- COMMAND',
       'lockstep write pki/issue/web common_name=HOST',
     ]);
-    expect(await listSections(page)).toEqual(['Overview', 'Secrets', 'Certificates', 'Credentials', 'Tools']);
+    expect(await listSections(page)).toEqual([
+      'Home',
+      'Environments',
+      'Secrets',
+      'Certificates',
+      'Credentials',
+      'Tools',
+    ]);
     await follow(page, 'secret/web/*');
     await page.getByLabel('Name of the secret').fill('db');
     await page.keyboard.press('Enter');

@@ -1,5 +1,5 @@
 // `npm run generate -- screenshots` captures the light and dark images for docs/operations/console.md.
-// With a folder as its argument, it captures every page there, for review. Further arguments select pages by name.
+// With a folder as its argument, it captures every page there, also at a phone's width. Further arguments select pages by name.
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { findChromium, logIn, logOut, openBrowser, openConsolePage } from './browser.ts';
 import { seedAccess } from './seed-access.ts';
 import { seedAdministration, seedCluster } from './seed-cluster.ts';
-import { owner, seedServices, startHost } from './seed-services.ts';
+import { owner, seedEnvironments, seedServices, startHost } from './seed-services.ts';
 
 interface Shot {
   readonly name: string;
@@ -25,23 +25,23 @@ const click = (page: Page, name: string): Promise<void> => page.getByRole('butto
 const expand = (page: Page, text: string): Promise<void> => page.locator('summary', { hasText: text }).click();
 
 const documentedShots: readonly Shot[] = [
-  { name: 'services', hash: '#/services', ready: 'None from the' },
-  { name: 'overview', hash: '#/overview', ready: 'Guided setup' },
-  { name: 'find', hash: '#/find?q=shop', ready: 'found among' },
+  { name: 'home', hash: '#/', ready: 'Guided setup' },
   { name: 'secret', hash: '#/secrets/secret/web/session-key', ready: 'Versions' },
   { name: 'certificates', hash: '#/certificates/pki', ready: 'node-1.example.com' },
-  { name: 'credentials', hash: '#/credentials?below=database/', ready: 'Leases', prepare: getCredentials },
   { name: 'form', hash: '#/engines/database/roles/app', ready: 'Cluster file', prepare: showClusterFile },
-  { name: 'guide', hash: '#/setup/database', ready: 'Mount path', prepare: followDatabaseGuide },
-  { name: 'namespace', hash: '#/namespaces/shop/quotas', ready: 'In use' },
-  { name: 'access', hash: '#/access/policy/web', ready: 'deny' },
   { name: 'readers', hash: '#/access/path/secret%2Fpayments%2Fstripe', ready: 'Who can' },
   { name: 'containment', hash: '#/access/contain/web-2', ready: 'Situation', prepare: contain },
-  { name: 'audit', hash: '#/audit?path=secret%2F*', ready: 'secret/metadata' },
   { name: 'cluster', hash: '#/cluster', ready: 'voters are reachable', prepare: generateLoad },
 ];
 // biome-ignore format: a table, one row for each page
 const otherShots: readonly Shot[] = [
+  { name: 'find', hash: '#/find?q=shop', ready: 'found among' },
+  { name: 'credentials', hash: '#/credentials?below=database/', ready: 'Leases', prepare: getCredentials },
+  { name: 'guide', hash: '#/setup/database', ready: 'Mount path', prepare: followDatabaseGuide },
+  { name: 'namespace', hash: '#/namespaces/shop/quotas', ready: 'In use' },
+  { name: 'access', hash: '#/access/policy/web', ready: 'deny' },
+  { name: 'audit', hash: '#/audit?path=secret%2F*', ready: 'secret/metadata' },
+  { name: 'services', hash: '#/services', ready: 'services: ' },
   { name: 'hosts', hash: '#/hosts', ready: 'web-3' },
   { name: 'derived', hash: '#/access/policy/service%2Fshop-orders', ready: 'belongs to the service' },
   { name: 'mounts', hash: '#/secrets', ready: 'Team secrets' },
@@ -77,9 +77,9 @@ const otherShots: readonly Shot[] = [
   { name: 'tenant', hash: '#/namespaces/billing', ready: 'Custom metadata', prepare: (page) => click(page, 'Open') },
   { name: 'root-only', hash: '#/cluster', ready: 'root namespace' },
 ];
-/** Pages of a user with a narrow policy. Only the first is documented. */
+/** Pages of a user with a narrow policy. */
 const developerShots: readonly Shot[] = [
-  { name: 'developer', hash: '#/overview', ready: 'My certificate roles' },
+  { name: 'developer', hash: '#/', ready: 'My certificate roles' },
   { name: 'developer-folder', hash: '#/secrets/secret/', ready: 'web/' },
   { name: 'developer-secret', hash: '#/secrets/secret/web/cdn-token', ready: 'Versions' },
   { name: 'developer-unlisted', hash: '#/secrets/team/shop/', ready: 'Name of the secret' },
@@ -88,9 +88,19 @@ const developerShots: readonly Shot[] = [
   { name: 'developer-certificates', hash: '#/certificates', ready: 'Your policies' },
   { name: 'developer-credentials', hash: '#/credentials', ready: 'database/app' },
 ];
-/** Pages of a member of a team that owns services. Only the first is documented. */
+/** Pages of a member of a team that owns services. Only the first three are documented. */
 const ownerShots: readonly Shot[] = [
   { name: 'service', hash: '#/services/shop-orders', ready: 'Recent denials' },
+  { name: 'new-service', hash: '#/services?new=yes&owner=shop', ready: 'Runs on', prepare: describeService },
+  { name: 'keys', hash: '#/environments', ready: 'secret/shop/dev/', prepare: compareKeys },
+  { name: 'environments', hash: '#/environments', ready: 'secret/shop/dev/' },
+  { name: 'my-home', hash: '#/', ready: 'My secrets' },
+  {
+    name: 'created',
+    hash: '#/services?new=yes&owner=shop',
+    ready: 'Runs on',
+    prepare: (page) => describeService(page).then(() => click(page, 'Create')),
+  },
   {
     name: 'service-fix',
     hash: '#/services/shop-orders',
@@ -108,6 +118,7 @@ const ownerShots: readonly Shot[] = [
 const [reviewFolder, ...selectedNames] = process.argv.slice(2);
 const folder = reviewFolder ?? join(repositoryRoot, 'docs', 'images');
 const shots = reviewFolder === undefined ? documentedShots : [...documentedShots, ...otherShots];
+const viewport = { width: 1180, height: 800 };
 /** Duration of the load that populates the graphs. */
 const loadDurationMs = 12_000;
 
@@ -125,6 +136,7 @@ try {
   await seedAdministration(cluster);
   await seedAccess(await cluster.waitForLeader());
   await seedServices(await cluster.waitForLeader());
+  await seedEnvironments(await cluster.waitForLeader());
   await using _host = await startHost(await cluster.waitForLeader(), 'web-3');
   await takeScreenshots(browser);
 } finally {
@@ -135,7 +147,6 @@ try {
 }
 
 async function takeScreenshots(browser: Browser): Promise<void> {
-  const viewport = { width: 1180, height: 760 };
   const context = await browser.newContext({
     ignoreHTTPSErrors: true,
     locale: 'en-GB',
@@ -144,16 +155,16 @@ async function takeScreenshots(browser: Browser): Promise<void> {
   });
   const { page } = await openConsolePage(context, cluster.nodes[0]?.http ?? '');
   await page.getByText('Employee logins').waitFor();
-  await capture(page, 'login');
+  if (reviewFolder !== undefined) await capture(page, 'login');
   await page.getByLabel('User name').fill('ada');
   await page.getByLabel('Password').fill('lovelace-1815');
   await click(page, 'Log in');
-  await captureAll(page, reviewFolder === undefined ? developerShots.slice(0, 1) : developerShots);
+  await captureAll(page, reviewFolder === undefined ? [] : developerShots);
   await logOut(page);
   await page.getByLabel('User name').fill(owner.username);
   await page.getByLabel('Password').fill(owner.password);
   await click(page, 'Log in');
-  await captureAll(page, reviewFolder === undefined ? ownerShots.slice(0, 1) : ownerShots);
+  await captureAll(page, reviewFolder === undefined ? ownerShots.slice(0, 3) : ownerShots);
   await logOut(page);
   await logIn(page, cluster.rootToken);
   await captureAll(page, shots);
@@ -178,8 +189,30 @@ async function capture(page: Page, name: string): Promise<void> {
   for (const colorScheme of ['light', 'dark'] as const) {
     await page.emulateMedia({ colorScheme });
     await page.screenshot({ path: join(folder, `console-${name}-${colorScheme}.png`) });
+    if (reviewFolder === undefined) continue;
+    await page.setViewportSize({ width: 375, height: 800 });
+    const path = join(folder, `console-${name}-${colorScheme}-phone.png`);
+    await page.screenshot({ path, fullPage: true });
+    if (name === 'home') {
+      await click(page, 'Menu');
+      await page.screenshot({ path: join(folder, `console-menu-${colorScheme}-phone.png`) });
+      await click(page, 'Menu');
+    }
+    await page.setViewportSize(viewport);
   }
   console.log(name);
+}
+
+async function describeService(page: Page): Promise<void> {
+  await click(page, 'Add a path');
+  const paths = { 'Path 1': 'secret/shop/dev/mail', 'Path 2': 'secret/shop/orders#key', 'Variable 2': 'ORDERS_KEY' };
+  for (const [label, value] of Object.entries({ Name: 'shop-cart', 'Host groups': 'web', ...paths }))
+    await page.getByLabel(label, { exact: true }).fill(value);
+}
+
+async function compareKeys(page: Page): Promise<void> {
+  await page.getByRole('link', { name: 'secret/shop/dev/' }).click();
+  await page.getByRole('table').waitFor();
 }
 
 async function getCredentials(page: Page): Promise<void> {

@@ -9,6 +9,9 @@ export const owner = { username: 'dana', password: 'made-up' } as const;
 
 const policies = {
   shop: `path "secret/data/shop/*"  { capabilities = ["create", "read", "update"] }
+path "secret/metadata/shop/*" { capabilities = ["list"] }
+path "secret/subkeys/shop/*" { capabilities = ["read"] }
+path "secret/subkeys/shop/production/payments/*" { capabilities = ["deny"] }
 path "sys/services/shop-*" { capabilities = ["create", "read", "update", "delete"] }`,
   billing: 'path "secret/data/invoices/*" { capabilities = ["read"] }',
 };
@@ -53,6 +56,19 @@ export async function seedServices(node: TestNode): Promise<void> {
   await write('auth/kubernetes/config', { kubernetes_host: 'https://127.0.0.1:1', disable_local_ca_jwt: true });
   for (const path of ['shop/orders', 'invoices/smtp']) await write(`secret/data/${path}`, { data: { key: 'made-up' } });
   for (const [name, definition] of Object.entries(services)) await write(`sys/services/${name}`, definition);
+}
+
+/** Writes three environments below `secret/shop/`, whose keys differ. */
+export async function seedEnvironments(node: TestNode): Promise<void> {
+  const orders = ['DATABASE_URL', 'SESSION_KEY'];
+  const production = { orders, mail: ['SMTP_USER', 'SMTP_PASSWORD'], 'payments/stripe': ['API_KEY'] };
+  const staging = { ...production, orders: [...orders, 'WEBHOOK_SECRET'] };
+  for (const [stage, secrets] of Object.entries({ dev: { ...staging, search: ['TOKEN'] }, staging, production }))
+    for (const [name, keys] of Object.entries(secrets)) {
+      const data = Object.fromEntries(keys.map((key) => [key, 'made-up']));
+      await node.data('POST', `secret/data/shop/${stage}/${name}`, { data });
+    }
+  await node.call('DELETE', 'secret/data/shop/staging/mail');
 }
 
 /** Enrolls a host, and waits until its agent has delivered `shop-web` and has failed to deliver `shop-orders`. */

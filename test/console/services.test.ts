@@ -1,9 +1,10 @@
 // Uses the pages of services and hosts in a real browser, with a real agent. The later tests change what the earlier ones read.
+import { readFileSync } from 'node:fs';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type HostMachine, invite, prepareForServices } from '../integration/hosts/enrolled-host.fixture.ts';
 import { Session } from '../integration/namespaces/tenants.fixture.ts';
-import { createShopTenant } from '../integration/services/team.fixture.ts';
+import { createShopTenant, rule } from '../integration/services/team.fixture.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { JsonFields, TestNode } from '../support/cluster/test-node.ts';
 import { runWithClusterFile } from './apply-cluster-file.ts';
@@ -52,6 +53,7 @@ const waitForTitle = (page: Page, name: string) => page.getByRole('heading', { l
 
 async function logInAsOwner(page: Page): Promise<void> {
   await logInWithPassword(page, owner.username, owner.password);
+  await follow(page, 'Service health');
   await getRegion(page, 'My services').waitFor();
 }
 
@@ -61,16 +63,71 @@ async function copy(page: Page, name: string): Promise<string> {
   return await page.evaluate('navigator.clipboard.readText()');
 }
 
+async function fill(page: Page, values: { readonly [label: string]: string }): Promise<void> {
+  for (const [label, value] of Object.entries(values)) await page.getByLabel(label, { exact: true }).fill(value);
+}
+
+/** Returns the rows of the home page, once every check has ended. */
+async function readChecks(page: Page): Promise<readonly string[]> {
+  await getRegion(page, 'Checks')
+    .getByRole('status')
+    .getByText(/^\d+ check/)
+    .waitFor();
+  return await getRegion(page, 'Checks').getByRole('listitem').allTextContents();
+}
+
+/** Runs a command as the developer. `drift` computes the same plan as `plan`, and fails if it has a change. */
+async function runAsOwner(command: 'plan' | 'drift', yaml: string): Promise<string> {
+  const login = `auth/userpass/login/${owner.username}`;
+  const token = await new Session(node, '').writeFor('auth.client_token', login, { password: owner.password });
+  return await runWithClusterFile(node, [command], yaml, { LOCKSTEP_TOKEN: token });
+}
+
 describe('an operator', () => {
-  browserTest('starts with every service and what needs attention', async (page) => {
+  browserTest('starts with what needs attention, and finds the other pages by job', async (page) => {
     await logIn(page, node.rootToken);
+    const rows = await readChecks(page);
+    expect(rows[0]).toMatch(/^AttentionService health.*shop-orders: .*the secret does not exist/);
+    expect(rows[1]).toMatch(/^AttentionHost agents.*web-1 reports a problem with 1 service/);
+    expect(rows[2]).toMatch(/^AttentionLast snapshot/);
+    expect(rows).toContain('OKNodes1 of 1 node healthy');
+    await follow(page.getByRole('group', { name: 'Deploy' }), 'Services');
     await waitForRow(page, /^billing-invoices billing Kubernetes billing\/invoices/);
     await waitForRow(page, /^shop-web shop Host group web OK$/);
-    const attention = page.getByRole('list', { name: 'Needs attention' });
-    await attention.getByText('None from the current nodes').waitFor();
-    expect(await attention.innerText()).not.toContain('Nodes');
-    await follow(attention, 'Last snapshot');
-    await page.getByText('1 of 1 node healthy').waitFor();
+  });
+
+  browserTest('sees no success for a check that failed, was denied or saw only a part', async (page) => {
+    const policy = ['sys/mounts', 'sys/hosts'].map((path) => rule(path, 'read')).join('');
+    const denied = rule('sys/services/*', 'read') + rule('sys/service-health', 'deny');
+    await page.route('**/v1/sys/hosts?*', (route) => route.fulfill({ status: 500, json: { errors: ['broken'] } }));
+    await logIn(page, (await new Session(node, node.rootToken).grant('partial', policy + denied)).token);
+    expect(await readChecks(page)).toEqual([
+      'Not checkedService healthPermission denied',
+      'Not checkedHost agentsbroken',
+      expect.stringMatching(/^IncompleteCertificate authorities.*1 SPIFFE mount not checked/),
+    ]);
+    await page.getByText('3 checks could not be completed').waitFor();
+  });
+
+  browserTest('takes the YAML of a service that has every kind of setting', async (page) => {
+    const from = 'secret/shop/orders';
+    await write('sys/services/0123', {
+      owner: 'shop',
+      runs_on: { hosts: ['edge', 'batch'] },
+      env_from: [from],
+      env: { PORT: { value: '1.10' }, NULL: { value: 'null' }, KEY: `${from}#key` },
+      require: [],
+      files: { 'app.conf': { from, template: '  # key: {{key}} \n\n' } },
+      allow: { 'secret/data/shop/orders': ['read'] },
+      peers: ['shop-web'],
+      rollout: { max_parallel: 2 },
+    });
+    await logIn(page, node.rootToken);
+    await open(page, '#/services/0123');
+    const yaml = await copy(page, 'the cluster file');
+    expect(await runWithClusterFile(node, ['drift'], yaml)).toBe('ok');
+    await node.call('DELETE', 'sys/services/0123');
+    expect(await runWithClusterFile(node, ['drift'], yaml)).toContain('0123');
   });
 
   browserTest("sees each host's services, version and last contact", async (page) => {
@@ -92,13 +149,15 @@ describe('an operator', () => {
     }
   });
 
-  browserTest('can apply the example of an empty list', async (page) => {
+  browserTest('can apply the YAML of a service instead of creating it', async (page) => {
     await write('sys/namespaces/staging');
     await prepareForServices(node, 'staging/');
     await page.goto(`${node.http}/ui/?namespace=staging`);
     await logIn(page, node.rootToken);
-    expect(await copy(page, 'the apply command')).toBe('lockstep apply --namespace=staging -f services.yaml');
-    const file = await copy(page, 'the example file');
+    for (const name of ['Services', 'New service']) await follow(page, name);
+    await fill(page, { Name: 'shop-orders', Owner: 'shop', 'Host groups': 'web', 'Path 1': 'secret/shop/orders' });
+    await page.getByText('lockstep apply --namespace=staging -f shop-orders.yaml').waitFor();
+    const file = await copy(page, 'the cluster file');
     expect(await runWithClusterFile(node, ['apply', '-namespace=staging'], file)).toBe('ok');
     await open(page, '#/services/shop-orders');
     expect(await copy(page, 'the run command')).toBe(
@@ -112,31 +171,91 @@ describe('an operator', () => {
     await admin.write('sys/services/shop-worker', { owner: 'shop', runs_on: job, env: { API: 'flat/shop/typo' } });
     await page.goto(`${node.http}/ui/?namespace=production`);
     await logIn(page, node.rootToken);
+    await follow(page, 'Services');
     await page.getByText('38 services: 1 failed, 37 OK').waitFor();
     expect(await page.getByRole('row').nth(1).innerText()).toMatch(/shop-worker.*Failed.*flat.shop.typo/s);
-    await follow(page, 'Overview');
+    await follow(page, 'Home');
     await page.getByRole('list', { name: 'Status' }).getByText('1 failed, 37 OK').waitFor();
     await page.route('**/v1/sys/service-health?*', (route) => route.abort());
     await follow(page, 'Services');
     await waitForRow(page, /^shop-app-1 .* Not checked$/);
   });
 
-  browserTest('starts on the overview if the node has no service routes', async (page) => {
+  browserTest('sees a broken service of a child namespace on the home page', async (page) => {
+    await logIn(page, node.rootToken);
+    expect((await readChecks(page))[0]).toContain('production/shop-worker: ');
+  });
+
+  browserTest('says so if the node has no service routes', async (page) => {
     const json = { errors: ['unsupported path: sys/services'] };
     await page.route('**/v1/sys/services?*', (route) => route.fulfill({ status: 404, json }));
     await logIn(page, node.rootToken);
-    await waitForTitle(page, 'Overview');
+    await waitForTitle(page, 'Home');
     await follow(page, 'Services');
     await page.getByText('Services are not available').waitFor();
   });
 });
 
 describe("a developer with only her team's policy", () => {
+  browserTest('starts with her broken service, and has a menu in a narrow window', async (page) => {
+    await page.setViewportSize({ width: 360, height: 700 });
+    await logInWithPassword(page, owner.username, owner.password);
+    expect(await readChecks(page)).toEqual([expect.stringMatching(/^AttentionService health1 failed, 2 OK/)]);
+    await page.getByText('Your policies do not allow checking: host agents, nodes').waitFor();
+    await follow(page, 'shop-orders');
+    await waitForTitle(page, 'shop-orders');
+    await press(page, 'Menu');
+    await follow(page, 'Environments');
+    await page.getByRole('navigation', { name: 'Sections' }).waitFor({ state: 'hidden' });
+  });
+
+  for (const [kind, inputs, place] of [
+    ['Hosts', { 'Host groups': 'edge, batch' }, { hosts: ['batch', 'edge'] }],
+    ['Kubernetes', { 'Service account': 'shop/cart' }, { kubernetes: 'shop/cart' }],
+    ['GitHub Actions', { Repository: 'example/shop', Branch: 'main' }, job],
+    ['GitLab CI', { Repository: 'a/b', Tag: '1.10' }, { gitlab: { repository: 'a/b', tag: '1.10' } }],
+  ] as const)
+    browserTest(`creates a service on ${kind}, whose YAML plans no change`, async (page) => {
+      await logInAsOwner(page);
+      await follow(page, 'New service');
+      await page.getByLabel('Runs on').selectOption(kind);
+      await press(page, 'Add a path');
+      const path = 'secret/shop/orders';
+      await fill(page, { Name: 'shop-cart', ...inputs, 'Path 1': path, 'Path 2': `${path}#key`, 'Variable 2': 'KEY' });
+      await press(page, 'Create');
+      await page.getByText('Created shop-cart').waitFor();
+      const [download] = await Promise.all([page.waitForEvent('download'), press(page, 'Download')]);
+      const yaml = readFileSync(await download.path(), 'utf8');
+      expect(await runAsOwner('drift', yaml)).toBe('ok');
+      if (kind === 'Hosts') expect(await runAsOwner('plan', yaml)).toBe('ok');
+      const definition = { owner: 'shop', runs_on: place, env_from: [path], env: { KEY: `${path}#key` } };
+      expect(await node.data('GET', 'sys/services/shop-cart')).toMatchObject(definition);
+      await node.call('DELETE', 'sys/services/shop-cart');
+    });
+
+  browserTest('learns why a service is refused, and replaces none', async (page) => {
+    const before = await node.data('GET', 'sys/services/shop-web');
+    await logInAsOwner(page);
+    await follow(page, 'New service');
+    await press(page, 'Add a path');
+    for (const [inputs, message] of [
+      [{ Name: 'shop-web', 'Host groups': 'batch' }, 'service "shop-web" already exists'],
+      [{ Name: 'shop-web/rollout' }, 'lower-case letters'],
+      [{ Name: 'shop-new', 'Path 1': 'secret/invoices/smtp' }, 'invoices/smtp'],
+      [{ 'Variable 1': 'A', 'Variable 2': 'A' }, 'appears twice'],
+    ] as const) {
+      await fill(page, inputs);
+      await press(page, 'Create');
+      await page.getByRole('alert').getByText(message).waitFor();
+    }
+    expect(await node.data('GET', 'sys/services/shop-web')).toEqual(before);
+  });
+
   browserTest('finds her service, sees why it was denied, and adds the missing secret', async (page) => {
     await logInAsOwner(page);
     const mine = getRegion(page, 'My services');
     await waitForRow(mine, /^shop-orders .* Failed secret secret\/shop\/stripe: the secret does not exist$/);
-    expect(await page.locator('main').getByRole('link').allInnerTexts()).toEqual([
+    expect(await page.locator('main table').getByRole('link').allInnerTexts()).toEqual([
       'shop-orders',
       'shop-deploy',
       'shop-web',

@@ -68,7 +68,8 @@ function createSession({ credentials, self }: Login, selected: string, { setWait
     // The layout reads the real permissions and mounts.
     permissions: unrestricted,
     mounts: [],
-    overviewCache: new Map(),
+    usesAccessRequests: false,
+    homeCache: new Map(),
     end,
     request: async (path, options) => {
       try {

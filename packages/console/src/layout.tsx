@@ -1,18 +1,18 @@
 import type { JSX } from 'preact';
-import { useEffect, useLayoutEffect, useMemo, useRef } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { type JsonObject, asObject, asString } from './api/fields.ts';
 import { unrestricted } from './api/permissions.ts';
 import { SessionContext, useSession } from './api/session.ts';
 import { useQuery } from './api/use-query.ts';
 import { NamespacePicker } from './pages/namespaces/namespace-picker.tsx';
-import { type Access, getStartSection, readAccess, type Section, sections } from './sections.ts';
+import { type Access, homeSection, readAccess, type Section, sections, sectionsByJob } from './sections.ts';
 import { ClusterLogo, type ClusterLogoMember } from './components/cluster-logo.tsx';
 import { EmptyState } from './components/notices.tsx';
 import { SessionPanel } from './components/session-panel.tsx';
 import { navigate, buildLink, type HashRoute, selectNamespace, useHashRoute } from './router.ts';
 
 const pollIntervalMs = 3_000;
-const unknownAccess: Access = { ...unrestricted, mounts: [] };
+const unknownAccess: Access = { ...unrestricted, mounts: [], usesAccessRequests: true };
 
 interface LayoutProps {
   readonly isWaiting: boolean;
@@ -32,10 +32,10 @@ export function Layout(props: LayoutProps): JSX.Element {
   }, [[route.section, ...route.parts].join('/')]);
   // After a failure, as in a locked namespace, each page reports its own error.
   const access = query.kind === 'loading' ? undefined : query.kind === 'loaded' ? query.value : unknownAccess;
-  const restricted = useMemo(
-    () => ({ ...session, permissions: access ?? unrestricted, mounts: access?.mounts ?? [] }),
-    [session, access],
-  );
+  const restricted = useMemo(() => {
+    const { mounts, usesAccessRequests, ...permissions } = access ?? unknownAccess;
+    return { ...session, permissions, mounts, usesAccessRequests };
+  }, [session, access]);
   return (
     <SessionContext.Provider value={restricted}>
       <Frame {...props} route={route} access={access} />
@@ -52,16 +52,19 @@ interface FrameProps extends LayoutProps {
 function Frame({ isWaiting, onTokenRenewed, route, access }: FrameProps): JSX.Element {
   const { namespace } = useSession();
   const isAvailable = ({ isRootOnly = false }: Section): boolean => !isRootOnly || namespace === '';
-  const active = sections.find(({ section }) => section === route.section) ?? getStartSection(access);
+  const active = sections.find(({ section }) => section === route.section) ?? homeSection;
   const isListed = (item: Section): boolean =>
-    item.name !== undefined && isAvailable(item) && access !== undefined && item.isOffered?.(access) !== false;
+    isAvailable(item) && access !== undefined && item.isOffered?.(access) !== false;
   const isSearching = route.section === 'find';
   const heading = useRef<HTMLElement>(null);
   const routeKey = [namespace, route.section, ...route.parts].join('/');
+  // Only a narrow window hides the menu.
+  const [isMenuOpen, setMenuOpen] = useState(false);
   // Move focus after navigation, so that screen readers announce the new page.
   useLayoutEffect(() => {
     heading.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
+    setMenuOpen(false);
   }, [routeKey]);
   return (
     <div class="frame">
@@ -73,14 +76,11 @@ function Frame({ isWaiting, onTokenRenewed, route, access }: FrameProps): JSX.El
           showsMembers={access !== undefined && (namespace !== '' || access.can('sys/cluster/members', 'read'))}
         />
         <NamespacePicker />
+        <button type="button" class="quiet menu" aria-expanded={isMenuOpen} onClick={() => setMenuOpen(!isMenuOpen)}>
+          Menu
+        </button>
         <SearchBox query={isSearching ? (route.query.get('q') ?? '') : ''} />
-        <nav aria-label="Sections">
-          {sections.filter(isListed).map(({ section, name }) => (
-            <a key={section} href={buildLink(section)} aria-current={section === active.section ? 'page' : undefined}>
-              {name}
-            </a>
-          ))}
-        </nav>
+        <Navigation active={active} isListed={isListed} />
         <SessionPanel onTokenRenewed={onTokenRenewed} />
       </header>
       <main id="page" ref={heading} tabIndex={-1}>
@@ -94,6 +94,27 @@ function Frame({ isWaiting, onTokenRenewed, route, access }: FrameProps): JSX.El
         {isAvailable(active) ? null : <RootOnlyPage name={active.name ?? ''} />}
       </main>
     </div>
+  );
+}
+
+function Navigation(props: { readonly active: Section; readonly isListed: (item: Section) => boolean }): JSX.Element {
+  const renderLinks = (items: readonly Section[]): readonly JSX.Element[] =>
+    items.filter(props.isListed).map(({ section, name }) => (
+      <a key={section} href={buildLink(section)} aria-current={section === props.active.section ? 'page' : undefined}>
+        {name}
+      </a>
+    ));
+  const groups = Object.entries(sectionsByJob).filter(([, items]) => items.some(props.isListed));
+  return (
+    <nav aria-label="Sections">
+      {renderLinks([homeSection])}
+      {groups.map(([job, items]) => (
+        <div key={job} role="group" aria-label={job}>
+          <small aria-hidden="true">{job}</small>
+          {renderLinks(items)}
+        </div>
+      ))}
+    </nav>
   );
 }
 

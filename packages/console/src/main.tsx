@@ -3,6 +3,7 @@ import '@fontsource-variable/instrument-sans/wght.css';
 import 'uplot/dist/uPlot.min.css';
 import './style/base.css';
 import './style/components.css';
+import './style/environments.css';
 import './style/forms.css';
 import './style/pages.css';
 import './style/reports.css';

@@ -13,7 +13,8 @@ import { CredentialsPage } from './pages/credentials.tsx';
 import { SetupPage } from './pages/guides/setup.tsx';
 import { EnginesPage, IdentityPage } from './pages/mounts/engines.tsx';
 import { NamespacesPage } from './pages/namespaces/namespaces.tsx';
-import { OverviewPage } from './pages/overview/overview.tsx';
+import { EnvironmentsPage } from './pages/environments/environments.tsx';
+import { HomePage } from './pages/home/home.tsx';
 import { HostsPage } from './pages/services/hosts.tsx';
 import { ServicesPage } from './pages/services/services.tsx';
 import { ToolsPage } from './pages/tools/tools.tsx';
@@ -22,7 +23,7 @@ import { SecretsPage } from './pages/secrets.tsx';
 import { TwoFactorPage } from './pages/two-factor.tsx';
 import type { HashRoute } from './router.ts';
 
-export type Access = Permissions & Pick<Session, 'mounts'> & { readonly usesAccessRequests?: boolean };
+export type Access = Permissions & Pick<Session, 'mounts' | 'usesAccessRequests'>;
 
 export interface Section {
   readonly section: string;
@@ -72,89 +73,99 @@ function configuresEngines(access: Access): boolean {
   return managesMounts(access) || access.can('sys/mounts', 'read') || access.mounts.some(isConfigured);
 }
 
-const readsServices = ({ canBelow }: Access): boolean => canBelow('sys/services/', 'read');
-const servicesSection: Section = {
-  section: 'services',
-  name: 'Services',
-  Page: ServicesPage,
-  isOffered: readsServices,
-};
-const overviewSection: Section = { section: 'overview', name: 'Overview', Page: OverviewPage };
+/** A token without mounts of its own may have some in child namespaces. */
+const comparesKeys = (access: Access): boolean => usesEngine(access, 'kv-v2') || access.mounts.length === 0;
 
-/** Returns the section for a link that names none. `access` is undefined while it is loading. */
-export function getStartSection(access: Access | undefined): Section {
-  return access !== undefined && readsServices(access) ? servicesSection : overviewSection;
-}
+/** The section of a link that names no other. */
+export const homeSection: Section = { section: '', name: 'Home', Page: HomePage };
+
+/** The groups of the navigation. */
+export const sectionsByJob: { readonly [job: string]: readonly Section[] } = {
+  Deploy: [
+    {
+      section: 'services',
+      name: 'Services',
+      Page: ServicesPage,
+      isOffered: ({ canBelow }) => canBelow('sys/services/', 'read', 'create'),
+    },
+    { section: 'environments', name: 'Environments', Page: EnvironmentsPage, isOffered: comparesKeys },
+    { section: 'hosts', name: 'Hosts', Page: HostsPage, isOffered: ({ can }) => can('sys/hosts', 'read') },
+  ],
+  'Use secrets': [
+    {
+      section: 'secrets',
+      name: 'Secrets',
+      Page: SecretsPage,
+      isOffered: (access) => usesEngine(access, 'kv', 'kv-v2', 'generic'),
+    },
+    {
+      section: 'certificates',
+      name: 'Certificates',
+      Page: CertificatesPage,
+      isOffered: (access) => usesEngine(access, 'pki'),
+    },
+    {
+      section: 'credentials',
+      name: 'Credentials',
+      Page: CredentialsPage,
+      isOffered: (access) => usesEngine(access, 'database') || access.canBelow('sys/leases/lookup/', 'list'),
+    },
+    {
+      section: 'tools',
+      name: 'Tools',
+      Page: ToolsPage,
+      isOffered: (access) => usesEngine(access, 'transit') || access.canBelow('sys/wrapping/', 'update'),
+    },
+  ],
+  'Control access': [
+    {
+      section: 'access',
+      name: 'Access',
+      Page: AccessPage,
+      // The default policy allows reads and updates below `auth/token/`.
+      isOffered: ({ canBelow }) =>
+        canBelow('auth/', 'create', 'delete', 'list') ||
+        ['sys/auth/', 'sys/policies/', 'sys/access/', 'sys/containment/'].some((folder) =>
+          canBelow(folder, 'read', 'update', 'list'),
+        ),
+    },
+    {
+      section: 'requests',
+      name: 'Temporary access',
+      Page: AccessRequestsPage,
+      isOffered: (access) => access.usesAccessRequests,
+    },
+    {
+      section: 'identity',
+      name: 'Identity',
+      Page: IdentityPage,
+      isOffered: ({ can }) =>
+        ['entity/name', 'group/name', 'entity-alias/id', 'mfa/login-enforcement'].some((list) =>
+          can(`identity/${list}/`, 'list'),
+        ),
+    },
+    { section: 'audit', name: 'Audit', Page: AuditPage, isOffered: ({ can }) => can('sys/audit-query', 'sudo') },
+  ],
+  Operate: [
+    { section: 'engines', name: 'Engines', Page: EnginesPage, isOffered: configuresEngines },
+    {
+      section: 'namespaces',
+      name: 'Namespaces',
+      Page: NamespacesPage,
+      isOffered: ({ can }) => can('sys/namespaces/', 'list'),
+    },
+    {
+      section: 'cluster',
+      name: 'Cluster',
+      Page: ClusterPage,
+      isRootOnly: true,
+      isOffered: ({ can }) => can('sys/cluster/members', 'read'),
+    },
+  ],
+};
 
 export const sections: readonly Section[] = [
-  servicesSection,
-  { section: 'hosts', name: 'Hosts', Page: HostsPage, isOffered: ({ can }) => can('sys/hosts', 'read') },
-  overviewSection,
-  {
-    section: 'secrets',
-    name: 'Secrets',
-    Page: SecretsPage,
-    isOffered: (access) => usesEngine(access, 'kv', 'kv-v2', 'generic'),
-  },
-  {
-    section: 'certificates',
-    name: 'Certificates',
-    Page: CertificatesPage,
-    isOffered: (access) => usesEngine(access, 'pki'),
-  },
-  {
-    section: 'credentials',
-    name: 'Credentials',
-    Page: CredentialsPage,
-    isOffered: (access) => usesEngine(access, 'database') || access.canBelow('sys/leases/lookup/', 'list'),
-  },
-  {
-    section: 'tools',
-    name: 'Tools',
-    Page: ToolsPage,
-    isOffered: (access) => usesEngine(access, 'transit') || access.canBelow('sys/wrapping/', 'update'),
-  },
-  { section: 'engines', name: 'Engines', Page: EnginesPage, isOffered: configuresEngines },
-  {
-    section: 'access',
-    name: 'Access',
-    Page: AccessPage,
-    // The default policy allows reads and updates below `auth/token/`.
-    isOffered: ({ canBelow }) =>
-      canBelow('auth/', 'create', 'delete', 'list') ||
-      ['sys/auth/', 'sys/policies/', 'sys/access/', 'sys/containment/'].some((folder) =>
-        canBelow(folder, 'read', 'update', 'list'),
-      ),
-  },
-  {
-    section: 'requests',
-    name: 'Temporary access',
-    Page: AccessRequestsPage,
-    isOffered: (access) => access.usesAccessRequests === true,
-  },
-  {
-    section: 'identity',
-    name: 'Identity',
-    Page: IdentityPage,
-    isOffered: ({ can }) =>
-      ['entity/name', 'group/name', 'entity-alias/id', 'mfa/login-enforcement'].some((list) =>
-        can(`identity/${list}/`, 'list'),
-      ),
-  },
-  {
-    section: 'namespaces',
-    name: 'Namespaces',
-    Page: NamespacesPage,
-    isOffered: ({ can }) => can('sys/namespaces/', 'list'),
-  },
-  { section: 'audit', name: 'Audit', Page: AuditPage, isOffered: ({ can }) => can('sys/audit-query', 'sudo') },
-  {
-    section: 'cluster',
-    name: 'Cluster',
-    Page: ClusterPage,
-    isRootOnly: true,
-    isOffered: ({ can }) => can('sys/cluster/members', 'read'),
-  },
+  ...Object.values(sectionsByJob).flat(),
   { section: 'find', Page: SearchPage },
   { section: 'setup', Page: SetupPage },
   { section: 'two-factor', Page: TwoFactorPage },

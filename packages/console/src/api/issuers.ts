@@ -95,7 +95,7 @@ export async function readRotation(
   return response === undefined || response.data['stage'] === 'disabled' ? undefined : parseRotation(response.data);
 }
 
-function parseRotation(data: JsonObject): Rotation {
+export function parseRotation(data: JsonObject): Rotation {
   const listIds = (name: string): readonly string[] =>
     asObjectArray(data[name]).map(({ issuer_id: id }) => asString(id));
   return {

@@ -39,7 +39,7 @@ export async function getKvMount(session: Session, path: string, signal?: AbortS
   return found;
 }
 
-type KvKind = 'data' | 'metadata' | 'detailed-metadata' | 'delete' | 'undelete' | 'destroy';
+type KvKind = 'data' | 'subkeys' | 'metadata' | 'detailed-metadata' | 'delete' | 'undelete' | 'destroy';
 
 /** Builds the path of a secret as a policy names it. */
 export function buildKvPolicyPath({ path, isVersioned }: KvMount, kind: KvKind, name: string): string {

@@ -4,6 +4,7 @@ import type {
   HostList,
   Service,
   ServiceCheck,
+  ServiceDefinition,
   ServiceHealth,
   ServiceList,
   ServicePlace,
@@ -40,14 +41,34 @@ export async function readService(request: Requester, name: string, signal: Abor
   return (await request(getServicePath(name), { signal })).data as Service;
 }
 
+export interface CreatedService {
+  readonly service: Service;
+  readonly warnings: readonly string[];
+}
+
+/** Creates a service. The server refuses the request if the name is in use. */
+export async function createService(
+  request: Requester,
+  name: string,
+  definition: ServiceDefinition,
+): Promise<CreatedService> {
+  // A slash would select another route.
+  if (!/^[a-z\d-]+$/.test(name)) throw new Error('The name must consist of lower-case letters, digits and hyphens.');
+  const { data, warnings } = await request(getServicePath(name), { method: 'POST', body: { ...definition, cas: 0 } });
+  return { service: data as Service, warnings };
+}
+
 export async function checkService(request: Requester, name: string, signal: AbortSignal): Promise<ServiceCheck> {
   return (await request(`${getServicePath(name)}/check`, { signal })).data as ServiceCheck;
 }
 
 /** Returns the results of all services that the token may read, worst first. */
-export async function readServiceHealth(request: Requester, signal?: AbortSignal): Promise<ServiceHealth> {
-  return (await request('sys/service-health', { query: { limit: servicesPerNamespaceMax }, signal }))
-    .data as ServiceHealth;
+export async function readServiceHealth(
+  request: Requester,
+  { signal, includesChildren = false }: { readonly signal?: AbortSignal; readonly includesChildren?: boolean },
+): Promise<ServiceHealth> {
+  const query = { limit: servicesPerNamespaceMax, include_child_namespaces: String(includesChildren) };
+  return (await request('sys/service-health', { query, signal })).data as ServiceHealth;
 }
 
 /** Names the counts that are not zero, such as `1 failed, 37 OK`. */
@@ -64,7 +85,7 @@ function getServicePath(name: string): string {
   return `sys/services/${encodeURIComponent(name)}`;
 }
 
-export async function listHosts(request: Requester, signal: AbortSignal): Promise<readonly EnrolledHost[]> {
+export async function listHosts(request: Requester, signal?: AbortSignal): Promise<readonly EnrolledHost[]> {
   const all: EnrolledHost[] = [];
   let after: string | undefined;
   while (after !== '') {

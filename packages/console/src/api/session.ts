@@ -16,9 +16,11 @@ export interface Session extends Login {
   readonly permissions: Permissions;
   /** The secrets engines in which the token may do something. */
   readonly mounts: readonly Mount[];
+  /** True if the token may ask for temporary access, or can see a request for it. */
+  readonly usesAccessRequests: boolean;
   readonly request: Requester;
-  /** The report that is too expensive to repeat on each visit to the overview page. */
-  readonly overviewCache: Map<'unused', { readonly requestedMs: number; readonly report: Promise<UnusedReport> }>;
+  /** The report that is too expensive to repeat on each visit to the home page. */
+  readonly homeCache: Map<'unused', { readonly requestedMs: number; readonly report: Promise<UnusedReport> }>;
   /** Returns to the login page, which shows `reason`. */
   readonly end: (reason?: string) => void;
 }

@@ -5,7 +5,7 @@ import { formatSeconds, isEmptyValue, needsSecretAgain, pickReadableValues } fro
 import { getResourcePath, type ResourceRef } from './resources.ts';
 import type { Field } from './schema.ts';
 
-const sections = ['mounts', 'auth', 'pki', 'objects', 'identity', 'namespaces'] as const;
+const sections = ['mounts', 'auth', 'pki', 'objects', 'identity', 'services', 'namespaces'] as const;
 
 export interface ClusterFileEntry {
   readonly section: (typeof sections)[number];

@@ -5,6 +5,7 @@ import type { JsonObject } from '../api/fields.ts';
 import { useSession } from '../api/session.ts';
 import { toApiError } from '../api/use-query.ts';
 import { ActionForm, TextField } from '../components/forms.tsx';
+import { downloadFile } from '../components/download.ts';
 import { CopyButton } from '../components/masked-value.tsx';
 import { type ClusterFileEntry, formatClusterFile } from './cluster-file.ts';
 import { collectChanges, type Draft, getInitialInput, needsSecretAgain } from './draft.ts';
@@ -120,8 +121,13 @@ function Preview({ declare }: { readonly declare: () => ClusterFileEntry | undef
   }
 }
 
-export function ClusterFile({ entries }: { readonly entries: readonly ClusterFileEntry[] }): JSX.Element {
-  const command = formatCommand('apply', useSession().namespace, ['-f', 'cluster.yaml']);
+interface ClusterFileProps {
+  readonly entries: readonly ClusterFileEntry[];
+  readonly fileName?: string;
+}
+
+export function ClusterFile({ entries, fileName = 'cluster.yaml' }: ClusterFileProps): JSX.Element {
+  const command = formatCommand('apply', useSession().namespace, ['-f', fileName]);
   const yaml = formatClusterFile(entries);
   return (
     <figure class="cluster-file">
@@ -132,7 +138,12 @@ export function ClusterFile({ entries }: { readonly entries: readonly ClusterFil
         <small>
           For <code>{command}</code>
         </small>
-        <CopyButton text={yaml} name="the cluster file" />
+        <span class="buttons">
+          <CopyButton text={yaml} name="the cluster file" />
+          <button type="button" class="quiet" onClick={() => downloadFile(fileName, new Blob([yaml]))}>
+            Download
+          </button>
+        </span>
       </figcaption>
     </figure>
   );

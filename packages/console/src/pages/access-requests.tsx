@@ -71,7 +71,7 @@ export function AccessRequestsPage(): JSX.Element {
 export async function listAccessRequests(
   request: Requester,
   page: { readonly limit?: number },
-  signal: AbortSignal,
+  signal?: AbortSignal,
 ): Promise<AccessRequestList> {
   return (await request(path, { query: { list: 'true', ...page }, signal })).data as AccessRequestList;
 }

@@ -12,7 +12,7 @@ import { EnableMountPage, MountList } from './mounts/mount-list.tsx';
 import { MountPage } from './mounts/mount.tsx';
 import { PolicyPage } from './policy.tsx';
 import { ExplainDenialPage } from './explain-denial.tsx';
-import { accessChecks } from './overview/access-checks.ts';
+import { accessChecks } from './home/access-checks.ts';
 import { AccessLookup } from './inventory/lookup.tsx';
 import { PathPage } from './inventory/path.tsx';
 import { PrincipalPage } from './inventory/principal.tsx';

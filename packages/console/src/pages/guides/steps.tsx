@@ -49,7 +49,7 @@ export function Guide({ title, steps, progress: { step, entries, warnings }, chi
   }, [step]);
   return (
     <>
-      <Breadcrumbs links={[{ name: 'Overview', href: buildLink('overview') }]} current={title} />
+      <Breadcrumbs links={[{ name: 'Home', href: buildLink('') }]} current={title} />
       <h1>{title}</h1>
       <ol class="steps" aria-label="Steps" ref={list} tabIndex={-1}>
         {steps.map((name, index) => (

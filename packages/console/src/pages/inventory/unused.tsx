@@ -47,9 +47,9 @@ const columns: Columns<UnusedObject> = {
 /** Page that lists the objects without a recorded use. An empty `since` selects the whole record. */
 export function UnusedPage({ since = `${defaultUnusedDays}d` }: { readonly since: string | undefined }): JSX.Element {
   const query = useReport('unused', { since: since || '0' });
-  const { overviewCache } = useSession();
-  // The overview page must not show an older result than this one.
-  useEffect(() => overviewCache.clear(), []);
+  const { homeCache } = useSession();
+  // The home page must not show an older result than this one.
+  useEffect(() => homeCache.clear(), []);
   return (
     <>
       <Breadcrumbs links={[{ name: 'Access', href: buildLink('access') }]} current="Unused access" />

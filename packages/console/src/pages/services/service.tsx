@@ -12,6 +12,7 @@ import { PrincipalLink } from '../../reports/links.tsx';
 import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
 import { buildLink } from '../../router.ts';
 import { CheckResult, ResultLabel } from './check.tsx';
+import { ServiceYaml } from './definition.tsx';
 import { DeliveryLines } from './delivery.tsx';
 import { Credentials, Denials, Instances } from './status.tsx';
 
@@ -73,6 +74,7 @@ function ServiceDetails(props: { readonly service: Service; readonly onRefresh: 
       {status.kind === 'loaded' ? <Instances service={service} status={status.value} /> : null}
       {status.kind === 'loaded' ? <Credentials service={service} status={status.value} /> : null}
       <DeliveryLines service={service} />
+      <ServiceYaml name={name} definition={service} />
     </>
   );
 }

@@ -1,7 +1,6 @@
 import type { ServiceResult } from '@lockstep/contract/service-reports';
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { formatCommand } from '../../api/command-line.ts';
 import {
   readServiceHealth,
   summarizeHealth,
@@ -16,27 +15,30 @@ import { EmptyState, ErrorMessage } from '../../components/notices.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
 import { buildLink, type HashRoute } from '../../router.ts';
-import { AttentionList } from '../overview/overview.tsx';
 import { ResultLabel } from './check.tsx';
-import { Snippet } from './delivery.tsx';
+import { NewServicePage } from './new-service.tsx';
 import { ServicePage } from './service.tsx';
 
 /** Renders `#/services` and `#/services/NAME`. */
-export function ServicesPage({ section, parts: [name = ''] }: HashRoute): JSX.Element {
-  return name === '' ? <ServiceListPage isStart={section !== 'services'} /> : <ServicePage key={name} name={name} />;
+export function ServicesPage({ parts: [name = ''], query }: HashRoute): JSX.Element {
+  if (name !== '') return <ServicePage key={name} name={name} />;
+  return query.has('new') ? <NewServicePage owner={query.get('owner') ?? ''} /> : <ServiceListPage />;
 }
 
-function ServiceListPage({ isStart }: { readonly isStart: boolean }): JSX.Element {
+function ServiceListPage(): JSX.Element {
   const { request } = useSession();
   const [query] = useQuery('services', (signal) => listServices(request, signal));
-  const isUnavailable = query.kind === 'loaded' && query.value === undefined;
-  useEffect(() => {
-    if (isStart && isUnavailable) location.replace(buildLink('overview'));
-  }, [isStart, isUnavailable]);
+  const owner = query.kind === 'loaded' ? query.value?.find((service) => service.is_own)?.owner : undefined;
   return (
     <>
-      <h1>Services</h1>
-      <AttentionList />
+      <header class="title">
+        <h1>Services</h1>
+        {query.kind === 'loading' ? null : (
+          <a class="button" href={buildLink('services', [], { new: 'yes', owner: owner ?? '' })}>
+            New service
+          </a>
+        )}
+      </header>
       <QueryResult query={query} resource="the services">
         {(services) => {
           if (services === undefined) return <Unavailable />;
@@ -81,7 +83,7 @@ const columns: Columns<Row> = {
 
 function ServiceTables({ services }: { readonly services: readonly ListedService[] }): JSX.Element {
   const { request } = useSession();
-  const [query, refresh] = useQuery('health', (signal) => readServiceHealth(request, signal));
+  const [query, refresh] = useQuery('health', (signal) => readServiceHealth(request, { signal }));
   const health = query.kind === 'loaded' ? query.value : undefined;
   useEffect(() => {
     if (health?.pending === true) refresh();
@@ -118,41 +120,18 @@ function ServiceTables({ services }: { readonly services: readonly ListedService
 function Unavailable(): JSX.Element {
   return (
     <EmptyState title="Services are not available">
-      <p>
-        Your policies do not allow listing them. The <a href={buildLink('overview')}>overview</a> shows your secrets and
-        roles.
-      </p>
+      <p>Your policies do not allow listing them.</p>
     </EmptyState>
   );
 }
 
-const exampleFile = `services:
-  shop-orders:
-    owner: shop
-    runs_on: { hosts: web }
-    env: { API: secret/shop/orders }`;
-
 function FirstService(): JSX.Element {
-  const { namespace } = useSession();
   return (
-    <>
-      <EmptyState title="You have no services here yet">
-        <p>
-          A service names its owner group, where it runs and the secrets that it needs. Lockstep derives its policy and
-          its login role. The <a href={buildLink('overview')}>overview</a> shows your secrets and roles.
-        </p>
-      </EmptyState>
-      <Snippet title="1. Declare it in services.yaml" name="the example file" text={exampleFile} />
-      <Snippet
-        title="2. Apply the file"
-        name="the apply command"
-        text={formatCommand('apply', namespace, ['-f', 'services.yaml'])}
-      />
-      <Snippet
-        title="3. Name it where it runs"
-        name="the run command"
-        text={formatCommand('run', namespace, ['--service', 'shop-orders', '--', 'COMMAND'])}
-      />
-    </>
+    <EmptyState title="You have no services here yet">
+      <p>
+        A service names its owner group, where it runs and the secrets that it needs. Lockstep derives its policy and
+        its login role.
+      </p>
+    </EmptyState>
   );
 }

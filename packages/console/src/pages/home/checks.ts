@@ -1,12 +1,13 @@
-// The checks on the overview page. Each needs its own permissions, so they succeed or fail independently.
+// The checks on the home page. Each needs its own permissions, so they succeed or fail independently.
 import { readValidityMs } from '../../api/certificate-validity.ts';
-import { readRotation } from '../../api/issuers.ts';
-import { asNumber, asObjectArray, asString } from '../../api/fields.ts';
-import { listMounts, type Mount } from '../../api/mounts.ts';
+import { parseRotation, readRotation } from '../../api/issuers.ts';
+import { asNumber, asObject, asObjectArray, asString } from '../../api/fields.ts';
+import { type Mount, trimSlashes } from '../../api/mounts.ts';
 import type { Permissions } from '../../api/permissions.ts';
-import { encodePath, type Requester } from '../../api/request.ts';
+import { encodePath, hasStatus, type Requester } from '../../api/request.ts';
 import type { Session } from '../../api/session.ts';
 import { formatCount } from '../../components/count.ts';
+import type { Link } from '../../components/navigation.tsx';
 import { formatDuration } from '../../components/time.tsx';
 import { listEntries } from '../../forms/resources.ts';
 import { buildLink } from '../../router.ts';
@@ -16,12 +17,13 @@ export interface Finding {
   /** True if the check lacks the evidence to say that all is well. */
   readonly isIncomplete?: boolean;
   readonly summary: string;
-  readonly details?: readonly string[];
+  readonly details?: readonly (string | (Link & { readonly text: string }))[];
 }
 
 export interface Check {
   readonly title: string;
-  readonly isRootOnly: boolean;
+  /** False if the check has no subject in this session. By default, it has one. */
+  readonly applies?: (session: Session) => boolean;
   readonly isAllowed: (permissions: Permissions, mounts: readonly Mount[]) => boolean;
   readonly href: string;
   readonly run: (request: Requester, nowMs: number, session: Session) => Promise<Finding>;
@@ -38,14 +40,13 @@ const snapshotPath = 'sys/storage/raft/snapshot';
 export const checks: readonly Check[] = [
   {
     title: 'Nodes',
-    isRootOnly: true,
+    applies: ({ namespace }) => namespace === '',
     href: buildLink('cluster'),
     isAllowed: ({ can }) => can('sys/cluster/members', 'read'),
     run: checkNodes,
   },
   {
     title: 'Certificate authorities',
-    isRootOnly: false,
     href: buildLink('certificates'),
     isAllowed: ({ can, canBelow }, mounts) =>
       can('sys/mounts', 'read') ||
@@ -54,28 +55,25 @@ export const checks: readonly Check[] = [
   },
   {
     title: 'Leases',
-    isRootOnly: false,
     href: buildLink('credentials'),
     isAllowed: ({ can }) => can('sys/leases', 'sudo'),
     run: checkLeases,
   },
   {
     title: 'Failed logins',
-    isRootOnly: false,
     href: buildLink('access'),
     isAllowed: ({ can }) => can('sys/login-failures', 'sudo'),
     run: checkLogins,
   },
   {
     title: 'Locked users',
-    isRootOnly: false,
     href: buildLink('access'),
     isAllowed: ({ can }) => can('sys/locked-users', 'read'),
     run: checkLockedUsers,
   },
   {
     title: 'Last snapshot',
-    isRootOnly: true,
+    applies: ({ namespace }) => namespace === '',
     href: buildLink('audit', [], { path: snapshotPath }),
     isAllowed: ({ can }) => can('sys/diagnostics', 'read'),
     run: checkSnapshot,
@@ -100,18 +98,29 @@ interface Authority {
   readonly isRotating: boolean;
 }
 
-async function checkAuthorities(request: Requester, nowMs: number): Promise<Finding> {
-  const mounts = await listMounts(request, 'secret');
-  const select = (wanted: string): readonly Mount[] => mounts.filter(({ type }) => type === wanted);
-  const [pki, spiffe] = [select('pki'), select('spiffe').slice(0, pkiMountsMax)];
-  const problems = (await Promise.all(spiffe.map(({ path }) => listSpiffeProblems(request, path)))).flat();
-  const unchecked = select('spiffe').length - spiffe.length;
-  const omitted = unchecked === 0 ? [] : [`${formatCount(unchecked, 'SPIFFE mount')} not checked`];
+async function checkAuthorities(request: Requester, nowMs: number, session: Session): Promise<Finding> {
+  const seesAll = session.permissions.can('sys/mounts', 'read');
+  const mounts = seesAll
+    ? Object.entries((await request('sys/mounts')).data).map(([path, info]) => ({
+        path: trimSlashes(path),
+        type: asObject(info)['type'],
+      }))
+    : session.mounts;
+  const select = (wanted: string): readonly string[] =>
+    mounts.flatMap(({ path, type }) => (type === wanted ? path : []));
+  const [pki, spiffe] = [select('pki'), select('spiffe')];
+  const lists = await Promise.all(spiffe.slice(0, pkiMountsMax).map((path) => listSpiffeProblems(request, path)));
+  const problems = lists.flatMap((list) => list ?? []);
+  const unchecked = spiffe.length - lists.filter((list) => list !== undefined).length;
+  const omitted = [
+    ...(unchecked === 0 ? [] : [`${formatCount(unchecked, 'SPIFFE mount')} not checked`]),
+    ...(seesAll ? [] : ['Only the mounts that you may use were checked']),
+  ];
   const expiry = await checkExpiry(request, pki, nowMs);
-  const isIncomplete = unchecked > 0 || expiry.isIncomplete === true;
+  const isIncomplete = omitted.length > 0 || expiry.isIncomplete === true;
   if (problems.length === 0)
     return pki.length === 0 && spiffe.length > 0
-      ? { needsAttention: false, summary: 'No problem in SPIFFE mounts', isIncomplete, details: omitted }
+      ? { needsAttention: false, summary: 'No problem found in SPIFFE mounts', isIncomplete, details: omitted }
       : { ...expiry, isIncomplete, details: [...omitted, ...(expiry.details ?? [])] };
   const summary = `${formatCount(problems.length, 'problem')} in SPIFFE mounts`;
   return {
@@ -121,18 +130,24 @@ async function checkAuthorities(request: Requester, nowMs: number): Promise<Find
   };
 }
 
-async function listSpiffeProblems(request: Requester, mount: string): Promise<readonly string[]> {
-  const { problem = '', failingFederations = [] } = (await readRotation(request, mount)) ?? {};
-  return [
-    ...(problem === '' ? [] : [`${mount}/ cannot rotate: ${problem}`]),
-    ...failingFederations.map(({ trustDomain }) => `${mount}/ cannot fetch the bundle of ${trustDomain}`),
-  ];
+/** Returns undefined if the token may not read the mount's status. */
+async function listSpiffeProblems(request: Requester, mount: string): Promise<readonly string[] | undefined> {
+  try {
+    const { problem, failingFederations } = parseRotation((await request(encodePath(`${mount}/rotation`))).data);
+    return [
+      ...(problem === '' ? [] : [`${mount}/ cannot rotate: ${problem}`]),
+      ...failingFederations.map(({ trustDomain }) => `${mount}/ cannot fetch the bundle of ${trustDomain}`),
+    ];
+  } catch (error) {
+    if (hasStatus(error, 403)) return undefined;
+    // The mount is not configured yet.
+    if (hasStatus(error, 400, 404)) return [];
+    throw error;
+  }
 }
 
-async function checkExpiry(request: Requester, mounts: readonly Mount[], nowMs: number): Promise<Finding> {
-  const lists = await Promise.all(
-    mounts.slice(0, pkiMountsMax).map(({ path }) => listAuthorities(request, path, nowMs)),
-  );
+async function checkExpiry(request: Requester, mounts: readonly string[], nowMs: number): Promise<Finding> {
+  const lists = await Promise.all(mounts.slice(0, pkiMountsMax).map((path) => listAuthorities(request, path, nowMs)));
   const unchecked = lists.reduce((sum, { omitted }) => sum + omitted, Math.max(0, mounts.length - pkiMountsMax));
   // An expired issuer that is not the default has been replaced.
   const current = lists.flatMap(({ found }) => found).filter(({ leftMs, isDefault }) => leftMs > 0 || isDefault);

@@ -1,62 +1,68 @@
-// The checks on the overview page that concern access to secrets.
+// The checks on the home page that concern access to secrets.
 import { canReadReport, readReport } from '../../api/access-reports.ts';
 import type { Requester } from '../../api/request.ts';
-import { readServiceHealth, summarizeHealth } from '../../api/services.ts';
 import type { Session } from '../../api/session.ts';
 import { formatCount } from '../../components/count.ts';
 import { formatDuration, formatLocalTime } from '../../components/time.tsx';
 import { buildLink } from '../../router.ts';
+import { listAccessRequests } from '../access-requests.tsx';
 import { listDueSecrets, rotationNoticeDays } from '../inventory/rotations.tsx';
 import { defaultUnusedDays, unusedKinds } from '../inventory/unused.tsx';
 import type { Check, Finding } from './checks.ts';
 import { callContainment, listContainments } from '../../api/containment.ts';
 import { summarizeStatus } from '../containment/lists.tsx';
 
-/** The report on unused objects reads every secret and use, so the overview page reuses it for this long. */
+/** The report on unused objects reads every secret and use, so the home page reuses it for this long. */
 const unusedReportAgeMsMax = 15 * 60_000;
 /** Each containment's status is a request of its own. */
 const checkedContainmentsMax = 10;
 
-export const serviceCheck: Check = {
-  title: 'Service checks',
-  isRootOnly: false,
-  href: buildLink('services'),
-  isAllowed: ({ canBelow }) => canBelow('sys/services/', 'read'),
-  run: async (request) => {
-    const health = await readServiceHealth(request);
-    return {
-      needsAttention: health.counts.failed + health.counts.warning > 0,
-      isIncomplete: health.counts.unchecked > 0,
-      summary: summarizeHealth(health) || 'No service is declared',
-      details: health.services.flatMap(({ name, result, message }) => (result === 'ok' ? [] : `${name}: ${message}`)),
-    };
-  },
+export const accessRequestCheck: Check = {
+  title: 'Access requests',
+  applies: ({ usesAccessRequests }) => usesAccessRequests,
+  href: buildLink('requests'),
+  isAllowed: () => true,
+  run: checkAccessRequests,
 };
 
 export const accessChecks: readonly Check[] = [
-  serviceCheck,
   {
     title: 'Containments',
-    isRootOnly: false,
     href: buildLink('access', ['containments']),
     isAllowed: ({ can }) => can('sys/containment', 'sudo'),
     run: checkContainments,
   },
   {
     title: 'Secret rotation',
-    isRootOnly: false,
     href: buildLink('access', ['rotations']),
     isAllowed: ({ can }) => can('sys/secret-rotations', 'read'),
     run: checkRotations,
   },
   {
     title: 'Unused access',
-    isRootOnly: false,
     href: buildLink('access', ['unused']),
     isAllowed: (permissions) => canReadReport(permissions, 'unused'),
     run: (_request, nowMs, session) => checkUnused(session, nowMs),
   },
 ];
+
+async function checkAccessRequests(request: Requester): Promise<Finding> {
+  const { requests, total } = await listAccessRequests(request, {});
+  const details = requests.flatMap(({ requester: { name }, group, state, needs_review: needsReview }) => {
+    if (needsReview) return `${name} took emergency access to ${group}`;
+    return state === 'pending' ? `${name} asks for ${group}` : [];
+  });
+  // Open requests come first, so a page with a closed one has them all.
+  const isIncomplete =
+    total > requests.length && requests.every((one) => one.needs_review || ['pending', 'active'].includes(one.state));
+  const scope = isIncomplete ? ` among the first ${requests.length}` : '';
+  return {
+    needsAttention: details.length > 0,
+    isIncomplete,
+    summary: `${details.length || 'None'} awaiting a decision${scope}`,
+    details,
+  };
+}
 
 async function checkContainments(request: Requester): Promise<Finding> {
   // Secrets can remain to be replaced after a release.
@@ -92,13 +98,13 @@ async function checkRotations(request: Requester, nowMs: number): Promise<Findin
   };
 }
 
-async function checkUnused({ request, overviewCache }: Session, nowMs: number): Promise<Finding> {
-  let cached = overviewCache.get('unused');
+async function checkUnused({ request, homeCache }: Session, nowMs: number): Promise<Finding> {
+  let cached = homeCache.get('unused');
   if (cached === undefined || nowMs - cached.requestedMs > unusedReportAgeMsMax) {
     // The request outlives the page, so that leaving and returning does not start another one.
     cached = { requestedMs: nowMs, report: readReport(request, 'unused', { since: `${defaultUnusedDays}d` }) };
-    overviewCache.set('unused', cached);
-    cached.report.catch(() => overviewCache.clear());
+    homeCache.set('unused', cached);
+    cached.report.catch(() => homeCache.clear());
   }
   const { unused, missing_policies: missing, evidence, is_restricted: isRestricted } = await cached.report;
   const pages = unusedKinds.map(([kind, noun]) => ({ ...unused[kind], noun })).filter(({ total }) => total > 0);

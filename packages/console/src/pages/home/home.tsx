@@ -1,13 +1,12 @@
 import type { JSX } from 'preact';
 import { useSession } from '../../api/session.ts';
-import { type QueryState, useQuery } from '../../api/use-query.ts';
+import { useQuery } from '../../api/use-query.ts';
 import { CopyButton } from '../../components/masked-value.tsx';
 import { EmptyState } from '../../components/notices.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import { buildLink } from '../../router.ts';
-import { type Check, checks, type Finding } from './checks.ts';
+import { AttentionList } from './attention.tsx';
 import { type Item, type ItemList, itemLists, visibleItemsMax } from './items.ts';
-import { accessChecks, serviceCheck } from './access-checks.ts';
 
 const guides = [
   { id: 'ca', folder: 'sys/mounts/', title: 'Certificate authority', text: 'Issue short-lived TLS certificates.' },
@@ -19,21 +18,15 @@ const guides = [
     text: 'Let pods log in with their service accounts.',
   },
 ];
-const detailsMax = 5;
 
 /** Shows what needs attention, the guided setups that the token may follow, and its secrets and roles. */
-export function OverviewPage(): JSX.Element {
+export function HomePage(): JSX.Element {
   const { permissions } = useSession();
-  const allowedChecks = useAllowedChecks();
   const allowedGuides = guides.filter(({ folder }) => permissions.canBelow(folder, 'create', 'update'));
   return (
     <>
-      <h1>Overview</h1>
-      <ul class="rows checks" aria-label="Status">
-        {allowedChecks.map((check) => (
-          <CheckRow key={check.title} check={check} />
-        ))}
-      </ul>
+      <h1>Home</h1>
+      <AttentionList />
       {allowedGuides.length === 0 ? null : (
         <section>
           <h2>Guided setup</h2>
@@ -47,28 +40,8 @@ export function OverviewPage(): JSX.Element {
           </div>
         </section>
       )}
-      <ItemSections explainsEmpty={allowedChecks.length + allowedGuides.length === 0} />
+      <ItemSections explainsEmpty={allowedGuides.length === 0 && !permissions.canBelow('sys/services/', 'read')} />
     </>
-  );
-}
-
-/** Shows one line for each check that needs attention or could not run, above the list of services. */
-export function AttentionList(): JSX.Element {
-  return (
-    <ul class="rows checks brief" aria-label="Needs attention">
-      {useAllowedChecks()
-        .filter((check) => check !== serviceCheck)
-        .map((check) => (
-          <CheckRow key={check.title} check={check} isBrief />
-        ))}
-    </ul>
-  );
-}
-
-function useAllowedChecks(): readonly Check[] {
-  const { namespace, permissions, mounts } = useSession();
-  return [...checks, ...accessChecks].filter(
-    ({ isRootOnly, isAllowed }) => (!isRootOnly || namespace === '') && isAllowed(permissions, mounts),
   );
 }
 
@@ -115,52 +88,5 @@ function ItemSection({ kind, items }: { readonly kind: ItemList; readonly items:
         ))}
       </ul>
     </section>
-  );
-}
-
-function describeResult(result: QueryState<Finding>): {
-  readonly style: string;
-  readonly state: string;
-  readonly summary: string;
-} {
-  if (result.kind === 'loading') return { style: '', state: '', summary: 'Checking …' };
-  if (result.kind === 'failed') return { style: '', state: 'Not checked', summary: result.error.message };
-  const { needsAttention, isIncomplete = false, summary } = result.value;
-  if (isIncomplete && !needsAttention) return { style: '', state: 'Incomplete', summary };
-  return needsAttention ? { style: 'late', state: 'Attention', summary } : { style: 'ok', state: 'OK', summary };
-}
-
-interface CheckRowProps {
-  readonly check: Check;
-  readonly isBrief?: boolean;
-}
-
-function CheckRow({ check: { title, href, run }, isBrief = false }: CheckRowProps): JSX.Element | null {
-  const session = useSession();
-  const [result] = useQuery(title, (signal) =>
-    run((path, options) => session.request(path, { ...options, signal }), Date.now(), session),
-  );
-  if (result.kind === 'failed' && result.error.status === 403) return null;
-  const { style, state, summary } = describeResult(result);
-  if (isBrief && style !== 'late' && result.kind !== 'failed') return null;
-  const details = result.kind === 'loaded' && !isBrief ? (result.value.details ?? []) : [];
-  return (
-    <li class={style}>
-      <span class="state">{state}</span>
-      <div>
-        <p class="title">
-          {result.kind === 'loaded' ? (
-            <a href={isBrief ? buildLink('overview') : href}>{title}</a>
-          ) : (
-            <span>{title}</span>
-          )}
-          <span class={style === 'late' ? undefined : 'muted'}>{summary}</span>
-        </p>
-        {details.slice(0, detailsMax).map((detail) => (
-          <small class="mono">{detail}</small>
-        ))}
-        {details.length > detailsMax ? <small>And {details.length - detailsMax} more.</small> : null}
-      </div>
-    </li>
   );
 }

@@ -1,0 +1,65 @@
+// Suggests what to compare: sibling namespaces, mounts, folders or secrets with names such as `staging`.
+import { asStringArray } from '../../api/fields.ts';
+import { listKvMounts, listSecretFolder } from '../../api/kv.ts';
+import { hasStatus } from '../../api/request.ts';
+import type { Session } from '../../api/session.ts';
+
+/** In the order of a release. */
+const stages = ['dev|development', 'test|testing|qa|uat', 'stg|stage|staging|preprod', 'prd|prod|production'].map(
+  (words) => new RegExp(`(?<![a-z])(${words})(?![a-z])`, 'i'),
+);
+/** Limits on the requests that one page view sends. */
+const [foldersMax, namesPerFolderMax, namespaceGroupsMax] = [30, 200, 5];
+
+/** Returns groups of paths, from a breadth-first search of the first folders. */
+export async function findEnvironments(session: Session, signal: AbortSignal): Promise<readonly (readonly string[])[]> {
+  const mounts = (await listKvMounts(session, signal)).filter(({ isVersioned }) => isVersioned);
+  const found = [...(await findNamespaces(session, signal)), ...groupByStage(mounts.map(({ path }) => `${path}/`))];
+  const folders = mounts.map((mount) => ({ mount, folder: '' }));
+  for (const [at, { mount, folder }] of folders.entries()) {
+    if (at === foldersMax) break;
+    const { names } = await listSecretFolder(session, mount, folder, { signal, limit: namesPerFolderMax });
+    const groups = groupByStage(names);
+    found.push(...groups.map((group) => group.map((name) => `${mount.path}/${folder}${name}`)));
+    const others = names.filter((name) => name.endsWith('/') && !groups.flat().includes(name));
+    folders.push(...others.map((name) => ({ mount, folder: folder + name })));
+  }
+  return found;
+}
+
+/** Suggests each KV mount of a group's first namespace. */
+async function findNamespaces(session: Session, signal: AbortSignal): Promise<readonly (readonly string[])[]> {
+  const children = await session.request('sys/internal/ui/namespaces', { signal }).then(
+    ({ data }) => asStringArray(data['keys']),
+    (error: unknown) => (hasStatus(error, 403, 404) ? [] : Promise.reject(error)),
+  );
+  const lists = groupByStage(children)
+    .slice(0, namespaceGroupsMax)
+    .map(async (group) => {
+      const request: Session['request'] = (path, options) => session.request(`${group[0]}${path}`, options);
+      // A locked namespace must not hide the other suggestions.
+      const mounts = await listKvMounts({ ...session, request }, signal).catch(() => []);
+      return mounts.filter(({ isVersioned }) => isVersioned).map(({ path }) => group.map((name) => `${name}${path}/`));
+    });
+  return (await Promise.all(lists)).flat();
+}
+
+/** Groups the names that differ only in their stage, such as `kv-staging/` and `kv-prod/`. */
+function groupByStage(names: readonly string[]): readonly (readonly string[])[] {
+  const groups = new Map<string, string[]>();
+  for (const stage of stages)
+    for (const name of names.filter((one) => stage.test(one))) {
+      const key = name.replace(stage, '*');
+      groups.set(key, [...(groups.get(key) ?? []), name]);
+    }
+  return [...groups.values()].filter((group) => group.length > 1);
+}
+
+/** Returns each path without the segments that all paths start or end with. */
+export function labelEnvironments(paths: readonly string[]): readonly string[] {
+  let lists = paths.map((path) => path.split('/').filter((segment) => segment !== ''));
+  const isShared = (at: number): boolean => lists.every((list) => list.length > 1 && list.at(at) === lists[0]?.at(at));
+  while (lists.length > 1 && isShared(0)) lists = lists.map((list) => list.slice(1));
+  while (lists.length > 1 && isShared(-1)) lists = lists.map((list) => list.slice(0, -1));
+  return lists.map((list) => list.join('/'));
+}

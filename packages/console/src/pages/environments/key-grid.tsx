@@ -1,0 +1,183 @@
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { useSession } from '../../api/session.ts';
+import { useQuery } from '../../api/use-query.ts';
+import { formatCount } from '../../components/count.ts';
+import { QueryResult } from '../../components/query-result.tsx';
+import { labelEnvironments } from './find-environments.ts';
+import { type Environment, readEnvironmentKeys, type SecretKeys } from './read-keys.ts';
+
+/** Each secret costs one request in each environment. */
+const secretsPerPage = 50;
+const visibleKeysPerSecretMax = 200;
+
+type State = SecretKeys['kind'];
+
+const appearances: Record<State, { readonly label: string; readonly style: 'present' | 'absent' | 'unknown' }> = {
+  present: { label: 'Present', style: 'present' },
+  missing: { label: 'Missing', style: 'absent' },
+  deleted: { label: 'Deleted', style: 'absent' },
+  destroyed: { label: 'Destroyed', style: 'absent' },
+  denied: { label: 'Denied', style: 'unknown' },
+  failed: { label: 'Failed', style: 'unknown' },
+  unsupported: { label: 'Not KV 2', style: 'unknown' },
+};
+
+/** `cells` and `states` have one entry for each environment. */
+interface ComparedSecret {
+  readonly name: string;
+  readonly cells: readonly SecretKeys[];
+  readonly rows: readonly { readonly key: string; readonly states: readonly State[] }[];
+}
+
+interface GridProps {
+  readonly environments: readonly Environment[];
+  readonly secrets: readonly ComparedSecret[];
+}
+
+/** Shows a row for each key and a column for each environment, for one page of secrets at a time. */
+export function KeyGrid({ environments }: Pick<GridProps, 'environments'>): JSX.Element {
+  const session = useSession();
+  const [offset, setOffset] = useState(0);
+  const all = [...new Set(environments.flatMap(({ names }) => names))].sort();
+  const names = all.slice(offset, offset + secretsPerPage);
+  const end = offset + names.length;
+  const [query] = useQuery(String(offset), async (signal) => {
+    const columns = await Promise.all(environments.map((one) => readEnvironmentKeys(session, one, names, signal)));
+    return names.map((name, at) =>
+      compareSecret(
+        name,
+        columns.flatMap((column) => column[at] ?? []),
+      ),
+    );
+  });
+  const isPaged = all.length > secretsPerPage;
+  return (
+    <>
+      {isPaged ? (
+        <p class="buttons">
+          Secrets {offset + 1} to {end} of {all.length.toLocaleString()}
+          <button
+            type="button"
+            class="quiet"
+            disabled={offset === 0}
+            onClick={() => setOffset(offset - secretsPerPage)}
+          >
+            Previous
+          </button>
+          <button type="button" class="quiet" disabled={end === all.length} onClick={() => setOffset(end)}>
+            Next
+          </button>
+        </p>
+      ) : null}
+      <QueryResult query={query} resource="the keys">
+        {(secrets) => (
+          <>
+            <Verdict environments={environments} secrets={secrets} isPaged={isPaged} />
+            {secrets.length === 0 ? null : <Table environments={environments} secrets={secrets} />}
+          </>
+        )}
+      </QueryResult>
+    </>
+  );
+}
+
+function compareSecret(name: string, cells: readonly SecretKeys[]): ComparedSecret {
+  const keys = [...new Set(cells.flatMap((cell) => (cell.kind === 'present' ? [...cell.keys] : [])))].sort();
+  const listStates = (key: string): readonly State[] =>
+    cells.map((cell) => (cell.kind === 'present' && !cell.keys.has(key) ? 'missing' : cell.kind));
+  return { name, cells, rows: keys.map((key) => ({ key, states: listStates(key) })) };
+}
+
+function Verdict({ environments, secrets, isPaged }: GridProps & { readonly isPaged: boolean }): JSX.Element {
+  const rows = secrets.flatMap((secret) => secret.rows);
+  const missing = rows.filter(({ states }) => states.some((state) => appearances[state].style === 'absent')).length;
+  const labels = labelEnvironments(environments.map(({ path }) => path));
+  const notes = environments.flatMap(({ gaps }, at) => {
+    const reasons = secrets
+      .flatMap(({ cells }) => cells[at] ?? [])
+      .flatMap((cell) => ('reason' in cell ? cell.reason : []));
+    return [...new Set([...gaps, ...reasons])].map((reason) => `${labels[at]}: ${reason}`);
+  });
+  const keys = `${formatCount(rows.length, 'key')}${isPaged ? ' on this page' : ''}`;
+  const summarize = (): readonly [style: string, text: string] => {
+    if (missing > 0) return ['no', `${missing} of ${keys} ${missing === 1 ? 'is' : 'are'} missing from an environment`];
+    if (notes.length > 0) return ['unknown', 'The comparison is incomplete'];
+    if (rows.length === 0) return ['unknown', 'No key was found'];
+    return [isPaged ? 'unknown' : '', `Every environment has the ${keys}`];
+  };
+  const [style, text] = summarize();
+  return (
+    <div class={`verdict ${style}`} role="status">
+      <strong>{text}</strong>
+      {notes.map((note) => (
+        <p key={note} class="muted path">
+          {note}
+        </p>
+      ))}
+    </div>
+  );
+}
+
+function Table({ environments, secrets }: GridProps): JSX.Element {
+  const [isFiltered, setFiltered] = useState(false);
+  const isVisible = (state: State): boolean => !isFiltered || state !== 'present';
+  const visible = secrets
+    .map((secret) => ({ ...secret, rows: secret.rows.filter(({ states }) => states.some(isVisible)) }))
+    .filter(({ rows, cells }) => rows.length > 0 || cells.some(({ kind }) => isVisible(kind)));
+  return (
+    <>
+      <label class="option">
+        <input type="checkbox" onChange={(event) => setFiltered(event.currentTarget.checked)} />
+        Hide the keys that every environment has
+      </label>
+      <div class="key-grid" role="region" aria-label="Keys" tabIndex={0}>
+        <table>
+          <thead>
+            <tr>
+              <th scope="col">Secret and key</th>
+              {labelEnvironments(environments.map(({ path }) => path)).map((label) => (
+                <th scope="col">{label}</th>
+              ))}
+            </tr>
+          </thead>
+          {visible.map((secret) => (
+            <SecretRows key={secret.name} {...secret} />
+          ))}
+        </table>
+      </div>
+    </>
+  );
+}
+
+function SecretRows({ name, cells, rows }: ComparedSecret): JSX.Element {
+  return (
+    <tbody>
+      <tr>
+        <th scope="rowgroup">{name || '(this secret)'}</th>
+        {cells.map((cell) => {
+          const text = cell.kind === 'present' ? formatCount(cell.keys.size, 'key') : appearances[cell.kind].label;
+          return <td>{cell.href === undefined ? text : <a href={cell.href}>{text}</a>}</td>;
+        })}
+      </tr>
+      {rows.slice(0, visibleKeysPerSecretMax).map(({ key, states }) => (
+        <tr key={key}>
+          <th scope="row">{key}</th>
+          {states.map((state) => {
+            const { style, label } = appearances[state];
+            return (
+              <td class={style}>
+                {state === 'present' ? <span role="img" aria-label={label} /> : <span>{label}</span>}
+              </td>
+            );
+          })}
+        </tr>
+      ))}
+      {rows.length > visibleKeysPerSecretMax ? (
+        <tr>
+          <td colSpan={cells.length + 1}>And {formatCount(rows.length - visibleKeysPerSecretMax, 'more key')}.</td>
+        </tr>
+      ) : null}
+    </tbody>
+  );
+}

@@ -1,0 +1,26 @@
+import type { ServiceDefinition } from '@lockstep/contract/service-reports';
+import type { JSX } from 'preact';
+import { ClusterFile } from '../../forms/generated-form.tsx';
+
+/** Shows the cluster file that declares a service. It omits the other members of a stored service. */
+export function ServiceYaml(props: { readonly name: string; readonly definition: ServiceDefinition }): JSX.Element {
+  const { name, definition } = props;
+  const { owner, runs_on, env_from, env, require, files, allow, peers, rollout } = definition;
+  const fields: Record<keyof ServiceDefinition, unknown> = {
+    owner,
+    runs_on,
+    env_from,
+    env,
+    require,
+    files,
+    allow,
+    peers,
+    rollout,
+  };
+  return (
+    <section aria-label="Definition">
+      <h2>Definition</h2>
+      <ClusterFile entries={[{ section: 'services', name, fields }]} fileName={`${name}.yaml`} />
+    </section>
+  );
+}

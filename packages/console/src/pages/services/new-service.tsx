@@ -1,0 +1,165 @@
+import type { ServiceDefinition, ServicePlace } from '@lockstep/contract/service-reports';
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { type CreatedService, createService } from '../../api/services.ts';
+import { useSession } from '../../api/session.ts';
+import { ActionForm, SelectField, TextField } from '../../components/forms.tsx';
+import { Breadcrumbs } from '../../components/navigation.tsx';
+import { ErrorMessage } from '../../components/notices.tsx';
+import { buildLink, navigate } from '../../router.ts';
+import { ServiceYaml } from './definition.tsx';
+
+/** The text of each input, by name. */
+type Draft = { readonly [name: string]: string };
+type Input = Parameters<typeof TextField>[0];
+
+const placeChoices = [
+  { value: 'hosts', label: 'Hosts' },
+  { value: 'kubernetes', label: 'Kubernetes' },
+  { value: 'github', label: 'GitHub Actions' },
+  { value: 'gitlab', label: 'GitLab CI' },
+];
+
+/** Renders `#/services?new=yes`. `owner` is the initial owner group, or empty. */
+export function NewServicePage({ owner }: { readonly owner: string }): JSX.Element {
+  const [created, setCreated] = useState<CreatedService>();
+  return (
+    <>
+      <Breadcrumbs links={[{ name: 'Services', href: buildLink('services') }]} current="New service" />
+      <h1>New service</h1>
+      {created === undefined ? <ServiceForm owner={owner} onCreated={setCreated} /> : <Created {...created} />}
+    </>
+  );
+}
+
+function Created({ service, warnings }: CreatedService): JSX.Element {
+  return (
+    <>
+      <div class="verdict" role="status">
+        <strong>Created {service.name}</strong>
+        <p>
+          Add its definition to your cluster files. Otherwise <code>lockstep apply --prune</code> can delete it.
+        </p>
+      </div>
+      <ErrorMessage text={warnings.join('; ')} />
+      <ServiceYaml name={service.name} definition={service} />
+      <a class="button" href={buildLink('services', [service.name])}>
+        Check the service
+      </a>
+    </>
+  );
+}
+
+function ServiceForm(props: {
+  readonly owner: string;
+  readonly onCreated: (created: CreatedService) => void;
+}): JSX.Element {
+  const { request, permissions } = useSession();
+  const [draft, setDraft] = useState<Draft>({ owner: props.owner, kind: 'hosts' });
+  const [rows, setRows] = useState([0]);
+  const { name = '', kind = '' } = draft;
+  const set = (key: string, value: string): void => setDraft((earlier) => ({ ...earlier, [key]: value.trim() }));
+  const renderInput = (input: Input): JSX.Element => (
+    <TextField
+      key={input.name}
+      {...input}
+      value={draft[input.name] ?? ''}
+      isMono
+      onInput={(text) => set(input.name, text)}
+    />
+  );
+  const patterns = permissions.listGranted('sys/services/', 'create');
+  const nameHint =
+    patterns.length === 0 || patterns.includes('*') ? 'Such as shop-orders' : `Allowed: ${patterns.join(', ')}`;
+  const { definition, problem } = buildDefinition(draft, rows);
+  return (
+    <div class="new-service">
+      <ActionForm
+        submitLabel="Create"
+        isAllowed={patterns.length > 0}
+        onCancel={() => navigate(buildLink('services'))}
+        onSubmit={async () => {
+          if (problem !== undefined) throw new Error(problem);
+          props.onCreated(await createService(request, name, definition));
+        }}
+      >
+        <div class="side-by-side">
+          {renderInput({ name: 'name', label: 'Name', hint: nameHint, required: true })}
+          {renderInput({ name: 'owner', label: 'Owner', hint: 'The group of your team', required: true })}
+          <SelectField
+            name="kind"
+            label="Runs on"
+            value={kind}
+            choices={placeChoices}
+            onChange={(to) => set('kind', to)}
+          />
+          {listPlaceInputs(kind).map(renderInput)}
+        </div>
+        <h2>Secrets</h2>
+        <small>
+          A field, such as <code>secret/shop/stripe#key</code>, becomes one variable. A whole secret or database role
+          gives one for each field, with the variable as an optional prefix.
+        </small>
+        <div class="side-by-side">
+          {rows.flatMap((row) => [
+            renderInput({ name: `path${row}`, label: `Path ${row + 1}` }),
+            renderInput({ name: `variable${row}`, label: `Variable ${row + 1}` }),
+          ])}
+        </div>
+        <button type="button" class="quiet" onClick={() => setRows([...rows, rows.length])}>
+          Add a path
+        </button>
+      </ActionForm>
+      {problem === undefined ? (
+        <ServiceYaml name={name || 'NAME'} definition={definition} />
+      ) : (
+        <p class="muted">{problem}</p>
+      )}
+    </div>
+  );
+}
+
+function listPlaceInputs(kind: string): readonly Input[] {
+  if (kind === 'hosts') return [{ name: 'hosts', label: 'Host groups', hint: 'Separated by commas', required: true }];
+  const mount = { name: 'mount', label: 'Auth mount', hint: `By default, ${kind === 'kubernetes' ? kind : 'jwt'}` };
+  if (kind === 'kubernetes')
+    return [{ name: 'account', label: 'Service account', hint: 'NAMESPACE/NAME', required: true }, mount];
+  return [
+    { name: 'repository', label: 'Repository', hint: 'Such as acme/shop', required: true },
+    { name: 'branch', label: 'Branch', hint: 'Such as main' },
+    { name: 'tag', label: 'Tag', hint: 'Instead of a branch, such as v*' },
+    { name: 'environment', label: 'CI environment', hint: 'Optional with a branch or tag' },
+    mount,
+  ];
+}
+
+/** The server validates the definition. `problem` names only input that a definition cannot express. */
+function buildDefinition(
+  draft: Draft,
+  rows: readonly number[],
+): { readonly definition: ServiceDefinition; readonly problem: string | undefined } {
+  const entries = rows.map((row) => [draft[`variable${row}`] ?? '', draft[`path${row}`] ?? ''] as const);
+  const whole = entries.flatMap(([variable, path]) => (variable === '' && path !== '' ? path : []));
+  const named = entries.filter(([variable]) => variable !== '');
+  const repeated = named.map(([variable]) => variable).find((variable, at, all) => all.indexOf(variable) < at);
+  return {
+    definition: {
+      owner: draft['owner'] ?? '',
+      runs_on: buildPlace(draft),
+      ...(whole.length === 0 ? {} : { env_from: whole }),
+      ...(named.length === 0 ? {} : { env: Object.fromEntries(named) }),
+    },
+    problem: repeated === undefined ? undefined : `The variable ${repeated} appears twice. Rename one.`,
+  };
+}
+
+function buildPlace(draft: Draft): ServicePlace {
+  const { kind, hosts = '', account = '', repository = '' } = draft;
+  const pick = (...names: readonly string[]): Draft =>
+    Object.fromEntries(Object.entries(draft).filter(([name, text]) => names.includes(name) && text !== ''));
+  const groups = hosts.match(/[^\s,]+/g) ?? [];
+  if (kind === 'hosts') return { hosts: groups.length > 1 ? groups : groups.join() };
+  if (kind === 'kubernetes') return { kubernetes: account, ...pick('mount') };
+  const job = { repository, ...pick('branch', 'tag', 'environment') };
+  return { ...(kind === 'github' ? { github: job } : { gitlab: job }), ...pick('mount') };
+}
