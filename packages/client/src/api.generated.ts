@@ -3650,6 +3650,8 @@ export interface ServicesPutServiceRequest {
   readonly allow?: JsonObject | undefined;
   /** An object with max_parallel. */
   readonly rollout?: JsonObject | undefined;
+  /** Check-and-set: the expected current version, or 0 if the service must not exist. */
+  readonly cas?: number | undefined;
 }
 
 export interface ServicesPutServiceResponse {

@@ -548,7 +548,7 @@ export const messageSchemas: { readonly [name: string]: MessageSchema } = {
   PolicyListPoliciesResponse: { keys: [1, 'string', 'repeated'] },
   DeletePolicyRequest: { name: [1, 'string'] },
   DeletePolicyResponse: { warnings: [1, 'string', 'repeated'] },
-  ServicesPutServiceRequest: { name: [1, 'string'], owner: [2, 'string'], runs_on_json: [3, 'bytes'], files_json: [5, 'bytes'], peers: [6, 'string', 'repeated'], dry_run: [7, 'bool'], env_json: [30, 'bytes'], env_from: [31, 'string', 'repeated'], require: [32, 'string', 'repeated'], allow_json: [33, 'bytes'], rollout_json: [34, 'bytes'], empty_fields: [35, 'string', 'repeated'] },
+  ServicesPutServiceRequest: { name: [1, 'string'], owner: [2, 'string'], runs_on_json: [3, 'bytes'], files_json: [5, 'bytes'], peers: [6, 'string', 'repeated'], dry_run: [7, 'bool'], env_json: [30, 'bytes'], env_from: [31, 'string', 'repeated'], require: [32, 'string', 'repeated'], allow_json: [33, 'bytes'], rollout_json: [34, 'bytes'], empty_fields: [35, 'string', 'repeated'], cas: [36, 'uint32', 'optional'] },
   ServicesPutServiceResponse: { data_json: [1, 'bytes'], warnings: [2, 'string', 'repeated'] },
   ServicesGetServiceRequest: { name: [1, 'string'] },
   ServicesGetServiceResponse: { name: [1, 'string'], owner: [2, 'string'], runs_on_json: [3, 'bytes'], files_json: [5, 'bytes'], peers: [6, 'string', 'repeated'], version: [7, 'uint32'], updated_time: [8, 'string'], derived: [9, 'string', 'repeated'], delivery_json: [10, 'bytes'], env_json: [30, 'bytes'], env_from: [31, 'string', 'repeated'], require: [32, 'string', 'repeated'], allow_json: [33, 'bytes'], rollout_json: [34, 'bytes'] },
