@@ -18,7 +18,7 @@ export function ServiceYaml(props: { readonly name: string; readonly definition:
     rollout,
   };
   return (
-    <section aria-label="Definition">
+    <section class="definition" aria-label="Definition">
       <h2>Definition</h2>
       <ClusterFile entries={[{ section: 'services', name, fields }]} fileName={`${name}.yaml`} />
     </section>
