@@ -79,6 +79,26 @@ describe('a mount whose credentials have no links', () => {
     },
   );
 
+  test("forwards no login with an access grant's JWT", async () => {
+    const { mia, grant } = await createTeam(root, 'spiffe/*');
+    const id = await grant();
+    const [standing, temporary] = [await root.mintJwt('orders'), await mia.mintJwt('orders')];
+    const anonymous = root.with({ token: '' });
+    await anonymous.ask('auth/old/login', { jwt: standing });
+    for (const client of [anonymous, mia])
+      await expect(client.ask('auth/old/login', { jwt: temporary })).rejects.toThrow(refusal);
+    await decide(mia, id, 'end');
+    await expect(anonymous.ask('auth/old/login', { jwt: temporary })).rejects.toThrow(refusal);
+  });
+
+  test("forwards a read of a CA's certificate without a token during an access grant", async () => {
+    const { mia, grant } = await createTeam(root, 'old/*');
+    await grant();
+    const received = once(sourceVault, 'request');
+    await mia.ask('old/cert/ca');
+    expect((await received)[0].headers).not.toHaveProperty('x-vault-token');
+  });
+
   test('allows temporary access to forwarded KV secrets, and to a plugin that an operator has exempted', async () => {
     const { mia, grant } = await createTeam(root, '*');
     await grant();

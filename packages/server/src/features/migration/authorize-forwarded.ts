@@ -1,3 +1,4 @@
+import { isAccessGrantLink } from '@lockstep/contract/access-grant-links';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
@@ -5,7 +6,8 @@ import type { ApiRequest } from '../../request/api-request.ts';
 import { type Principal, authenticateRequest } from '../../request/authenticate.ts';
 import type { Authorizer } from '../../request/runtime-interfaces.ts';
 import { requireAllowedByPolicy } from '../../request/pipeline/3-admit/require-allowed.ts';
-import { requireStandingAccess } from '../../request/pipeline/3-admit/standing-access.ts';
+import { findStandingAcl, requireStandingAccess } from '../../request/pipeline/3-admit/standing-access.ts';
+import { listJwtLinks } from '../../request/pipeline/4-commit/presented-links.ts';
 import { resolveMount } from '../../request/resolve-mount.ts';
 import { type ForwardingDestination, leasePathPattern } from './destination.ts';
 import { canonicalizeForwardedRequest } from './forwarded-target.ts';
@@ -30,7 +32,7 @@ export function authorizeForwardedRequest(
 ): { readonly principal: Principal; readonly token: Secret | undefined; readonly use?: ObservedUse | undefined } {
   const principal = authenticateRequest(runtime, request, rootScope, now);
   if (principal === undefined) throw deniedError();
-  if (isAnonymous(request, to, principal)) return { principal, token: undefined };
+  if (isAnonymous(runtime, request, to, principal)) return { principal, token: undefined };
   const { mount, vault } = to;
   const { operation, path, data, remoteAddress: address } = request;
   let use: ObservedUse | undefined;
@@ -78,6 +80,16 @@ export function requireSudoToBypassForwarding(
   });
 }
 
+/** Throws `denied` if a login presents a JWT that derives from an access grant. The source Vault's token would have no link. */
+export function rejectTemporaryJwts(runtime: Authorizer, { data }: ApiRequest): void {
+  const texts = Object.values(data).filter((value) => typeof value === 'string');
+  if (listJwtLinks(runtime, texts).some(isAccessGrantLink))
+    throw new LockstepError(
+      'denied',
+      'permission denied: temporary access does not apply to a forwarded login, because its token would outlast the access grant; log in with other credentials',
+    );
+}
+
 export function isForwardedLogin({ path }: ApiRequest, { mount }: ForwardingDestination): boolean {
   return mount?.path.startsWith('auth/') === true && loginPaths.test(path.slice(mount.path.length));
 }
@@ -86,13 +98,20 @@ export function isForwardedLogin({ path }: ApiRequest, { mount }: ForwardingDest
  * Returns whether to forward the request without a token. This is true for:
  * - logins;
  * - OCSP requests, whose binary body policies cannot inspect;
- * - reads of public PKI or SSH data by a client that lacks `read` on the path.
+ * - reads of public PKI or SSH data by a client that lacks standing `read` on the path.
  */
-function isAnonymous(request: ApiRequest, to: ForwardingDestination, { acl }: Principal): boolean {
+function isAnonymous(
+  runtime: Authorizer,
+  request: ApiRequest,
+  to: ForwardingDestination,
+  principal: Principal,
+): boolean {
   const { operation, path, rawBody } = request;
   if (rawBody !== undefined || isForwardedLogin(request, to)) return true;
   const isPublic = operation === 'read' && anonymousReads.test(path.slice(to.mount?.path.length));
-  return isPublic && acl.findEffectiveRule(path)?.capabilities.has('read') !== true;
+  if (!isPublic) return false;
+  const acl = mayIssueCredentials(runtime, to) ? findStandingAcl(runtime, principal, rootScope) : principal.acl;
+  return acl?.findEffectiveRule(path)?.capabilities.has('read') !== true;
 }
 
 /** Only the local copy of a forwarded mount shows that it is a KV mount. */

@@ -11,7 +11,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { createExternalCallsPausedError } from '../../apply/external-calls.ts';
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
 import type { RequestAuditWriter } from '../../request/audit/request-auditor.ts';
-import type { MountRouter } from '../../request/runtime-interfaces.ts';
+import type { Authorizer, MountRouter } from '../../request/runtime-interfaces.ts';
 import { resolveMount } from '../../request/resolve-mount.ts';
 import { fetchFromSourceVault, forwardedRequestHeader } from './fetch-from-source-vault.ts';
 import { type ForwardingDestination, isHeldForTakeOver, resolveForwardingDestination } from './destination.ts';
@@ -21,7 +21,12 @@ import { recordForwardedWrite } from './journal.ts';
 import type { ForwardedRequestOrigin } from './forwarding-limiter.ts';
 import { migrationPollIntervalMs, writeAwaitingMigrationTimeoutMs } from './limits.ts';
 import { cleanUpAfterForwardedRevocation, rejectUnmountOfForwardedMount } from './revocation.ts';
-import { authorizeForwardedRequest, isForwardedLogin, requireSudoToBypassForwarding } from './authorize-forwarded.ts';
+import {
+  authorizeForwardedRequest,
+  isForwardedLogin,
+  rejectTemporaryJwts,
+  requireSudoToBypassForwarding,
+} from './authorize-forwarded.ts';
 import type { ForwardingLimitersAndCaches } from './forwarding.ts';
 import { rootScope, type ScopedRequest } from '../../request/scope.ts';
 import { unwrapPaths } from './token-bindings.ts';
@@ -69,7 +74,7 @@ export async function forwardRequest(
     if (!isLocalOnly) rejectUnmountOfForwardedMount(runtime, request, now);
     return undefined;
   }
-  requireForwardable(request);
+  requireForwardable(runtime, request, destination);
   if (!runtime.areExternalCallsAllowed()) throw createExternalCallsPausedError();
   const { principal, token, use } =
     destination.as === 'cluster'
@@ -178,8 +183,8 @@ function provesTokenValid({ path }: ApiRequest, { http }: Reply): boolean {
   return http?.status !== undefined && http.status < 300 && !publicPaths.test(path);
 }
 
-/** Throws `failed-precondition` if forwarding would loop or could not preserve the request's semantics. */
-function requireForwardable(request: ApiRequest): void {
+/** Throws if forwarding would loop or could not preserve the request's semantics. */
+function requireForwardable(runtime: Authorizer, request: ApiRequest, destination: ForwardingDestination): void {
   const reject = (reason: string): never => {
     throw new LockstepError('failed-precondition', `cannot forward this request to the source Vault: ${reason}`);
   };
@@ -187,6 +192,7 @@ function requireForwardable(request: ApiRequest): void {
   if ((request.headerValues?.(forwardedRequestHeader) ?? []).length > 0) reject('forwarding loop detected');
   if (request.idempotencyKey !== undefined && isWrite(request))
     reject('it does not support idempotency keys; omit the key');
+  if (isForwardedLogin(request, destination)) rejectTemporaryJwts(runtime, request);
 }
 
 /**

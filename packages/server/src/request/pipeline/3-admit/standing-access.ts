@@ -2,6 +2,7 @@
 import { getTokenLinks } from '@lockstep/auth/token/links';
 import { isAccessGrantLink } from '@lockstep/contract/access-grant-links';
 import { LockstepError } from '@lockstep/contract/errors';
+import type { Acl } from '@lockstep/policy/acl';
 import type { ApiRequest } from '../../api-request.ts';
 import { type Principal, resolvePermissions } from '../../authenticate.ts';
 import type { Authorizer } from '../../runtime-interfaces.ts';
@@ -32,13 +33,24 @@ export function requireStandingAccess(
     runtime.audit.updateCaller(request, { isAllowed: false });
     throw new LockstepError('denied', `permission denied: temporary access does not apply to ${reasons[kind]}`);
   };
-  if (getTokenLinks(token).some(isAccessGrantLink)) refuse();
-  if (token.accessGrants === undefined) return;
-  const { acl } = resolvePermissions(runtime, { ...token, accessGrants: [] }, scope) ?? refuse();
+  const acl = findStandingAcl(runtime, { token, acl: access.acl }, scope) ?? refuse();
+  if (acl === access.acl) return;
   try {
     requireAllowedByPolicy(runtime, request, { ...access, acl });
   } catch (error) {
     if (error instanceof LockstepError && error.code === 'denied') refuse();
     throw error;
   }
+}
+
+/** Returns a caller's ACL without its access grants, or undefined if its token derives from one. */
+export function findStandingAcl(
+  runtime: Authorizer,
+  { token, acl }: Pick<Principal, 'token' | 'acl'>,
+  scope: Scope,
+): Acl | undefined {
+  if (getTokenLinks(token).some(isAccessGrantLink)) return undefined;
+  return token.accessGrants === undefined
+    ? acl
+    : resolvePermissions(runtime, { ...token, accessGrants: [] }, scope)?.acl;
 }

@@ -24,11 +24,16 @@ export function listPresentedLinks(
   const { texts, certificate } = getPresented(admitted);
   return [
     ...(grant.provenance ?? []),
-    ...texts.flatMap((text) => verifyClaimLinks(runtime.state(clusterMounts.token), parseClaims(text))),
+    ...listJwtLinks(runtime, texts),
     ...(certificate === undefined
       ? []
       : listChainLinks(runtime, admitted.scope, certificate, grant.issuers ?? admitted.call.from?.authorities ?? [])),
   ];
+}
+
+/** Returns the links of each JWT of this cluster among `texts`. */
+export function listJwtLinks(runtime: StateReader, texts: readonly string[]): readonly Link[] {
+  return texts.flatMap((text) => verifyClaimLinks(runtime.state(clusterMounts.token), parseClaims(text)));
 }
 
 /** Returns the subjects of the presented JWTs and the URIs of the certificate, if they carry links. None is verified. */
