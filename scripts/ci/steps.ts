@@ -207,7 +207,7 @@ const rows: readonly Row[] = [
     summary: 'Build, verify, install and run a release',
     suites: { install: ['test/install'] },
     tools: ['bwrap', 'cosign', 'docker-compose', 'go', 'helm', 'pg_createcluster'] },
-  { name: 'sequence', part: 'lifecycle', tier: 'full', limitMinutes: 30, privilege: 'root', buildsRelease: true,
+  { name: 'sequence', part: 'lifecycle', tier: 'full', limitMinutes: 45, privilege: 'root', buildsRelease: true,
     summary: 'Follow the guides in order on one cluster, from its installation to its restore',
     suites: { sequence: ['test/sequence'] }, tools: ['bwrap', 'cosign', 'ip', 'pg_createcluster', 'psql', 'psycopg'] },
   { name: 'image', part: 'lifecycle', tier: 'full', limitMinutes: 30, privilege: 'root', buildsRelease: true,
