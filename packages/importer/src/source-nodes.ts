@@ -1,8 +1,8 @@
 // Finds out whether the source Vault has stopped. A standby would continue its rotations, so every node counts.
 import { type HttpNodeConnectionPool, sendHttpRequest } from '@lockstep/client/http-exchange';
-import { getObjectArrayField } from '@lockstep/contract/json';
+import { getObjectArrayField, getObjectField, tryParseJsonObject } from '@lockstep/contract/json';
 import { sourceProbeTimeoutMs } from './limits.ts';
-import { getStringField, type MigrationClient } from './migration-client.ts';
+import { getStringField, type MigrationClient, ResponseError } from './migration-client.ts';
 
 /** Only a seal proves that a node has stopped. A dead tunnel, a load balancer or a firewall also refuses connections. */
 export type SourceState =
@@ -19,7 +19,7 @@ export async function watchSourceNodes(
   const addresses = listed.length > 1 ? listed.map((node) => getStringField(node, 'api_address')) : [source.address];
   const nodes = addresses.map(connect);
   // One response says nothing about unlisted nodes, or about others that share the address.
-  const probesEachNode = new Set(addresses).size === listed.length;
+  const probesEachNode = new Set(addresses).size === (await countMembers(source));
   return async () => {
     const states = await Promise.all(nodes.map(probe));
     if (states.includes('running')) return { kind: 'running' };
@@ -28,9 +28,27 @@ export async function watchSourceNodes(
   };
 }
 
+/**
+ * Returns the number of the source's nodes, or 0 if it is unknown, as with Consul storage. `sys/ha-status` omits sealed
+ * nodes, and standbys that have not contacted the active node lately.
+ */
+async function countMembers(source: MigrationClient): Promise<number> {
+  if ((await source.request('GET', 'sys/leader'))?.['ha_enabled'] === false) return 1;
+  try {
+    const raft = (await source.request('GET', 'sys/storage/raft/configuration')) ?? {};
+    return getObjectArrayField(getObjectField(raft, 'config'), 'servers').length;
+  } catch (error) {
+    if (error instanceof ResponseError) return 0;
+    throw error;
+  }
+}
+
 async function probe(node: HttpNodeConnectionPool): Promise<SourceState['kind']> {
   const request = { method: 'GET', target: '/v1/sys/seal-status', headers: {}, body: undefined };
   const result = await sendHttpRequest(node, { ...request, timeoutMs: sourceProbeTimeoutMs });
   if (result.kind !== 'response' || result.status !== 200) return 'unknown';
-  return /"sealed":\s*true/.test(result.body.toString()) ? 'sealed' : 'running';
+  const { sealed, initialized } = tryParseJsonObject(result.body.toString()) ?? {};
+  if (sealed !== true) return 'running';
+  // An uninitialized server also reports a seal, but is not the member that had this address.
+  return initialized === true ? 'sealed' : 'unknown';
 }
