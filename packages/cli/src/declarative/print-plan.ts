@@ -34,8 +34,9 @@ export function printPlan({ terminal, format }: CommandSession, plan: ReviewedPl
   for (const [index, row] of changes.entries()) {
     const step = steps[index];
     if (step === undefined) continue;
-    // If a field's value is hidden, only the derived policy shows what the service can read.
-    const derived = isVerbose || row.fields.some((field) => !('wanted' in field)) ? formatDerivedObjects(step) : '';
+    // Only the derived objects show the effect of a hidden value, or what the service copies from a changed PKI role.
+    const hasUnseenInput = row.fields.some((field) => !('wanted' in field)) || (step.outdated ?? []).length > 0;
+    const derived = isVerbose || hasUnseenInput ? formatDerivedObjects(step) : '';
     terminal.print(brief.has(step) ? `+ ${row.path}\n` : formatRow(row) + derived);
   }
   if (brief.size > 0)

@@ -314,6 +314,13 @@ describe('drift', () => {
     expect(await lockstep('drift', team)).toMatchObject({ code: 2, out: expect.stringContaining('shop.example.com') });
     expect(await succeed('apply', team)).toMatchObject({ out: expect.stringContaining('1 warning'), err: '' });
   });
+
+  test('shows the values that a service would copy from a PKI role that changed outside the file', async () => {
+    const file = withCertificate();
+    const { succeed } = await openNamespace(file);
+    await succeed('patch pki/roles/web organization=system:masters');
+    expect((await succeed('plan', { services: file.services })).out).toContain('system:masters');
+  });
 });
 
 describe('export and --prune', () => {
