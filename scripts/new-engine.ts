@@ -1,6 +1,7 @@
 // Scaffolding for a new secrets engine (templates in `new-engine/`) or auth method (`new-auth/`).
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isFrozen } from './frozen-releases.ts';
 import { repositoryRoot } from './source-tree.ts';
 
 export type ScaffoldKind = 'engine' | 'auth';
@@ -18,7 +19,7 @@ export function getScaffoldFolder(kind: ScaffoldKind, name: string): string {
 export function renderScaffoldFiles(kind: ScaffoldKind, name: string): ReadonlyMap<string, string> {
   const templates = join(import.meta.dirname, `new-${kind}`);
   const capital = name.charAt(0).toUpperCase() + name.slice(1);
-  const factVersion = readNewestFactVersion();
+  const factVersion = String(chooseFactVersion().version);
   const files = readdirSync(templates, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.txt'));
   return new Map(
     files.map((file) => {
@@ -32,11 +33,18 @@ export function renderScaffoldFiles(kind: ScaffoldKind, name: string): ReadonlyM
   );
 }
 
-function readNewestFactVersion(): string {
+/** Returns the fact version of a new engine, and the file that defines it. A released version cannot gain an engine. */
+export function chooseFactVersion(): {
+  readonly version: number;
+  readonly file: readonly [path: string, text: string];
+} {
   const path = 'packages/contract/src/fact-version.ts';
-  const version = /newestFactVersion = (\d+);/.exec(readFileSync(join(repositoryRoot, path), 'utf8'))?.[1];
-  if (version === undefined) throw new Error(`${path} does not define newestFactVersion`);
-  return version;
+  const text = readFileSync(join(repositoryRoot, path), 'utf8');
+  const pattern = /(?<=newestFactVersion = )\d+/;
+  const newest = Number(pattern.exec(text)?.[0]);
+  if (Number.isNaN(newest)) throw new Error(`${path} does not define newestFactVersion`);
+  const version = isFrozen(newest) ? newest + 1 : newest;
+  return { version, file: [path, text.replace(pattern, String(version))] };
 }
 
 /** A file edit that registers a new engine. `text` is inserted in front of the existing string `before`. */

@@ -2,7 +2,13 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { getScaffoldFolder, isNameInUse, listRegistrationEdits, renderScaffoldFiles } from './new-engine.ts';
+import {
+  chooseFactVersion,
+  getScaffoldFolder,
+  isNameInUse,
+  listRegistrationEdits,
+  renderScaffoldFiles,
+} from './new-engine.ts';
 import { repositoryRoot } from './source-tree.ts';
 
 const usage = 'usage: npm run generate -- engine|auth NAME      (one word in lower case, as in `secrets enable NAME`)';
@@ -22,7 +28,7 @@ function main([kind, name = '', ...others]: readonly string[]): number {
     if (!content.includes(before)) throw new Error(`${path} has no line ${before.trim()}; update new-engine.ts`);
     return [path, content.replace(before, () => text + before)] as const;
   });
-  const files = new Map([...renderScaffoldFiles(kind, name), ...edited]);
+  const files = new Map([...renderScaffoldFiles(kind, name), ...edited, chooseFactVersion().file]);
   for (const [path, text] of files) {
     mkdirSync(dirname(join(repositoryRoot, path)), { recursive: true });
     writeFileSync(join(repositoryRoot, path), text);

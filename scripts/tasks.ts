@@ -35,5 +35,9 @@ export const generatorTasks: Tasks = {
     file: 'test/integration/recordings/main.ts',
     summary: 'Record a log and a snapshot for later versions to replay',
   },
+  freeze: {
+    file: 'test/integration/releases/main.ts',
+    summary: 'Store the format and the HTTP API of this version, which later builds must keep',
+  },
   screenshots: { file: 'test/console/screenshots.ts', summary: 'Update the console screenshots in docs/images' },
 };

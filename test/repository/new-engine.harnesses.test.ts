@@ -4,6 +4,7 @@ import { cpSync, globSync, mkdtempSync, readFileSync, rmSync, symlinkSync, write
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { readFrozenReleases } from '../../scripts/frozen-releases.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import type * as probeFixtures from '../compatibility/route-probes/fixtures.ts';
 import type * as fuzzRoutes from '../faults/fuzz/routes.ts';
@@ -43,10 +44,12 @@ function run(...args: readonly string[]): void {
   expect(status, stdout + stderr).toBe(0);
 }
 
-/** Reads the copy's files, without the generated ones and the packages' `exports`. */
+/** Reads the copy's files, without the generated ones, the fact version and the packages' `exports`. */
 function readSources(): ReadonlyMap<string, string> {
   const exclude = (path: string): boolean =>
-    /(^|\/)(node_modules|dist|testdata|lockstep\.lock\.json|reference\/api(\.md)?|SECURITY\.md)$/.test(path);
+    /(^|\/)(node_modules|dist|testdata|lockstep\.lock\.json|reference\/api(\.md)?|SECURITY\.md|contract\/src\/fact-version\.ts)$/.test(
+      path,
+    );
   const paths = globSync('**/*.{ts,tsx,mjs,json,yaml,proto,md}', { cwd: copy, exclude }).filter(
     (path) => !exclude(path),
   );
@@ -101,6 +104,12 @@ it.each([
 ])('refuses to generate %s %s, because the name is in use', (kind, name) => {
   const { status, stderr } = spawnSync(process.execPath, ['scripts/new.ts', kind, name], { cwd: copy });
   expect([status, String(stderr)]).toEqual([1, expect.stringContaining('is in use')]);
+});
+
+it('adds both to the first fact version that is not released', () => {
+  const version = Math.max(...readFrozenReleases().map(({ factVersion }) => factVersion)) + 1;
+  for (const folder of ['engine-greeting/src', 'auth/src/badge'])
+    expect(readFileSync(join(copy, 'packages', folder, 'engine.ts'), 'utf8')).toContain(`since: ${version},`);
 });
 
 it('refuses a name of two words', () => {

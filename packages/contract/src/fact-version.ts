@@ -5,10 +5,10 @@ import { LockstepError } from './errors.ts';
  * it only after every member runs this build and an operator runs `lockstep upgrade finish`.
  * See docs/design/change-a-format.md for when to raise it.
  */
-export const newestFactVersion = 11;
+export const newestFactVersion = 12;
 
 /** The oldest fact version that this build reads. A node refuses a data directory, a state or a saved snapshot below it. */
-export const oldestFactVersion = 11;
+export const oldestFactVersion = 12;
 
 /**
  * Throws `failed-precondition` if the cluster has not yet been upgraded to support `feature`. `since` is the fact

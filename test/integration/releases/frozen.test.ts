@@ -1,0 +1,77 @@
+// recordings/recorded.test.ts replays each release's log, and the proto lock file keeps the gRPC API.
+import { X509Certificate } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { oldestFactVersion } from '@lockstep/contract/fact-version';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { type FrozenRelease, readFrozenReleases } from '../../../scripts/frozen-releases.ts';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import { listSavedSnapshots, readRecording, recordingsFolder } from '../../support/recording.fixture.ts';
+import { describeBuild, findIncompatibleOperations, hashRecording } from './describe-build.fixture.ts';
+
+const releases = readFrozenReleases();
+let build: FrozenRelease;
+beforeAll(async () => {
+  build = await describeBuild();
+});
+
+it('has frozen this version (npm run generate -- freeze)', () => {
+  expect(releases.map(({ version }) => version)).toContain(build.version);
+});
+
+it('changes a stored message only in a new fact version (docs/design/change-a-format.md)', () => {
+  const changed = releases.filter(
+    (one) => one.factVersion === build.factVersion && one.schemaHash !== build.schemaHash,
+  );
+  expect(changed.map(({ version }) => version)).toEqual([]);
+});
+
+describe.each(releases)('release $version', ({ factVersion, recordingHash, operations }) => {
+  it('has a supported fact version, and its original recording', () => {
+    expect(oldestFactVersion).toBeLessThanOrEqual(factVersion);
+    expect(hashRecording(factVersion)).toBe(recordingHash);
+  });
+
+  it('has no operation or request field that this build lacks', () => {
+    expect(findIncompatibleOperations(operations, build.operations)).toEqual([]);
+  });
+
+  it('has a snapshot whose token, secret and CA work in a new cluster', async () => {
+    const folder = join(recordingsFolder, `v${factVersion}`);
+    const { staticKey, rootToken, answers } = readRecording(folder);
+    const findRecorded = (path: string) => answers.find(({ asked }) => asked.path === path)?.data;
+    await using cluster = await TestCluster.create({ isInProcess: true });
+    writeFileSync(join(cluster.directory, 'seal.key'), Buffer.from(staticKey, 'hex'));
+    await cluster.start();
+    const node = cluster.first;
+    const response = await fetch(`${node.http}/v1/sys/storage/raft/snapshot-force`, {
+      method: 'POST',
+      headers: { 'X-Vault-Token': node.rootToken },
+      body: readFileSync(join(folder, ...listSavedSnapshots(folder))),
+    });
+    expect(response.ok, await response.text()).toBe(true);
+    node.rootToken = rootToken;
+    await node.waitUntilServing();
+    expect(await node.data('GET', 'secret/data/moved')).toHaveProperty(
+      'data',
+      findRecorded('secret/data/moved')?.['data'],
+    );
+    // The recorded CA expires, but its key can still sign a new root certificate.
+    const { key_id: key, certificate: recorded } = Object(findRecorded('pki/issuer/default'));
+    const { certificate } = await node.data('POST', 'pki/root/generate/existing', {
+      key_ref: key,
+      common_name: 'Next',
+    });
+    expect(new X509Certificate(String(certificate)).verify(new X509Certificate(recorded).publicKey)).toBe(true);
+  });
+});
+
+it.each([
+  [{ 'post a': 'x:string y:integer! z:string', 'get b': '' }, []],
+  [{ 'post a': 'x:string y:integer' }, []],
+  [{}, ['post a was removed']],
+  [{ 'post a': 'x:boolean y:integer!' }, ['post a had x:string']],
+  [{ 'post a': 'x:string y:integer! z:string!' }, ['post a requires z:string!']],
+])('finds the incompatible changes in %j', (current, expected) => {
+  expect(findIncompatibleOperations({ 'post a': 'x:string y:integer!' }, current)).toEqual(expected);
+});
