@@ -1,7 +1,9 @@
-import { NamespaceId } from '@lockstep/contract/ids';
+import { NamespaceId, TimeMs } from '@lockstep/contract/ids';
+import { findMountByPath } from '@lockstep/engine-system/mount-table';
+import { createRequesterCall } from '@lockstep/server/request/nested-requests';
 import { cacheEvictionIntervalMs } from '@lockstep/server/limits';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
-import { expect, onTestFinished, test } from 'vitest';
+import { assert, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 
 test('a node evicts the cached values and ACLs that it no longer uses, and keeps the others', async () => {
@@ -28,4 +30,42 @@ test('a node evicts the cached values and ACLs that it no longer uses, and keeps
   expect(readValue('idle')).toEqual(idleValue);
   expect.soft(readValue('idle')).not.toBe(idleValue);
   expect.soft(compile('deleted')).not.toBe(idleAcl);
+});
+
+test('an idle issuer keeps its CRL, which can have a million entries', async () => {
+  const node = await startTestNode();
+  onTestFinished(() => node.close());
+  await node.data('POST', 'sys/mounts/pki', { type: 'pki' });
+  await node.data('POST', 'pki/root/generate/internal', { common_name: 'root', key_type: 'ec' });
+  await node.data('POST', 'pki/config/crl', { auto_rebuild: true, expiry: '87600h' });
+  const before = await node.data('GET', 'pki/cert/crl');
+  for (let round = 0; round < 2; round++) {
+    node.advance(cacheEvictionIntervalMs);
+    await node.data('GET', 'auth/token/lookup-self');
+  }
+  // Each ECDSA signature differs.
+  expect(await node.data('GET', 'pki/cert/crl')).toEqual(before);
+});
+
+test('a node closes the resources of a disabled mount, and keeps the others', async () => {
+  const node = await startTestNode();
+  onTestFinished(() => node.close());
+  const job = { now: TimeMs(0), signal: new AbortController().signal };
+  const closed: string[] = [];
+  for (const name of ['kept', 'disabled']) {
+    await node.data('POST', `sys/mounts/${name}`, { type: 'database' });
+    const mount = findMountByPath(node.runtime.state(rootNamespaceMounts.system), name);
+    assert(mount !== undefined);
+    createRequesterCall(node.runtime, { job }, mount.view).keep('test', () => ({
+      close: async () => void closed.push(name),
+    }));
+  }
+  await node.data('DELETE', 'sys/mounts/disabled');
+  await expect
+    .poll(async () => {
+      node.advance(cacheEvictionIntervalMs);
+      await node.data('GET', 'auth/token/lookup-self');
+      return closed;
+    })
+    .toEqual(['disabled']);
 });

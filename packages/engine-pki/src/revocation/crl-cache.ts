@@ -1,6 +1,4 @@
 import type { Call } from '@lockstep/contract/engine';
-import { assert } from '@lockstep/contract/errors';
-import { memoizeParser } from '@lockstep/contract/state';
 import { toSequence } from '@lockstep/x509/ca-time';
 import { encodePem } from '@lockstep/x509/pem';
 import type { CrlScope } from '../external-keys/records.ts';
@@ -14,21 +12,19 @@ export interface CrlCache {
   /** Latest signed CRL for each scope: complete, delta and each shard. */
   readonly last: Map<CrlScope, { readonly version: string; readonly crl: Promise<Crl> }>;
 }
-const createCache = (): CrlCache => ({ sources: new CrlSources(), last: new Map() });
-const getCache = memoizeParser(() => ({ kept: createCache(), resetMs: 0 }));
 
+/** The cache outlasts idle periods, because loading it again can take a million reads. */
 export function getCrlCache(call: Call, { id }: ResolvedIssuer): CrlCache {
-  const bytes = call.state.get(issuerStorageKey(id));
-  assert(bytes !== undefined, 'a resolved issuer must exist');
-  const cached = getCache(bytes);
-  const resetMs = toSequence(call);
+  const caches = call.keep('crls', () => new Map<string, CrlCache & { readonly stamp: string }>());
   // A snapshot restore or recovery rolls back the state and reuses revocation sequence numbers, so it invalidates the
   // cache. So does a rewind, which changes revocation dates and makes expired certificates valid.
-  if (cached.resetMs !== resetMs) {
-    cached.kept = createCache();
-    cached.resetMs = resetMs;
-  }
-  return cached.kept;
+  const getStamp = (issuer: string): string => `${call.state.version(issuerStorageKey(issuer))} ${toSequence(call)}`;
+  const cached = caches.get(id);
+  if (cached?.stamp === getStamp(id)) return cached;
+  for (const [other, { stamp }] of caches) if (stamp !== getStamp(other)) caches.delete(other);
+  const created = { sources: new CrlSources(), last: new Map(), stamp: getStamp(id) };
+  caches.set(id, created);
+  return created;
 }
 
 /** A signed CRL. Its PEM form is built on first use and cached, because encoding a large CRL is slow. */

@@ -1,5 +1,9 @@
 import type { Call, CachedMountResource } from '@lockstep/contract/engine';
 import type { MountId } from '@lockstep/contract/ids';
+import { findMountById } from '@lockstep/engine-system/mount-table';
+import { getSiblingMounts } from '@lockstep/storage/mounts';
+import type { StateReader } from './runtime-interfaces.ts';
+import { getRoutingState } from './scope.ts';
 
 /** Per-mount cache of resources that engines reuse between calls, such as database connections and fetched keys. */
 export class MountResourceCache {
@@ -43,4 +47,11 @@ export class MountResourceCache {
       }
     }
   }
+}
+
+export function isMountRemoved(runtime: Pick<StateReader, 'state'>, mount: MountId): boolean {
+  const builtIn = getSiblingMounts(mount);
+  return (
+    !Object.values(builtIn).includes(mount) && findMountById(getRoutingState(runtime, builtIn), mount) === undefined
+  );
 }

@@ -25,7 +25,7 @@ import { AclCache } from './caller-acl.ts';
 import type { ApiResponse, ApiRequest } from './api-request.ts';
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
 import { jobDeadlineMs, cacheEvictionIntervalMs, requestDeadlineMs } from '../limits.ts';
-import type { MountResourceCache } from './mount-resource-cache.ts';
+import { isMountRemoved, type MountResourceCache } from './mount-resource-cache.ts';
 import { RateLimiter } from './pipeline/2-limit/rate-limiter.ts';
 import type { WorkerPool } from '../offload/worker-pool.ts';
 import { OutboundAccess } from './outbound/outbound-access.ts';
@@ -70,7 +70,7 @@ export interface RuntimeOptions {
   /** Receives the uses of this thread. A worker's queue outlives its runtimes. By default, the runtime has its own. */
   readonly useQueue?: UseQueue;
   readonly offload: Pick<WorkerPool, 'run' | 'runSlow'>;
-  readonly resources: Pick<MountResourceCache, 'forMount' | 'countOpenCircuitBreakers'>;
+  readonly resources: Pick<MountResourceCache, 'forMount' | 'countOpenCircuitBreakers' | 'close'>;
   readonly sealController: KeyringSource;
   readonly environment: NodeEnvironment;
   /** Source of random bytes for handlers. */
@@ -213,6 +213,8 @@ export class Runtime implements Authorizer, EngineRunner {
       this.#nextEvictionMs = read.timeMs + cacheEvictionIntervalMs;
       this.acls.evictIdle();
       this.#options.state.evictIdlePlaintext();
+      // A sealed node cannot read the mount tables. The next eviction tries again.
+      this.#options.resources.close((mount) => isMountRemoved(this, mount)).catch(() => undefined);
     }
     const steppedMs = this.#steppedRead?.timeMs ?? 0;
     if (read.timeMs >= steppedMs) this.#isStepDelayed = read.stepMs > 0;

@@ -76,7 +76,7 @@ export function createWorkerRuntime({
       listRecent: requireMainThread,
     },
     serviceDenials: { record: (denial) => main.channel.notify('reportServiceDenial', denial), read: requireMainThread },
-    resources: { forMount: () => requireMainThread, countOpenCircuitBreakers: () => 0 },
+    resources: { forMount: () => requireMainThread, countOpenCircuitBreakers: () => 0, close: () => Promise.resolve() },
     environment,
     random: createPooledRandom(),
     clusterId,
