@@ -1,5 +1,6 @@
 // The server's side of a rollout. The tests send the requests of the agents.
 import type { RolloutAssignment, RolloutRequest, RolloutStatus } from '@lockstep/contract/rollout-reports';
+import { withProofFile } from '@lockstep/server/features/seals/break-glass';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
@@ -20,6 +21,11 @@ beforeAll(async () => {
   team = await createTeam(root, 'shop', manageServices + rule('secret/data/shop/*', 'read'));
 });
 afterAll(() => node.close());
+
+/** Retries until the mount's previous move has finished. */
+async function remount(from: string, to: string): Promise<void> {
+  await expect.poll(() => root.status('POST', 'sys/remount', { from, to })).toBe(200);
+}
 
 const describeAssignment = ({ is_trial: isTrial, secrets }: RolloutAssignment): string =>
   `${isTrial ? 'try' : 'run'} ${secrets.map(({ version }) => version).join()}`;
@@ -286,11 +292,42 @@ test('a containment lists the last confirmed version of a host at once, also aft
   expect.soft(await isOpen()).toBe(true);
   await declare({ env: {} });
   expect.soft(await isOpen()).toBe(true);
-  await root.write('sys/remount', { from: 'secret', to: 'moved' });
+  await remount('secret', 'moved');
   expect.soft(await isOpen()).toBe(true);
-  await expect.poll(() => root.status('POST', 'sys/remount', { from: 'moved', to: 'secret' })).toBe(200);
+  await remount('moved', 'secret');
   await report(a.session, [{ name, version: 2, retained: [] }]);
   expect(await isOpen()).toBe(false);
+});
+
+test.each(['secret', 'mount'])('a containment lists a version that a host read before its %s moved', async (kind) => {
+  const { name, path, secret, listLatest, a } = await startService();
+  const operator = new Client({ node });
+  await report(a.session, [{ name, ready: false, error: 'the agent has stopped', retained: await listLatest() }]);
+  await team.call('DELETE', path);
+  if (kind === 'secret') await root.write(`secret/move/${secret}`, { to: 'shop/moved' });
+  else await remount('secret', 'moved');
+  const moved = kind === 'secret' ? 'secret/data/shop/moved' : `moved/data/${secret}`;
+  await root.write(`sys/policies/acl/${name}`, { policy: rule(moved, 'read') });
+  const leaked = await root.createToken({ policies: [name] });
+  await leaked.read('data', moved);
+  const { id } = (await operator.contain(leaked.token)).containment;
+  await root.write(moved, { data: { key: 'two' } });
+  expect.soft((await operator.readStatus(id)).is_resolved).toBe(false);
+  await report(a.session, []);
+  expect.soft((await operator.readStatus(id)).is_resolved).toBe(true);
+  if (kind === 'mount') await remount('moved', 'secret');
+});
+
+test('a dismissal covers a full report only if its host is ready after the replacement', async () => {
+  const { name, put, isOpen, dismiss, a } = await exposeSecret();
+  const send = (ready: boolean) => report(a.session, [{ name, ready, retained: ['*'] }]);
+  await put('two');
+  await send(true);
+  expect(await isOpen()).toBe(true);
+  await dismiss();
+  expect(await isOpen()).toBe(false);
+  await send(false);
+  expect(await isOpen()).toBe(true);
 });
 
 test('a stopped host with a later version does not reopen a dismissed item once that version is gone', async () => {
@@ -453,4 +490,21 @@ test('a version whose number is reused after a restore is a new revision', async
   await operator.ask('sys/storage/raft/snapshot', bytes);
   await put('two');
   expect([await a.ask(), await a.ask(), await b.ask()]).toEqual(['run 1', 'try 2', 'run 1']);
+});
+
+test('after a rewind, a host with a replacement does not reopen a containment', async () => {
+  node.advance(10 * 60_000);
+  await root.write('secret/data/shop/misdated', { data: { key: 'one' } });
+  node.clockErrorMs = -10 * 60_000;
+  await withProofFile(node.config.dataDirectory, (key) => root.write('sys/time/rewind', { key }));
+  const { name, secret, put, listLatest, a, d } = await exposeSecret();
+  // The status can also list other services' secrets, as possibly exposed.
+  const isOpen = async () =>
+    listPaths((await new Client({ node }).readStatus(d.name)).replace).some((path) => path.includes(secret));
+  await report(a.session, [{ name, retained: await listLatest() }]);
+  await put('two');
+  expect(await isOpen()).toBe(true);
+  await report(a.session, [{ name, retained: await listLatest() }]);
+  await put('three');
+  expect(await isOpen()).toBe(false);
 });

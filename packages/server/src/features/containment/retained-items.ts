@@ -29,21 +29,14 @@ export async function findRetainedItems(
   nowMs: number,
 ): Promise<ReadonlyMap<ContainmentItem, ReadonlySet<string>>> {
   const secrets = items.filter(({ kind, mount }) => kind === 'secret' && findItemMount(runtime, mount)?.engine === kv);
-  // A host reports the path at which it has read the secret, even after a move of the secret or its mount.
-  const listPaths = (item: ContainmentItem) => {
-    const { mount, name } = item;
-    const moved = kv.inventory?.secrets?.followMoves(getScanState(runtime, MountId(mount)), name) ?? name;
-    const current = findItemMount(runtime, mount)?.path;
-    return [...new Set([item.mountPath + name, `${current}${name}`, `${current}${moved}`])].map((path) => ({
-      item,
-      path,
-    }));
-  };
   const retained = new Map<ContainmentItem, Set<string>>();
   for (const [id, own] of Map.groupBy(secrets, ({ namespace }) => namespace)) {
     const scope = findScope(runtime, NamespaceId(id));
     if (scope === undefined) continue;
-    const byPath = Map.groupBy(own.flatMap(listPaths), ({ path }) => path);
+    const pairs = await mapYielding(own, async (item) =>
+      (await listPaths(runtime, item)).map((path) => ({ item, path })),
+    );
+    const byPath = Map.groupBy(pairs.flat(), ({ path }) => path);
     const found = await runtime.features.listRetainedSecrets(scope, nowMs, new Set(byPath.keys()));
     await mapYielding(found, ({ secret, hosts, isDismissible = false }) => {
       for (const { item } of byPath.get(secret.path) ?? []) {
@@ -57,8 +50,24 @@ export async function findRetainedItems(
   return retained;
 }
 
+/** A host reports the path at which it has read the secret, even after a move. A source that still exists has its own item. */
+async function listPaths(
+  runtime: StateReader,
+  { mount, mountPath, name }: ContainmentItem,
+): Promise<readonly string[]> {
+  const [state, catalog] = [getScanState(runtime, MountId(mount)), kv.inventory?.secrets];
+  const moved = catalog?.followMoves(state, name) ?? name;
+  const names = [name, moved];
+  for await (const source of catalog?.iterateSources(state, moved) ?? [])
+    if (catalog?.findSummary(state, source, 0) === undefined) names.push(source);
+  const current = findItemMount(runtime, mount)?.path;
+  return [...new Set([mountPath + name, ...names.map((one) => `${current}${one}`)])];
+}
+
+/** `blockedMs` is a log time. If a rewind leaves the order of the write and the block unknown, only the values decide. */
 function isExposed(runtime: StateReader, item: ContainmentItem, secret: RetainedVersion): boolean {
-  if (secret.writtenMs <= item.blockedMs) return true;
+  if (secret.writtenMs + runtime.time.offsetMs <= item.blockedMs) return true;
+  if (secret.writtenMs > item.blockedMs && item.dismissedMs > 0) return false;
   const state = getScanState(runtime, MountId(item.mount));
-  return item.dismissedMs === 0 && kv.inventory?.isReplaced?.(state, item.name, item.revision, secret.version) !== true;
+  return kv.inventory?.isReplaced?.(state, item.name, item.revision, secret.version) !== true;
 }

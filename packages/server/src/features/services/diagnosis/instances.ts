@@ -43,11 +43,18 @@ export async function listGroupHosts(context: ServiceContext): Promise<BoundedLi
 }
 
 /** Reads one host more than the limit. A scan keeps at most about twice that many. */
-async function readHosts({ runtime, call, scan }: ServiceContext, group: string): Promise<readonly EnrolledHost[]> {
+async function readHosts(
+  { runtime, call, scan, service }: ServiceContext,
+  group: string,
+): Promise<readonly EnrolledHost[]> {
   const known = scan?.hosts.get(group);
   if (known !== undefined) return known;
   const hosts: EnrolledHost[] = [];
-  for await (const host of scanGroupHosts(runtime, call, group)) if (hosts.push(host) > scannedHostsMax) break;
+  for await (const host of scanGroupHosts(runtime, call, group)) {
+    // All reports can take 100 MB, which each concurrent request would hold.
+    const services = host.services.filter(({ name }) => scan !== undefined || name === service.name);
+    if (hosts.push({ ...host, services }) > scannedHostsMax) break;
+  }
   if (scan !== undefined && [...scan.hosts.values()].flat().length > scannedHostsMax) scan.hosts.clear();
   scan?.hosts.set(group, hosts);
   return hosts;

@@ -5,6 +5,7 @@ import type { EnrolledHost, HostServiceReport } from '@lockstep/contract/service
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { RevisionSecret } from '../../../apply/services/facts.generated.ts';
 import { readConsumerNames, readRevisions, revisionsPrefix } from '../../../apply/services/records.ts';
+import { createMountFinder } from '../../../request/mount-finder.ts';
 import type { RetainedSecret } from '../../../request/runtime-features.ts';
 import { formatHost, scanGroupHosts, scanHostReports } from '../../hosts/read-hosts.ts';
 import { getScanState } from '../../inventory/credentials.ts';
@@ -51,23 +52,23 @@ async function listReportedSecrets(
     histories.set(path, history);
     return history;
   };
+  const followRemounts = await createRemountFollower(context, paths, getHistory);
   const found = new Map<string, RetainedSecret & { readonly hosts: Holder[] }>();
   for await (const [stored, { services }] of scanHostReports(runtime, scope)) {
     let host: EnrolledHost | undefined;
     await mapYielding(services, (report) => {
       const consumer = consumers.get(report.name);
       const declared = consumer?.groups.includes(stored.group) === true ? consumer.paths : [];
-      const reported = listReportedVersions(report, declared).filter(({ path }) => paths.has(path));
-      // An agent that is still fetching can receive a secret, and crash before its next report.
-      const possible = (isComplete(report, consumer) ? [] : declared)
-        .filter((path) => !reported.some((one) => one.path === path))
-        .flatMap((path) => findFirstVersionSince(getHistory(path), stored.contactMs) ?? []);
-      for (const held of [...reported, ...possible]) {
+      const findAtContact = (path: string) => findFirstVersionSince(getHistory(path), stored.contactMs);
+      const { confirmed, unconfirmed } = listHeldVersions(report, declared, consumer?.version, findAtContact);
+      const reported = confirmed.filter(({ path }) => paths.has(path));
+      const moved = confirmed.flatMap(followRemounts);
+      for (const [at, held] of [...reported, ...unconfirmed, ...moved].entries()) {
         const secret = findEarlierVersion(getHistory(held.path), held);
         if (secret === undefined) continue;
         host ??= formatHost(runtime, scope, stored, nowMs);
         if (!mayRunServices(host)) return;
-        const isDismissible = possible.includes(held) || !declared.includes(held.path);
+        const isDismissible = at >= reported.length || !declared.includes(held.path);
         const key = [report.name, isDismissible, formatRetainedVersion(secret)].join();
         if (!found.has(key)) found.set(key, { service: report.name, secret, isDismissible, hosts: [] });
         found.get(key)?.hosts.push(toHolder(host));
@@ -104,17 +105,44 @@ async function readConsumers(
   return new Map(consumers);
 }
 
-function listReportedVersions(
-  { retained = [] }: HostServiceReport,
-  declared: readonly string[],
-): readonly RetainedVersion[] {
-  if (retained.includes(unknownVersions)) return declared.map((path) => ({ path, version: 0, writtenMs: 0 }));
-  return retained.map(parseRetainedVersion);
+/** Returns a function that gives a version those of `paths` to which its mount may have moved. No record has a mount's earlier paths. */
+async function createRemountFollower(
+  { runtime, scope }: RolloutContext,
+  paths: ReadonlySet<string>,
+  getHistory: (path: string) => SecretHistory,
+): Promise<(held: RetainedVersion) => readonly RetainedVersion[]> {
+  const { findMount } = createMountFinder(runtime, scope);
+  const named = await mapYielding(paths, (path) => ({ path, name: path.slice(findMount(path)?.path.length) }));
+  const byName = Map.groupBy(named, ({ name }) => name);
+  return (held) => {
+    const { path } = held;
+    const found: string[] = [];
+    for (let at = path.indexOf('/'); at >= 0; at = path.indexOf('/', at + 1))
+      for (const one of byName.get(path.slice(at + 1)) ?? []) found.push(one.path);
+    return found
+      .filter((one) => one !== path && (isStored(getHistory(one), held) || findMount(path) === undefined))
+      .map((one) => ({ ...held, path: one }));
+  };
 }
 
-/** Reports whether the agent had no further secret to fetch. */
-function isComplete({ version, retained, ready, error }: HostServiceReport, consumer: Consumer | undefined): boolean {
-  return error === agentStoppedError || (retained !== undefined && ready && version === consumer?.version);
+/** @param findAtContact - Returns a secret's latest version at the time of the report. */
+function listHeldVersions(
+  { version, retained, ready, error }: HostServiceReport,
+  declared: readonly string[],
+  newestVersion: number | undefined,
+  findAtContact: (path: string) => RetainedVersion | undefined,
+): Record<'confirmed' | 'unconfirmed', readonly RetainedVersion[]> {
+  if (retained?.includes(unknownVersions) === true) {
+    const unknown = declared.map((path) => ({ path, version: 0, writtenMs: 0 }));
+    // A working host cannot shorten its report, so a dismissal must be able to cover it.
+    const confirmed = unknown.map((one) => (ready && error === '' && findAtContact(one.path)) || one);
+    return { confirmed, unconfirmed: unknown };
+  }
+  const confirmed = retained?.map(parseRetainedVersion) ?? [];
+  // An agent that is still fetching can receive a secret, and crash before its next report.
+  const isComplete = error === agentStoppedError || (retained !== undefined && ready && version === newestVersion);
+  const missing = isComplete ? [] : declared.filter((path) => !confirmed.some((one) => one.path === path));
+  return { confirmed, unconfirmed: missing.flatMap((path) => findAtContact(path) ?? []) };
 }
 
 /** Returns the oldest version that a read since `timeMs` can have returned. One that is no longer stored has version and time 0. */
@@ -125,10 +153,13 @@ function findFirstVersionSince({ latest, versions }: SecretHistory, timeMs: numb
 }
 
 /** Returns undefined for the latest version. One that is no longer stored gets the number 0, because its own may be reused. */
-function findEarlierVersion({ latest, versions }: SecretHistory, held: RetainedVersion): RetainedVersion | undefined {
-  const isStored = versions.some(({ version, writtenMs }) => version === held.version && writtenMs === held.writtenMs);
-  if (!isStored) return { ...held, version: 0 };
-  return held.version === latest?.version ? undefined : held;
+function findEarlierVersion(history: SecretHistory, held: RetainedVersion): RetainedVersion | undefined {
+  if (!isStored(history, held)) return { ...held, version: 0 };
+  return held.version === history.latest?.version ? undefined : held;
+}
+
+function isStored({ versions }: SecretHistory, held: RetainedVersion): boolean {
+  return versions.some(({ version, writtenMs }) => version === held.version && writtenMs === held.writtenMs);
 }
 
 type Holder = RetainedSecret['hosts'][number];
