@@ -1,7 +1,13 @@
-import type { FeatureContext } from '../feature.ts';
+import type { Consensus } from '@lockstep/core/port';
+import type { Runtime } from '../../request/runtime.ts';
 import { reconnectionMs } from './limits.ts';
 
-type Node = Pick<FeatureContext, 'runtime' | 'consensus' | 'canReadState' | 'wallMs'>;
+interface Node {
+  readonly runtime: Pick<Runtime, 'restoredMs' | 'time'>;
+  readonly consensus: Pick<Consensus, 'status'>;
+  readonly canReadState: () => boolean;
+  readonly wallMs: () => number;
+}
 
 /** Records when this node last could not serve, because hosts that are silent just after that may still run. */
 export class OutageMonitor {
