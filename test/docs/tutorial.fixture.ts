@@ -18,7 +18,7 @@ export async function runTutorial(installation: string): Promise<void> {
   const env = { PATH: `${installation}/bin:/usr/bin:/bin`, HOME: home.path };
   const options = { cwd: home.path, env, timeout: 170_000 };
   const { stdout, stderr } = await promisify(execFile)('bash', ['--norc', '-c', script], options);
-  const progress = /^(lockstep dev: (starting|node-\d is the leader|all nodes|stopping)|created ).*\n/gm;
+  const progress = /^(lockstep dev: (starting|node-\d is the leader|all nodes|stopping)|Applied: ).*\n/gm;
   expect(stderr.replaceAll(progress, '')).toBe('');
   const [, documented = ''] = /^```text\n(.*?)^```$/ms.exec(page) ?? expect.unreachable();
   expect(stdout).toMatch(new RegExp(documented.replace('…', '.+')));
