@@ -3,11 +3,13 @@ import { getLocalApiServerUrl, readPodFile } from '@lockstep/net/kubernetes-pod'
 import { LockstepError } from '@lockstep/contract/errors';
 import { getMemberRegion } from '@lockstep/core/regions/regions';
 import { readClusterCa } from '@lockstep/engine-system/cluster-state';
+import { clusterCaStorageKey } from '@lockstep/engine-system/keys';
 import { sendRequest } from '@lockstep/net/http-client';
 import { encodePem, parsePemBlocks } from '@lockstep/x509/pem';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { caConfigMapWriteIntervalMs, caConfigMapWriteRetryMs, caConfigMapWriteTimeoutMs } from '../limits.ts';
-import type { CaConfigMap } from './config/config.ts';
+import { NodeIdentityStore } from './bootstrap/node-identity.ts';
+import type { CaConfigMap, NodeConfig } from './config/config.ts';
 import { getHealthCondition, type NodeContext } from './node-context.ts';
 import { createBootstrapCaReader } from './open-members.ts';
 
@@ -84,9 +86,21 @@ async function publishCa(node: NodeContext, { name, caFile }: CaConfigMap, signa
  * one node's disk cannot change which CA clients trust.
  */
 function getClusterCaCertificate({ runtime, config }: NodeContext): Uint8Array {
-  const ca = readClusterCa(runtime.state(clusterMounts.system)) ?? createBootstrapCaReader(config)();
+  const state = runtime.state(clusterMounts.system);
+  const ca = readClusterCa(state) ?? createBootstrapCaReader(config)();
   if (ca === undefined) throw new LockstepError('failed-precondition', 'the cluster has no CA; set ca_file');
+  // A restored state has the snapshot's CA until the leader writes this cluster's back.
+  if (state.version(clusterCaStorageKey) <= runtime.rollback.version && !isInstalled(config, ca.certificate))
+    throw new LockstepError(
+      'failed-precondition',
+      'the state has the CA of a restored snapshot; if this remains, set ca_file, or run lockstep cluster adopt-ca',
+    );
   return ca.certificate;
+}
+
+function isInstalled({ advertisedHosts, dataDirectory }: NodeConfig, certificate: Uint8Array): boolean {
+  const pem = advertisedHosts && new NodeIdentityStore(dataDirectory).readKeys().authorityPem;
+  return pem !== undefined && parsePemBlocks(pem, 'ca.pem').some(({ der }) => Buffer.compare(der, certificate) === 0);
 }
 
 /** Reads the certificates of a PEM file as DER. Other blocks, such as a private key, are left out. */
