@@ -125,12 +125,14 @@ export interface ManagedLogin {
 }
 
 export interface SecretCatalog {
-  /** Lists the retained versions of a secret, oldest first. `deletionMs` is 0 without a past or scheduled deletion. */
+  /** Lists the retained versions of a secret, oldest first. */
   readonly listVersions: (
     state: ReadableState,
     name: string,
     nowMs: number,
-  ) => readonly (Omit<SecretSummary, 'author'> & { readonly deletionMs: number })[];
+  ) => readonly Omit<SecretSummary, 'author'>[];
+  /** Reports whether a version is known to have been deleted or destroyed before the latest was written. */
+  readonly isDeletedBeforeLatest: (state: ReadableState, name: string, version: number) => boolean;
   /** Returns the current name of a secret that may have moved. */
   readonly followMoves: (state: ReadableState, name: string) => string;
   readonly findSummary: (state: ReadableState, name: string, nowMs: number) => SecretSummary | undefined;

@@ -1,7 +1,7 @@
 // Describes the secrets of a KV mount of either version to the server's reports, without their data.
 import { listPage } from '@lockstep/contract/list-page';
 import type { ReadableState } from '@lockstep/contract/state';
-import { metadataPrefix } from './keys.ts';
+import { metadataKey, metadataPrefix, secretVersionStorageKey } from './keys.ts';
 import { listReadBatchSize } from './limits.ts';
 import { isDeletedOrDestroyed, readMetadata } from './records.ts';
 import type { EngineInventory, RouteDeclaration, SecretCatalog, SecretSummary } from '@lockstep/contract/inventory';
@@ -22,6 +22,7 @@ export const inventory: EngineInventory = {
   secrets: {
     findSummary: findSecretSummary,
     listVersions,
+    isDeletedBeforeLatest,
     followMoves,
     iterateNames: iterateSecretNames,
     isRetained,
@@ -51,9 +52,20 @@ function listVersions(state: ReadableState, name: string, nowMs: number): Return
     createdMs,
     version: one.version,
     writtenMs: one.createdMs,
-    deletionMs: one.deletionMs,
     isReadable: !isDeletedOrDestroyed(one, nowMs),
   }));
+}
+
+function isDeletedBeforeLatest(state: ReadableState, name: string, version: number): boolean {
+  const versions = readMetadata(state, name)?.versions ?? [];
+  const [found, latest] = [versions.find((one) => one.version === version), versions.at(-1)];
+  if (found === undefined || latest === undefined) return false;
+  if (found.deletionMs > 0 && found.deletionMs < latest.createdMs) return true;
+  // A destruction has no time, but a later one would have changed the metadata.
+  return (
+    found.isDestroyed &&
+    state.version(metadataKey(name)) === state.version(secretVersionStorageKey(name, latest.version))
+  );
 }
 
 /** Yields pages of the secret names that start with `prefix`, in byte order. The event loop runs between pages. */

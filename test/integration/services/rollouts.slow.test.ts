@@ -368,6 +368,13 @@ test.each([
   expect(await c.restart()).toBe(`run ${version}`);
 });
 
+test('one host tries a write that directly follows the destruction of the running version', async () => {
+  const { secret, put, a, b } = await startService();
+  await root.write(`secret/destroy/${secret}`, { versions: [1] });
+  await put('bad');
+  expect([await a.ask(), await a.ask(), await b.ask()]).toEqual(['run 0', 'try 2', 'run 0']);
+});
+
 test('the first version of a missing secret needs no trial', async () => {
   const { a, b } = await startService({ env: { A: 'secret/shop/late' } });
   await root.write('secret/data/shop/late', { data: { key: 'one' } });

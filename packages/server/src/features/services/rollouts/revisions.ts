@@ -123,9 +123,10 @@ export function replaceWithdrawn(context: RolloutContext, good: Revision, newest
 function isDeletedBefore(context: RolloutContext, secret: RevisionSecret, latest: RevisionSecret): boolean {
   if (secret.version === 0 || latest.mount !== secret.mount) return false;
   if (latest.createdMs !== secret.createdMs) return true;
-  const { deletionMs = 0 } =
-    listVersions(context, secret.mount, secret.name).find(({ version }) => version === secret.version) ?? {};
-  return deletionMs > 0 && deletionMs < latest.writtenMs;
+  const state = context.runtime.state(MountId(secret.mount));
+  return (
+    latest.version > 0 && kv.inventory?.secrets?.isDeletedBeforeLatest(state, secret.name, secret.version) === true
+  );
 }
 
 /** The stored versions of a secret, oldest first. `latest` is undefined unless this cluster serves a KV mount at its path. */
