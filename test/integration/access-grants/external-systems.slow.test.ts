@@ -91,6 +91,19 @@ describe('a mount whose credentials have no links', () => {
     await expect(anonymous.ask('auth/old/login', { jwt: temporary })).rejects.toThrow(refusal);
   });
 
+  // Vault and OpenBao log in with each of these forms.
+  test("recognizes an access grant's JWT with white space, and in JSON serialization", async () => {
+    const { mia, grant } = await createTeam(root, 'spiffe/*');
+    await grant();
+    const [header, payload, signature] = (await mia.mintJwt('orders')).split('.');
+    for (const jwt of [
+      `${header}.\u205f${payload}.${signature}`,
+      JSON.stringify({ protected: header, payload, signature }),
+      `\u0085${JSON.stringify({ protected: header, 'pay load': payload, 'pay\ufeffload': 'a.b', signature })}`,
+    ])
+      await expect.soft(root.with({ token: '' }).ask('auth/old/login', { jwt })).rejects.toThrow(refusal);
+  });
+
   test("forwards a read of a CA's certificate without a token during an access grant", async () => {
     const { mia, grant } = await createTeam(root, 'old/*');
     await grant();

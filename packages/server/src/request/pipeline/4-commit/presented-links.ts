@@ -12,6 +12,9 @@ import type { StateReader } from '../../runtime-interfaces.ts';
 import { NetworkOrigin } from '../3-admit/request-caller.ts';
 import { listChainLinks } from './chain-links.ts';
 
+/** A signature and links need more characters. Skipping shorter texts bounds the parse errors that one request can cause. */
+const linkedJwtLengthMin = 128;
+
 /**
  * Returns the links of everything that a login presented: those of its grant, of each JWT among its fields, and of
  * the bearer token and client certificate if the handler read them. An auth method therefore cannot omit them.
@@ -55,9 +58,16 @@ function getPresented({ call: { from }, fields }: AdmittedRequest): {
   return { texts: [...values].filter((value) => typeof value === 'string'), certificate };
 }
 
+/**
+ * Accepts the same forms as go-jose, with which Vault and its plugins verify a JWT. It ignores Unicode white space, and also
+ * reads the JSON serialization (RFC 7515, section 7.2).
+ */
 function parseClaims(text: string): unknown {
-  const payload = Buffer.from(text.split('.', 2)[1] ?? '', 'base64url');
+  if (text.length < linkedJwtLengthMin) return undefined;
+  const jws = text.replaceAll(/\p{White_Space}+/gu, '');
   try {
+    const encoded: unknown = jws.startsWith('{') ? JSON.parse(jws).payload : jws.split('.', 2)[1];
+    const payload = Buffer.from(typeof encoded === 'string' ? encoded : '', 'base64url');
     return payload.includes(provenanceClaim) ? JSON.parse(payload.toString()) : undefined;
   } catch {
     return undefined;
