@@ -10,7 +10,10 @@ export interface FrozenRelease {
   readonly recordingHash: string;
   /** The same for the definitions of the stored protobuf messages. */
   readonly schemaHash: string;
-  /** The request fields of each HTTP operation, separated by spaces, such as `name:string! ttl:integer`. `!` marks a required field. */
+  /**
+   * The access and request fields of each HTTP operation, such as `(sudo)! name:string! type:string type=ec type?=ec`.
+   * `!` marks a requirement, `=` an allowed value, and `?=` a default.
+   */
   readonly operations: { readonly [operation: string]: string };
 }
 

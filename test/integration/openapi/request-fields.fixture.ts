@@ -73,7 +73,7 @@ interface BodyField {
   readonly schema: Schema;
 }
 
-function getObject(root: unknown, ...keys: readonly string[]): { readonly [name: string]: unknown } {
+export function getObject(root: unknown, ...keys: readonly string[]): { readonly [name: string]: unknown } {
   const found = keys.reduce((value, key) => (isObject(value) ? value[key] : undefined), root);
   return isObject(found) ? found : {};
 }

@@ -8,7 +8,7 @@ import { readProtoLock } from '../../../scripts/proto-lock.ts';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { listMountTypes } from '../../support/mount-types.fixture.ts';
 import { recordingsFolder } from '../../support/recording.fixture.ts';
-import { extractFieldSchemas } from '../openapi/request-fields.fixture.ts';
+import { extractFieldSchemas, getObject } from '../openapi/request-fields.fixture.ts';
 
 type Operations = FrozenRelease['operations'];
 
@@ -36,7 +36,7 @@ export function hashRecording(factVersion: number): string {
   );
 }
 
-/** Lists the changes after which a request that `released` accepts can fail. */
+/** Lists the changes after which a request that `released` accepts can fail, or have another effect. */
 export function findIncompatibleOperations(released: Operations, current: Operations): readonly string[] {
   return Object.entries(released).flatMap(([operation, fields]) => {
     const [before, after] = [fields.split(' ').filter(Boolean), current[operation]?.split(' ')];
@@ -56,15 +56,35 @@ async function listOperations(): Promise<Operations> {
   for (const type of listMountTypes('secret')) await node.data('POST', `sys/mounts/${type}`, { type });
   for (const type of listMountTypes('auth')) await node.data('POST', `sys/auth/${type}`, { type });
   const { body } = await node.call('GET', 'sys/internal/specs/openapi');
-  return Object.fromEntries(
-    [...extractFieldSchemas(body)].map(([operation, fields]) => [
-      operation,
-      Object.entries(fields)
-        .map(
-          ([name, { type, required }]) =>
-            `${name}:${typeof type === 'string' ? type : 'any'}${required === true ? '!' : ''}`,
-        )
-        .join(' '),
-    ]),
+  const paths = new Map(
+    Object.entries(getObject(body, 'paths')).map(([path, item]) => [path.replaceAll(/^\/|\/$/g, ''), item]),
   );
+  return Object.fromEntries(
+    [...extractFieldSchemas(body)].map(([operation, fields]) => {
+      const [method = '', path = ''] = operation.split(' ');
+      const terms = [...describeAccess(paths.get(path), method), ...Object.entries(fields).flatMap(describeField)];
+      return [operation, terms.join(' ')];
+    }),
+  );
+}
+
+function describeAccess(pathItem: unknown, method: string): readonly string[] {
+  const operation = getObject(pathItem, method);
+  return [
+    ...('x-vault-unauthenticated' in getObject(pathItem) ? [] : ['(token)!']),
+    ...('x-lockstep-sudo' in operation ? ['(sudo)!'] : []),
+    // A read shares its GET operation with the list of the same path.
+    ...(method === 'get' && !('x-vault-list' in operation) ? ['(read)'] : []),
+  ];
+}
+
+function describeField([name, schema]: readonly [string, unknown]): readonly string[] {
+  const { type, required, enum: allowed = [], default: initial, 'x-lockstep-default': creation } = getObject(schema);
+  const encode = (value: unknown): string => encodeURI(typeof value === 'string' ? value : JSON.stringify(value));
+  const fallback = getObject(creation)['value'] ?? initial;
+  return [
+    `${name}:${typeof type === 'string' ? type : 'any'}${required === true ? '!' : ''}`,
+    ...[allowed].flat().map((value) => `${name}=${encode(value)}`),
+    ...(fallback === undefined ? [] : [`${name}?=${encode(fallback)}`]),
+  ];
 }

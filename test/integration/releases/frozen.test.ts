@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { oldestFactVersion } from '@lockstep/contract/fact-version';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type FrozenRelease, readFrozenReleases } from '../../../scripts/frozen-releases.ts';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { listSavedSnapshots, readRecording, recordingsFolder } from '../../support/recording.fixture.ts';
@@ -26,6 +26,13 @@ it('changes a stored message only in a new fact version (docs/design/change-a-fo
   expect(changed.map(({ version }) => version)).toEqual([]);
 });
 
+it("describes an operation's access, and its fields' allowed and default values", () => {
+  expect(build.operations['get sys/audit']).toBe('(token)! (sudo)! (read)');
+  expect(build.operations['post auth/approle/login']).not.toContain('(token)!');
+  expect(build.operations['post auth/jwt/role/{name}']).toContain(' token_type=default');
+  expect(build.operations['post sys/services/{name}']).toContain(' dry_run?=false');
+});
+
 describe.each(releases)('release $version', ({ factVersion, recordingHash, operations }) => {
   it('has a supported fact version, and its original recording', () => {
     expect(oldestFactVersion).toBeLessThanOrEqual(factVersion);
@@ -36,9 +43,11 @@ describe.each(releases)('release $version', ({ factVersion, recordingHash, opera
     expect(findIncompatibleOperations(operations, build.operations)).toEqual([]);
   });
 
-  it('has a snapshot whose token, secret and CA work in a new cluster', async () => {
+  it('has a snapshot whose token, secret and CA work in a new cluster 20 years later', async () => {
     const folder = join(recordingsFolder, `v${factVersion}`);
-    const { staticKey, rootToken, answers } = readRecording(folder);
+    const { staticKey, rootToken, answers, endMs } = readRecording(folder);
+    vi.useFakeTimers({ toFake: ['Date'], now: endMs + 20 * 365 * 86_400_000, shouldAdvanceTime: true });
+    onTestFinished(() => void vi.useRealTimers());
     const findRecorded = (path: string) => answers.find(({ asked }) => asked.path === path)?.data;
     await using cluster = await TestCluster.create({ isInProcess: true });
     writeFileSync(join(cluster.directory, 'seal.key'), Buffer.from(staticKey, 'hex'));
@@ -52,6 +61,8 @@ describe.each(releases)('release $version', ({ factVersion, recordingHash, opera
     expect(response.ok, await response.text()).toBe(true);
     node.rootToken = rootToken;
     await node.waitUntilServing();
+    // The mount's `delete_version_after` has passed.
+    await node.data('POST', 'secret/undelete/moved', { versions: [5] });
     expect(await node.data('GET', 'secret/data/moved')).toHaveProperty(
       'data',
       findRecorded('secret/data/moved')?.['data'],
