@@ -364,6 +364,8 @@ test('checks a service, and reports its denials', async () => {
     require: ['C'],
     allow_json: encode({ 'flat/a': ['read'] }),
   };
-  await call(`${service}/PutService`, { name: 'orders', owner: 'shop', runs_on_json: encode(job), ...added }, options);
+  const changed = { name: 'orders', owner: 'shop', runs_on_json: encode(job), ...added };
+  await expect(call(`${service}/PutService`, { ...changed, cas: 0 }, options)).rejects.toThrow('already exists');
+  await call(`${service}/PutService`, changed, options);
   expect(await call(`${service}/GetService`, { name: 'orders' }, options)).toMatchObject({ env, ...added });
 });
