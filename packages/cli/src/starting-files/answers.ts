@@ -42,9 +42,10 @@ const rules = {
     /^(?!(root|default)$)[a-z][a-z\d]{0,23}$/,
     'up to 24 lower-case letters and digits, start with a letter, and not be root or default',
   ],
+  // The entity of an enrolled host is `host-NAME`. As a member, that host would get the team's policy.
   user: [
-    /^[a-z]([a-z\d._-]{0,61}[a-z\d])?$/,
-    'up to 63 lower-case letters, digits and inner . _ -, and start with a letter',
+    /^(?!host-)[a-z]([a-z\d._-]{0,61}[a-z\d])?$/,
+    'up to 63 lower-case letters, digits and inner . _ -, and start with a letter, but not with host-',
   ],
 } as const;
 

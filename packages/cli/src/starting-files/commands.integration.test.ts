@@ -69,6 +69,7 @@ test.each([
   ['add-team billing --hosts=*', '--hosts "*" must be'],
   ['add-team billing --github=acme/billing', 'REPOSITORY@BRANCH'],
   ['add-user ../lee', 'must be'],
+  ['add-user host-web-1', 'not with host-'],
   ['add-user ann', 'ann-password already exists'],
 ])('refuses "%s", and changes no file', async (line, message) => {
   await configure(createWithTeam);
