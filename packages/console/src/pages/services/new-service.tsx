@@ -95,20 +95,7 @@ function ServiceForm(props: {
           />
           {listPlaceInputs(kind).map(renderInput)}
         </div>
-        <h2>Secrets</h2>
-        <small>
-          A field, such as <code>secret/shop/stripe#key</code>, becomes one variable. A whole secret or database role
-          gives one for each field, with the variable as an optional prefix.
-        </small>
-        <div class="side-by-side">
-          {rows.flatMap((row) => [
-            renderInput({ name: `path${row}`, label: `Path ${row + 1}` }),
-            renderInput({ name: `variable${row}`, label: `Variable ${row + 1}` }),
-          ])}
-        </div>
-        <button type="button" class="quiet" onClick={() => setRows([...rows, rows.length])}>
-          Add a path
-        </button>
+        <SecretRows rows={rows} renderInput={renderInput} onAdd={() => setRows([...rows, rows.length])} />
       </ActionForm>
       {problem === undefined ? (
         <ServiceYaml name={name || 'NAME'} definition={definition} />
@@ -162,4 +149,30 @@ function buildPlace(draft: Draft): ServicePlace {
   if (kind === 'kubernetes') return { kubernetes: account, ...pick('mount') };
   const job = { repository, ...pick('branch', 'tag', 'environment') };
   return { ...(kind === 'github' ? { github: job } : { gitlab: job }), ...pick('mount') };
+}
+
+function SecretRows(props: {
+  readonly rows: readonly number[];
+  readonly renderInput: (input: Input) => JSX.Element;
+  readonly onAdd: () => void;
+}): JSX.Element {
+  const { rows, renderInput, onAdd } = props;
+  return (
+    <>
+      <h2>Secrets</h2>
+      <small>
+        A field, such as <code>secret/shop/stripe#key</code>, becomes one variable. A whole secret or database role
+        gives one for each field, with the variable as an optional prefix.
+      </small>
+      <div class="side-by-side">
+        {rows.flatMap((row) => [
+          renderInput({ name: `path${row}`, label: `Path ${row + 1}` }),
+          renderInput({ name: `variable${row}`, label: `Variable ${row + 1}` }),
+        ])}
+      </div>
+      <button type="button" class="quiet" onClick={onAdd}>
+        Add a path
+      </button>
+    </>
+  );
 }
