@@ -107,11 +107,11 @@ async function readConsumers(
 
 /** Returns a function that gives a version those of `paths` to which its mount may have moved. No record has a mount's earlier paths. */
 async function createRemountFollower(
-  { runtime, scope }: RolloutContext,
+  context: RolloutContext,
   paths: ReadonlySet<string>,
   getHistory: (path: string) => SecretHistory,
 ): Promise<(held: RetainedVersion) => readonly RetainedVersion[]> {
-  const { findMount } = createMountFinder(runtime, scope);
+  const { findMount } = createMountFinder(context.runtime, context.scope);
   const named = await mapYielding(paths, (path) => ({ path, name: path.slice(findMount(path)?.path.length) }));
   const byName = Map.groupBy(named, ({ name }) => name);
   return (held) => {
@@ -119,8 +119,15 @@ async function createRemountFollower(
     const found: string[] = [];
     for (let at = path.indexOf('/'); at >= 0; at = path.indexOf('/', at + 1))
       for (const one of byName.get(path.slice(at + 1)) ?? []) found.push(one.path);
+    // Another mount may have taken the path, so a version that is stored in neither place can be from either.
+    const mayBeRemovedFrom = (one: string): boolean =>
+      held.writtenMs < (getHistory(one).versions[0]?.writtenMs ?? Infinity) &&
+      !isStored(readSecretHistory(context, path), held);
     return found
-      .filter((one) => one !== path && (isStored(getHistory(one), held) || findMount(path) === undefined))
+      .filter(
+        (one) =>
+          one !== path && (isStored(getHistory(one), held) || findMount(path) === undefined || mayBeRemovedFrom(one)),
+      )
       .map((one) => ({ ...held, path: one }));
   };
 }
