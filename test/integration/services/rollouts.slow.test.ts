@@ -318,6 +318,39 @@ test.each(['secret', 'mount'])('a containment lists a version that a host read b
   if (kind === 'mount') await remount('moved', 'secret');
 });
 
+test('a containment lists a removed version of a moved mount whose path is reused', async () => {
+  const { name, path, secret, listLatest, a } = await startService();
+  const operator = new Client({ node });
+  await report(a.session, [{ name, ready: false, error: 'the agent has stopped', retained: await listLatest() }]);
+  await team.call('DELETE', path);
+  await remount('secret', 'moved');
+  await expect.poll(() => root.status('POST', 'sys/mounts/secret', { type: 'kv-v2' })).toBe(204);
+  await root.write(`sys/policies/acl/${name}`, { policy: rule(`moved/data/${secret}`, 'read') });
+  const leaked = await root.createToken({ policies: [name] });
+  await leaked.read('data', `moved/data/${secret}`);
+  const { id } = (await operator.contain(leaked.token)).containment;
+  await root.write(`moved/metadata/${secret}`, { max_versions: 1 });
+  await root.write(`moved/data/${secret}`, { data: { key: 'two' } });
+  expect.soft((await operator.readStatus(id)).is_resolved).toBe(false);
+  await report(a.session, []);
+  expect.soft((await operator.readStatus(id)).is_resolved).toBe(true);
+  await root.call('DELETE', 'sys/mounts/secret');
+  await remount('moved', 'secret');
+});
+
+test('a host stays ready by repeating the ID of its stored report, and of no other', async () => {
+  const { name, a } = await startService();
+  const send = (body: object) => a.session.status('POST', 'sys/hosts/self', { agent_version: '1', ...body });
+  const listServices = () => root.read('data.hosts.0.services', `sys/hosts?name=${a.name}`);
+  await send({ id: 'one', services: [{ name, version: 1, ready: true }] });
+  node.advance(4 * 60_000);
+  expect(await send({ repeats: 'two' })).toBe(400);
+  expect(await send({ repeats: 'one', services: [{ name }] })).toBe(400);
+  expect(await listServices()).toMatchObject([{ name, ready: false }]);
+  expect(await send({ repeats: 'one' })).toBe(204);
+  expect(await listServices()).toMatchObject([{ name, ready: true }]);
+});
+
 test('a dismissal covers a full report only if its host is ready after the replacement', async () => {
   const { name, put, isOpen, dismiss, a } = await exposeSecret();
   const send = (ready: boolean) => report(a.session, [{ name, ready, retained: ['*'] }]);

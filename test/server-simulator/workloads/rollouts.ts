@@ -129,7 +129,7 @@ async function removeGroup(world: World, random: SeededRandom, name: string): Pr
   for (const use of removed) await expect('removed-group', false, use());
 }
 
-/** A host reports once. Its secret is then stolen and replaced. */
+/** A host sends one report, and repeats its ID. Its secret is then stolen and replaced. */
 async function checkDeadHost(world: World, random: SeededRandom, name: string): Promise<void> {
   const { read, write, fail } = world;
   const [path, secret] = [`sys/services/${name}`, `roll-kv/data/${name}`];
@@ -140,7 +140,8 @@ async function checkDeadHost(world: World, random: SeededRandom, name: string): 
   const services = [
     { name, version: 1, ready: true, retained: [`1:${Date.parse(data.created_time)}:roll-kv/${name}`] },
   ];
-  await write('sys/hosts/self', { agent_version: '1', services }, { token });
+  await write('sys/hosts/self', { agent_version: '1', id: 'first', services }, { token });
+  await write('sys/hosts/self', { agent_version: '1', repeats: 'first' }, { token });
   const thief = (await write('auth/token/create', { policies: ['roll'] })).auth;
   await read(secret, {}, { token: thief.client_token });
   const suspect = new Suspect(world);

@@ -43,3 +43,23 @@ it.each([
   }
   expect(seconds).toEqual(expected);
 });
+
+it('sends only the ID of an unchanged report, and the whole report if the server has another', async () => {
+  const sent: unknown[] = [];
+  let storedId: unknown;
+  const send = createReportSender({
+    request: async (_operation, _path, { id, repeats, services } = {}) => {
+      sent.push(services);
+      if (repeats !== undefined && repeats !== storedId)
+        return { kind: 'refused', code: 'failed-precondition', message: '' };
+      storedId = id ?? storedId;
+      return { kind: 'applied', data: {}, address: '' };
+    },
+  });
+  const services = [{ name: 'orders', version: 1, ready: true, error: '' }];
+  for (const minute of [1, 2, 3, 4]) {
+    if (minute === 3) storedId = 'restored';
+    await send({ agent_version: '1', services }, minute * 60_000, new AbortController().signal);
+  }
+  expect(sent).toEqual([services, undefined, undefined, services, undefined]);
+});

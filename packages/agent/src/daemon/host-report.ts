@@ -1,3 +1,5 @@
+import { createHash } from 'node:crypto';
+import type { JsonObject } from '@lockstep/client/client';
 import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { requireAppliedOutcome } from '@lockstep/client/rotation/responses';
 import type { HostReport } from '@lockstep/contract/service-reports';
@@ -64,9 +66,12 @@ export function createReportSender(
       const before = sent.json;
       // A failed request may have been stored.
       sent = { json: '', states: '', atMs: 0 };
-      requireAppliedOutcome(
-        await session.request('write', 'sys/hosts/self', report, { signal, idempotencyKeys: 'none' }),
-      );
+      const id = createHash('sha256').update(json).digest('hex').slice(0, 32);
+      const write = (data: JsonObject) =>
+        session.request('write', 'sys/hosts/self', data, { signal, idempotencyKeys: 'none' });
+      // The audit log has each request, so an unchanged report is sent only if the server lacks it, as after a restore.
+      const repeated = json === before ? await write({ ...rest, repeats: id }) : undefined;
+      if (repeated?.kind !== 'applied') requireAppliedOutcome(await write({ ...report, id }));
       // Only a change is charged, so that the burst becomes available again.
       if (isAllowed && json !== before) nextMs = Math.max(nowMs, nextMs) + hostReportIntervalMs;
       sent = { json, states, atMs: nowMs };

@@ -2,7 +2,7 @@
 import type { IdentityFact, StoredHost } from '@lockstep/auth/identity/facts.generated';
 import { readHost, readHostReportJson } from '@lockstep/auth/identity/hosts/records';
 import type { Call, Decision } from '@lockstep/contract/engine';
-import { LockstepError } from '@lockstep/contract/errors';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import {
   booleanField,
   integerField,
@@ -11,6 +11,7 @@ import {
   refuseNulls,
   textField,
 } from '@lockstep/contract/fields';
+import { tryParseJsonObject } from '@lockstep/contract/json';
 import type { StateRollback } from '@lockstep/contract/rollback';
 import type { HostReport } from '@lockstep/contract/service-reports';
 import { agentStoppedError } from '@lockstep/service/names';
@@ -28,6 +29,11 @@ import { unknownVersions } from '@lockstep/service/retained-version';
 
 export const reportFields = refuseNulls({
   agent_version: textField({ description: 'Version of the agent', required: true, max: 64 }),
+  id: textField({ description: 'ID of this report, which the agent chooses', max: 32 }),
+  repeats: textField({
+    description: 'ID of the stored report, which is still true; excludes id and services',
+    max: 32,
+  }),
   services: objectListField({
     description: "The agent's services, each with name, version, ready and error",
     max: servicesPerReportMax,
@@ -44,6 +50,8 @@ export const reportFields = refuseNulls({
     },
   }),
 });
+
+type ReportRequest = HostReport & { readonly id: string | undefined; readonly repeats: string | undefined };
 
 /** Returns the host that has logged in for the request's token. The token of one of its services does not count. */
 export function findCallingHost(runtime: TokenVerifier, call: Call, identities: Call['state']): StoredHost | undefined {
@@ -66,14 +74,15 @@ export function requireCallingHost(runtime: TokenVerifier, call: Call): StoredHo
 }
 
 /** Stores a report if it has changed, or if the last contact is old. */
-export function storeReport(call: Call, stored: StoredHost, report: HostReport): Decision<IdentityFact> {
+export function storeReport(call: Call, stored: StoredHost, report: ReportRequest): Decision<IdentityFact> {
   if (stored.expiresMs > 0 && call.now >= stored.expiresMs)
     throw new LockstepError(
       'failed-precondition',
       `the invitation of host "${stored.name}" has expired; invite it again`,
     );
-  const json = JSON.stringify(sanitizeReport(report));
-  const isChanged = json !== readHostReportJson(call.state, stored.name);
+  const storedJson = readHostReportJson(call.state, stored.name);
+  const json = encodeReport(report, storedJson);
+  const isChanged = json !== storedJson;
   const isRecent =
     call.now - stored.contactMs < contactResolutionMs && !isReportRestored(stored, call.cluster.rollback());
   if (!isChanged && isRecent) return { reply: {} };
@@ -94,6 +103,13 @@ export function storeReport(call: Call, stored: StoredHost, report: HostReport):
 /** Reports whether a host's last report predates a restore or forced recovery, after which the host may not reach the cluster. */
 export function isReportRestored({ contactMs }: StoredHost, rollback: StateRollback): boolean {
   return !rollback.isPromotion && contactMs < rollback.timeMs;
+}
+
+function encodeReport({ id, repeats, ...report }: ReportRequest, storedJson: string): string {
+  if (repeats === undefined) return JSON.stringify({ id, ...sanitizeReport(report) });
+  if (id !== undefined || report.services.length > 0) throw fieldError('repeats', 'excludes id and services');
+  if (tryParseJsonObject(storedJson)?.['id'] === repeats) return storedJson;
+  throw new LockstepError('failed-precondition', 'the stored report has another ID; send the whole report');
 }
 
 function sanitizeReport({ agent_version: agentVersion, services }: HostReport): HostReport {
