@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
+import { queryObjects } from 'node:v8';
 import { expect, test } from 'vitest';
 import { requestsWaitingForConnectionMax } from '../limits.ts';
 import { ConnectionPool, type PooledConnection } from './connection-pool.ts';
@@ -116,4 +117,15 @@ const program = `
 test('fails the caller and frees the slot if the driver throws in an event handler', async () => {
   const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', program]);
   expect(stdout.trim().split('\n')).toEqual(['the driver can not read it', 'served']);
+});
+
+test('keeps nothing of a finished operation while its connection stays open', async () => {
+  class Account {
+    readonly password = 'example';
+  }
+  const { pool } = createPool();
+  for (let count = 0; count < 100; count++) await pool.use(signal, () => Promise.resolve(new Account()));
+  // This function's frame can still refer to the last result.
+  expect(queryObjects(Account, { format: 'count' })).toBeLessThanOrEqual(1);
+  pool.close();
 });

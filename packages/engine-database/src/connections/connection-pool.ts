@@ -27,8 +27,8 @@ type ConnectionValidator<L> = (connection: L, signal: AbortSignal) => Promise<vo
 interface PoolEntry<L> {
   readonly connection: L;
   readonly sinceMs: number;
-  /** Rejects if the driver throws inside a socket event handler. */
-  readonly failed: Promise<never>;
+  /** Aborts if the driver throws inside a socket event handler. A promise would retain every operation that has raced it. */
+  readonly failed: AbortSignal;
   idleTimer: NodeJS.Timeout | undefined;
 }
 
@@ -61,7 +61,7 @@ export class ConnectionPool<L extends PooledConnection> {
   async use<T>(signal: AbortSignal, work: (connection: L) => Promise<T>): Promise<T> {
     const entry = await this.#acquire(signal);
     try {
-      const result = await untilAborted(Promise.race([entry.failed, work(entry.connection)]), signal);
+      const result = await untilAborted(untilAborted(work(entry.connection), entry.failed), signal);
       this.#release(entry);
       return result;
     } catch (error) {
@@ -136,13 +136,12 @@ export class ConnectionPool<L extends PooledConnection> {
   }
 
   async #open(signal: AbortSignal): Promise<PoolEntry<L>> {
-    const failure = Promise.withResolvers<never>();
-    failure.promise.catch(() => undefined);
-    const connecting = withDatabaseDriverErrorHandler(failure.reject, () => this.#connect(signal));
-    const connection = await untilAborted(Promise.race([failure.promise, connecting]), signal, (late) =>
+    const failure = new AbortController();
+    const connecting = withDatabaseDriverErrorHandler((error) => failure.abort(error), () => this.#connect(signal));
+    const connection = await untilAborted(untilAborted(connecting, failure.signal), signal, (late) =>
       late.destroy(),
     );
-    return { connection, sinceMs: performance.now(), failed: failure.promise, idleTimer: undefined };
+    return { connection, sinceMs: performance.now(), failed: failure.signal, idleTimer: undefined };
   }
 
   #isReusable({ connection, sinceMs }: PoolEntry<L>): boolean {
