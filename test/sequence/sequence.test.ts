@@ -123,6 +123,10 @@ test('deploy a service', async () => {
   await expectNoDrift();
   await expect(runOn('web-1', 'lockstep agent add-service lockstep-agent -- true')).rejects.toThrow('already exists');
   await expect(runOn('web-1', 'lockstep agent add-service root -- true')).rejects.toThrow('must not be root');
+  await runOn('web-1', 'useradd -U -s /bin/sh shop-person; useradd -U -s /bin/false -G root shop-runner');
+  for (const user of ['shop-person', 'shop-runner'])
+    await expect(runOn('web-1', `lockstep agent add-service ${user} -- true`)).rejects.toThrow('share its access');
+  await expect(runOn('web-2', 'lockstep agent add-service shop-orders -- false')).rejects.toThrow('exited after');
   // A repeated command restarts the program.
   await follow('services/vm', /^3\./, ['web-2']);
 });

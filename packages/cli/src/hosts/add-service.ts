@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { findServiceAccount } from '@lockstep/agent/config/accounts';
 import { readAgentConfig } from '@lockstep/agent/config/agent-config';
 import { createLocalError } from '../failure.ts';
@@ -20,13 +21,15 @@ export interface AddServiceOptions {
 const unitConfigFile = '/etc/lockstep/agent.yaml';
 const unitFolder = '/etc/systemd/system';
 const unitFolders = ['/etc', '/run', '/usr/local/lib', '/usr/lib', '/lib'].map((base) => `${base}/systemd/system`);
+/** Time after which a started program must still run. It is shorter than the unit's `RestartSec`. */
+const startCheckMs = 3_000;
 
 /** Runs `lockstep agent add-service`. Repeating it is safe, and restarts the program. */
-export function addService(
+export async function addService(
   terminal: Terminal,
   options: AddServiceOptions,
   [name = '', ...command]: readonly string[],
-): void {
+): Promise<void> {
   const { directory } = readAgentConfig(options.config);
   const text = formatServiceUnit({ name, directory, command, variables: options.env ?? [] });
   const config = planServiceEntry(options.config, name, options.health);
@@ -45,6 +48,7 @@ export function addService(
       'Nothing was changed. To keep a unit, see docs/services/nginx.md.',
     );
   prepareUser(name);
+  if (existing === undefined) requireDedicatedUser(name);
   const unit = `${name}.service`;
   replaceFiles([config, { path: join(unitFolder, unit), text, mode: 0o644 }]);
   terminal.print(`Wrote ${join(unitFolder, unit)} and ${options.config}. Waiting for the service's secrets.\n`);
@@ -53,6 +57,9 @@ export function addService(
   const hint = `To find the cause, run lockstep agent status ${name} and journalctl -u ${name}.`;
   if (existing !== undefined) runProgram(['systemctl', 'try-restart', unit], hint);
   runProgram(['systemctl', 'enable', '--now', unit], hint);
+  await sleep(startCheckMs);
+  if (spawnSync('systemctl', ['is-active', unit]).status !== 0)
+    throw createLocalError(`${name} exited after it started`, hint);
   terminal.print(`Success! Started ${name}.\n`);
 }
 
@@ -71,8 +78,19 @@ function prepareUser(name: string): void {
     );
 }
 
-function runProgram([program = '', ...args]: readonly string[], hint?: string): void {
-  const { status, error, stderr } = spawnSync(program, args, { encoding: 'utf8' });
+/** A team chooses its service's name and variables, so it could otherwise run code as a user such as `gitlab-runner`. */
+function requireDedicatedUser(name: string): void {
+  const canLogIn = !/\/(nologin|false)$/.test(runProgram(['getent', 'passwd', name]));
+  if (canLogIn || runProgram(['id', '-G', name]).includes(' '))
+    throw createLocalError(
+      `the existing user "${name}" has a login shell or further groups, so the service would share its access`,
+      'No file was changed. Rename the service, or remove the shell and the groups with usermod.',
+    );
+}
+
+function runProgram([program = '', ...args]: readonly string[], hint?: string): string {
+  const { status, error, stdout, stderr } = spawnSync(program, args, { encoding: 'utf8' });
   if (status !== 0)
     throw createLocalError(`${program} ${args.join(' ')} failed: ${error?.message ?? stderr.trim()}`, hint);
+  return stdout.trim();
 }
