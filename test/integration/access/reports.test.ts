@@ -279,6 +279,16 @@ describe('impact', () => {
     );
   });
 
+  test.each([
+    ['auth/userpass/users/alice', 'token_bound_cidrs'],
+    ['ssh/roles/used', 'allowed_users'],
+  ])('names a mistyped field of %s, and still evaluates the others', async (path, field) => {
+    const mistyped = await shop.reportImpact(write(path, { tll: '1h' }));
+    expect(listImpacted(mistyped)).toEqual([]);
+    expect(mistyped.unevaluated).toEqual([{ change: 0, reason: 'there is no field "tll"' }]);
+    expect((await shop.reportImpact(write(path, { tll: '1h', [field]: '127.0.0.2' }))).caller_count).toBe(1);
+  });
+
   test('never presents a change that it cannot evaluate as harmless', async () => {
     const changes = [
       write('sys/policies/acl/prod', { policy: 'path {' }),

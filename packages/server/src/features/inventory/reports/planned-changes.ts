@@ -131,10 +131,27 @@ async function addChange(context: ReportContext, plan: Plan, change: Change): Pr
   if (changes === 'host') return addHostRemoval(context, plan, routed);
   if (changes !== undefined) return await addMountChange(context, plan, routed);
   if (path.startsWith('sys/')) throwUnevaluated(unknownEffect);
-  if (path.startsWith('auth/')) await addLoginChange(context, plan, routed);
-  else if (mount.engine.inventory?.secrets === undefined) await addObjectChange(context, plan, routed);
-  else addSecretChange(context, plan, routed);
+  await addEngineChange(context, plan, routed);
+}
+
+async function addEngineChange(context: ReportContext, plan: Plan, change: RoutedChange): Promise<void> {
+  const { mount } = change;
+  const { known = [], unknown: [mistyped] = [] } = Object.groupBy(Object.entries(change.fields), ([name]) =>
+    isUnknownField(change, name) ? 'unknown' : 'known',
+  );
+  const effective = { ...change, fields: Object.fromEntries(known) };
+  if (change.path.startsWith('auth/')) await addLoginChange(context, plan, effective);
+  else if (mount.engine.inventory?.secrets === undefined) await addObjectChange(context, plan, effective);
+  else addSecretChange(context, plan, effective);
   if (hasUndeclaredRoute(mount)) throwUnevaluated(undeclaredRoutes);
+  if (mistyped !== undefined) throwUnevaluated(`there is no field "${mistyped[0]}"`);
+}
+
+/** Reports whether a write would ignore a field with a warning. A secret's fields can have any name. */
+function isUnknownField({ mount: { engine }, match: { route }, path }: RoutedChange, name: string): boolean {
+  if (engine.inventory?.secrets !== undefined || Object.hasOwn(route.fields, name)) return false;
+  if (Object.values(route.fields).some(({ type }) => type === 'body')) return false;
+  return !(engine.vaultFields ?? []).some((rule) => rule.fields.includes(name) && rule.path.test(path));
 }
 
 function addHostRemoval({ runtime }: ReportContext, plan: Plan, { scope, match, fields, index }: RoutedChange): void {
