@@ -186,7 +186,10 @@ async function printStatus(terminal: Terminal, options: AgentOptions, names: rea
   const required = names.length === 0 ? readServiceNames(options.config) : names;
   const status = await readAgentStatus(directory, { names, required, waitMs: waitSeconds * 1_000 });
   if (status === undefined)
-    throw createLocalError(`no agent is running in ${directory}`, 'Start it with: lockstep agent');
+    throw createLocalError(
+      `no agent is running in ${directory}`,
+      'Run systemctl start lockstep-agent, or lockstep agent without systemd.',
+    );
   const unknown = required.filter((name) => !status.workloads.some((workload) => workload.name === name));
   if (names.length > 0 && unknown.length > 0)
     throw createLocalError(`the agent has no workload or service "${unknown[0]}"`, 'If it is new, reload the agent.');

@@ -167,7 +167,8 @@ function release(connect: SessionFactory): Command {
       const { api, terminal, format } = connect(self);
       const { data } = await sendAction(api, 'release', { principal: await readNameArgument(terminal, argument) });
       const done = `Released ${data.containment.name}. Its earlier credentials stay refused.`;
-      terminal.print(format === 'json' ? formatJson(data) : formatLines([done]));
+      const next = `To see what remains, run: lockstep contain status ${data.containment.id}`;
+      terminal.print(format === 'json' ? formatJson(data) : formatLines([done, next]));
     });
 }
 

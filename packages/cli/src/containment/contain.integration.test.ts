@@ -65,8 +65,9 @@ test('status and doctor report a containment until nothing remains, also after i
   expect([await isValid(token), await isValid(orphan)]).toEqual([false, false]);
   expect(await succeed('__complete contain status entity:')).toBe('entity:bob\n');
   await succeed('write auth/userpass/users/bob password=replaced');
-  await succeed('contain release bob');
-  for (const line of ['contain status bob', 'contain status'])
+  const [, suggested = ''] = (await succeed('contain release bob')).trim().split('run: lockstep ');
+  expect(suggested).toMatch(/^contain status \w{10}$/);
+  for (const line of [suggested, 'contain status bob', 'contain status'])
     expect(await cluster.lockstep(line)).toMatchObject({ code: 2, out: expect.stringContaining('1 to replace') });
   expect((await cluster.lockstep('doctor')).out).toContain('the containment of entity:bob is open: 1 to replace');
   await succeed('contain dismiss -reason=public bob secret/bob');
