@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { oldestFactVersion } from '@lockstep/contract/fact-version';
-import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import { type FrozenRelease, readFrozenReleases } from '../../../scripts/frozen-releases.ts';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { listSavedSnapshots, readRecording, recordingsFolder } from '../../support/recording.fixture.ts';
@@ -46,11 +46,10 @@ describe.each(releases)('release $version', ({ factVersion, recordingHash, opera
   it('has a snapshot whose token, secret and CA work in a new cluster 20 years later', async () => {
     const folder = join(recordingsFolder, `v${factVersion}`);
     const { staticKey, rootToken, answers, endMs } = readRecording(folder);
-    vi.useFakeTimers({ toFake: ['Date'], now: endMs + 20 * 365 * 86_400_000, shouldAdvanceTime: true });
-    onTestFinished(() => void vi.useRealTimers());
     const findRecorded = (path: string) => answers.find(({ asked }) => asked.path === path)?.data;
     await using cluster = await TestCluster.create({ isInProcess: true });
     writeFileSync(join(cluster.directory, 'seal.key'), Buffer.from(staticKey, 'hex'));
+    cluster.advance(Math.max(0, endMs + 20 * 365 * 86_400_000 - Date.now()));
     await cluster.start();
     const node = cluster.first;
     const response = await fetch(`${node.http}/v1/sys/storage/raft/snapshot-force`, {
