@@ -1,6 +1,8 @@
 // The server's side of a rollout. The tests send the requests of the agents.
+import { readHost } from '@lockstep/auth/identity/hosts/records';
 import type { RolloutAssignment, RolloutRequest, RolloutStatus } from '@lockstep/contract/rollout-reports';
 import { withProofFile } from '@lockstep/server/features/seals/break-glass';
+import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
@@ -223,8 +225,8 @@ test('a containment lists a later copy of an exposed secret while a rollout reta
   await root.write(`secret/copy/${secret}`, { to: 'shop/copy' });
   await declare({ env: { A: 'secret/shop/copy' } });
   await team.write(`${path}/rollout`, { now: true });
-  await a.ask();
   await put('two');
+  for (const host of [a, b, c]) await host.ask();
   await root.write('secret/data/shop/copy', { data: { key: 'two' } });
   expect(listPaths((await operator.readStatus(d.name)).replace)).toEqual(['secret/data/shop/copy']);
   await root.write('secret/destroy/shop/copy', { versions: [1] });
@@ -297,6 +299,55 @@ test('a containment lists the last confirmed version of a host at once, also aft
   await remount('moved', 'secret');
   await report(a.session, [{ name, version: 2, retained: [] }]);
   expect(await isOpen()).toBe(false);
+});
+
+test.each([
+  ['fetching', 'dropped', []],
+  ['fetching', 'deleted', []],
+  ['full', 'dropped', ['*']],
+])('a containment lists an unreported path (report: %s, declaration: %s)', async (_, change, retained) => {
+  const { name, path, put, declare, isOpen, dismiss, a } = await exposeSecret();
+  await report(a.session, [{ name, ready: false, retained }]);
+  node.advance(1_000);
+  await put('two');
+  await (change === 'dropped' ? declare({ env: {} }) : team.call('DELETE', path));
+  expect(await isOpen()).toBe(true);
+  await dismiss();
+  expect(await isOpen()).toBe(false);
+});
+
+test('a host without a reported version may have that of a secret which was created again', async () => {
+  const { name, secret, put, isOpen, a } = await exposeSecret();
+  await report(a.session, [{ name, ready: false }]);
+  node.advance(1_000);
+  await root.send('DELETE', `secret/metadata/${secret}`);
+  await put('two');
+  expect(await isOpen()).toBe(true);
+});
+
+async function destroySecretId(name: string): Promise<void> {
+  const accessor = readHost(node.runtime.state(rootNamespaceMounts.identity), name)?.secretIdAccessor;
+  await root.write('auth/approle/role/hosts-web/secret-id-accessor/destroy', { secret_id_accessor: accessor });
+}
+
+test('a containment lists the version of a revoked host until that host is removed', async () => {
+  const { name, put, listLatest, isOpen, a } = await exposeSecret();
+  await report(a.session, [{ name, retained: await listLatest() }]);
+  await destroySecretId(a.name);
+  await put('two');
+  expect(await isOpen()).toBe(true);
+  await root.write('sys/hosts/groups/web/remove', { name: a.name });
+  expect(await isOpen()).toBe(false);
+});
+
+test("a contained host's last report does not reopen its secret after the release", async () => {
+  const { put, d } = await exposeSecret();
+  const operator = new Client({ node });
+  await put('two');
+  const { id } = (await operator.readStatus(d.name)).containment;
+  await operator.ask('sys/containment/release', { principal: id });
+  expect.soft(await root.read('data.hosts.0.state', `sys/hosts?name=${d.name}`)).toBe('revoked');
+  expect((await operator.readStatus(id)).replace.total).toBe(0);
 });
 
 test.each(['secret', 'mount'])('a containment lists a version that a host read before its %s moved', async (kind) => {

@@ -137,9 +137,9 @@ async function checkDeadHost(world: World, random: SeededRandom, name: string): 
   const { data } = await write<{ created_time: string }>(secret, { data: { key: 'stolen' } });
   await declare({ A: `roll-kv/${name}` });
   const { token } = await enrollHost(world, name, name);
-  const services = [
-    { name, version: 1, ready: true, retained: [`1:${Date.parse(data.created_time)}:roll-kv/${name}`] },
-  ];
+  const ready = random.chance(0.7);
+  const retained = ready ? [`1:${Date.parse(data.created_time)}:roll-kv/${name}`] : [];
+  const services = [{ name, version: 1, ready, retained }];
   await write('sys/hosts/self', { agent_version: '1', id: 'first', services }, { token });
   await write('sys/hosts/self', { agent_version: '1', repeats: 'first' }, { token });
   const thief = (await write('auth/token/create', { policies: ['roll'] })).auth;

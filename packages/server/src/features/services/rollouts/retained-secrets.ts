@@ -1,4 +1,6 @@
+import { readBlocks } from '@lockstep/auth/token/containment/blocks';
 import { TimeMs } from '@lockstep/contract/ids';
+import { derivePrincipal } from '@lockstep/contract/provenance';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { listPlaceGroups } from '@lockstep/contract/service-place';
 import type { EnrolledHost, HostServiceReport } from '@lockstep/contract/service-reports';
@@ -7,9 +9,11 @@ import type { RevisionSecret } from '../../../apply/services/facts.generated.ts'
 import { readConsumerNames, readRevisions, revisionsPrefix } from '../../../apply/services/records.ts';
 import { createMountFinder } from '../../../request/mount-finder.ts';
 import type { RetainedSecret } from '../../../request/runtime-features.ts';
+import { getStore } from '../../containment/store.ts';
 import { formatHost, scanGroupHosts, scanHostReports } from '../../hosts/read-hosts.ts';
 import { getScanState } from '../../inventory/credentials.ts';
 import { readService } from '../read-services.ts';
+import { createFormerPathFinder } from './former-paths.ts';
 import {
   classifySecret,
   isWithdrawn,
@@ -53,21 +57,23 @@ async function listReportedSecrets(
     return history;
   };
   const followRemounts = await createRemountFollower(context, paths, getHistory);
+  const listFormerPaths = createFormerPathFinder(context, paths);
   const found = new Map<string, RetainedSecret & { readonly hosts: Holder[] }>();
   for await (const [stored, { services }] of scanHostReports(runtime, scope)) {
     let host: EnrolledHost | undefined;
-    await mapYielding(services, (report) => {
+    await mapYielding(services, async (report) => {
       const consumer = consumers.get(report.name);
       const declared = consumer?.groups.includes(stored.group) === true ? consumer.paths : [];
+      const possible = [...new Set([...declared, ...(await listFormerPaths(report, stored.group))])];
       const findAtContact = (path: string) => findFirstVersionSince(getHistory(path), stored.contactMs);
-      const { confirmed, unconfirmed } = listHeldVersions(report, declared, consumer?.version, findAtContact);
+      const { confirmed, unconfirmed } = listHeldVersions(report, possible, consumer?.version, findAtContact);
       const reported = confirmed.filter(({ path }) => paths.has(path));
       const moved = confirmed.flatMap(followRemounts);
       for (const [at, held] of [...reported, ...unconfirmed, ...moved].entries()) {
         const secret = findEarlierVersion(getHistory(held.path), held);
         if (secret === undefined) continue;
         host ??= formatHost(runtime, scope, stored, nowMs);
-        if (!mayRunServices(host)) return;
+        if (!mayRunServices(context, host)) return;
         const isDismissible = at >= reported.length || !declared.includes(held.path);
         const key = [report.name, isDismissible, formatRetainedVersion(secret)].join();
         if (!found.has(key)) found.set(key, { service: report.name, secret, isDismissible, hosts: [] });
@@ -155,7 +161,7 @@ function listHeldVersions(
 /** Returns the oldest version that a read since `timeMs` can have returned. One that is no longer stored has version and time 0. */
 function findFirstVersionSince({ latest, versions }: SecretHistory, timeMs: number): RetainedVersion | undefined {
   if (latest === undefined || versions.length === 0) return undefined;
-  const found = versions.findLast(({ version, writtenMs }) => writtenMs <= timeMs || version === 1);
+  const found = versions.findLast(({ writtenMs }) => writtenMs <= timeMs);
   return { path: latest.path, version: found?.version ?? 0, writtenMs: found?.writtenMs ?? 0 };
 }
 
@@ -172,7 +178,12 @@ function isStored({ versions }: SecretHistory, held: RetainedVersion): boolean {
 type Holder = RetainedSecret['hosts'][number];
 
 const toHolder = ({ name, entity_id: entityId }: EnrolledHost): Holder => ({ name, entityId });
-const mayRunServices = ({ state }: EnrolledHost): boolean => ['enrolled', 'silent', 'disabled'].includes(state);
+
+/** The programs of a revoked host keep their values. A contained host stays ignored after its release. */
+function mayRunServices({ runtime, scope }: RolloutContext, { state, entity_id: entityId }: EnrolledHost): boolean {
+  if (state !== 'revoked') return ['enrolled', 'silent', 'disabled'].includes(state);
+  return readBlocks(getStore(runtime), derivePrincipal(scope.id, 'entity', entityId)).length === 0;
+}
 
 async function listRevisionSecrets(
   context: RolloutContext,
@@ -207,7 +218,7 @@ async function listRevisionSecrets(
   const call = { namespace: context.scope, now: TimeMs(context.nowMs) };
   for (const group of groups)
     for await (const host of scanGroupHosts(context.runtime, call, group))
-      for (const { name, revision } of mayRunServices(host) ? host.services : []) {
+      for (const { name, revision } of mayRunServices(context, host) ? host.services : []) {
         const candidate = found.get(`${name} ${revision}`);
         if (candidate?.places.includes(group) === true) candidate.hosts.push(toHolder(host));
       }
