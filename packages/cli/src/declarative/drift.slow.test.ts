@@ -280,7 +280,9 @@ test.each([{ env: 'UNSET' }, { file: 'missing' }])('requires %j only if it is co
   const file = { objects: { 'auth/userpass/users/a': { password: source } } };
   const failure = { code: 1, err: expect.stringMatching(/UNSET|missing/) };
   expect(await lockstep('drift', file)).toEqual(noDrift);
-  expect(await lockstep('apply', file)).toMatchObject(failure);
+  expect(await lockstep('apply', file)).toMatchObject({ code: 0 });
+  const newUser = { objects: { 'auth/userpass/users/new': { password: source } } };
+  expect(await lockstep('apply', newUser)).toMatchObject(failure);
   expect(await lockstep('drift', { objects: { 'auth/userpass/users/a': { token_ttl: source } } })).toMatchObject(
     failure,
   );
