@@ -99,7 +99,15 @@ it("delivers a service's variables, files, identity and peers with the service's
   expect(new X509Certificate(machine.read('run/orders/tls.pem')).subject).toBe('CN=orders.example.com');
   const token = machine.read('run/orders/token');
   expect((await lookUpToken(token)).body).toMatchObject({ data: { policies: ['default', 'service/orders'] } });
-  expect(machine.agent?.listServiceReports()).toEqual([{ name: 'orders', version: 1, ready: true, error: '' }]);
+  expect(machine.agent?.listServiceReports()).toEqual([
+    {
+      name: 'orders',
+      version: 1,
+      ready: true,
+      error: '',
+      retained: [expect.stringMatching(/^1:\d+:secret\/shop\/api$/)],
+    },
+  ]);
 
   expect(await runAgentCommand(machine, 'revoke')).toMatchObject({ code: 0 });
   expect(existsSync(join(machine.folder, 'run/orders'))).toBe(false);
