@@ -137,10 +137,11 @@ export class ConnectionPool<L extends PooledConnection> {
 
   async #open(signal: AbortSignal): Promise<PoolEntry<L>> {
     const failure = new AbortController();
-    const connecting = withDatabaseDriverErrorHandler((error) => failure.abort(error), () => this.#connect(signal));
-    const connection = await untilAborted(untilAborted(connecting, failure.signal), signal, (late) =>
-      late.destroy(),
+    const connecting = withDatabaseDriverErrorHandler(
+      (error) => failure.abort(error),
+      () => this.#connect(signal),
     );
+    const connection = await untilAborted(untilAborted(connecting, failure.signal), signal, (late) => late.destroy());
     return { connection, sinceMs: performance.now(), failed: failure.signal, idleTimer: undefined };
   }
 
