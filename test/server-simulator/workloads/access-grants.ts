@@ -8,7 +8,7 @@ import { restoreSnapshot, snapshotPath } from '../faults/rollbacks.ts';
 import { roleArn, signLogin, stsEndpoint } from '../platform/sts.ts';
 
 const requests = 'sys/access-requests';
-const job = 'auth/staff/role/job';
+const job = 'auth/crew/role/job';
 const ttlSeconds = 1_200;
 
 interface Person {
@@ -78,11 +78,11 @@ export const workload: Workload = {
 };
 
 async function configure({ write }: World): Promise<void> {
-  await write('sys/auth/staff', { type: 'approle' });
+  await write('sys/auth/crew', { type: 'approle' });
   await write(job, { role_id: 'job' });
   await write('sys/policies/acl/granted', allow(job, `${job}/secret-id`, 'auth/token/create-orphan', 'cloud/sts/a'));
   await write('sys/policies/acl/no-secret-ids', {
-    policy: `${allow('auth/staff/*').policy}\npath "auth/staff/role/+/secret-id" { capabilities = ["deny"] }`,
+    policy: `${allow('auth/crew/*').policy}\npath "auth/crew/role/+/secret-id" { capabilities = ["deny"] }`,
   });
   await write('sys/mounts/cloud', { type: 'aws' });
   await write('cloud/config/root', {
@@ -114,7 +114,7 @@ async function liftDenial(world: World, name: string): Promise<void> {
   await write(`identity/group/name/${name}-team`, { policies: 'no-secret-ids' });
   const secret_id = crypto.randomUUID();
   await write(`${job}/custom-secret-id`, { secret_id }, requester);
-  const logIn = () => call('write', 'auth/staff/login', { role_id: 'job', secret_id }, anonymous);
+  const logIn = () => call('write', 'auth/crew/login', { role_id: 'job', secret_id }, anonymous);
   await expect('access-grant/lifted-denial', true, logIn());
   await write(`${requests}/${id}/end`, {}, requester);
   await expect('access-grant/lifted-denial', false, logIn());
@@ -132,15 +132,15 @@ async function enforceMfa(world: World, name: string): Promise<void> {
 }
 
 async function createPerson({ write }: World, role_id: string): Promise<Person> {
-  await write(`auth/staff/role/${role_id}`, { role_id });
-  const { secret_id } = (await write<{ secret_id: string }>(`auth/staff/role/${role_id}/secret-id`)).data;
-  const { auth } = await write('auth/staff/login', { role_id, secret_id }, anonymous);
+  await write(`auth/crew/role/${role_id}`, { role_id });
+  const { secret_id } = (await write<{ secret_id: string }>(`auth/crew/role/${role_id}/secret-id`)).data;
+  const { auth } = await write('auth/crew/login', { role_id, secret_id }, anonymous);
   return { token: auth.client_token, entityId: auth.entity_id };
 }
 
 function writeRule({ write }: World, name: string): Promise<unknown> {
   const team = `${name}-team`;
-  return write(`sys/access-rules/${name}`, { requesters: team, approvers: team, emergency: team, auth_mount: 'staff' });
+  return write(`sys/access-rules/${name}`, { requesters: team, approvers: team, emergency: team, auth_mount: 'crew' });
 }
 
 async function obtainGrant(world: World, name: string, emergency: boolean): Promise<AccessGrant> {
@@ -175,7 +175,7 @@ async function obtainGrant(world: World, name: string, emergency: boolean): Prom
 async function issueCredentials({ call, write, fail }: World, grant: AccessGrant, type: string): Promise<void> {
   const { requester, credentials } = grant;
   const { secret_id } = (await write<{ secret_id: string }>(`${job}/secret-id`, {}, requester)).data;
-  const logIn = () => call('write', 'auth/staff/login', { role_id: 'job', secret_id }, anonymous);
+  const logIn = () => call('write', 'auth/crew/login', { role_id: 'job', secret_id }, anonymous);
   grant.secretIds.push(secret_id);
   credentials.push({ kind: 'secret ID', use: logIn });
   for (const issue of [logIn, () => call('write', 'auth/token/create-orphan', { type }, requester)]) {
