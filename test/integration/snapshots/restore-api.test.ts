@@ -1,6 +1,9 @@
+import { Readable } from 'node:stream';
 import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
+import { snapshotsFeature } from '@lockstep/server/features/snapshots/feature';
+import { extractSnapshotArchive } from '@lockstep/storage/snapshot-archive/archive';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 
@@ -127,4 +130,25 @@ test('audits every restore attempt', () => {
   expect(writes.filter(({ type, error }) => type === 'response' && error?.includes('permission denied'))).toHaveLength(
     2,
   );
+});
+
+// The leader of a new cluster makes such an update by itself, to record the members' disks.
+test('restores while the leader updates a member', async () => {
+  const { consensus, features } = node.server.context;
+  const request = { steps: [{ kind: 'update', node: consensus.status().id }], members: [] } as const;
+  const outcomes: string[] = [];
+  const update = (count: number): void =>
+    consensus.changeMembership(request, ({ kind }) => {
+      outcomes.push(kind);
+      if (count > 1) update(count - 1);
+    });
+  const data = extractSnapshotArchive(Readable.from([file]));
+  // The restorer calls this function just before it commits.
+  const measureRewindMs = (): Promise<number> => {
+    update(3);
+    return Promise.resolve(0);
+  };
+  const { signal } = new AbortController();
+  await features.use(snapshotsFeature).restorer.restore({ data, force: false, measureRewindMs, signal });
+  await expect.poll(() => outcomes).toEqual(['changed', 'changed', 'changed']);
 });

@@ -36,3 +36,6 @@ export const restoreFileRetentionMs: number = restoreReplicationTimeoutMs + rest
 
 /** Delay before retrying a restore after a disk error or when no peer has the file. */
 export const restoreRetryMs = 1_000;
+
+/** Maximum consecutive membership entries for which a restore waits. A new cluster has up to two for each member. */
+export const awaitedMemberUpdatesMax = 32;

@@ -21,7 +21,7 @@ import { SnapshotReader } from '@lockstep/storage/snapshot-file';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { namespaceCountKey } from '@lockstep/engine-system/namespaces/keys';
 import { requestDeadlineMs } from '../../../limits.ts';
-import { restoreInstallTimeoutMs, restoreReplicationTimeoutMs } from './limits.ts';
+import { awaitedMemberUpdatesMax, restoreInstallTimeoutMs, restoreReplicationTimeoutMs } from './limits.ts';
 import { type MemberSpaceOptions, releaseMemberSpace, reserveMemberSpace } from './reserve-member-space.ts';
 import type { RestoreFile, RestoreFileStore } from './restore-file-store.ts';
 import type { RestoreInstaller } from './restore-installer.ts';
@@ -71,6 +71,19 @@ export interface RestoreResult {
   readonly warnings: readonly string[];
 }
 
+interface PreparedRestore {
+  readonly seal: SealConfiguration | undefined;
+  readonly needsShares: boolean;
+  /** The members of which a quorum has the file. */
+  readonly members: string;
+}
+
+const createMembershipError = (): LockstepError =>
+  new LockstepError(
+    'failed-precondition',
+    "the cluster's membership is being changed; nothing was restored, try again when that is done",
+  );
+
 /**
  * Runs a restore on the leader: verifies the file, replicates it to a quorum, commits the restore entry and waits for
  * local installation.
@@ -105,12 +118,13 @@ export class SnapshotRestorer {
     const { force } = request;
     const file = await this.#receive(request);
     const { id, saved } = file;
-    const { seal, needsShares } = await this.#prepare(file, request).catch(async (error: unknown) => {
+    const prepared = await this.#prepare(file, request).catch(async (error: unknown) => {
       const needed = [this.#deps.state.restored?.savedId, this.#deps.restores.pending?.restore.savedId];
       if (!needed.includes(id)) await folder.remove(id);
       await releaseMemberSpace(this.#getMembers(), id);
       throw error;
     });
+    const { needsShares } = prepared;
     const { nowMs, offsetMs } = await this.#deps.readTime();
     const warnings: string[] = [];
     const savedMs = saved.logTimeMs + saved.timeOffsetMs;
@@ -125,7 +139,7 @@ export class SnapshotRestorer {
     // Each carryover surrounds the later ones and the commit.
     const run = ([carry, ...rest]: readonly Carryover[], captures: readonly RestoreCapture[]): Promise<LogIndex> =>
       carry === undefined
-        ? this.#commit({ id, saved, seal, needsShares, request, captures })
+        ? this.#commit({ ...prepared, id, saved, request, captures })
         : carry((capture) => run(rest, captures.concat(capture ?? [])), context);
     return { index: await run(carryovers, []), saved, isSealed: needsShares, warnings };
   }
@@ -170,10 +184,7 @@ export class SnapshotRestorer {
    * Verifies and replicates the file before the restore is proposed. For a forced restore, returns the new seal
    * configuration, and sets `needsShares` if operators will have to unseal the cluster with the snapshot's key shares.
    */
-  async #prepare(
-    file: RestoreFile,
-    { force, verifiedId, signal }: RestoreRequest,
-  ): Promise<{ readonly seal: SealConfiguration | undefined; readonly needsShares: boolean }> {
+  async #prepare(file: RestoreFile, { force, verifiedId, signal }: RestoreRequest): Promise<PreparedRestore> {
     const { id, saved } = file;
     await this.#deps.restores.retainFile(id);
     this.#requireReady();
@@ -183,12 +194,13 @@ export class SnapshotRestorer {
     if (seal === undefined) await this.#requireDecrypts(id, this.#deps.sealController.barrier);
     else if (needsShares && verifiedId !== id) await this.#verifyWithoutShares(id, saved);
     await this.#replicate(id, signal);
+    const members = this.#describeMembers();
     // Replication takes a while, in which a disk may have filled or a member may have been replaced.
     await this.#deps.restores.reserve({ id, bytes: file.bytes, storedBytes: file.bytes });
     await reserveMemberSpace(this.#getMembers(), file);
     this.#requireMembersSupport(saved);
     this.#requireReady();
-    return { seal, needsShares };
+    return { seal, needsShares, members };
   }
 
   /** Returns the leader's address, or undefined if this node is the leader or none is known. */
@@ -196,7 +208,7 @@ export class SnapshotRestorer {
     return this.#deps.consensus.status().raft.role === 'leader' ? undefined : this.#deps.leaderAddress();
   }
 
-  /** Throws unless this node is the unsealed leader and no restore or membership change is pending. */
+  /** Throws unless this node is the unsealed leader and has no pending restore or joint configuration. */
   #requireReady(): void {
     const { consensus, sealController, restores, leaderAddress } = this.#deps;
     const { raft, membership } = consensus.status();
@@ -212,11 +224,13 @@ export class SnapshotRestorer {
     if (sealController.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
     if (restores.pending !== undefined)
       throw new LockstepError('failed-precondition', 'a restore is being installed; wait for it to finish');
-    if (membership.votersOutgoing.length > 0 || raft.isMembershipPending)
-      throw new LockstepError(
-        'failed-precondition',
-        "the cluster's membership is being changed; nothing was restored, try again when that is done",
-      );
+    if (membership.votersOutgoing.length > 0) throw createMembershipError();
+  }
+
+  /** Returns a text that changes when a node joins, leaves or gets another role. */
+  #describeMembers(): string {
+    const { voters, learners } = this.#deps.consensus.status().membership;
+    return JSON.stringify([voters, learners]);
   }
 
   /** Builds the seal configuration that a forced restore adopts from the file. */
@@ -319,14 +333,14 @@ export class SnapshotRestorer {
     return { timeMs: clusterTimeMs + timeOffsetMs, timeOffsetMs };
   }
 
-  async #commit(options: {
-    readonly id: string;
-    readonly saved: SavedSnapshot;
-    readonly seal: SealConfiguration | undefined;
-    readonly needsShares: boolean;
-    readonly request: RestoreRequest;
-    readonly captures: readonly RestoreCapture[];
-  }): Promise<LogIndex> {
+  async #commit(
+    options: PreparedRestore & {
+      readonly id: string;
+      readonly saved: SavedSnapshot;
+      readonly request: RestoreRequest;
+      readonly captures: readonly RestoreCapture[];
+    },
+  ): Promise<LogIndex> {
     const { consensus } = this.#deps;
     const { id, saved, seal, needsShares } = options;
     const time = await this.#chooseTime(saved, options.request);
@@ -337,7 +351,12 @@ export class SnapshotRestorer {
     await this.#waitUntilApplied(lastIndex);
     const carried = { containments: undefined, recoveries: captureRecoveries(this.#deps.state) };
     for (const capture of options.captures) Object.assign(carried, await capture());
+    // The leader of a new cluster updates its members' records by itself, which must not fail the restore.
+    for (let count = 0; count < awaitedMemberUpdatesMax && consensus.status().raft.isMembershipPending; count++)
+      await this.#waitUntilApplied(consensus.status().raft.lastIndex);
     this.#requireReady();
+    if (consensus.status().raft.isMembershipPending || this.#describeMembers() !== options.members)
+      throw createMembershipError();
     if (consensus.status().raft.term !== term)
       throw new LockstepError('no-leader', 'the leader has changed; nothing was restored, try again');
     const restore = { savedId: id, ...time, versionOffset: this.#versionOffset(saved), ...carried };
