@@ -79,6 +79,24 @@ describe('a mount whose credentials have no links', () => {
     },
   );
 
+  test('issues AWS credentials under an access grant only while the mount allows that', async () => {
+    await root.ask('sys/mounts/aws', { type: 'aws' });
+    const tune = (value: string) => root.ask('sys/mounts/aws/tune', { options: { allow_temporary_access: value } });
+    const { mia, grant } = await createTeam(root, 'aws/*');
+    await grant();
+    const expectError = async (message: string): Promise<void> => {
+      for (const path of ['aws/creds/a', 'aws/sts/a'])
+        for (const body of [undefined, {}]) await expect(mia.ask(path, body)).rejects.toThrow(message);
+    };
+    await expectError(refusal);
+    await mia.ask('aws/config/lease', { lease: '1h', lease_max: '1h' });
+    await expect(tune('yes')).rejects.toThrow('must be true or false');
+    await tune('true');
+    await expectError('not found');
+    await tune('false');
+    await expectError(refusal);
+  });
+
   test("forwards no login with an access grant's JWT", async () => {
     const { mia, grant } = await createTeam(root, 'spiffe/*');
     const id = await grant();

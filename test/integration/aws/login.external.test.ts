@@ -75,7 +75,7 @@ describe('AWS login', () => {
     const root = new Client({ node });
     await root.ask('sys/auth/approle', { type: 'approle' });
     await root.ask('sys/mounts/secret', { type: 'kv-v2' });
-    await root.ask('sys/mounts/aws', { type: 'aws' });
+    await root.ask('sys/mounts/aws', { type: 'aws', options: { allow_temporary_access: 'true' } });
     await root.ask('aws/config/root', aws.clientConfig);
     const session = { credential_type: 'assumed_role', role_arns: `${homeAccount}:role/repair` };
     const policy = { Version: '2012-10-17', Statement: [{ Effect: 'Allow', Action: 's3:*', Resource: '*' }] };

@@ -46,6 +46,12 @@ export const mutants: readonly ServerMutant[] = [
     patches: [{ module: '/access-grants/leader-tasks.ts', from: 'keysById.get(id) ?? []', to: '[]' }],
   },
   {
+    name: 'access-grant-aws-credentials',
+    invariant: 'wrongly-allowed/access-grant/aws-credentials',
+    workloads: ['access-grants'],
+    patches: [{ module: '/3-admit/standing-access.ts', from: "exposes.kind === 'aws-session'", to: 'false' }],
+  },
+  {
     name: 'access-grant-aws-login',
     invariant: 'wrongly-allowed/access-grant/aws-login',
     workloads: ['access-grants'],

@@ -80,11 +80,15 @@ export const workload: Workload = {
 async function configure({ write }: World): Promise<void> {
   await write('sys/auth/crew', { type: 'approle' });
   await write(job, { role_id: 'job' });
-  await write('sys/policies/acl/granted', allow(job, `${job}/secret-id`, 'auth/token/create-orphan', 'cloud/sts/a'));
+  await write(
+    'sys/policies/acl/granted',
+    allow(job, `${job}/secret-id`, 'auth/token/create-orphan', 'cloud/sts/a', 'standing/sts/a'),
+  );
   await write('sys/policies/acl/no-secret-ids', {
     policy: `${allow('auth/crew/*').policy}\npath "auth/crew/role/+/secret-id" { capabilities = ["deny"] }`,
   });
-  await write('sys/mounts/cloud', { type: 'aws' });
+  await write('sys/mounts/standing', { type: 'aws' });
+  await write('sys/mounts/cloud', { type: 'aws', options: { allow_temporary_access: 'true' } });
   await write('cloud/config/root', {
     access_key: 'AKIAEXAMPLE',
     secret_key: 'example',
@@ -99,6 +103,9 @@ async function configure({ write }: World): Promise<void> {
 
 async function logInWithAws(world: World, { requester }: AccessGrant): Promise<void> {
   const expect = startSequence(world);
+  // The mount has no role, so a request that reaches the engine is invalid.
+  const { code } = await world.call('write', 'standing/sts/a', {}, requester);
+  if (code === 'invalid-input') world.fail('wrongly-allowed/access-grant/aws-credentials');
   for (const caller of [{}, requester]) {
     const { data } = await world.write<{ session_token: string }>('cloud/sts/a', { role_session_name: 'own' }, caller);
     const login = world.call('write', 'auth/cloud/login', signLogin(data.session_token), anonymous);

@@ -16,7 +16,7 @@ import type { Runtime } from '../../runtime.ts';
 import type { Authorizer, MountRouter, StateReader } from '../../runtime-interfaces.ts';
 import { NetworkOrigin, RequestCaller } from './request-caller.ts';
 import { requireAllowedByPolicy } from './require-allowed.ts';
-import { requireStandingAccess, temporaryAccessOption } from './standing-access.ts';
+import { findUnlinkedKind, requireStandingAccess } from './standing-access.ts';
 import { findUnknownPolicyWarning } from './unknown-policies.ts';
 import { createInvalidWrappingTokenError } from '../../wrapping/invalid-token-error.ts';
 import { type ScopedRequest, createRootOnlyError } from '../../scope.ts';
@@ -93,8 +93,8 @@ function admit(
   if (!isPublic && principal !== undefined && implied === undefined) {
     const access = { acl: principal.acl, now, anyOf, needsSudo: route.needsSudo, target };
     requireAllowedByPolicy(runtime, request, access);
-    if (mount.pluginName !== undefined && mount.view.options[temporaryAccessOption] !== 'true')
-      requireStandingAccess(runtime, request, access, { token: principal.token, scope, kind: 'plugin' });
+    const kind = findUnlinkedKind(mount, route);
+    if (kind !== undefined) requireStandingAccess(runtime, request, access, { token: principal.token, scope, kind });
   }
   requireOwnDerivedRole(runtime, scope, resolution, caller);
   requireMatchingRequest(request, mount, route);

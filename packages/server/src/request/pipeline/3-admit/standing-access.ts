@@ -1,6 +1,7 @@
-// A plugin or the source Vault issues credentials without links. See "Credentials without links" in docs/design/access-grants.md.
+// AWS, plugins and the source Vault issue credentials without links. See "Credentials without links" in docs/design/access-grants.md.
 import { getTokenLinks } from '@lockstep/auth/token/links';
-import { isAccessGrantLink } from '@lockstep/contract/access-grant-links';
+import { isAccessGrantLink, temporaryAccessOption } from '@lockstep/contract/access-grant-links';
+import type { MountView, Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Acl } from '@lockstep/policy/acl';
 import type { ApiRequest } from '../../api-request.ts';
@@ -9,14 +10,22 @@ import type { Authorizer } from '../../runtime-interfaces.ts';
 import type { Scope } from '../../scope.ts';
 import { type AccessCheck, requireAllowedByPolicy } from './require-allowed.ts';
 
-/** The option of a plugin's mount with which an operator states that no auth method accepts its credentials. */
-export const temporaryAccessOption = 'allow_temporary_access';
-
 const reasons = {
+  aws: `AWS credentials, because a login through a second IAM role, an auth plugin or another Vault would outlast the access grant; if none is possible, an operator can tune the mount with the option ${temporaryAccessOption}=true`,
   plugin: `a plugin, because a login with its credentials would outlast the access grant; if no auth method accepts them, an operator can tune the mount with the option ${temporaryAccessOption}=true`,
   forwarded:
     'a forwarded mount, because its credentials would outlast the access grant; ask for standing access, or migrate the mount',
 } as const;
+
+/** Returns why a route of a local mount needs standing access, or undefined if it does not. */
+export function findUnlinkedKind(
+  { pluginName, view }: { readonly pluginName?: string | undefined; readonly view: MountView },
+  { exposes }: Pick<Route<unknown>, 'exposes'>,
+): 'plugin' | 'aws' | undefined {
+  if (view.options[temporaryAccessOption] === 'true') return undefined;
+  if (pluginName !== undefined) return 'plugin';
+  return typeof exposes === 'object' && exposes.kind === 'aws-session' ? 'aws' : undefined;
+}
 
 /** @throws {LockstepError} `denied` if the token derives from an access grant, or needs one to pass `access`. */
 export function requireStandingAccess(
