@@ -51,7 +51,10 @@ async function startHosts(name: string, count: number, settings: JsonObject = {}
       services: { [name]: { reload } },
       ...settings,
     });
-    onTestFinished(() => machine.agent?.stop());
+    onTestFinished(async () => {
+      await machine.agent?.stop();
+      if (at === node) await at.call('POST', 'sys/hosts/groups/web/remove', { body: { name: host } });
+    });
     await waitForService(machine, name, isReady);
     await waitUntil(async () => (await findHost(at, host))?.services[0]?.ready);
     return machine;
@@ -172,6 +175,7 @@ it.each([
   ['stopped', {}],
   ['withdrawn', { reload }],
   ['dropped', {}],
+  ['deleted', {}],
 ])('lists an exposed version until its host is removed: %s', async (name, settings) => {
   await put(name, { key: 'one' });
   await declare(name);
@@ -180,11 +184,12 @@ it.each([
   const operator = new Client({ node });
   await operator.contain(`${name}-0`);
   const listOpen = async () => listPaths((await operator.readStatus(`${name}-0`)).replace);
-  await (name === 'dropped' ? declare(name, { KEY: 'secret/shop/missing#key' }) : other?.agent?.stop());
+  if (name === 'deleted') await node.call('DELETE', `sys/services/${name}`);
+  else await (name === 'dropped' ? declare(name, { KEY: 'secret/shop/missing#key' }) : other?.agent?.stop());
   await waitUntil(async () => (await findHost(node, `${name}-1`))?.services[0]?.error);
   await put(name, { key: 'two' });
   await cluster.write(`secret/destroy/shop/${name}`, { versions: [1] });
-  expect(other?.read(`run/${name}/env`)).toContain('one');
+  if (name !== 'deleted') expect(other?.read(`run/${name}/env`)).toContain('one');
   await expect.poll(listOpen, { timeout: 10_000 }).toEqual([`secret/data/shop/${name}`]);
   await cluster.write('sys/hosts/groups/web/remove', { name: `${name}-1` });
   expect(await listOpen()).toEqual([]);

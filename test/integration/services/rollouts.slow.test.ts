@@ -3,7 +3,7 @@ import { readHost } from '@lockstep/auth/identity/hosts/records';
 import type { RolloutAssignment, RolloutRequest, RolloutStatus } from '@lockstep/contract/rollout-reports';
 import { withProofFile } from '@lockstep/server/features/seals/break-glass';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { getAt } from '../../support/login-mfa.fixture.ts';
@@ -35,6 +35,7 @@ const describeAssignment = ({ is_trial: isTrial, secrets }: RolloutAssignment): 
 /** Starts a host. Its functions return the next assignment, such as `try 2` for a slot with version 2 of the secret. */
 async function startHost(service: string, name: string, group = 'web') {
   const session = await enrollHost(root, name, [], group);
+  onTestFinished(async () => void (await root.status('POST', `sys/hosts/groups/${group}/remove`, { name })));
   const state = { revision: '', trial: '', etag: '' };
   const send = async (request: Partial<RolloutRequest> = {}): Promise<string> => {
     const response = await session.write(`sys/services/${service}/rollout`, { revision: state.revision, ...request });
@@ -235,14 +236,19 @@ test('a containment lists a later copy of an exposed secret while a rollout reta
   expect(listPaths((await operator.readStatus(d.name)).replace)).toEqual([]);
 });
 
-/** Contains a host that has read a service's secret. The other hosts take no part in rollouts. */
+async function removeHosts(...hosts: readonly { readonly name: string }[]): Promise<void> {
+  for (const { name } of hosts) await root.write('sys/hosts/groups/web/remove', { name });
+}
+
+/** Contains a host that has read a service's secret. Only the host `a` remains, and it reports no service. */
 async function exposeSecret() {
   const service = await startService();
   const { name, path, secret, a, b, c, d } = service;
   const operator = new Client({ node });
   await (await logInOnHost(d.session, 'web', name)).read('data', `secret/data/${secret}`);
   await operator.contain(d.name);
-  for (const { session } of [a, b, c]) await report(session, []);
+  await removeHosts(b, c);
+  await report(a.session, []);
   await root.write(`${path}/rollout`, { now: true });
   return {
     ...service,
@@ -277,11 +283,11 @@ test("a dismissal overrides a reported version of a path that the host's service
 });
 
 test('a host without a reported version may have received that of its last contact', async () => {
-  const { name, put, isOpen, a, b } = await exposeSecret();
+  const { name, put, isOpen, a } = await exposeSecret();
   await report(a.session, [{ name }]);
   node.advance(1_000);
   await put('two');
-  await report(b.session, [{ name }]);
+  await startHost(name, `${name}-later`);
   expect(await isOpen()).toBe(true);
   await root.write('sys/hosts/groups/web/remove', { name: a.name });
   expect(await isOpen()).toBe(false);
@@ -325,6 +331,50 @@ test('a host without a reported version may have that of a secret which was crea
   expect(await isOpen()).toBe(true);
 });
 
+test.each(['nothing', 'group', 'service', 'history', 'mount', 'secret'])(
+  'a host whose report omits the service counts until its next report (changed: %s)',
+  async (change) => {
+    const { path, secret, put, declare, isOpen, a } = await exposeSecret();
+    node.advance(1_000);
+    await put('two');
+    if (change === 'group') await declare({ runs_on: { hosts: 'jobs' } });
+    if (['service', 'secret'].includes(change)) await team.call('DELETE', path);
+    if (change === 'history')
+      for (let count = 1; count <= 21; count++) await declare({ env: {}, rollout: { max_parallel: count } });
+    if (change === 'mount') await remount('secret', 'moved');
+    if (change === 'secret') await root.write(`secret/move/${secret}`, { to: `${secret}-moved` });
+    expect.soft(await isOpen()).toBe(true);
+    node.advance(60_000);
+    await report(a.session, []);
+    expect.soft(await isOpen()).toBe(false);
+    if (change === 'mount') await remount('moved', 'secret');
+  },
+);
+
+test('a silent host may have started with an earlier revision after its last report', async () => {
+  const { name, path, put, isOpen, dismiss, a } = await exposeSecret();
+  const other = await startHost(name, `${name}-other`);
+  await put('two');
+  await report(a.session, [{ name: 'other' }]);
+  expect(getAt(await a.session.write(`${path}/rollout`, {}), 'data.secrets.0.version')).toBe(1);
+  await other.ask().then(other.pass);
+  node.advance(3 * 60_000);
+  expect(await isOpen()).toBe(true);
+  await dismiss();
+  expect(await isOpen()).toBe(false);
+});
+
+test("a deleted service's versions count until its host no longer lists it", async () => {
+  const { name, path, put, listLatest, isOpen, a } = await exposeSecret();
+  await report(a.session, [{ name, retained: await listLatest() }]);
+  await team.call('DELETE', path);
+  await put('two');
+  await report(a.session, [{ name, version: 0, ready: false, error: 'it does not exist' }]);
+  expect(await isOpen()).toBe(true);
+  await report(a.session, []);
+  expect(await isOpen()).toBe(false);
+});
+
 async function destroySecretId(name: string): Promise<void> {
   const accessor = readHost(node.runtime.state(rootNamespaceMounts.identity), name)?.secretIdAccessor;
   await root.write('auth/approle/role/hosts-web/secret-id-accessor/destroy', { secret_id_accessor: accessor });
@@ -341,7 +391,8 @@ test('a containment lists the version of a revoked host until that host is remov
 });
 
 test("a contained host's last report does not reopen its secret after the release", async () => {
-  const { put, d } = await exposeSecret();
+  const { put, a, d } = await exposeSecret();
+  await removeHosts(a);
   const operator = new Client({ node });
   await put('two');
   const { id } = (await operator.readStatus(d.name)).containment;
@@ -351,7 +402,8 @@ test("a contained host's last report does not reopen its secret after the releas
 });
 
 test.each(['secret', 'mount'])('a containment lists a version that a host read before its %s moved', async (kind) => {
-  const { name, path, secret, listLatest, a } = await startService();
+  const { name, path, secret, listLatest, a, b, c, d } = await startService();
+  await removeHosts(b, c, d);
   const operator = new Client({ node });
   await report(a.session, [{ name, ready: false, error: 'the agent has stopped', retained: await listLatest() }]);
   await team.call('DELETE', path);
@@ -370,7 +422,8 @@ test.each(['secret', 'mount'])('a containment lists a version that a host read b
 });
 
 test('a containment lists a removed version of a moved mount whose path is reused', async () => {
-  const { name, path, secret, listLatest, a } = await startService();
+  const { name, path, secret, listLatest, a, b, c, d } = await startService();
+  await removeHosts(b, c, d);
   const operator = new Client({ node });
   await report(a.session, [{ name, ready: false, error: 'the agent has stopped', retained: await listLatest() }]);
   await team.call('DELETE', path);
@@ -495,15 +548,19 @@ test('a containment names the stopped host that reopens it, and ignores an unrel
   const operator = new Client({ node });
   const stopped = { name, ready: false, error: 'the agent has stopped' };
   await root.write('secret/data/shop/unrelated', { data: { key: 'one' } });
-  await report(b.session, [{ ...stopped, name: 'other', retained: ['1:1:secret/shop/unrelated'] }]);
+  const other = [{ ...stopped, name: 'other', retained: ['1:1:secret/shop/unrelated'] }];
+  await enrollHost(root, 'unrelated', other, 'unrelated');
+  onTestFinished(async () => void (await root.write('sys/hosts/groups/unrelated/remove', { name: 'unrelated' })));
   await root.write('secret/data/shop/unrelated', { data: { key: 'two' } });
-  for (const { session } of [a, c, d]) await report(session, []);
+  await removeHosts(b, c, d);
+  await report(a.session, []);
   await root.write(`${path}/rollout`, { now: true });
   await root.write('sys/policy/reader', { policy: rule(`secret/data/${secret}`, 'read') });
   const leaked = await operator.obtain('auth/token/create', { policies: ['reader'] });
   await leaked.ask(`secret/data/${secret}`);
   const { id } = (await operator.contain(leaked.token)).containment;
   await put('two');
+  await report(a.session, other);
   expect(await operator.readStatus(id)).toMatchObject({ is_resolved: true });
   await report(a.session, [{ ...stopped, retained: [`1:1:secret/${secret}`] }]);
   await team.call('DELETE', path);

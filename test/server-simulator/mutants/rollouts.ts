@@ -34,7 +34,7 @@ export const mutants: readonly ServerMutant[] = [
     to: '',
   }),
   mutate('reported-version-matched-by-number', 'dead-host-unlisted', {
-    module: '/rollouts/retained-secrets.ts',
+    module: '/rollouts/wanted-secrets.ts',
     from: ' && writtenMs === held.writtenMs',
     to: '',
   }),
@@ -42,6 +42,11 @@ export const mutants: readonly ServerMutant[] = [
     module: '/rollouts/retained-secrets.ts',
     from: '({ path }) => paths.has(path)',
     to: '({ path }) => declared.includes(path)',
+  }),
+  mutate('omitted-service-unlisted', 'dead-host-unlisted', {
+    module: '/rollouts/unreported-secrets.ts',
+    from: '[...current, ...declarations]',
+    to: '[]',
   }),
   mutate('group-removal-stops-all', 'wrongly-denied/remaining-group', {
     module: '/services/write-service.ts',

@@ -139,24 +139,30 @@ async function checkDeadHost(world: World, random: SeededRandom, name: string): 
   const { token } = await enrollHost(world, name, name);
   const ready = random.chance(0.7);
   const retained = ready ? [`1:${Date.parse(data.created_time)}:roll-kv/${name}`] : [];
-  const services = [{ name, version: 1, ready, retained }];
+  const services = ready || random.chance(0.5) ? [{ name, version: 1, ready, retained }] : [];
   await write('sys/hosts/self', { agent_version: '1', id: 'first', services }, { token });
   await write('sys/hosts/self', { agent_version: '1', repeats: 'first' }, { token });
   const thief = (await write('auth/token/create', { policies: ['roll'] })).auth;
   await read(secret, {}, { token: thief.client_token });
   const suspect = new Suspect(world);
   await suspect.contain('containment', thief.accessor, { principal: thief.accessor });
-  const isOpen = async () => (await suspect.checkStatus([]))?.replace.items.some((item) => item.path === secret);
+  const isOpen = async (host = '') =>
+    (await suspect.checkStatus([]))?.replace.items.some((item) => item.path === secret && item.action.includes(host));
   if ((await isOpen()) === false) fail('containment/omits-read', secret);
   if (random.chance(0.5)) await world.remove(`roll-kv/metadata/${name}`);
+  await sleep(5);
   await write(secret, { data: { key: 'new' } });
   if (random.chance(0.5)) await declare({});
+  await sleep(5);
+  // After this report, only its versions keep the item open.
+  if (ready) await write('sys/hosts/self', { agent_version: '1', id: 'last', services }, { token });
   if ((await isOpen()) === false) fail('rollout/dead-host-unlisted');
   await world.settle(200_000);
   const { instances } = (await read<ServiceStatus>(`${path}/status`)).data;
   if (instances.some(({ report }) => report?.ready === true)) fail('rollout/dead-host-ready');
   await removeHosts(world, [name]);
-  if ((await isOpen()) === true) fail('rollout/removed-host-listed');
+  // Other hosts can keep the item open, if they have not reported since a rollback.
+  if ((await isOpen(name)) === true) fail('rollout/removed-host-listed');
   await write('sys/containment/release', { principal: suspect.containment?.id });
 }
 

@@ -83,6 +83,8 @@ class RunningService implements Workload {
   #stopWatching: () => void = () => undefined;
   #hold: Hold | undefined;
   #running: Running | undefined;
+  /** The KV versions that the program had when its files were deleted. */
+  #removedVersions: readonly string[] | undefined;
   /** Has read the definition during the current refresh, because no workload had a token. */
   #firstSession: Session | undefined;
   /** Whether the cluster's last answer was a refusal or an invalid definition, so that the files may be outdated. */
@@ -137,7 +139,7 @@ class RunningService implements Workload {
         version: (revision?.definition ?? definition)?.version ?? 0,
         revision: settled?.id,
         hasPendingChange,
-        retained: this.#running?.workload.listRetained(),
+        retained: this.#running?.workload.listRetained() ?? this.#removedVersions,
         note,
       },
     };
@@ -312,6 +314,7 @@ class RunningService implements Workload {
     await this.#file.remove();
     this.#rollout?.reset();
     const workload = this.#running?.workload;
+    this.#removedVersions = workload?.listRetained() ?? this.#removedVersions;
     this.#running = undefined;
     if (workload !== undefined) return await workload.stop({ revoke: true });
     removeWorkloadDirectory(directory);

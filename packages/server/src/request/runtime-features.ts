@@ -71,6 +71,7 @@ export interface RuntimeFeatures {
 
 /** An earlier version of a secret that hosts run, or that a starting host would receive. */
 export interface RetainedSecret {
+  /** Empty for a version that the hosts may have fetched after their last reports. */
   readonly service: string;
   readonly secret: RetainedVersion;
   readonly hosts: readonly { readonly name: string; readonly entityId: string }[];

@@ -24,7 +24,7 @@ type Reader = Pick<ReadableState, 'get' | 'rewoundMs'>;
 /** The key of the queue of deleted objects, and of its timer. */
 export const deletionQueueKey = 'deleted';
 const deletionKey = (position: number): string => `deleted/${position}`;
-const indexKey = (path: string): string => `index/${path}`;
+export const indexKey = (path: string): string => `index/${path}`;
 const versionKey = (path: string, version: number): string => `version/${version}/${path}`;
 const sum = (sizes: readonly number[]): number => sizes.reduce((total, size) => total + size, 0);
 
@@ -35,6 +35,14 @@ export function readVersionIndex(state: Reader, path: string): VersionIndex {
 
 export function readVersion(state: Reader, path: string, version: number): StoredVersion | undefined {
   return readTimedRecord(state, versionKey(path, version), storedVersionCodec.decode, ['timeMs']);
+}
+
+/** Returns a time after which no deleted object has lost its history. */
+export function findDeletionsKnownSinceMs(state: Reader, nowMs: number): number {
+  const { head } = deletionQueueCodec.decode(state.get(deletionQueueKey) ?? emptyValue);
+  const oldest =
+    head > 0 ? readTimedRecord(state, deletionKey(head), queuedDeletionCodec.decode, ['timeMs']) : undefined;
+  return oldest?.timeMs ?? nowMs - deletedHistoryRetentionMs;
 }
 
 /** Stores the next version of a path, and removes its oldest ones. */

@@ -15,7 +15,7 @@ export function formatRetainedAction(hosts: ReadonlySet<string> = new Set()): st
   const cause =
     hosts.size === 0
       ? 'A rollout keeps an exposed version for starting hosts.'
-      : `An exposed version may remain on ${names}. Start a stopped agent, or run \`lockstep host remove\` if its host is gone.`;
+      : `An exposed version may remain on ${names}. A running agent reports within a minute. Start a stopped agent, or run \`lockstep host remove\` if its host is gone. If the service is deleted, or the secret is in KV version 1, check the programs and dismiss the item.`;
   return `${cause} Correct what \`lockstep service check\` reports. Then let the rollout finish, or run \`lockstep service rollout --now NAME\`.`;
 }
 

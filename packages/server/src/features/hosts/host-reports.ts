@@ -25,7 +25,7 @@ import {
   retainedVersionsMax,
   servicesPerReportMax,
 } from './limits.ts';
-import { unknownVersions } from '@lockstep/service/retained-version';
+import { parseRetainedVersion, unknownVersions } from '@lockstep/service/retained-version';
 
 export const reportFields = refuseNulls({
   agent_version: textField({ description: 'Version of the agent', required: true, max: 64 }),
@@ -106,10 +106,28 @@ export function isReportRestored({ contactMs }: StoredHost, rollback: StateRollb
 }
 
 function encodeReport({ id, repeats, ...report }: ReportRequest, storedJson: string): string {
-  if (repeats === undefined) return JSON.stringify({ id, ...sanitizeReport(report) });
+  if (repeats === undefined) return JSON.stringify({ id, ...sanitizeReport(keepRetained(report, storedJson)) });
   if (id !== undefined || report.services.length > 0) throw fieldError('repeats', 'excludes id and services');
   if (tryParseJsonObject(storedJson)?.['id'] === repeats) return storedJson;
   throw new LockstepError('failed-precondition', 'the stored report has another ID; send the whole report');
+}
+
+/** A program keeps its values when its agent loses them, as after the service's deletion. So only a ready service can drop a path. */
+function keepRetained(report: HostReport, storedJson: string): HostReport {
+  const stored: HostReport['services'] = storedJson === '' ? [] : JSON.parse(storedJson).services;
+  const earlier = new Map(stored.map(({ name, retained }) => [name, retained]));
+  const services = report.services.map((service) => {
+    const { name, ready, retained = [] } = service;
+    const before = earlier.get(name);
+    earlier.delete(name);
+    if (ready || before === undefined) return service;
+    const paths = new Set(retained.map((one) => parseRetainedVersion(toPrintable(one)).path));
+    return {
+      ...service,
+      retained: [...retained, ...before.filter((one) => !paths.has(parseRetainedVersion(one).path))],
+    };
+  });
+  return { ...report, services };
 }
 
 function sanitizeReport({ agent_version: agentVersion, services }: HostReport): HostReport {

@@ -1,3 +1,5 @@
+import type { StoredHost } from '@lockstep/auth/identity/facts.generated';
+import { findHostEntityId } from '@lockstep/auth/identity/hosts/records';
 import { readBlocks } from '@lockstep/auth/token/containment/blocks';
 import { TimeMs } from '@lockstep/contract/ids';
 import { derivePrincipal } from '@lockstep/contract/provenance';
@@ -6,21 +8,14 @@ import { listPlaceGroups } from '@lockstep/contract/service-place';
 import type { EnrolledHost, HostServiceReport } from '@lockstep/contract/service-reports';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { RevisionSecret } from '../../../apply/services/facts.generated.ts';
-import { readConsumerNames, readRevisions, revisionsPrefix } from '../../../apply/services/records.ts';
-import { createMountFinder } from '../../../request/mount-finder.ts';
+import { readRevisions, revisionsPrefix } from '../../../apply/services/records.ts';
 import type { RetainedSecret } from '../../../request/runtime-features.ts';
 import { getStore } from '../../containment/store.ts';
-import { formatHost, scanGroupHosts, scanHostReports } from '../../hosts/read-hosts.ts';
+import { readHostState, scanGroupHosts, scanHostReports } from '../../hosts/read-hosts.ts';
 import { getScanState } from '../../inventory/credentials.ts';
 import { readService } from '../read-services.ts';
-import { createFormerPathFinder } from './former-paths.ts';
-import {
-  classifySecret,
-  isWithdrawn,
-  readSecretHistory,
-  type SecretHistory,
-  type RolloutContext,
-} from './revisions.ts';
+import { type DeclarationHistory, readDeclarations, readServiceHistory } from './declarations.ts';
+import { classifySecret, isWithdrawn, type RolloutContext } from './revisions.ts';
 import { Rollout } from './rollout.ts';
 import {
   formatRetainedVersion,
@@ -28,7 +23,8 @@ import {
   parseRetainedVersion,
   unknownVersions,
 } from '@lockstep/service/retained-version';
-import { agentStoppedError } from '@lockstep/service/names';
+import { listUnreportedSecrets, type RunningHost } from './unreported-secrets.ts';
+import { openWantedSecrets, type WantedSecrets } from './wanted-secrets.ts';
 
 /** Lists the versions of the secrets at `paths` that a namespace's rollouts or hosts retain. No read is tracked. */
 export async function listRetainedSecrets(
@@ -40,40 +36,35 @@ export async function listRetainedSecrets(
     ...given,
     runtime: { state: (mount) => getScanState(given.runtime, mount), rollback: given.runtime.rollback },
   };
-  return [...(await listRevisionSecrets(context, paths)), ...(await listReportedSecrets(context, paths))];
+  return [...(await listRevisionSecrets(context, paths)), ...(await listHostSecrets(context, paths))];
 }
 
-/** Lists the earlier versions that hosts hold by their last reports, however old those are. */
-async function listReportedSecrets(
+/** Lists the earlier versions that hosts hold by their last reports, however old those are, or may have fetched since. */
+async function listHostSecrets(
   context: RolloutContext,
   paths: ReadonlySet<string>,
 ): Promise<readonly RetainedSecret[]> {
-  const { runtime, scope, nowMs } = context;
-  const consumers = await readConsumers(context, paths);
-  const histories = new Map<string, SecretHistory>();
-  const getHistory = (path: string): SecretHistory => {
-    const history = histories.get(path) ?? readSecretHistory(context, path);
-    histories.set(path, history);
-    return history;
-  };
-  const followRemounts = await createRemountFollower(context, paths, getHistory);
-  const listFormerPaths = createFormerPathFinder(context, paths);
+  const { runtime, scope } = context;
+  const wanted = await openWantedSecrets(context, paths);
+  const current = await readDeclarations(context, wanted.isRelated);
+  const listHeld = createVersionLister(context, wanted);
   const found = new Map<string, RetainedSecret & { readonly hosts: Holder[] }>();
+  const hosts: RunningHost[] = [];
   for await (const [stored, { services }] of scanHostReports(runtime, scope)) {
-    let host: EnrolledHost | undefined;
-    await mapYielding(services, async (report) => {
-      const consumer = consumers.get(report.name);
-      const declared = consumer?.groups.includes(stored.group) === true ? consumer.paths : [];
-      const possible = [...new Set([...declared, ...(await listFormerPaths(report, stored.group))])];
-      const findAtContact = (path: string) => findFirstVersionSince(getHistory(path), stored.contactMs);
-      const { confirmed, unconfirmed } = listHeldVersions(report, possible, consumer?.version, findAtContact);
+    const entityId = findHostEntityId(runtime.state(scope.mounts.identity), stored);
+    const host = { name: stored.name, entity_id: entityId, state: readHostState(runtime, scope, stored) };
+    if (stored.contactMs === 0 || !mayRunServices(context, host)) continue;
+    const started = new Set(services.filter(({ ready, revision }) => ready || revision).map(({ name }) => name));
+    hosts.push({ name: stored.name, group: stored.group, contactMs: stored.contactMs, entityId, started });
+    await mapYielding(services, (report) => {
+      const declaration = current.get(report.name);
+      const declared = declaration?.groups.includes(stored.group) === true ? declaration.paths : [];
+      const { confirmed, unconfirmed } = listHeld(stored, report, declared);
       const reported = confirmed.filter(({ path }) => paths.has(path));
-      const moved = confirmed.flatMap(followRemounts);
+      const moved = confirmed.flatMap(wanted.followRemounts);
       for (const [at, held] of [...reported, ...unconfirmed, ...moved].entries()) {
-        const secret = findEarlierVersion(getHistory(held.path), held);
+        const secret = wanted.findEarlier(held);
         if (secret === undefined) continue;
-        host ??= formatHost(runtime, scope, stored, nowMs);
-        if (!mayRunServices(context, host)) return;
         const isDismissible = at >= reported.length || !declared.includes(held.path);
         const key = [report.name, isDismissible, formatRetainedVersion(secret)].join();
         if (!found.has(key)) found.set(key, { service: report.name, secret, isDismissible, hosts: [] });
@@ -81,106 +72,40 @@ async function listReportedSecrets(
       }
     });
   }
-  return [...found.values()];
+  const unreported = await listUnreportedSecrets(context, wanted, { hosts, current: [...current.values()] });
+  return [...found.values(), ...unreported];
 }
 
-/** A service, with those of the wanted paths that it declares. */
-interface Consumer {
-  readonly version: number;
-  readonly groups: readonly string[];
-  readonly paths: readonly string[];
-}
+type VersionLister = (
+  host: StoredHost,
+  report: HostServiceReport,
+  declared: readonly string[],
+) => Record<'confirmed' | 'unconfirmed', readonly RetainedVersion[]>;
 
-async function readConsumers(
-  { runtime, scope }: RolloutContext,
-  paths: ReadonlySet<string>,
-): Promise<ReadonlyMap<string, Consumer>> {
-  const state = runtime.state(scope.mounts.service);
-  const uses = await mapYielding(
-    paths,
-    (path) => readConsumerNames(state, path)?.map((name) => ({ name, path })) ?? [],
-  );
-  const usesByService = Map.groupBy(uses.flat(), ({ name }) => name);
-  const consumers = await mapYielding(usesByService, ([name, own]) => {
-    const { version = 0, definition } = readService(runtime, scope, name) ?? {};
-    return [
-      name,
-      { version, groups: listPlaceGroups(definition?.runs_on), paths: own.map(({ path }) => path) },
-    ] as const;
-  });
-  return new Map(consumers);
-}
-
-/** Returns a function that gives a version those of `paths` to which its mount may have moved. No record has a mount's earlier paths. */
-async function createRemountFollower(
-  context: RolloutContext,
-  paths: ReadonlySet<string>,
-  getHistory: (path: string) => SecretHistory,
-): Promise<(held: RetainedVersion) => readonly RetainedVersion[]> {
-  const { findMount } = createMountFinder(context.runtime, context.scope);
-  const named = await mapYielding(paths, (path) => ({ path, name: path.slice(findMount(path)?.path.length) }));
-  const byName = Map.groupBy(named, ({ name }) => name);
-  return (held) => {
-    const { path } = held;
-    const found: string[] = [];
-    for (let at = path.indexOf('/'); at >= 0; at = path.indexOf('/', at + 1))
-      for (const one of byName.get(path.slice(at + 1)) ?? []) found.push(one.path);
-    // Another mount may have taken the path, so a version that is stored in neither place can be from either.
-    const mayBeRemovedFrom = (one: string): boolean =>
-      held.writtenMs < (getHistory(one).versions[0]?.writtenMs ?? Infinity) &&
-      !isStored(readSecretHistory(context, path), held);
-    return found
-      .filter(
-        (one) =>
-          one !== path && (isStored(getHistory(one), held) || findMount(path) === undefined || mayBeRemovedFrom(one)),
-      )
-      .map((one) => ({ ...held, path: one }));
+/** If a report had no room for a service's versions, each path counts that the service has had since the reported definition. */
+function createVersionLister(context: RolloutContext, wanted: WantedSecrets): VersionLister {
+  const histories = new Map<string, DeclarationHistory>();
+  return ({ group, contactMs }, { name, version, retained = [], ready, error }, declared) => {
+    const listed = retained.filter((one) => one !== unknownVersions).map(parseRetainedVersion);
+    if (listed.length === retained.length) return { confirmed: listed, unconfirmed: [] };
+    const history = histories.get(name) ?? readServiceHistory(context, name, 0);
+    histories.set(name, history);
+    const former = history.declarations.filter((one) => one.version >= version && one.groups.includes(group));
+    const possible = new Set([...declared, ...former.flatMap(({ paths }) => paths)]);
+    const unknown = [...possible].filter(wanted.isRelated).map((path) => ({ path, version: 0, writtenMs: 0 }));
+    // A working host cannot shorten its report, so a dismissal must be able to cover it.
+    const assumed = unknown.map((one) => (ready && error === '' ? wanted.findFirstSince(one.path, contactMs) : one));
+    return { confirmed: [...listed, ...assumed], unconfirmed: unknown.filter(({ path }) => wanted.paths.has(path)) };
   };
 }
 
-/** @param findAtContact - Returns a secret's latest version at the time of the report. */
-function listHeldVersions(
-  { version, retained, ready, error }: HostServiceReport,
-  declared: readonly string[],
-  newestVersion: number | undefined,
-  findAtContact: (path: string) => RetainedVersion | undefined,
-): Record<'confirmed' | 'unconfirmed', readonly RetainedVersion[]> {
-  if (retained?.includes(unknownVersions) === true) {
-    const unknown = declared.map((path) => ({ path, version: 0, writtenMs: 0 }));
-    // A working host cannot shorten its report, so a dismissal must be able to cover it.
-    const confirmed = unknown.map((one) => (ready && error === '' && findAtContact(one.path)) || one);
-    return { confirmed, unconfirmed: unknown };
-  }
-  const confirmed = retained?.map(parseRetainedVersion) ?? [];
-  // An agent that is still fetching can receive a secret, and crash before its next report.
-  const isComplete = error === agentStoppedError || (retained !== undefined && ready && version === newestVersion);
-  const missing = isComplete ? [] : declared.filter((path) => !confirmed.some((one) => one.path === path));
-  return { confirmed, unconfirmed: missing.flatMap((path) => findAtContact(path) ?? []) };
-}
-
-/** Returns the oldest version that a read since `timeMs` can have returned. One that is no longer stored has version and time 0. */
-function findFirstVersionSince({ latest, versions }: SecretHistory, timeMs: number): RetainedVersion | undefined {
-  if (latest === undefined || versions.length === 0) return undefined;
-  const found = versions.findLast(({ writtenMs }) => writtenMs <= timeMs);
-  return { path: latest.path, version: found?.version ?? 0, writtenMs: found?.writtenMs ?? 0 };
-}
-
-/** Returns undefined for the latest version. One that is no longer stored gets the number 0, because its own may be reused. */
-function findEarlierVersion(history: SecretHistory, held: RetainedVersion): RetainedVersion | undefined {
-  if (!isStored(history, held)) return { ...held, version: 0 };
-  return held.version === history.latest?.version ? undefined : held;
-}
-
-function isStored({ versions }: SecretHistory, held: RetainedVersion): boolean {
-  return versions.some(({ version, writtenMs }) => version === held.version && writtenMs === held.writtenMs);
-}
-
+type HostState = Pick<EnrolledHost, 'name' | 'entity_id' | 'state'>;
 type Holder = RetainedSecret['hosts'][number];
 
-const toHolder = ({ name, entity_id: entityId }: EnrolledHost): Holder => ({ name, entityId });
+const toHolder = ({ name, entity_id: entityId }: HostState): Holder => ({ name, entityId });
 
 /** The programs of a revoked host keep their values. A contained host stays ignored after its release. */
-function mayRunServices({ runtime, scope }: RolloutContext, { state, entity_id: entityId }: EnrolledHost): boolean {
+function mayRunServices({ runtime, scope }: RolloutContext, { state, entity_id: entityId }: HostState): boolean {
   if (state !== 'revoked') return ['enrolled', 'silent', 'disabled'].includes(state);
   return readBlocks(getStore(runtime), derivePrincipal(scope.id, 'entity', entityId)).length === 0;
 }
