@@ -223,6 +223,19 @@ async function expectImpossible(resources: object, message: string): Promise<voi
   expect((await node.call('GET', 'sys/policies/acl/early')).status).toBe(404);
 }
 
+test('allows temporary access to an AWS mount only while the file declares it', async () => {
+  const declare = (options?: object) => ({ mounts: { cloud: { type: 'aws', options } } });
+  await write('sys/mounts/cloud', { type: 'aws' });
+  for (const off of [undefined, {}, { allow_temporary_access: false }]) {
+    await expectRepairedDrift(declare({ allow_temporary_access: true }), 'options');
+    expect(await read('sys/mounts/cloud')).toMatchObject({ options: { allow_temporary_access: 'true' } });
+    expect((await lockstep('plan', declare(off))).out).toContain('callers with only temporary access will be denied');
+    await expectRepairedDrift(declare(off), 'options');
+    expect(await read('sys/mounts/cloud')).toMatchObject({ options: { allow_temporary_access: 'false' } });
+  }
+  await expectImpossible(declare({ allow_temporary: true }), 'options cannot be changed, except');
+});
+
 test('makes an existing key exportable', async () => {
   await expectRepairedDrift({ objects: { 'transit/keys/d': { exportable: true } } }, 'exportable');
 });

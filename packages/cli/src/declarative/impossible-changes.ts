@@ -1,5 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
-import type { FieldDifference } from '@lockstep/contract/diff-fields';
+import { temporaryAccessOption } from '@lockstep/contract/access-grant-links';
+import { diffFields, type FieldDifference } from '@lockstep/contract/diff-fields';
 import type { ApiClient } from '../api.ts';
 import { isPluginMount } from './kinds/plugins.ts';
 import type { DeclaredResource } from './declared-resource.ts';
@@ -8,7 +9,7 @@ import { getNestedObject, readRouteSchema } from './writable-paths.ts';
 /** Describes each difference that the cluster cannot apply to an existing resource. The texts contain no values. */
 export async function listImpossibleChanges(
   api: ApiClient,
-  { kind, path }: DeclaredResource,
+  { kind, path, data }: DeclaredResource,
   differences: readonly FieldDifference[],
   current: JsonObject,
 ): Promise<readonly string[]> {
@@ -16,8 +17,12 @@ export async function listImpossibleChanges(
   if (kind === 'audit') return [`${names.join(', ')} cannot be changed: disable the device first`];
   if (kind === 'mount') {
     if (names.includes('type')) return ['type cannot be changed: unmount it first, which deletes its data'];
-    return names.includes('options') && !isPluginMount(current)
-      ? ['options cannot be changed: to upgrade to version 2, run lockstep kv enable-versioning']
+    if (!names.includes('options') || isPluginMount(current)) return [];
+    if (current['type'] !== 'aws')
+      return ['options cannot be changed: to upgrade to version 2, run lockstep kv enable-versioning'];
+    const changed = diffFields(getNestedObject(current, 'options'), getNestedObject(data, 'options'));
+    return changed.some(({ field }) => field !== temporaryAccessOption)
+      ? [`options cannot be changed, except ${temporaryAccessOption}`]
       : [];
   }
   const schema = kind === 'object' || kind === 'identity' ? await readRouteSchema(api, path) : undefined;

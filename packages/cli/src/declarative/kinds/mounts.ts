@@ -1,4 +1,5 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
+import { temporaryAccessOption } from '@lockstep/contract/access-grant-links';
 import { defaultLockout } from '@lockstep/contract/lockout';
 import { isJsonObject } from '@lockstep/contract/json';
 import { CliError } from '../../failure.ts';
@@ -39,6 +40,7 @@ export const mountResourceHandler: ResourceHandler = {
     return {
       description: '',
       ...data,
+      ...addOptionDefaults(data, current),
       config: {
         ...pickChangedFields(config, Object.fromEntries(defaults)),
         ...declared,
@@ -63,8 +65,10 @@ export const mountResourceHandler: ResourceHandler = {
   write: async (api, { path, data }, current) => {
     if (current === undefined) return void (await api.call('write', path, data));
     const { config, description, options } = data;
+    const allowsTemporary = getNestedObject(data, 'options')[temporaryAccessOption];
     await api.call('write', `${path}/tune`, {
       ...(isJsonObject(config) ? config : {}),
+      ...(allowsTemporary === undefined ? {} : { options: { [temporaryAccessOption]: allowsTemporary } }),
       ...(isPluginMount(current) ? { plugin_version: getDeclaredPluginVersion(data), options } : {}),
       ...(description === undefined ? {} : { description }),
     });
@@ -97,6 +101,13 @@ export function toTuneRequestConfig(config: JsonObject): JsonObject {
     stored[`user_${name}`] === 0 ? value : stored[`user_${name}`],
   ]);
   return { ...config, user_lockout_config: Object.fromEntries(settings) };
+}
+
+/** A file that omits `allow_temporary_access` turns it off. No other option has a default. */
+function addOptionDefaults(data: JsonObject, current: JsonObject): JsonObject {
+  if (getNestedObject(current, 'options')[temporaryAccessOption] === undefined) return {};
+  const declared = getNestedObject(data, 'options');
+  return { options: { ...declared, [temporaryAccessOption]: declared[temporaryAccessOption] ?? 'false' } };
 }
 
 /** The server reports the types `kv-v1` and `kv-v2` as `kv` with a `version` option. */

@@ -1,3 +1,4 @@
+import { temporaryAccessOption } from '@lockstep/contract/access-grant-links';
 import { tryParseDuration } from '@lockstep/contract/duration';
 import { mapField } from '@lockstep/contract/fields';
 import { getObjectField, type JsonObject } from '@lockstep/contract/json';
@@ -85,6 +86,9 @@ function findTuneLoss(
     };
   if (record.plugin !== undefined && pluginSettings.some((name) => name in settings))
     throwUnevaluated('the plugin decides the effect of this change');
+  const allowsTemporary = optionsField.parse('options', options ?? {})[temporaryAccessOption];
+  if (allowsTemporary === 'false' && view.options[temporaryAccessOption] === 'true')
+    throwUnevaluated('callers with only temporary access will be denied');
   return undefined;
 }
 
