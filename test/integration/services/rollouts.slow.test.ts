@@ -351,6 +351,38 @@ test.each(['nothing', 'group', 'service', 'history', 'mount', 'secret'])(
   },
 );
 
+test('a host may have fetched an exposed value that was written again after its last report', async () => {
+  const { path, put, isOpen, a } = await exposeSecret();
+  await put('two');
+  node.advance(60_000);
+  await report(a.session, []);
+  node.advance(1_000);
+  for (const key of ['one', 'three']) await put(key);
+  await root.write(`${path}/rollout`, { now: true });
+  expect(await isOpen()).toBe(true);
+  node.advance(60_000);
+  await report(a.session, []);
+  expect(await isOpen()).toBe(false);
+});
+
+test('a host may have fetched an exposed value from KV version 1, until a dismissal', async () => {
+  const operator = new Client({ node });
+  const paths = ['plain/declared', 'plain/other'];
+  await root.write('sys/mounts/plain', { type: 'kv', options: { version: '1' } });
+  for (const path of paths) await root.write(path, { key: 'one' });
+  const owner = await createTeam(root, 'plain', manageServices + rule('plain/*', 'read'));
+  await owner.write('sys/services/shop-plain', { owner: 'plain', runs_on: { hosts: 'web' }, env: { A: paths[0] } });
+  await startHost('shop-plain', 'plain-a');
+  await root.write('sys/policy/plain-reader', { policy: rule('plain/*', 'read') });
+  const leaked = await operator.obtain('auth/token/create', { policies: ['plain-reader'] });
+  for (const path of paths) await leaked.ask(path);
+  const { id } = (await operator.contain(leaked.token)).containment;
+  for (const path of paths) await root.write(path, { key: 'two' });
+  expect(listPaths((await operator.readStatus(id)).replace)).toEqual(['plain/declared']);
+  await operator.ask('sys/containment/dismiss', { principal: id, items: ['plain/declared'] });
+  expect((await operator.readStatus(id)).replace.total).toBe(0);
+});
+
 test('a silent host may have started with an earlier revision after its last report', async () => {
   const { name, path, put, isOpen, dismiss, a } = await exposeSecret();
   const other = await startHost(name, `${name}-other`);
@@ -358,6 +390,7 @@ test('a silent host may have started with an earlier revision after its last rep
   await report(a.session, [{ name: 'other' }]);
   expect(getAt(await a.session.write(`${path}/rollout`, {}), 'data.secrets.0.version')).toBe(1);
   await other.ask().then(other.pass);
+  expect(await isOpen()).toBe(true);
   node.advance(3 * 60_000);
   expect(await isOpen()).toBe(true);
   await dismiss();

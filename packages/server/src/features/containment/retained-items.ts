@@ -28,7 +28,9 @@ export async function findRetainedItems(
   items: readonly ContainmentItem[],
   nowMs: number,
 ): Promise<ReadonlyMap<ContainmentItem, ReadonlySet<string>>> {
-  const secrets = items.filter(({ kind, mount }) => kind === 'secret' && findItemMount(runtime, mount)?.engine === kv);
+  const secrets = items.filter(
+    ({ kind, mount }) => kind === 'secret' && findItemMount(runtime, mount)?.engine.inventory?.secrets !== undefined,
+  );
   const retained = new Map<ContainmentItem, Set<string>>();
   for (const [id, own] of Map.groupBy(secrets, ({ namespace }) => namespace)) {
     const scope = findScope(runtime, NamespaceId(id));

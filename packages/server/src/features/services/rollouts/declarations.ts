@@ -1,6 +1,7 @@
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { listPlaceGroups } from '@lockstep/contract/service-place';
 import { mapYielding, yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
+import { pathLengthMax } from '@lockstep/service/limits';
 import { getServicePath } from '@lockstep/service/names';
 import { parseDefinition } from '@lockstep/service/parse-definition';
 import { findDeletionsKnownSinceMs, indexKey, readVersion, readVersionIndex } from '../../../apply/history/records.ts';
@@ -46,7 +47,11 @@ export async function readDeclarations(
 }
 
 /** Returns the declarations of all services, also of deleted ones, that have ended since `sinceMs`. */
-export async function readNamespaceHistory(context: RolloutContext, sinceMs: number): Promise<DeclarationHistory> {
+export async function readNamespaceHistory(
+  context: RolloutContext,
+  sinceMs: number,
+  isWanted: (path: string) => boolean,
+): Promise<DeclarationHistory> {
   const { runtime, scope, nowMs } = context;
   const [state, prefix] = [runtime.state(scope.mounts.history), indexKey(getServicePath(''))];
   const declarations: Declaration[] = [];
@@ -54,18 +59,19 @@ export async function readNamespaceHistory(context: RolloutContext, sinceMs: num
   const pacer = { yieldedAtMs: performance.now() };
   for await (const key of scanKeys(state, prefix)) {
     await yieldIfTimeSliceElapsed(pacer);
-    const own = readServiceHistory(context, key.slice(prefix.length), sinceMs);
+    const own = readServiceHistory(context, key.slice(prefix.length), sinceMs, isWanted);
     declarations.push(...own.declarations);
     knownSinceMs = Math.max(knownSinceMs, own.knownSinceMs);
   }
   return { declarations, knownSinceMs };
 }
 
-/** Returns a service's declarations that have ended since `sinceMs`, newest first. */
+/** Returns a service's declarations of wanted paths that have ended since `sinceMs`, newest first. */
 export function readServiceHistory(
   { runtime, scope }: RolloutContext,
   service: string,
   sinceMs: number,
+  isWanted: (path: string) => boolean,
 ): DeclarationHistory {
   const [state, path] = [runtime.state(scope.mounts.history), getServicePath(service)];
   const declarations: Declaration[] = [];
@@ -73,8 +79,10 @@ export function readServiceHistory(
   for (let version = readVersionIndex(state, path).lastVersion; version > 0 && untilMs >= sinceMs; version--) {
     const stored = readVersion(state, path, version);
     if (stored === undefined) return { declarations, knownSinceMs: untilMs };
-    if (stored.content !== undefined && untilMs < Infinity) {
-      const { definition, sources } = parseDefinition(service, JSON.parse(Buffer.from(stored.content).toString()));
+    const json = Buffer.from(stored.content ?? []).toString();
+    // Parsing is slow, and one dead host makes each status read all history. A source is a string `PATH` or `PATH#FIELD`.
+    if (untilMs < Infinity && json.split(/["#]/).some((text) => text.length <= pathLengthMax && isWanted(text))) {
+      const { definition, sources } = parseDefinition(service, JSON.parse(json));
       const paths = [...new Set(sources.map((source) => source.path))];
       declarations.push({ service, version, groups: listPlaceGroups(definition.runs_on), paths, untilMs });
     }

@@ -1,5 +1,5 @@
 import type { StoredHost } from '@lockstep/auth/identity/facts.generated';
-import { findHostEntityId } from '@lockstep/auth/identity/hosts/records';
+import { findHostEntityId, hostPrefix } from '@lockstep/auth/identity/hosts/records';
 import { readBlocks } from '@lockstep/auth/token/containment/blocks';
 import { TimeMs } from '@lockstep/contract/ids';
 import { derivePrincipal } from '@lockstep/contract/provenance';
@@ -55,7 +55,8 @@ async function listHostSecrets(
     const host = { name: stored.name, entity_id: entityId, state: readHostState(runtime, scope, stored) };
     if (stored.contactMs === 0 || !mayRunServices(context, host)) continue;
     const started = new Set(services.filter(({ ready, revision }) => ready || revision).map(({ name }) => name));
-    hosts.push({ name: stored.name, group: stored.group, contactMs: stored.contactMs, entityId, started });
+    const reportIndex = runtime.state(scope.mounts.identity).version(hostPrefix + stored.name);
+    hosts.push({ name: stored.name, group: stored.group, contactMs: stored.contactMs, entityId, reportIndex, started });
     await mapYielding(services, (report) => {
       const declaration = current.get(report.name);
       const declared = declaration?.groups.includes(stored.group) === true ? declaration.paths : [];
@@ -88,7 +89,7 @@ function createVersionLister(context: RolloutContext, wanted: WantedSecrets): Ve
   return ({ group, contactMs }, { name, version, retained = [], ready, error }, declared) => {
     const listed = retained.filter((one) => one !== unknownVersions).map(parseRetainedVersion);
     if (listed.length === retained.length) return { confirmed: listed, unconfirmed: [] };
-    const history = histories.get(name) ?? readServiceHistory(context, name, 0);
+    const history = histories.get(name) ?? readServiceHistory(context, name, 0, wanted.isRelated);
     histories.set(name, history);
     const former = history.declarations.filter((one) => one.version >= version && one.groups.includes(group));
     const possible = new Set([...declared, ...former.flatMap(({ paths }) => paths)]);

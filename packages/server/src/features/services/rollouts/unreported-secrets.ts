@@ -1,9 +1,8 @@
 // An agent can fetch any secret of its host group after its last report, and crash before the next one.
 import type { StoredHost } from '@lockstep/auth/identity/facts.generated';
-import { hostPrefix } from '@lockstep/auth/identity/hosts/records';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { RetainedVersion } from '@lockstep/service/retained-version';
-import { revisionsPrefix } from '../../../apply/services/records.ts';
+import { readRevisions, revisionsPrefix } from '../../../apply/services/records.ts';
 import type { RetainedSecret } from '../../../request/runtime-features.ts';
 import { namedHostsMax } from '../../containment/limits.ts';
 import { hostSilenceMs } from '../../hosts/limits.ts';
@@ -13,6 +12,8 @@ import type { WantedSecrets } from './wanted-secrets.ts';
 
 /** A host whose programs may be running. */
 export interface RunningHost extends Pick<StoredHost, 'name' | 'group' | 'contactMs' | 'entityId'> {
+  /** Log index of its last stored report. */
+  readonly reportIndex: number;
   /** The services that are ready, or have a revision, by its last report. */
   readonly started: ReadonlySet<string>;
 }
@@ -35,34 +36,51 @@ export async function listUnreportedSecrets(
     if (secret === undefined) return;
     found.set(`${host.name} ${held.version} ${held.path}`, { service: '', secret, hosts: [host], isDismissible: true });
   };
+  const oldestReaders = new Map<string, { readonly host: RunningHost; readonly sinceMs: number }>();
+  const addSince = (host: RunningHost, path: string, sinceMs: number): void => {
+    add(host, wanted.findFirstSince(path, sinceMs));
+    if (sinceMs < (oldestReaders.get(path)?.sinceMs ?? Infinity)) oldestReaders.set(path, { host, sinceMs });
+  };
   const addDeclared = (host: RunningHost, path: string, sinceMs: number): void => {
     const moved = wanted.followRemounts(wanted.findFirstSince(path, host.contactMs));
     for (const one of [path, ...moved.map((held) => held.path)])
-      if (wanted.mounted.has(one)) add(host, wanted.findFirstSince(one, sinceMs));
+      if (wanted.mounted.has(one)) addSince(host, one, sinceMs);
   };
-  const { declarations, knownSinceMs } = await readNamespaceHistory(context, sorted[0].contactMs);
+  const { declarations, knownSinceMs } = await readNamespaceHistory(context, sorted[0].contactMs, wanted.isRelated);
   await mapYielding([...current, ...declarations], ({ service, groups, paths, untilMs }) => {
     const related = paths.filter(wanted.isRelated);
+    const rolloutIndex = context.runtime.state(context.scope.mounts.service).version(revisionsPrefix + service);
     for (const group of related.length === 0 ? [] : groups) {
       const members = byGroup.get(group) ?? [];
       for (const host of takeNamed(members, ({ contactMs }) => contactMs <= untilMs))
         for (const path of related) addDeclared(host, path, host.contactMs);
+      // A starting host gets the last good revision, whose versions can be older than the host's last report.
       const mayBeOutdated = (host: RunningHost) =>
-        host.contactMs <= untilMs && hasMissedRollout(context, host, service);
-      for (const host of takeNamed(members, mayBeOutdated)) for (const path of related) addDeclared(host, path, 0);
+        host.contactMs <= untilMs && host.reportIndex < rolloutIndex && !host.started.has(service);
+      for (const host of takeNamed(members, mayBeOutdated))
+        for (const path of related) addDeclared(host, path, findOfferedSinceMs(context, host, service, path));
     }
   });
   for (const host of takeNamed(sorted, ({ contactMs }) => contactMs <= knownSinceMs))
-    await mapYielding(wanted.mounted, (path) => add(host, wanted.findFirstSince(path, host.contactMs)));
+    await mapYielding(wanted.mounted, (path) => addSince(host, path, host.contactMs));
+  // A later version can have an exposed value again, as after `kv rollback`.
+  await mapYielding(oldestReaders, ([path, { host, sinceMs }]) =>
+    mapYielding(wanted.listWrittenAfter(path, sinceMs), (held) => add(host, held)),
+  );
   return [...found.values()];
 }
 
 const takeNamed = (hosts: readonly RunningHost[], matches: (host: RunningHost) => boolean): readonly RunningHost[] =>
   hosts.filter(matches).slice(0, namedHostsMax + 1);
 
-/** A starting host gets the last good revision, whose versions can be older than the host's last report. */
-function hasMissedRollout({ runtime, scope, nowMs }: RolloutContext, host: RunningHost, service: string): boolean {
-  if (nowMs - host.contactMs < hostSilenceMs || host.started.has(service)) return false;
-  const reportIndex = runtime.state(scope.mounts.identity).version(hostPrefix + host.name);
-  return reportIndex < runtime.state(scope.mounts.service).version(revisionsPrefix + service);
+/** Until a host is silent, only the previous revision counts. Otherwise each rollout would reopen all earlier containments. */
+function findOfferedSinceMs(
+  { runtime, scope, nowMs }: RolloutContext,
+  { contactMs }: RunningHost,
+  service: string,
+  path: string,
+): number {
+  if (nowMs - contactMs >= hostSilenceMs) return 0;
+  const previous = readRevisions(runtime.state(scope.mounts.service), service).at(-2);
+  return previous?.secrets.find((one) => one.path === path)?.writtenMs || contactMs;
 }

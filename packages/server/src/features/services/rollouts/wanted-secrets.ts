@@ -14,6 +14,7 @@ export interface WantedSecrets {
   readonly followRemounts: (held: RetainedVersion) => readonly RetainedVersion[];
   /** Returns the oldest version that a read since `timeMs` can have returned. One that is not stored has version and time 0. */
   readonly findFirstSince: (path: string, timeMs: number) => RetainedVersion;
+  readonly listWrittenAfter: (path: string, timeMs: number) => readonly RetainedVersion[];
   /** Returns undefined for the latest version. One that is no longer stored gets the number 0, because its own may be reused. */
   readonly findEarlier: (held: RetainedVersion) => RetainedVersion | undefined;
 }
@@ -53,6 +54,10 @@ export async function openWantedSecrets(context: RolloutContext, paths: Readonly
       const found = getHistory(path).versions.findLast(({ writtenMs }) => writtenMs <= timeMs);
       return { path, version: found?.version ?? 0, writtenMs: found?.writtenMs ?? 0 };
     },
+    listWrittenAfter: (path, timeMs) =>
+      getHistory(path).versions.flatMap(({ version, writtenMs }) =>
+        writtenMs > timeMs ? { path, version, writtenMs } : [],
+      ),
     findEarlier: (held) => {
       if (!isStored(held.path, held)) return { ...held, version: 0 };
       return held.version === getHistory(held.path).latest?.version ? undefined : held;
