@@ -383,13 +383,15 @@ test('a host may have fetched an exposed value from KV version 1, until a dismis
   expect((await operator.readStatus(id)).replace.total).toBe(0);
 });
 
-test('a silent host may have started with an earlier revision after its last report', async () => {
+test.each(['pass', 'now', 'deletion'])('a host may have started with an earlier revision (end: %s)', async (end) => {
   const { name, path, put, isOpen, dismiss, a } = await exposeSecret();
   const other = await startHost(name, `${name}-other`);
   await put('two');
   await report(a.session, [{ name: 'other' }]);
   expect(getAt(await a.session.write(`${path}/rollout`, {}), 'data.secrets.0.version')).toBe(1);
+  if (end === 'now') await root.write(`${path}/rollout`, { now: true });
   await other.ask().then(other.pass);
+  if (end === 'deletion') await team.call('DELETE', path);
   expect(await isOpen()).toBe(true);
   node.advance(3 * 60_000);
   expect(await isOpen()).toBe(true);

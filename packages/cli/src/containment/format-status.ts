@@ -18,7 +18,7 @@ export function formatStatus(status: ContainmentStatus, limit: number): string {
       `${one.name} is ${one.state === 'released' ? 'released' : 'blocked'}. Remaining: ${summarizeRemaining(status)}.`,
       status.is_resolved ? 'The containment is resolved.' : '',
       status.closed.items.some(({ kind }) => kind === 'secret')
-        ? "Pods, and other programs that are not a host's services, may still use a replaced secret."
+        ? 'Pods, API clients, and programs that no agent reloads may still use a replaced secret.'
         : '',
       formatSuspended('Suspended services', status),
       `Containment ${one.id}, by ${one.contained_by} at ${formatTime(one.contained_time)} UTC${reason}`,

@@ -2,7 +2,7 @@
 import type { StoredHost } from '@lockstep/auth/identity/facts.generated';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { RetainedVersion } from '@lockstep/service/retained-version';
-import { readRevisions, revisionsPrefix } from '../../../apply/services/records.ts';
+import { readRevisions, readServiceRecord, revisionsPrefix } from '../../../apply/services/records.ts';
 import type { RetainedSecret } from '../../../request/runtime-features.ts';
 import { namedHostsMax } from '../../containment/limits.ts';
 import { hostSilenceMs } from '../../hosts/limits.ts';
@@ -49,7 +49,9 @@ export async function listUnreportedSecrets(
   const { declarations, knownSinceMs } = await readNamespaceHistory(context, sorted[0].contactMs, wanted.isRelated);
   await mapYielding([...current, ...declarations], ({ service, groups, paths, untilMs }) => {
     const related = paths.filter(wanted.isRelated);
-    const rolloutIndex = context.runtime.state(context.scope.mounts.service).version(revisionsPrefix + service);
+    const state = context.runtime.state(context.scope.mounts.service);
+    // A deleted service has lost its revisions, and may have been in a rollout.
+    const rolloutIndex = readServiceRecord(state, service) ? state.version(revisionsPrefix + service) : Infinity;
     for (const group of related.length === 0 ? [] : groups) {
       const members = byGroup.get(group) ?? [];
       for (const host of takeNamed(members, ({ contactMs }) => contactMs <= untilMs))
@@ -73,14 +75,14 @@ export async function listUnreportedSecrets(
 const takeNamed = (hosts: readonly RunningHost[], matches: (host: RunningHost) => boolean): readonly RunningHost[] =>
   hosts.filter(matches).slice(0, namedHostsMax + 1);
 
-/** Until a host is silent, only the previous revision counts. Otherwise each rollout would reopen all earlier containments. */
+/** Until a host is silent, only the previous revision counts, if it is stored. Otherwise each rollout would reopen all earlier containments. */
 function findOfferedSinceMs(
   { runtime, scope, nowMs }: RolloutContext,
   { contactMs }: RunningHost,
   service: string,
   path: string,
 ): number {
-  if (nowMs - contactMs >= hostSilenceMs) return 0;
   const previous = readRevisions(runtime.state(scope.mounts.service), service).at(-2);
-  return previous?.secrets.find((one) => one.path === path)?.writtenMs || contactMs;
+  if (previous === undefined || nowMs - contactMs >= hostSilenceMs) return 0;
+  return previous.secrets.find((one) => one.path === path)?.writtenMs || contactMs;
 }
