@@ -20,7 +20,7 @@ import type { NodeStatusWithMetrics, NodeOptions } from '../node-options.ts';
 import { PeerMessenger } from './peer-messenger.ts';
 import { createSnapshotPuller } from '../snapshot/create-snapshot-puller.ts';
 import { generateFirstRequestId, ProposalQueue } from '../proposals/proposals.ts';
-import { decodeMembershipChange } from '../raft/membership-codec.ts';
+import { createMembershipApplier } from './membership-applier.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Entry, Message, Ready, SnapshotMeta } from '../raft/types.ts';
 import { ReadIndexQueue } from '../proposals/reads.ts';
@@ -56,6 +56,7 @@ export class Driver {
   readonly #peers: PeerTransport;
   readonly #disk: DiskHealthMonitor;
   readonly #messenger: PeerMessenger;
+  readonly #applyMembership: (entry: Entry) => void;
   readonly #roles: RoleTracker;
   readonly #receivers: PeerMessageHandlers;
   /** The pending write, if any, that resets the log to an installed snapshot. */
@@ -118,6 +119,7 @@ export class Driver {
       onCompacted: (snapshot) => this.#compacted(snapshot),
     });
     this.state = new StateCorruptionMonitor({ ...parts, install: this.#install, floor: () => this.compaction.floor });
+    this.#applyMembership = createMembershipApplier(this, this.#messenger, store);
     this.#receivers = this.#newReceivers();
     this.#peers = options.peers(this.#peerEvents());
   }
@@ -345,27 +347,6 @@ export class Driver {
     // A follower learns of a commit from a heartbeat or an append, whose reply the leader's clients are waiting for.
     this.feed.committed(entries, unsaved, this.core.role === 'leader' ? 'now' : 'next-turn');
     this.core.appliedTo(last.index);
-  }
-
-  /**
-   * Applies a committed membership change and saves it to disk. This also works while the node is sealed. The state
-   * machine receives the entry only after the save completes.
-   */
-  #applyMembership(entry: Entry): void {
-    const { index } = entry;
-    const membership = this.core.applyMembership(decodeMembershipChange(entry.data), index);
-    this.leaderRequests.applied(entry, membership);
-    // Flush first, so that a removed node receives its final messages before it is disconnected.
-    this.#messenger.flush('all');
-    this.membership.changed(index, membership);
-    this.#options.store.saveMembership(membership, index, () =>
-      this.loop.enter(() => this.#handleMembershipSaved(index)),
-    );
-  }
-
-  #handleMembershipSaved(index: LogIndex): void {
-    this.feed.saved(index);
-    this.leaderRequests.saved(index);
   }
 
   #logReset(sequence: number, snapshot: SnapshotMeta): void {

@@ -13,6 +13,8 @@ type AppendReply = Extract<Message, { type: 'append-reply' }>;
  * are deferred to the next frame, for at most one tick. This is safe because Raft tolerates message loss and delay.
  */
 export class PeerOutbox {
+  /** Peers whose messages stay queued. */
+  held: readonly NodeId[] = [];
   readonly #waiting = new Map<NodeId, PeerMessage[]>();
   /** Last acknowledgement sent to each peer. */
   readonly #acknowledged = new Map<NodeId, AppendReply>();
@@ -39,8 +41,11 @@ export class PeerOutbox {
       if (mode === 'all' || this.#waiting.has(to)) this.#push(to, message);
     for (const [to, message] of this.#deferredAcks)
       if (mode === 'all' || this.#waiting.has(to)) this.#push(to, message);
-    for (const [to, messages] of this.#waiting) peers.send(to, messages);
-    this.#waiting.clear();
+    for (const [to, messages] of this.#waiting) {
+      if (this.held.includes(to)) continue;
+      peers.send(to, messages);
+      this.#waiting.delete(to);
+    }
   }
 
   clear(): void {

@@ -323,6 +323,22 @@ describe('a leader', () => {
     expect(isDurable).toBe(true);
   });
 
+  test.each([1, 2])('of two voters lets node %i acknowledge its own removal only once that is durable', (id) => {
+    const nodes = startTestCluster(2);
+    const { log } = nodes.get(3 - id);
+    const save = log.saveMembership.bind(log);
+    const delayed: Parameters<typeof save>[] = [];
+    log.saveMembership = (...args) => void delayed.push(args);
+    const request = startMembershipChange(nodes.get(id), { steps: [buildRemoveStep(id)] });
+    nodes.until(() => delayed.length > 0);
+    nodes.time.pass(200);
+    expect(request.outcome).toBeUndefined();
+    for (const args of delayed) save(...args);
+    nodes.until(() => request.outcome !== undefined);
+    expect(request.outcome).toMatchObject({ kind: 'changed' });
+    nodes.until(() => nodes.get(id).node.status().membershipStatus === 'removed');
+  });
+
   test('that is the only voter needs two changes to be replaced', () => {
     const nodes = startTestCluster(1);
     joinAsLearner(nodes, 2);
