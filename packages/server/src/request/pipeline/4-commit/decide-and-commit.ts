@@ -19,6 +19,7 @@ import { chargeIssuanceLimit } from './charge-issuance.ts';
 import { isUnauthenticated } from '../../wrapping/public-wrapping.ts';
 import { replayReply, findIdempotencyRecord, requireLiveRetry, requireRevocable } from './idempotency.ts';
 import { isClientError } from './token-uses.ts';
+import { ConflictError } from '../../conflicts/conflict-error.ts';
 import { runEffects } from './run-effects.ts';
 import {
   encodeTransaction,
@@ -76,8 +77,9 @@ export async function decideAndCommit(runtime: Runtime, attempt: Attempt): Promi
     hasGrants: grants.facts.length > 0,
     isRefused: refusal !== undefined,
   };
+  const isEmpty = facts.length + parentFacts.length + hostChanges.facts.length === 0;
   const outcome =
-    facts.length + parentFacts.length + hostChanges.facts.length === 0 && !isGuessableLogin(admitted, decision)
+    isEmpty && !isGuessableLogin(admitted, decision)
       ? completeWithoutWrite(runtime, admitted, decision, expects)
       : toOutcome(await recordDecision(runtime, attempt, { decision, idempotency, hostChanges }), decision);
   trace?.endStep('record');
@@ -88,11 +90,18 @@ export async function decideAndCommit(runtime: Runtime, attempt: Attempt): Promi
   if (refusal !== undefined) throw refusal;
   if (grants.login?.issued !== undefined) recordLoginUse(runtime, admitted, decision, grants.login.issued);
   if (decision.hasKeyFact === true) await requireKeyReplicated(runtime, call.now);
-  const reply =
-    decision.effect === undefined
-      ? outcome.reply
-      : await runEffects(runtime, { request, admitted, decision, deadline, lease: grants.lease });
-  return { kind: 'completed', reply: addCredentialsToReply(reply, grants), leased: grants.lease, revision };
+  const completed = { kind: 'completed', leased: grants.lease, revision } as const;
+  const complete = (reply: Reply): Outcome => ({ ...completed, reply: addCredentialsToReply(reply, grants) });
+  if (decision.effect === undefined) return complete(outcome.reply);
+  const effects = runEffects(runtime, { request, admitted, decision, deadline, lease: grants.lease });
+  return await effects.then(complete, (error: unknown) => toEffectRetry(error, isEmpty));
+}
+
+/** An effect without initial facts continues from the stored state, so a request whose step has a conflict can run again. */
+function toEffectRetry(error: unknown, isEmpty: boolean): Outcome {
+  const conflict = isEmpty && error instanceof ConflictError ? error.conflict : undefined;
+  if (conflict === undefined || !('key' in conflict)) throw error;
+  return { kind: 'retry', conflict };
 }
 
 /**
