@@ -278,13 +278,15 @@ async function resolve(theft: Theft, name: string, outer: readonly string[] = []
 const toEntityName = (path: string): string => path.replace('identity/entity/id/', 'entity:');
 
 /** Returns false for an item that needs a dismissal. */
-async function remedy(theft: Theft, { kind, path }: RemainingItem, outer: readonly string[]): Promise<boolean> {
+async function remedy(theft: Theft, { kind, path, action }: RemainingItem, outer: readonly string[]): Promise<boolean> {
   const { world, listed, expected, problems } = theft;
   listed.add(path);
   if (kind === 'entity' && path.endsWith('*')) {
     problems.add(path);
     return false;
   }
+  // Another workload's hosts send no report after a rollback, so their versions stay unconfirmed.
+  if (action.includes('may remain on')) return false;
   if (kind === 'entity') await resolve(theft, toEntityName(path), outer);
   else if (kind === 'service') {
     await world.write(`${path}/confirm`, { version: (await world.read<{ version: number }>(path)).data.version });
