@@ -1,4 +1,4 @@
-import type { LogIndex, NodeId } from '@lockstep/contract/ids';
+import type { LogIndex } from '@lockstep/contract/ids';
 import type { AppliedMembershipTracker } from '../members/local-membership.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { LeaderRequestService } from '../proposals/leader-requests.ts';
@@ -22,8 +22,8 @@ interface DriverParts {
  * Returns a function that applies a committed membership change and saves it to disk. This also works while the node is sealed.
  * The state machine receives the entry only after the save completes.
  *
- * A removed node acknowledges its own removal, and is then stopped. If the leader would need its vote after a crash, that node
- * therefore learns of the commit only after the save.
+ * A removed node acknowledges its own removal, and is then stopped. If the leader would need its vote after a crash, the peers
+ * therefore learn of the commit only after the save. Any of them could tell the removed node, by refusing its connection.
  */
 export function createMembershipApplier(
   { core, loop, feed, membership, leaderRequests }: DriverParts,
@@ -31,23 +31,22 @@ export function createMembershipApplier(
   store: NodeOptions['store'],
 ): (entry: Entry) => void {
   let heldUntil: LogIndex | undefined;
-  const hold = (index: LogIndex | undefined, nodes: readonly NodeId[]): void => {
+  const hold = (index: LogIndex | undefined): void => {
     heldUntil = index;
-    messenger.outbox.held = nodes;
+    messenger.outbox.isHeld = index !== undefined;
     messenger.flush('all');
     membership.holdPeers(index !== undefined);
   };
   const handleSaved = (index: LogIndex): void => {
     feed.saved(index);
     leaderRequests.saved(index);
-    if (index === heldUntil) hold(undefined, []);
+    if (index === heldUntil) hold(undefined);
   };
   return (entry) => {
     const { index } = entry;
     const after = core.applyMembership(decodeMembershipChange(entry.data), index);
     leaderRequests.applied(entry, after);
-    const needed = core.role === 'leader' ? listNeededVoters(membership.current, after) : [];
-    if (needed.length > 0) hold(index, [...messenger.outbox.held, ...needed]);
+    if (core.role === 'leader' && removesNeededVoters(membership.current, after)) hold(index);
     // Flush first, so that a removed node receives its final messages before it is disconnected.
     messenger.flush('all');
     membership.changed(index, after);
@@ -55,11 +54,11 @@ export function createMembershipApplier(
   };
 }
 
-/** Returns the voters that a change removes, if the membership `before` has no quorum without them. */
-function listNeededVoters(before: Membership, after: Membership): readonly NodeId[] {
+/** Reports whether the membership `before` has no quorum without the voters that a change removes. */
+function removesNeededVoters(before: Membership, after: Membership): boolean {
   const remaining = listMemberIds(after);
-  return [before.voters, before.votersOutgoing].flatMap((voters) => {
+  return [before.voters, before.votersOutgoing].some((voters) => {
     const removed = voters.filter((node) => !remaining.includes(node));
-    return 2 * removed.length >= voters.length ? removed : [];
+    return removed.length > 0 && 2 * removed.length >= voters.length;
   });
 }

@@ -13,8 +13,8 @@ type AppendReply = Extract<Message, { type: 'append-reply' }>;
  * are deferred to the next frame, for at most one tick. This is safe because Raft tolerates message loss and delay.
  */
 export class PeerOutbox {
-  /** Peers whose messages stay queued. */
-  held: readonly NodeId[] = [];
+  /** While true, all messages stay queued. */
+  isHeld = false;
   readonly #waiting = new Map<NodeId, PeerMessage[]>();
   /** Last acknowledgement sent to each peer. */
   readonly #acknowledged = new Map<NodeId, AppendReply>();
@@ -37,15 +37,13 @@ export class PeerOutbox {
    * message.
    */
   flush(peers: Pick<PeerTransport, 'send'>, mode: 'urgent' | 'all'): void {
+    if (this.isHeld) return;
     for (const [to, message] of this.#deferredCommits)
       if (mode === 'all' || this.#waiting.has(to)) this.#push(to, message);
     for (const [to, message] of this.#deferredAcks)
       if (mode === 'all' || this.#waiting.has(to)) this.#push(to, message);
-    for (const [to, messages] of this.#waiting) {
-      if (this.held.includes(to)) continue;
-      peers.send(to, messages);
-      this.#waiting.delete(to);
-    }
+    for (const [to, messages] of this.#waiting) peers.send(to, messages);
+    this.#waiting.clear();
   }
 
   clear(): void {

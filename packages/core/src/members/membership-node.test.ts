@@ -323,15 +323,21 @@ describe('a leader', () => {
     expect(isDurable).toBe(true);
   });
 
-  test.each([1, 2])('of two voters lets node %i acknowledge its own removal only once that is durable', (id) => {
+  test.each([
+    [1, 0],
+    [2, 0],
+    [2, 1],
+  ])('of two voters lets node %i acknowledge its own removal only once that is durable (%i learners)', (id, count) => {
     const nodes = startTestCluster(2);
+    if (count > 0) joinAsLearner(nodes, 3);
     const { log } = nodes.get(3 - id);
     const save = log.saveMembership.bind(log);
     const delayed: Parameters<typeof save>[] = [];
     log.saveMembership = (...args) => void delayed.push(args);
     const request = startMembershipChange(nodes.get(id), { steps: [buildRemoveStep(id)] });
     nodes.until(() => delayed.length > 0);
-    nodes.time.pass(200);
+    // A learner that knows of the removal would refuse the next status report of the node.
+    nodes.time.pass(1_200);
     expect(request.outcome).toBeUndefined();
     for (const args of delayed) save(...args);
     nodes.until(() => request.outcome !== undefined);
