@@ -285,6 +285,8 @@ async function remedy(theft: Theft, { kind, path, action }: RemainingItem, outer
     problems.add(path);
     return false;
   }
+  // No thief has an AWS credential, so the review of such logins finds nothing.
+  if (path.endsWith('auth/*/login')) return false;
   // Another workload's hosts send no report after a rollback, so their versions stay unconfirmed.
   if (action.includes('may remain on')) return false;
   if (kind === 'entity') await resolve(theft, toEntityName(path), outer);
