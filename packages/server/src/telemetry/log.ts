@@ -90,6 +90,7 @@ const transientCodes: ReadonlySet<ErrorCode> = new Set([
   'failed-precondition',
   'no-leader',
   'outcome-unknown',
+  'rate-limited',
   'sealed',
   'unavailable',
 ]);
