@@ -24,20 +24,23 @@ import {
   revokingIndexPrefix,
   toEnded,
 } from './changes.ts';
-import { keysPerBatchMax, pauseFactor } from './limits.ts';
+import { keysPerBatchMax, pauseFactor, pauseMsMax } from './limits.ts';
 
 export function createAccessGrantTasks(runtime: Runtime): readonly LeaderTask[] {
   const createTask = (name: string, prefix: string, work: typeof recordEnds): LeaderTask => {
-    let pausedUntilMs = 0;
+    let last = { endMs: 0, pauseMs: 0, keys: new Set<string>() };
     const run: LeaderTask['run'] = async ({ signal }) => {
-      if (performance.now() < pausedUntilMs) return;
+      const pausedMs = performance.now() - last.endMs;
+      if (pausedMs < Math.min(last.pauseMs, pauseMsMax)) return;
       const keys: string[] = [];
       for await (const key of scanKeys(runtime.state(clusterMounts.token), prefix)) keys.push(key);
-      if (keys.length === 0) return;
+      const isRetry = prefix === revokingIndexPrefix && keys.every((key) => last.keys.has(key));
+      if (keys.length === 0 || (isRetry && pausedMs < last.pauseMs)) return;
       const now = await runtime.confirmRead(performance.now() + requestDeadlineMs);
       const startMs = performance.now();
       await work(runtime, { now, signal }, keys);
-      pausedUntilMs = performance.now() + pauseFactor * (performance.now() - startMs);
+      const endMs = performance.now();
+      last = { endMs, pauseMs: pauseFactor * (endMs - startMs), keys: new Set(keys) };
     };
     return { name, intervalMs: expirySweepIntervalMs, run };
   };

@@ -18,5 +18,7 @@ export const reservedPerChildMax = 100;
 export const requestsPerPageMax = 1_000;
 /** Maximum index entries that one transaction removes. */
 export const keysPerBatchMax = 256;
-/** The leader pauses this many times as long as a round took, so that each task takes at most a tenth of its time. */
+/** The leader pauses this many times as long as a round took, so that each task takes about a tenth of its time. */
 export const pauseFactor = 9;
+/** Maximum pause, except before the retry of a failed scan. A round may have been slow only because it waited for a database or the log. */
+export const pauseMsMax = 10_000;
