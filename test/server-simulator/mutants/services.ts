@@ -77,6 +77,7 @@ export const mutants: readonly ServerMutant[] = [
         from: '!includesPlace(definition.runs_on,',
         to: '!includesPlace(before.definition.runs_on, definition.runs_on) || before && !includesPlace(definition.runs_on,',
       },
+      { module: '/services/write-service.ts', from: 'removed.length === oldGroups.length', to: 'true' },
     ],
   },
   {

@@ -312,7 +312,8 @@ async function checkAddedGroup(site: Site): Promise<void> {
     write(`sys/services/${service}`, { owner: 'shop', runs_on: { hosts }, allow: { 'shop-kv/a': ['read'] } });
   await place(['shop-web']);
   const { token } = await addHost(site, 'shop-web', 'shop-wide-host');
-  const svid = await mintSvid(site.world, { token, role: 'hosts-shop-web', service, isX509: true });
+  // After a rewind, the leader first replaces the issuer.
+  const svid = await retry(() => mintSvid(site.world, { token, role: 'hosts-shop-web', service, isX509: true }));
   const options = { token: requireOk(await svid.logIn(), 'service login').auth.client_token };
   await place(groups);
   if (!(await call('read', 'shop-kv/a', {}, options)).ok) fail('service-stops/added-group');
