@@ -16,6 +16,7 @@ import {
   removeHosts,
   toRunsOn,
 } from '../service-client.ts';
+import { retry } from '../operator.ts';
 import type { Operations, Workload } from '../workload.ts';
 import { createLogin, dayMs, expectSuccess, pickRecent, RequestFailure, requireOk, type World } from '../world.ts';
 import { checkRetirementsExpire } from './retention.ts';
