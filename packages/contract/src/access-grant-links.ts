@@ -6,9 +6,6 @@ import type { NamespaceId } from './ids.ts';
 import { createLink, derivePrincipal, parsePrincipal } from './provenance.ts';
 import type { Link } from './provenance.generated.ts';
 
-/** The option of an AWS or plugin mount with which an operator states that its credentials lead to no login. */
-export const temporaryAccessOption = 'allow_temporary_access';
-
 /** The content of a link to an access grant. */
 export interface LinkedAccessGrant {
   readonly namespace: NamespaceId;

@@ -1,4 +1,4 @@
-import { temporaryAccessOption } from '@lockstep/contract/access-grant-links';
+import { temporaryAccessOption } from '@lockstep/contract/access-requests';
 import { LockstepError } from '@lockstep/contract/errors';
 import { awaitsTakeOver, awaitsTakeOverOption } from '@lockstep/contract/take-over';
 import type { MountOption, MountRecord } from './facts.generated.ts';

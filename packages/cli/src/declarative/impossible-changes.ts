@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { temporaryAccessOption } from '@lockstep/contract/access-grant-links';
+import { temporaryAccessOption } from '@lockstep/contract/access-requests';
 import { diffFields, type FieldDifference } from '@lockstep/contract/diff-fields';
 import type { ApiClient } from '../api.ts';
 import { isPluginMount } from './kinds/plugins.ts';

@@ -1,4 +1,4 @@
-import { temporaryAccessOption } from '@lockstep/contract/access-grant-links';
+import { temporaryAccessOption } from '@lockstep/contract/access-requests';
 import { tryParseDuration } from '@lockstep/contract/duration';
 import { mapField } from '@lockstep/contract/fields';
 import { getObjectField, type JsonObject } from '@lockstep/contract/json';

@@ -1,6 +1,7 @@
 // AWS, plugins and the source Vault issue credentials without links. See "Credentials without links" in docs/design/access-grants.md.
 import { getTokenLinks } from '@lockstep/auth/token/links';
-import { isAccessGrantLink, temporaryAccessOption } from '@lockstep/contract/access-grant-links';
+import { isAccessGrantLink } from '@lockstep/contract/access-grant-links';
+import { temporaryAccessOption } from '@lockstep/contract/access-requests';
 import type { MountView, Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Acl } from '@lockstep/policy/acl';
