@@ -1,3 +1,4 @@
+import type { Report } from '@lockstep/contract/access-reports';
 import type { ContainmentPreview } from '@lockstep/contract/containment-reports';
 import { expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
@@ -40,8 +41,12 @@ test('nothing that races the block survives on any node or worker, although the 
   const successor = await cluster.waitForLeader();
   for (const node of followers) await node.waitUntilServing();
   const status = await root.waitForScan('web-1');
-  // The killed node may have served reads that it did not record.
-  expect(status).toMatchObject({ is_resolved: false, evidence: { is_complete: false } });
+  // The killed node may have served reads that it did not record, unless its periodic flush came between the block and its death.
+  const { gaps } = (await root.ask<Report>('sys/access/path?path=pki/issue-many/web')).evidence;
+  expect(gaps).not.toEqual([]);
+  const mayLackUses = gaps.some(({ start }) => Date.parse(start) <= Date.parse(status.containment.contained_time));
+  if (mayLackUses) expect(status.evidence.is_complete).toBe(false);
+  expect(status.is_resolved).toBe(false);
   const { ending } = await root.ask<ContainmentPreview>('sys/containment/contain', {
     principal: 'web-1',
     dry_run: true,
