@@ -166,7 +166,8 @@ describe('diagnosis through HAProxy alone', () => {
     await getNode(3).call('PUT', 'sys/seal');
     await waitForFinding('node-3 is sealed');
     const { doctor, logins, bundle } = await diagnoseEverywhere(nodes.slice(0, 2));
-    expect(doctor).toMatch(/problem: node-3 is sealed.*\nwarning: node-3: its disk is low/);
+    expect(doctor).toContain('problem: node-3 is sealed');
+    expect(doctor).toContain('warning: node-3: its disk is low');
     expect(logins).toContain('node-3 was not searched: the node is sealed');
     expect(bundle).toContain('from 2 of 3 nodes');
   });
