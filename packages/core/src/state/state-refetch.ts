@@ -25,7 +25,8 @@ export class CorruptStateRecovery {
   readonly #options: CorruptStateRecoveryOptions;
   #isActive = false;
   #lastRequestMs = Number.NEGATIVE_INFINITY;
-  #lastSource: NodeId | undefined;
+  /** The peers that have received a request in the current round. */
+  readonly #asked = new Set<NodeId>();
   readonly #snapshots: OutgoingSnapshots;
   /** Number of state replacements since the process started. */
   count = 0;
@@ -45,6 +46,7 @@ export class CorruptStateRecovery {
     if (this.#isActive) return;
     this.#isActive = true;
     this.#lastRequestMs = Number.NEGATIVE_INFINITY;
+    this.#asked.clear();
     this.#options.log('state-refetch', { floor: this.#options.floor() });
   }
 
@@ -71,7 +73,7 @@ export class CorruptStateRecovery {
     if (core.role === 'leader' && successor !== undefined) core.transferLeader(successor);
     const target = this.#selectSource();
     if (target === undefined) return;
-    this.#lastSource = target;
+    this.#asked.add(target);
     const { id, floor, send } = this.#options;
     send(target, { kind: 'state-request', from: id, minIndex: floor() });
   }
@@ -103,12 +105,13 @@ export class CorruptStateRecovery {
     this.#options.log('state-refetched', fields);
   }
 
-  /** Selects the leader if it was not just tried, and otherwise the next voter. */
+  /** Selects each other voter once in a round, the leader first. */
   #selectSource(): NodeId | undefined {
     const { core, id, memberships } = this.#options;
-    if (core.leader !== 0 && core.leader !== id && core.leader !== this.#lastSource) return core.leader;
-    const others = memberships.current.voters.filter((node) => node !== id);
-    const at = this.#lastSource === undefined ? -1 : others.indexOf(this.#lastSource);
-    return others[(at + 1) % Math.max(1, others.length)];
+    const sources = [core.leader, ...memberships.current.voters].filter(
+      (node): node is NodeId => node !== 0 && node !== id,
+    );
+    if (sources.every((node) => this.#asked.has(node))) this.#asked.clear();
+    return sources.find((node) => !this.#asked.has(node));
   }
 }

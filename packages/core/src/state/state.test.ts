@@ -146,6 +146,16 @@ describe('a corrupt state', () => {
     expect(takes).toBe(2);
   });
 
+  test.each([1, 2, 3, 4])('is replaced if only voter %i of five can take a snapshot', (source) => {
+    const nodes = startCluster(5);
+    write(nodes, 'a');
+    for (const { id, machine } of nodes.nodes) if (id !== source) machine.onTake = () => undefined;
+    const follower = nodes.get(5);
+    markCorrupt(follower);
+    nodes.time.pass(4 * snapshotRequestIntervalMs);
+    expect(follower.node.status()).toMatchObject({ isStateRefetching: false, statesRefetched: 1 });
+  });
+
   test('is fetched only once if the node also lags behind the compacted log', () => {
     const nodes = startCluster();
     const follower = nodes.get(3);
