@@ -60,14 +60,19 @@ async function runSteps(run: Run, follower: TestNode): Promise<void> {
   const { cluster, load, steps } = run;
   const leader = await cluster.waitForLeader();
   const file = join(cluster.directory, 'backup.snapshot');
-  await Promise.all(cluster.nodes.map((node) => fillVolume(node)));
+  // The writes use up the few MiB that a sender needs, so each transfer starts from the same free space.
+  const fillVolumes = (): Promise<unknown> => Promise.all(cluster.nodes.map((node) => fillVolume(node)));
+  await fillVolumes();
   await steps.run('adding a node while every volume is almost full', () => addNode(run));
+  await fillVolumes();
   const backupBegunMs = performance.now();
   await steps.run('taking a backup, which needs no space', () => runCli(run, leader, 'snapshot', 'save', file));
   await steps.run('restoring', async () => {
     await assert.rejects(runCli(run, leader, 'snapshot', 'restore', file), spaceError);
   });
+  await fillVolumes();
   await steps.run('catching up from a snapshot', () => catchUp(run, follower));
+  await fillVolumes();
   await steps.run('repairing a corrupt node', async () => {
     await follower.process.stop();
     follower.disk.fill(lowFreeBytes);
