@@ -15,6 +15,7 @@ catalog:
   oidc-provider: 9.16.1
   '@types/oidc-provider': 9.13.1
   level: 10.0.0
+  '@harperfast/rocksdb-js': 2.15.0
   commander: 15.1.0
   yaml: 2.9.1
   prom-client: 15.1.3
@@ -78,3 +79,6 @@ allowBuilds:
   protobufjs: false
   '@biomejs/biome': false
   '@bufbuild/buf': false
+# The RocksDB binding imports msgpackr, which Lockstep does not use. Its native accelerator is therefore not installed.
+ignoredOptionalDependencies:
+  - msgpackr-extract

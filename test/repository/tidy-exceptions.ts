@@ -12,7 +12,7 @@ const matchedMessages: { readonly [path: string]: string } = {
   'importer/src/status/check-credentials.ts': "the source Vault's",
   'cli/src/request-failure.ts': "Node's and OpenSSL's",
   'console/src/components/notices.tsx': 'shows the command in the hint of a denial as a link',
-  'core/src/log/disk-failure.ts': "LevelDB's",
+  'core/src/log/disk-failure.ts': "LevelDB's and RocksDB's",
   'database-plugin/src/conformance.ts': "checks that a plugin's errors contain no password",
   'database-plugin/src/vault/vault-database.ts': "a Vault plugin's",
   'engine-database/src/redis/redis.ts': "Redis's",
@@ -22,6 +22,7 @@ const matchedMessages: { readonly [path: string]: string } = {
   'server/src/node/config/config-file.ts': "V8's",
   'server/src/node/start-failure.ts': "grpc-js's",
   'server/src/telemetry/log.ts': 'an assertion shares its prefix with the logger as a constant',
+  'storage/src/state-database.ts': "RocksDB's",
 };
 
 export const tidyExceptions: readonly TidyException[] = [

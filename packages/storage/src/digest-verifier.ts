@@ -1,8 +1,9 @@
 import type { KeyObject } from 'node:crypto';
+import { LockstepError } from '@lockstep/contract/errors';
 import { RecordDecryptor } from '@lockstep/seal/aead';
 import type { RecordDecryptionKeys } from '@lockstep/seal/record-sealer';
-import { decryptRecord } from './scan-state.ts';
 import { digestBytes, StateRecordHasher } from './state-record-hasher.ts';
+import { decryptStateValue, type VersionedValue } from './stored-value.ts';
 
 /** The keys that another thread needs to compute the state digest. */
 export interface DigestKeys {
@@ -36,5 +37,13 @@ export class DigestVerifier {
   dropKeys(): void {
     this.#tools?.hasher.wipe();
     this.#tools = undefined;
+  }
+}
+
+function decryptRecord(decryptor: RecordDecryptor, fullKey: string, value: Uint8Array): VersionedValue {
+  try {
+    return decryptStateValue(decryptor, fullKey, value);
+  } catch (cause) {
+    throw new LockstepError('corrupt', 'a stored value failed its integrity check', { cause });
   }
 }

@@ -46,9 +46,8 @@ const writer = `
 
 it('stops at the first failed write on a full disk and loses no durable entry', async () => {
   const directory = join(folder, 'state');
-  // Simulate a full disk with a file size limit. The process must exit at the first failed write, or LevelDB would lose
-  // later writes.
-  const script = 'ulimit -f 200 && exec "$0" --input-type=module -e "$1" "$2" "$3"';
+  // Simulate a full disk with a file size limit. The process must exit at the first failed write.
+  const script = 'ulimit -f 200 && exec "$0" -e "$1" "$2" "$3"';
   const run = spawnSync('sh', ['-c', script, process.execPath, writer, directory, import.meta.url], {
     encoding: 'utf8',
     cwd: import.meta.dirname,

@@ -22,12 +22,12 @@ export const plaintextCacheBytesMax: number = 64 * MiB;
 export const cacheEntryOverheadBytes = 256;
 
 /**
- * Maximum size of the writes queued for LevelDB, about two seconds of work for a busy disk. Above it, no log entries
+ * Maximum size of the writes queued for the database, about two seconds of work for a busy disk. Above it, no log entries
  * are applied until the queue drains.
  */
 export const writeQueueBytesMax: number = 64 * MiB;
 
-/** Time for which applied entries are collected into one LevelDB batch. Each batch costs a thread pool task. */
+/** Time for which applied entries are collected into one batch. Each batch costs a switch to the commit thread. */
 export const stateWriteDelayMs = 100;
 
 /** Size above which a batch is written without waiting. Every range query scans the waiting batch. */
@@ -36,19 +36,25 @@ export const delayedWriteBytesMax: number = 256 * KiB;
 /** Maximum keys per range query: 100,000 (a few megabytes of JSON), plus one to detect truncation. */
 export const keysPerRangeQueryMax = 100_001;
 
-/** Maximum bytes of keys that one thread pool task returns. LevelDB's binding also limits it to 1,000 keys. */
-export const rangeReadBytesMax: number = 256 * 1024;
+/** Maximum size of a key in the database, with its mount's prefix. See `storageKeyBytesMax`. */
+export const databaseKeyBytesMax: number = 3.5 * KiB;
+
+/** Maximum size of the end of a key range. The binding copies the start and the end into one buffer of 4 KiB. */
+export const rangeEndBytesMax: number = 4 * KiB - databaseKeyBytesMax - 1;
+
+/** Time after which a list or the preparation of a batch yields to the event loop. */
+export const databaseSliceMs = 4;
 
 /**
- * Size of a LevelDB write buffer; up to two are in memory. Larger buffers mean fewer table files but slower recovery.
+ * Size of a RocksDB write buffer; up to two are in memory. Larger buffers mean fewer table files but slower recovery.
  */
-export const levelDbWriteBufferBytes: number = 16 * MiB;
+export const databaseWriteBufferBytes: number = 16 * MiB;
 
-/** Size of LevelDB's block cache, which contains ciphertext. */
-export const levelDbBlockCacheBytes: number = 32 * MiB;
+/** Size of RocksDB's block cache, which contains ciphertext. The databases of a process share it. */
+export const databaseBlockCacheBytes: number = 32 * MiB;
 
-/** Size of a LevelDB table file. With the default of 2 MiB, 10 GB would need 5,000 files. */
-export const levelDbTableFileBytes: number = 8 * MiB;
+/** Size at which RocksDB rotates its diagnostic log, the file LOG. It keeps five files. */
+export const databaseInfoLogBytes: number = 1 * MiB;
 
 /** Chunk size for snapshot I/O and hashing. One chunk blocks the event loop for less than a millisecond. */
 export const snapshotChunkBytes: number = 256 * KiB;
@@ -59,17 +65,11 @@ export const snapshotChunkBytes: number = 256 * KiB;
  */
 export const snapshotHeaderBytesMax: number = 5 * MiB;
 
-/** Size of the blocks that a view's thread encodes. Large enough to amortize a LevelDB seek and a message. */
+/** Size of the blocks that a view's thread encodes. Large enough to amortize a seek and a message. */
 export const viewBlockBytes: number = 1 * MiB;
 export const viewBlockRecordsMax = 8192;
 
-/**
- * Number of blocks that a view reads with one LevelDB iterator. An open iterator keeps LevelDB from deleting table files. A
- * closed one keeps its last block in native memory until it is garbage collected, which that memory does not trigger.
- */
-export const viewBlocksPerIteratorMax = 64;
-
-/** Maximum open views of the state, for followers and backups together. Each has a thread. */
+/** Maximum open views of the state, for followers, backups and the scrub together. Each has a thread. */
 export const openViewsMax = 8;
 
 /** Time without progress after which a view closes. Long enough for its reader to reconnect several times. */
@@ -85,7 +85,7 @@ export const viewReservedBytesMax: number = 256 * MiB;
 /** Maximum bytes of a snapshot that wait for the thread that builds its database. Enough to keep that thread busy. */
 export const builderQueueBytesMax: number = 4 * MiB;
 
-/** Disk space for a new database, as a multiple of its snapshot's size. Covers LevelDB's indexes and filters. */
+/** Disk space for a new database, as a multiple of its snapshot's size. Covers RocksDB's indexes and filters. */
 export const incomingSnapshotSpaceRatio = 1.1;
 
 /** Time without data after which a partly received snapshot is deleted. By then its sender has closed the view. */
@@ -97,12 +97,6 @@ export const spaceShortageReportMs = 25_000;
 /** Maximum size of an incoming snapshot. Far above any realistic state, but stops a peer from sending without limit. */
 export const receivedSnapshotBytesMax: number = 1024 * 1024 * MiB;
 
-/**
- * Maximum number of unsynced LevelDB write-ahead log files that crash recovery may discard. A database has two such
- * logs, rarely three.
- */
-export const discardedWriteAheadLogsMax = 8;
-
 /** Maximum cached per-mount state views. The cache is cleared when full. */
 export const cachedMountStatesMax = 4096;
 
@@ -112,21 +106,16 @@ export const cachedMountStatesMax = 4096;
  */
 export const recentStateDigestsMax = 4096;
 
-/** Chunk size of a state scan. Decrypting and hashing one chunk blocks the event loop for a few milliseconds. */
-export const stateScanChunkBytes: number = 256 * KiB;
-export const stateScanRecordsPerRead = 500;
-
 /** Read rate of the background integrity scan (scrub): 10 GB in 40 minutes, a small fraction of disk bandwidth. */
 export const scrubBytesPerSecond: number = 4 * MiB;
-/**
- * Read rate of an urgent integrity scan, such as after a mismatch with a peer. Low enough that the event loop can still
- * serve requests.
- */
+/** Read rate of an urgent integrity scan, such as after a mismatch with a peer. It leaves CPU time for requests. */
 export const urgentScrubBytesPerSecond: number = 32 * MiB;
 /** Interval between the end of one integrity scan and the start of the next. */
 export const scrubIntervalMs: number = 6 * 3_600_000;
 /** Delay before the first integrity scan, so that it does not compete with startup. */
 export const scrubInitialDelayMs = 600_000;
+/** Delay after a scan that could not finish, for example for lack of disk space. */
+export const scrubRetryDelayMs = 10_000;
 /** Interval at which the node checks whether to start an integrity scan. */
 export const scrubPollIntervalMs = 2_000;
 
@@ -147,10 +136,3 @@ export const retainedLogSpaceRatio: number = 1 / 3;
 
 /** Share of the spare disk space that the log may use while a snapshot transfer holds it. */
 export const heldLogSpaceRatio: number = 3 / 4;
-
-/**
- * Size of the newest table files that are verified before the state opens after a crash. It covers the last flush and
- * compaction. The other files are verified in the background, at `deferredTableCheckBytesPerSecond`.
- */
-export const tablesCheckedAfterCrashBytes: number = 64 * MiB;
-export const deferredTableCheckBytesPerSecond: number = 64 * MiB;

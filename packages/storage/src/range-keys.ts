@@ -1,18 +1,16 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { KeyRange } from '@lockstep/contract/state';
-import { keysPerRangeQueryMax, rangeReadBytesMax } from './limits.ts';
-import type { StateDatabase } from './state-directory.ts';
+import { keysPerRangeQueryMax } from './limits.ts';
+import type { StateDatabase } from './state-database.ts';
 
 /**
- * Lists a mount's keys in byte order as of the call, merging LevelDB with queued writes. Throws `invalid-input` if the
+ * Lists a mount's keys in byte order as of the call, merging the database with queued writes. Throws `invalid-input` if the
  * limit exceeds `keysPerRangeQueryMax`.
  */
 export async function listKeysInRange(options: {
-  readonly database: StateDatabase;
-  /** The LevelDB snapshot to read. Defaults to the current contents. */
-  readonly snapshot?: ReturnType<StateDatabase['snapshot']>;
+  readonly database: Pick<StateDatabase, 'listKeys'>;
   /**
-   * Writes that have not reached LevelDB yet. Each key, with its mount prefix, maps to true for a put or false for a
+   * Writes that have not reached the database yet. Each key, with its mount prefix, maps to true for a put or false for a
    * deletion.
    */
   readonly pending: ReadonlyMap<string, boolean>;
@@ -32,19 +30,12 @@ export async function listKeysInRange(options: {
     const key = Buffer.from(fullKey);
     if (isPut && Buffer.compare(key, start) >= 0) added.push(key);
   }
-  const query = {
-    gte: start.toString(),
-    lt: getPrefixSuccessor(prefix + range.prefix),
+  const stored = await database.listKeys({
+    prefix: prefix + range.prefix,
+    from: start.toString(),
     // Read more keys than the limit, because each queued deletion may remove one from the result.
     limit: limit + deleted.size,
-    // Use string encodings to avoid allocating buffers, which costs more than the rest of the query. With a binary
-    // value encoding, classic-level allocates an empty buffer for each key, even though no values are read.
-    keyEncoding: 'utf8',
-    valueEncoding: 'utf8',
-    highWaterMarkBytes: rangeReadBytesMax,
-    snapshot: options.snapshot,
-  };
-  const stored = await database.keys(query).all();
+  });
   const merged =
     pending.size === 0
       ? stored
@@ -76,15 +67,4 @@ function mergeKeys(options: {
 
 function maxKey(a: Buffer, b: Buffer): Buffer {
   return Buffer.compare(a, b) >= 0 ? a : b;
-}
-
-/** Returns the first string, in UTF-8 byte order, that follows all strings that start with `prefix`. */
-function getPrefixSuccessor(prefix: string): string {
-  const characters = Array.from(prefix.toWellFormed());
-  // Drop trailing U+10FFFF characters, which cannot be incremented. At least one character remains, because the mount's
-  // prefix ends in a slash.
-  while (characters.at(-1) === '\u{10ffff}') characters.pop();
-  const last = characters.pop()?.codePointAt(0) ?? 0;
-  // Skip the surrogates, which UTF-8 cannot encode.
-  return characters.join('') + String.fromCodePoint(last === 0xd7_ff ? 0xe0_00 : last + 1);
 }

@@ -1,6 +1,6 @@
 import type { LogIndex } from '@lockstep/contract/ids';
+import type { EncodedWriteBatch } from './state-database.ts';
 import type { LastRestoreRecord } from './state-records.ts';
-import type { EncodedWriteBatch } from './write-queue.ts';
 
 /**
  * The connection from a `StateDb` to a `StateReplica` in another thread. Calls must arrive in order. The promises never

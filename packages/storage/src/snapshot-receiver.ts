@@ -1,12 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import type { DiskBudget, DiskReservation } from './disk-budget.ts';
-import {
-  incomingSnapshotIdleTimeoutMs,
-  incomingSnapshotSpaceRatio,
-  levelDbWriteBufferBytes,
-  receivedSnapshotBytesMax,
-} from './limits.ts';
+import { incomingSnapshotIdleTimeoutMs, incomingSnapshotSpaceRatio, receivedSnapshotBytesMax } from './limits.ts';
 import { invalidSnapshotError, parseSnapshotIndex } from './snapshot-file.ts';
 import { type NewDatabase, StateBuilder } from './state-builder.ts';
 import type { StateIntegrityTracker } from './state-integrity.ts';
@@ -75,8 +70,7 @@ export class SnapshotReceiver {
       );
     if (total > receivedSnapshotBytesMax)
       throw new LockstepError('too-large', `snapshot exceeds ${receivedSnapshotBytesMax} bytes`);
-    // A write buffer is on disk twice while LevelDB turns it into a table.
-    const neededBytes = Math.ceil(total * incomingSnapshotSpaceRatio) + Math.min(total, levelDbWriteBufferBytes);
+    const neededBytes = Math.ceil(total * incomingSnapshotSpaceRatio);
     const incoming = this.#incoming?.id === id ? this.#incoming : this.#begin(id, neededBytes);
     try {
       incoming.reservation.resize(neededBytes);

@@ -1,16 +1,12 @@
 // Entry point of the thread of a `StateBuilder`.
-import { rm } from 'node:fs/promises';
+import { mkdir, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { assert, LockstepError } from '@lockstep/contract/errors';
+import { syncPath } from '@lockstep/core/log/sync-path';
 import { type DigestKeys, DigestVerifier } from './digest-verifier.ts';
 import { invalidSnapshotError, type SnapshotHeader, SnapshotParser } from './snapshot-file.ts';
-import {
-  openDatabase,
-  readStateMetadata,
-  type StateDatabase,
-  type StateMetadata,
-  syncDatabase,
-  writeStateMetadata,
-} from './state-directory.ts';
+import { StateDatabase } from './state-database.ts';
+import { readStateMetadata, type StateMetadata, writeStateMetadata } from './state-metadata.ts';
 import { stateStorageKeyPrefix } from './state-key.ts';
 import { serveCalls } from './storage-thread.ts';
 
@@ -29,7 +25,7 @@ export type StateBuilderCalls = {
   readonly dropKeys: (nothing: undefined) => Promise<void>;
   readonly verify: (id: string | undefined) => Promise<SnapshotHeader>;
   readonly commit: (metadata: StateMetadata) => Promise<void>;
-  readonly close: (nothing: undefined) => Promise<void>;
+  readonly destroy: (nothing: undefined) => Promise<void>;
 };
 
 /** Copies the records of a snapshot into a new database. */
@@ -46,19 +42,17 @@ class DatabaseWriter {
   }
 
   async write(chunk: Uint8Array): Promise<void> {
-    const records = this.#parser.push(chunk).map(({ key, value }) => ({ fullKey: key.toString(), value }));
+    const records = this.#parser.push(chunk).map(({ key, value }) => [key.toString(), value] as const);
     // A node that missed a key rotation gets the new key only with the snapshot. Like a sealed node, it cannot verify
     // the values until then.
     if ((this.#parser.header?.control?.index ?? 0) > (this.#settings.verification?.controlIndex ?? 0))
       this.verifier.dropKeys();
-    if (records.some(({ fullKey }) => !fullKey.startsWith(stateStorageKeyPrefix)))
+    if (records.some(([fullKey]) => !fullKey.startsWith(stateStorageKeyPrefix)))
       throw invalidSnapshotError('contains a key outside the state prefix');
-    const batch = this.#database.batch();
-    for (const { fullKey, value } of records) batch.put(fullKey, value);
-    // Verify the records while LevelDB writes them.
-    const writing = batch.write();
+    // Verify the records while RocksDB writes them.
+    const writing = this.#database.write(records);
     try {
-      for (const { fullKey, value } of records) this.verifier.add(fullKey, value);
+      for (const [fullKey, value] of records) this.verifier.add(fullKey, value);
     } finally {
       await writing;
     }
@@ -75,14 +69,15 @@ class DatabaseWriter {
   async commit(metadata: StateMetadata): Promise<void> {
     const { clusterId, path } = this.#settings;
     await writeStateMetadata(this.#database, clusterId, metadata);
-    await readStateMetadata(this.#database, clusterId);
-    await this.close();
-    await syncDatabase(path);
-  }
-
-  async close(): Promise<void> {
+    readStateMetadata(this.#database, clusterId);
     this.verifier.dropKeys();
     await this.#database.close();
+    await syncPath(dirname(path));
+  }
+
+  async destroy(): Promise<void> {
+    this.verifier.dropKeys();
+    await this.#database.destroy();
   }
 }
 
@@ -95,13 +90,14 @@ function createCalls(): StateBuilderCalls {
   return {
     begin: async (settings) => {
       await rm(settings.path, { recursive: true, force: true });
-      writer = new DatabaseWriter(settings, await openDatabase(settings.path));
+      await mkdir(settings.path, { recursive: true, mode: 0o700 });
+      writer = new DatabaseWriter(settings, new StateDatabase(settings.path, 'bulk-load'));
     },
     write: (chunk) => requireWriter().write(chunk),
     dropKeys: async () => writer?.verifier.dropKeys(),
     verify: async (id) => requireWriter().verify(id),
     commit: (metadata) => requireWriter().commit(metadata),
-    close: async () => writer?.close(),
+    destroy: async () => writer?.destroy(),
   };
 }
 

@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises';
 import { builderQueueBytesMax } from './limits.ts';
 import type { SnapshotHeader } from './snapshot-file.ts';
 import type { BuildSettings, StateBuilderCalls } from './state-builder-main.ts';
-import type { StateMetadata } from './state-directory.ts';
+import type { StateMetadata } from './state-metadata.ts';
 import { StorageThread } from './storage-thread.ts';
 
 /** An unused database directory in the state directory. */
@@ -73,8 +73,8 @@ export class StateBuilder {
 
   /** Stops the thread and deletes the database. */
   async discard(): Promise<void> {
-    // If the thread has failed, LevelDB's binding has already closed its handle.
-    await this.#thread.call('close', undefined).catch(() => undefined);
+    // If the thread has failed, the binding has already closed its handle.
+    await this.#thread.call('destroy', undefined).catch(() => undefined);
     await this.#thread.stop();
     await rm(this.#path, { recursive: true, force: true });
   }

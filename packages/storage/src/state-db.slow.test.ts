@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import type { KeyObject } from 'node:crypto';
-import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LogIndex, MountId, NamespaceId, NodeId, Term, qualifyMountId } from '@lockstep/contract/ids';
@@ -12,13 +12,14 @@ import { Keyring, createKeyring, generateSymmetricKey } from '@lockstep/seal/key
 import { createPooledRandom } from '@lockstep/seal/random';
 import { RecordSealer } from '@lockstep/seal/record-sealer';
 import fc from 'fast-check';
-import { Level } from 'level';
 import { afterEach, describe, expect, it } from 'vitest';
 import { DiskBudget } from './disk-budget.ts';
 import { storageKeyBytesMax, keysPerRangeQueryMax, stateValueBytesMax } from './limits.ts';
+import { withRawDatabase } from './raw-database.fixture.ts';
 import { SnapshotParser } from './snapshot-file.ts';
 import { type LogEntryWriteBuffer, openStateDb, type StateDb } from './state-db.ts';
 import { buildDatabase } from './state-builder.ts';
+import { StateDatabase } from './state-database.ts';
 import { StateReplica } from './state-replica.ts';
 import type { StateDbOptions } from './state-options.ts';
 import { setCurrentDatabase } from './state-directory.ts';
@@ -108,18 +109,6 @@ async function transferSnapshot(id: string, from: StateDb, to: StateDb): Promise
 }
 const install = (state: StateDb, meta: SnapshotMeta): Promise<boolean> =>
   fromCallback((done) => state.installSnapshot(meta, done));
-/** Opens the LevelDB database of a closed state directly. */
-async function withRawDatabase<R>(
-  directory: string,
-  use: (database: Level<string, Uint8Array>) => Promise<R>,
-): Promise<R> {
-  const name = readFileSync(join(directory, 'current'), 'utf8').trim();
-  const database = new Level<string, Uint8Array>(join(directory, name), { valueEncoding: 'view', compression: false });
-  await database.open();
-  const result = await use(database);
-  await database.close();
-  return result;
-}
 
 describe('applyEntry', () => {
   it('requires consecutive indexes', async () => {
@@ -402,7 +391,7 @@ describe('on disk', () => {
       .map((content) => content.includes('everything'));
     expect(bytes).not.toContain(true);
     await withRawDatabase(directory, async (database) => {
-      const rich = (await database.get('s/root/kv/rich'))!;
+      const rich = database.get('s/root/kv/rich')!;
       await database.put('s/root/kv/poor', rich);
       await database.put('s/root/kv/rich', rich.with(-1, rich.at(-1)! ^ 1));
     });
@@ -417,7 +406,7 @@ describe('on disk', () => {
     put(await open(directory), { a: '1' });
     await opened.pop()!.close();
     await withRawDatabase(directory, async (database) => {
-      const stored = (await database.get('s/root/kv/a'))!;
+      const stored = database.get('s/root/kv/a')!;
       await database.put('s/root/kv/a', stored.with(-1, stored.at(-1)! ^ 1));
     });
     const reasons: string[] = [];
@@ -439,61 +428,7 @@ describe('on disk', () => {
     expect([restarted.appliedIndex, restarted.integrity.corruption]).toEqual([1, reasons[0]]);
   });
 
-  it('rejects a flipped bit in the LevelDB log', async () => {
-    const directory = createDirectory();
-    const state = await open(directory);
-    for (let i = 0; i < 50; i++) {
-      put(state, { [`k${i}`]: 'x'.repeat(100) });
-      await state.sync();
-    }
-    await opened.pop()!.close();
-    const [log] = readdirSync(join(directory, 'state-1')).filter((name) => name.endsWith('.log'));
-    const path = join(directory, 'state-1', log!);
-    const content = readFileSync(path);
-    content[2000] = content[2000]! ^ 1;
-    writeFileSync(path, content);
-    await expect(open(directory)).rejects.toMatchObject({ code: 'corrupt' });
-  });
-
-  it('rejects a flipped bit in a table file after an unclean shutdown', async () => {
-    const directory = createDirectory();
-    for (let run = 0; run < 2; run++) {
-      const state = await open(directory);
-      for (let i = 0; i < 50; i++) put(state, { [`k${i}`]: 'x'.repeat(100) });
-      await opened.pop()!.close();
-    }
-    const [table] = readdirSync(join(directory, 'state-1')).filter((name) => name.endsWith('.ldb'));
-    const path = join(directory, 'state-1', table!);
-    const content = readFileSync(path);
-    content[2000] = content[2000]! ^ 1;
-    writeFileSync(path, content);
-    rmSync(join(directory, 'closed'));
-    await expect(open(directory)).rejects.toMatchObject({ code: 'corrupt', message: expect.stringContaining(path) });
-  });
-
-  it('removes the clean shutdown marker while the database is open', async () => {
-    const directory = createDirectory();
-    await open(directory);
-    await opened.pop()!.close();
-    expect(readdirSync(directory)).toContain('closed');
-    await open(directory);
-    expect(readdirSync(directory)).not.toContain('closed');
-  });
-
-  it('quarantines a log file after a sequence gap and recovers a consistent state', async () => {
-    const directory = createDirectory();
-    put(await open(directory), { a: '1' });
-    await opened.pop()!.close();
-    const path = join(directory, 'state-1');
-    const [log] = readdirSync(path).filter((name) => name.endsWith('.log'));
-    // Copy the log file so that the sequence numbers of the two files are not contiguous.
-    copyFileSync(join(path, log!), join(path, '999990.log'));
-    const state = await open(directory);
-    expect([state.appliedIndex, text(getKvState(state).get('a'))]).toEqual([1, '1']);
-    expect(readdirSync(path)).toContain('999990.log.unsynced');
-  });
-
-  it('rejects a state from another cluster, a bad pointer file and an empty installed database', async () => {
+  it('rejects a state from another cluster, a bad pointer file and a missing database', async () => {
     const directory = createDirectory();
     put(await open(directory), { a: '1' });
     await opened.pop()!.close();
@@ -503,7 +438,7 @@ describe('on disk', () => {
     rmSync(join(directory, 'current'));
     await expect(open(directory)).rejects.toThrow(/no file current/);
     await setCurrentDatabase(directory, 2);
-    await expect(open(directory)).rejects.toThrow(/is empty, though it was installed/);
+    await expect(open(directory)).rejects.toThrow(/state-2.CURRENT is missing/);
   });
 
   it('rejects a corrupt applied index', async () => {
@@ -511,7 +446,7 @@ describe('on disk', () => {
     put(await open(directory), { a: '1' });
     await opened.pop()!.close();
     await withRawDatabase(directory, async (database) => {
-      const record = (await database.get('m/applied'))!;
+      const record = database.get('m/applied')!;
       await database.put('m/applied', record.with(-1, record.at(-1)! ^ 4));
     });
     await expect(open(directory)).rejects.toThrow(/applied index record is corrupt/);
@@ -523,11 +458,11 @@ describe('on disk', () => {
     expect(statSync(join(directory, 'state-1')).mode & 0o777).toBe(0o700);
     // Threads of one process share the database, so the second attempt needs its own process.
     const script = `import { openCurrentDatabase } from './state-directory.ts'; await openCurrentDatabase(process.argv[1], 'c1');`;
-    const other = spawnSync(process.execPath, ['--input-type=module', '-e', script, directory], {
+    const other = spawnSync(process.execPath, ['-e', script, directory], {
       cwd: import.meta.dirname,
       encoding: 'utf8',
     });
-    expect(other.stderr).toMatch(/can't be opened: .*lock/);
+    expect(other.stderr).toMatch(/already open by another process/);
   });
 
   it('persists the control record and ignores older ones', async () => {
@@ -759,8 +694,8 @@ describe('snapshots', () => {
     };
     const build = (): Promise<void> => buildDatabase({ path: target, clusterId, chunks, metadata });
     // Crash while building the new database.
-    const half = new Level<string, string>(target);
-    await half.put('s/root/kv/own', 'half');
+    const half = new StateDatabase(target);
+    await half.write([['s/root/kv/own', Buffer.from('half')]]);
     await half.close();
     expect(await reopened()).toEqual(old);
     expect(readdirSync(directory)).not.toContain('state-2');
@@ -775,7 +710,7 @@ describe('snapshots', () => {
     await build();
     await setCurrentDatabase(directory, 2);
     expect(await reopened()).toEqual([2, undefined, 'one', snapshot.id]);
-    expect(readdirSync(directory).toSorted()).toEqual(['closed', 'current', 'state-2']);
+    expect(readdirSync(directory).toSorted()).toEqual(['current', 'state-2']);
   });
 });
 
@@ -827,7 +762,7 @@ describe('a replica', () => {
     return { replica, deliver };
   }
 
-  it('shows exactly the entries that it has received, whatever LevelDB holds', async () => {
+  it('shows exactly the entries that it has received, whatever the database holds', async () => {
     const state = await open(createDirectory());
     const { replica, deliver } = await attach(state);
     const names = ['a', 'b', 'c', 'd'];

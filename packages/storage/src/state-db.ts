@@ -4,6 +4,7 @@ import { LogIndex, type MountId } from '@lockstep/contract/ids';
 import type { KeyRange, ReadableState } from '@lockstep/contract/state';
 import type { SnapshotSpaceShortage } from '@lockstep/core/peers/node-report';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
+import type { ActiveDatabase } from './active-database.ts';
 import { DiskBudget } from './disk-budget.ts';
 import { LogEntryWriteBuffer } from './entry-writer.ts';
 import { StateValueReader } from './state-value-reader.ts';
@@ -14,17 +15,15 @@ import { type ReceivedChunk, SnapshotReceiver } from './snapshot-receiver.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
 import { SpaceShortageTracker } from './space-shortage.ts';
 import { buildDatabase, type NewDatabase } from './state-builder.ts';
+import { isCorruptionError } from './state-database.ts';
 import {
   resetStateDatabase,
   getDatabaseDirectory,
-  markCleanShutdown,
   type OpenedDatabase,
   openCurrentDatabase,
   openDatabase,
   setCurrentDatabase,
-  readStateMetadata,
   removeCorruptDatabaseCopy,
-  type StateDatabase,
 } from './state-directory.ts';
 import { CorruptionMarker } from './corruption-marker.ts';
 import { StateIntegrityTracker } from './state-integrity.ts';
@@ -41,9 +40,9 @@ import { readRewoundMs } from './time-rewinds.ts';
 export type { LogEntryWriteBuffer } from './entry-writer.ts';
 
 /**
- * Verifies the LevelDB files and opens a node's replicated state.
+ * Opens a node's replicated state.
  *
- * @throws {LockstepError} A corruption error if verification fails and `resetIfCorrupt` is not set, or
+ * @throws {LockstepError} `corrupt` if the database cannot be recovered and `resetIfCorrupt` is not set, or
  * `failed-precondition` if the state belongs to another cluster or is open in another process.
  */
 export async function openStateDb(options: StateDbOptions): Promise<StateDb> {
@@ -51,7 +50,7 @@ export async function openStateDb(options: StateDbOptions): Promise<StateDb> {
   try {
     return new StateDb(options, await openCurrentDatabase(directory, clusterId));
   } catch (error) {
-    if (!resetIfCorrupt || !(error instanceof LockstepError) || error.code !== 'corrupt') throw error;
+    if (!resetIfCorrupt || !isCorruptionError(error)) throw error;
     // Record the corruption on disk before resetting the database. Otherwise, after a crash, the empty database would
     // be mistaken for that of a new node.
     new CorruptionMarker(directory).mark(error.message);
@@ -76,8 +75,7 @@ export class StateDb {
   readonly #receiver: SnapshotReceiver;
   readonly #mounts = new Map<string, ReadableState>();
   #replicas: readonly ReplicaLink[] = [];
-  #database: StateDatabase;
-  #generation: number;
+  #database: ActiveDatabase;
   /** Highest number that a database has had since the state was opened. */
   #lastNumber: number;
   #applied: LogIndex;
@@ -92,7 +90,6 @@ export class StateDb {
   constructor(options: StateDbOptions, opened: OpenedDatabase) {
     this.#options = options;
     this.#database = opened.database;
-    this.#generation = opened.number;
     this.#lastNumber = opened.number;
     this.#applied = opened.metadata.applied;
     this.#control = opened.metadata.control;
@@ -105,9 +102,9 @@ export class StateDb {
     });
     this.#queue = new WriteQueue({
       database: opened.database,
-      path: getDatabaseDirectory(options.directory, opened.number),
       applied: opened.metadata.applied,
       onFatal: options.onFatal,
+      onCorruption: (reason) => this.integrity.markCorrupt(reason),
       onCaughtUp: () => options.onCaughtUp?.(),
     });
     this.integrity = new StateIntegrityTracker(
@@ -117,7 +114,7 @@ export class StateDb {
           void this.#views.closeAll("this node's state is corrupt; try another node");
           options.onCorruption?.(reason);
         },
-        flush: () => this.#queue.flush().then(() => this.#database),
+        openView: () => this.#queue.flush().then(() => this.#views.open('the scrub', { checksLookups: true })),
         onDigestKnown: () => this.#queue.add(this.#applied, new Map(), this.integrity.digest),
       },
       opened.metadata,
@@ -127,10 +124,7 @@ export class StateDb {
       budget: options.diskBudget ?? new DiskBudget(),
       integrity: this.integrity,
     };
-    this.#views = new OpenStateViews({
-      ...shared,
-      path: () => getDatabaseDirectory(options.directory, this.#generation),
-    });
+    this.#views = new OpenStateViews({ ...shared, path: () => this.#database.path });
     this.sender = new SnapshotSender({
       openView: (purpose) => this.openView(purpose),
       onFailure: (error) => this.#reportFailure('sending', error),
@@ -229,7 +223,7 @@ export class StateDb {
       this.#values.onWrite(fullKey, cell);
       this.operations[cell === undefined ? 'delete' : 'put']++;
     }
-    // Otherwise a node that runs no handlers would search LevelDB for the same optional records in every entry.
+    // Otherwise a node that runs no handlers would search the database for the same optional records in every entry.
     for (const fullKey of writer.listAbsentKeys()) this.#values.markAbsent(fullKey);
     this.#applied = index;
     this.integrity.finishEntry(index);
@@ -241,11 +235,11 @@ export class StateDb {
 
   /**
    * Sends every later change to a replica in another thread. The replica's thread must exit before `close` is
-   * called, because the first handle of a database owns its block cache.
+   * called.
    */
   attachReplica(replica: ReplicaLink): void {
     this.#replacing = this.#replacing.then(async () => {
-      await replica.open(getDatabaseDirectory(this.#options.directory, this.#generation));
+      await replica.open(this.#database.path);
       this.#replicas = [...this.#replicas, replica].filter((link) => !link.hasExited());
       await replica.activate({ applied: this.#applied, restored: this.#restored });
     });
@@ -343,8 +337,9 @@ export class StateDb {
     await this.#removing;
     this.sender.close();
     await Promise.all([this.#views.close(), this.#receiver.close()]);
-    await this.#database.close();
-    if (!this.#queue.hasFailed) await markCleanShutdown(this.#options.directory);
+    // RocksDB cannot flush after a failed write, which has already been reported.
+    const isBroken = this.#queue.hasFailed || this.integrity.corruption !== undefined;
+    await this.#database.close().catch((error: unknown) => (isBroken ? undefined : Promise.reject(error)));
   }
 
   #read(fullKey: string): VersionedValue | undefined {
@@ -358,7 +353,7 @@ export class StateDb {
     const pending = this.#queue.pending(fullKey);
     if (pending !== undefined) return pending.stored;
     const startMs = performance.now();
-    const stored = this.#database.getSync(fullKey);
+    const stored = this.#database.get(fullKey);
     this.operations.getMs += performance.now() - startMs;
     return stored;
   }
@@ -390,8 +385,10 @@ export class StateDb {
    * Rethrows a read error. If it indicates corruption of the current database, marks the state and throws `unavailable`
    * instead.
    */
-  #throwReadError(error: unknown, database: StateDatabase): never {
-    if (database === this.#database && this.integrity.markIfCorruptionError(error)) this.integrity.throwIfCorrupt();
+  #throwReadError(error: unknown, database: ActiveDatabase): never {
+    if (database !== this.#database || !isCorruptionError(error)) throw error;
+    this.integrity.markCorrupt(error.message);
+    this.integrity.throwIfCorrupt();
     throw error;
   }
 
@@ -427,21 +424,17 @@ export class StateDb {
 
   async #swap(number: number): Promise<void> {
     const { directory, clusterId } = this.#options;
-    const path = getDatabaseDirectory(directory, number);
     await setCurrentDatabase(directory, number);
-    const database = await openDatabase(path, { isShared: true });
-    const metadata = await readStateMetadata(database, clusterId);
-    const isLater =
-      metadata !== undefined && (metadata.applied > this.#applied || this.integrity.corruption !== undefined);
+    const { database, metadata } = await openDatabase(directory, number, clusterId);
+    const isLater = metadata.applied > this.#applied || this.integrity.corruption !== undefined;
     assert(isLater, 'the new database must contain a newer state');
-    for (const replica of this.#replicas) await replica.open(path);
+    for (const replica of this.#replicas) await replica.open(database.path);
     while (!this.#queue.isIdle) await this.#queue.flush();
     // Switch synchronously, so that readers see either the old state or the new one.
     const viewsClosed = this.#views.closeAll('the state was replaced during the snapshot; try again');
-    const old = { database: this.#database, path: getDatabaseDirectory(directory, this.#generation), viewsClosed };
-    this.#queue.replace({ database, path, applied: metadata.applied });
+    const old = { database: this.#database, viewsClosed };
+    this.#queue.replace({ database, applied: metadata.applied });
     this.#database = database;
-    this.#generation = number;
     this.#applied = metadata.applied;
     this.#installed = metadata.installed;
     this.#restored = metadata.restored;
@@ -460,13 +453,12 @@ export class StateDb {
   }
 
   async #removeDatabase(old: {
-    readonly database: StateDatabase;
-    readonly path: string;
+    readonly database: ActiveDatabase;
     readonly viewsClosed: Promise<void>;
   }): Promise<void> {
     await old.viewsClosed;
-    await old.database.close();
-    await rm(old.path, { recursive: true, force: true });
+    await old.database.close('destroy');
+    await rm(old.database.path, { recursive: true, force: true });
     await removeCorruptDatabaseCopy(this.#options.directory);
   }
 

@@ -50,12 +50,12 @@ export class StateHash {
     fullKey: string,
     change: { before: VersionedValue | undefined; after: VersionedValue | undefined },
   ): void {
-    const hasher = this.getHasher(key);
+    const hasher = this.#getHasher(key);
     if (change.before !== undefined) hasher.toggle(this.#digest, fullKey, change.before);
     if (change.after !== undefined) hasher.toggle(this.#digest, fullKey, change.after);
   }
 
-  getHasher(key: KeyObject): StateRecordHasher {
+  #getHasher(key: KeyObject): StateRecordHasher {
     if (this.#hasher?.usesKey(key) !== true) {
       this.#hasher?.wipe();
       this.#hasher = new StateRecordHasher(key);

@@ -1,5 +1,5 @@
 import { createHash, type KeyObject } from 'node:crypto';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LogIndex, MountId, NodeId, Term } from '@lockstep/contract/ids';
@@ -9,10 +9,10 @@ import { createKeyring } from '@lockstep/seal/keyring';
 import { createPooledRandom } from '@lockstep/seal/random';
 import { RecordSealer } from '@lockstep/seal/record-sealer';
 import fc from 'fast-check';
-import { Level } from 'level';
 import { afterEach, describe, expect, it } from 'vitest';
 import { digestBytes, StateRecordHasher } from './state-record-hasher.ts';
 import { recentStateDigestsMax } from './limits.ts';
+import { findDatabaseFile, flipBit, type RawDatabase, withRawDatabase } from './raw-database.fixture.ts';
 import { type LogEntryWriteBuffer, openStateDb, type StateDb } from './state-db.ts';
 import { chooseDigestCheckpointIndex, StateHash } from './state-hash.ts';
 import type { StateDbOptions } from './state-options.ts';
@@ -54,18 +54,6 @@ const apply = (state: StateDb, fold: (writer: LogEntryWriteBuffer) => void): voi
 const put = (state: StateDb, key: string, value: string): void =>
   apply(state, (writer) => writer.mount(kv).put(key, Buffer.from(value)));
 const noThrottle = (): Promise<'continue'> => Promise.resolve('continue');
-
-/** Modifies the LevelDB database of a closed state directly. */
-async function withRawDatabase(
-  directory: string,
-  use: (database: Level<string, Uint8Array>) => Promise<void>,
-): Promise<void> {
-  const name = readFileSync(join(directory, 'current'), 'utf8').trim();
-  const database = new Level<string, Uint8Array>(join(directory, name), { valueEncoding: 'view', compression: false });
-  await database.open();
-  await use(database);
-  await database.close();
-}
 
 /** Computes the expected state digest from a Map. */
 function computeModelDigest(model: ReadonlyMap<string, { value: string; version: number }>): Buffer {
@@ -225,7 +213,7 @@ describe('the incremental digest', () => {
     put(first, 'a', '1');
     await close(first);
     let old: Uint8Array | undefined;
-    await withRawDatabase(directory, async (database) => void (old = await database.get('m/digest')));
+    await withRawDatabase(directory, async (database) => void (old = database.get('m/digest')));
     const second = await open(directory);
     put(second, 'a', '2');
     await close(second);
@@ -236,7 +224,7 @@ describe('the incremental digest', () => {
 
 describe('a scan', () => {
   const rows = 30;
-  async function openModifiedState(change: (database: Level<string, Uint8Array>) => Promise<void>): Promise<StateDb> {
+  async function openModifiedState(change: (database: RawDatabase) => Promise<void>): Promise<StateDb> {
     const directory = createDirectory();
     const first = await open(directory);
     for (let n = 0; n < rows; n++) put(first, `k${n}`, n % 3 === 0 ? '' : `v${n}`);
@@ -246,37 +234,37 @@ describe('a scan', () => {
   }
   const at = (n: number): string => `s/root/kv/k${n}`;
 
-  it.each<[string, (database: Level<string, Uint8Array>) => Promise<void>, RegExp]>([
+  it.each<[string, (database: RawDatabase) => Promise<void>, RegExp]>([
     ['a missing key', (database) => database.del(at(4)), /on disk differs from what was written/],
     [
       'an extra key',
-      async (database) => database.put('s/root/kv/k', (await database.get(at(3))) ?? new Uint8Array(0)),
+      async (database) => database.put('s/root/kv/k', database.get(at(3)) ?? new Uint8Array(0)),
       /on disk differs from what was written/,
     ],
     [
       'a changed version of an empty value',
       async (database) => {
-        const stored = Uint8Array.from((await database.get(at(3))) ?? []);
+        const stored = Uint8Array.from(database.get(at(3)) ?? []);
         await database.put(at(3), stored.with(-1, (stored.at(-1) ?? 0) ^ 1));
       },
       /on disk differs from what was written/,
     ],
     [
       'a blanked value',
-      async (database) => database.put(at(4), (await database.get(at(3))) ?? new Uint8Array(0)),
+      async (database) => database.put(at(4), database.get(at(3)) ?? new Uint8Array(0)),
       /on disk differs from what was written/,
     ],
     [
       'a flipped bit in a value',
       async (database) => {
-        const stored = Uint8Array.from((await database.get(at(4))) ?? []);
+        const stored = Uint8Array.from(database.get(at(4)) ?? []);
         await database.put(at(4), stored.with(-1, (stored.at(-1) ?? 0) ^ 1));
       },
       /failed its integrity check|does not open|decrypt/,
     ],
     [
       'a value moved to another key',
-      async (database) => database.put(at(4), (await database.get(at(5))) ?? new Uint8Array(0)),
+      async (database) => database.put(at(4), database.get(at(5)) ?? new Uint8Array(0)),
       /failed its integrity check|does not open|decrypt/,
     ],
   ])('finds %s', async (_name, change, message) => {
@@ -354,14 +342,10 @@ describe('a snapshot', () => {
   });
 
   it.each([
-    [
-      'missing record',
-      (database: Level<string, Uint8Array>) => database.del('s/root/kv/k4'),
-      /on disk differs from what/,
-    ],
+    ['missing record', (database: RawDatabase) => database.del('s/root/kv/k4'), /on disk differs from what/],
     [
       'modified value',
-      (database: Level<string, Uint8Array>) => database.put('s/root/kv/k4', Buffer.from('changed')),
+      (database: RawDatabase) => database.put('s/root/kv/k4', Buffer.from('changed')),
       /failed its integrity check|decrypt|a sealed record does not open/,
     ],
   ])('fails on a corrupt state and marks it as corrupt: %s', async (_, change, reason) => {
@@ -416,26 +400,16 @@ describe('a corrupt state', () => {
   it('fails to open, or with resetIfCorrupt is replaced by an empty state that rejects entries', async () => {
     const directory = createDirectory();
     const first = await open(directory);
-    for (let n = 0; n < 50; n++) {
-      put(first, `k${n}`, 'x'.repeat(100));
-      await first.sync();
-    }
+    put(first, 'a', 'x');
     await close(first);
-    const [log] = readdirSync(join(directory, 'state-1')).filter((name) => name.endsWith('.log'));
-    const path = join(directory, 'state-1', log ?? '');
-    const content = readFileSync(path);
-    content[2000] = (content[2000] ?? 0) ^ 1;
-    writeFileSync(path, content);
+    flipBit(findDatabaseFile(join(directory, 'state-1'), /^MANIFEST/));
     await expect(open(directory)).rejects.toMatchObject({ code: 'corrupt' });
     const reset = await open(directory, { resetIfCorrupt: true });
-    expect([reset.appliedIndex, reset.integrity.corruption]).toEqual([
-      0,
-      expect.stringContaining('is corrupt at offset'),
-    ]);
+    expect([reset.appliedIndex, reset.integrity.corruption]).toEqual([0, expect.stringContaining('checksum mismatch')]);
     expect(() => put(reset, 'a', '1')).toThrow(/corrupt/);
     await close(reset);
     const reopened = await open(directory);
-    expect(reopened.integrity.corruption).toContain('is corrupt at offset');
+    expect(reopened.integrity.corruption).toContain('checksum mismatch');
     expect(existsSync(join(directory, 'set-aside'))).toBe(true);
     const good = await open(createDirectory());
     put(good, 'a', '1');

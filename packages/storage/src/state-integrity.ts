@@ -1,15 +1,12 @@
 import type { KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
-import { getRootCauseMessage, isLevelDbCorruption } from '@lockstep/core/log/leveldb-error';
 import type { StateDigestAtIndex } from '@lockstep/core/peers/node-report';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
-import { type CipherAndHasherProvider, scanState } from './scan-state.ts';
 import { CorruptionMarker } from './corruption-marker.ts';
 import type { DigestKeys } from './digest-verifier.ts';
-import { decodeStateDigestIfCurrent, type StateDatabase, type StateMetadata } from './state-directory.ts';
 import { StateHash } from './state-hash.ts';
-import { appliedIndexStorageKey, stateDigestStorageKey } from './state-key.ts';
-import { appliedIndexRecordCodec } from './state-records.ts';
+import type { StateMetadata } from './state-metadata.ts';
+import type { StateView } from './state-view.ts';
 import type { VersionedValue } from './stored-value.ts';
 
 /** Rate limiter that a state scan awaits after each chunk. The result determines whether the scan continues. */
@@ -20,8 +17,8 @@ export interface StateIntegrityTrackerOptions {
   readonly values: () => RecordSealer | undefined;
   readonly hashKey: () => KeyObject | undefined;
   readonly onCorruption: (reason: string) => void;
-  /** Flushes queued writes and returns the active database. */
-  readonly flush: () => Promise<StateDatabase>;
+  /** Opens a view that checks lookups. The view marks the state as corrupt if a check fails. */
+  readonly openView: () => Promise<StateView>;
   /** Called when a scan has computed a missing state digest. The callback should store the digest. */
   readonly onDigestKnown: () => void;
 }
@@ -55,13 +52,6 @@ export class StateIntegrityTracker {
   /** Marks the state as corrupt. It stays unusable, even across restarts, until it is replaced. */
   markCorrupt(reason: string): void {
     if (this.#marker.mark(reason)) this.#options.onCorruption(reason);
-  }
-
-  /** Reports whether a read error indicates corruption. If so, also marks the state as corrupt. */
-  markIfCorruptionError(error: unknown): boolean {
-    if (!isLevelDbCorruption(error) && !(error instanceof LockstepError && error.code === 'corrupt')) return false;
-    this.markCorrupt(getRootCauseMessage(error));
-    return true;
   }
 
   /** Throws `unavailable` if the state is corrupt. */
@@ -107,12 +97,6 @@ export class StateIntegrityTracker {
     this.#hash.wipeKey();
   }
 
-  /** Returns the cipher and hasher for a scan, or undefined while the node is sealed. */
-  readonly keys: CipherAndHasherProvider = () => {
-    const [sealer, key] = [this.#options.values(), this.#options.hashKey()];
-    return sealer === undefined || key === undefined ? undefined : { sealer, hasher: this.#hash.getHasher(key) };
-  };
-
   /** Returns the keys for a scan in another thread, or undefined while the node is sealed. */
   exportKeys(): DigestKeys | undefined {
     const [sealer, hashKey] = [this.#options.values(), this.#options.hashKey()];
@@ -120,40 +104,45 @@ export class StateIntegrityTracker {
   }
 
   /**
-   * Verifies the whole state on disk against the incremental digest, or computes the digest if it is unknown. Marks the
-   * state as corrupt on a mismatch or decryption failure.
+   * Verifies the whole state on disk against the incremental digest, or computes the digest if it is unknown. Reads each
+   * record both in a scan and by its key. Marks the state as corrupt on a mismatch or decryption failure.
    *
-   * @returns False if the scan did not finish, because the node is sealed, `throttle` stopped it or the state was
-   * replaced.
+   * @returns False if the scan did not finish, because the node is sealed, `throttle` stopped it, too many views are
+   * open or the state was replaced.
+   * @throws {LockstepError} `disk-full` if the disk lacks the space for a view, or `internal` if a read fails.
    */
   async scan(throttle: ScanThrottle): Promise<boolean> {
-    const { keys } = this;
-    if (keys() === undefined || this.corruption !== undefined) return false;
+    if (this.#options.values() === undefined || this.corruption !== undefined) return false;
     const hash = this.#hash;
-    const database = await this.#options.flush();
-    const view = database.snapshot();
+    let view: StateView | undefined;
     try {
-      const index = appliedIndexRecordCodec.decode(
-        database.getSync(appliedIndexStorageKey, { snapshot: view }) ?? new Uint8Array(0),
+      view = await this.#options.openView();
+      const changes = hash.changesAt(view.header.applied);
+      const digest = await readDigest(view, async (bytes) =>
+        this.#options.values() === undefined ? 'stop' : throttle(bytes),
       );
-      const changes = hash.changesAt(index);
-      const expected = decodeStateDigestIfCurrent(database.getSync(stateDigestStorageKey, { snapshot: view }), index);
-      const actual = await scanState({ database, view, keys, throttle });
-      if (actual === undefined || changes === undefined || hash !== this.#hash) return false;
-      if (expected !== undefined && !actual.equals(expected))
-        this.markCorrupt(`at entry ${index} the data on disk differs from what was written`);
-      else if (!hash.isKnown) {
-        hash.applyScanResult(actual, changes);
-        this.#options.onDigestKnown();
-      }
+      if (digest === undefined || hash !== this.#hash) return false;
+      if (hash.isKnown) return true;
+      if (changes === undefined) return false;
+      hash.applyScanResult(digest, changes);
+      this.#options.onDigestKnown();
       return true;
     } catch (error) {
-      // Ignore the error if the database was replaced during the scan. The replacement closes the old database.
-      if (hash !== this.#hash) return false;
-      if (!this.markIfCorruptionError(error)) throw error;
-      return true;
+      if (hash === this.#hash && this.corruption !== undefined) return true;
+      if (error instanceof LockstepError && error.code === 'unavailable') return false;
+      throw error;
     } finally {
-      await view.close();
+      await view?.close();
     }
+  }
+}
+
+/** Reads a whole view. Returns its digest, or undefined if the node was sealed or `throttle` stopped the scan. */
+async function readDigest(view: StateView, throttle: ScanThrottle): Promise<Uint8Array | undefined> {
+  for (let offset = 0; ; ) {
+    const { data, end } = await view.read(offset);
+    if (end !== undefined) return end.digest;
+    if ((await throttle(data.length)) === 'stop') return undefined;
+    offset += data.length;
   }
 }

@@ -2,7 +2,7 @@ import { assert, LockstepError } from '@lockstep/contract/errors';
 import { type MountId, splitMountId } from '@lockstep/contract/ids';
 import { namespaceOrMountIdCharsMax, storageKeyBytesMax } from './limits.ts';
 
-// LevelDB key layout:
+// Key layout:
 // - m/<name>: unencrypted metadata about the state
 // - s/<namespace>/<mount>/<key>: engine data, with encrypted values
 
@@ -13,6 +13,12 @@ export const sealConfigStorageKey = 'm/control';
 export const installedSnapshotStorageKey = 'm/installed';
 export const lastRestoreStorageKey = 'm/restored';
 export const stateDigestStorageKey = 'm/digest';
+export const batchMarkerStorageKeyPrefix = 'm/batch/';
+
+/** Returns the key that marks the last written batch. See `readBatchNumber`. */
+export function batchMarkerStorageKey(number: number): string {
+  return `${batchMarkerStorageKeyPrefix}${number}`;
+}
 
 /** Returns the prefix of all keys of a mount. */
 export function mountPrefix(mount: MountId): string {
@@ -35,12 +41,4 @@ export function validateStateKey(key: string): void {
       'too-large',
       `a state key must be at most ${storageKeyBytesMax} bytes, got ${Buffer.byteLength(key)}`,
     );
-}
-
-/**
- * Returns an exclusive upper bound for keys that start with `prefix`. The bound ends in the byte 0xff, which never
- * occurs in UTF-8.
- */
-export function getPrefixUpperBound(prefix: string): Buffer {
-  return Buffer.concat([Buffer.from(prefix), Buffer.from([0xff])]);
 }

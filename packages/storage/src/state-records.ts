@@ -16,7 +16,7 @@ import { decodeMemberList, encodeMemberList } from '@lockstep/core/raft/member-l
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 
 // State metadata is unencrypted because sealed nodes must read it. Each record is a 4-byte CRC-32 followed by a
-// protobuf message. The checksum detects bit flips that LevelDB would not report.
+// protobuf message. The checksum also covers the record's way to and from the database.
 
 /** The encoded record that holds the seal configuration and keyring, with the log index at which it was written. */
 export interface SealConfigRecord {

@@ -1,12 +1,11 @@
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, type MountId } from '@lockstep/contract/ids';
 import type { KeyRange, ReadableState } from '@lockstep/contract/state';
-import { isLevelDbCorruption } from '@lockstep/core/log/leveldb-error';
 import { createCorruptStateError } from './corruption-marker.ts';
 import { cachedMountStatesMax, plaintextCacheBytesMax } from './limits.ts';
 import { listKeysInRange } from './range-keys.ts';
 import type { PackedEntryWrites, ReplicaPosition } from './replica-link.ts';
-import { openDatabase, type StateDatabase } from './state-directory.ts';
+import { type DatabaseSnapshot, isCorruptionError, StateDatabase } from './state-database.ts';
 import { appliedIndexStorageKey, mountPrefix } from './state-key.ts';
 import { appliedIndexRecordCodec, type LastRestoreRecord } from './state-records.ts';
 import { StateValueReader, type StateValueReaderOptions } from './state-value-reader.ts';
@@ -18,17 +17,17 @@ export interface StateReplicaOptions extends Pick<StateValueReaderOptions, 'valu
   readonly replicaCount: number;
 }
 
-/** A LevelDB snapshot, and the index of the last log entry that it contains. */
-interface DatabaseSnapshot {
+/** A snapshot of the database, and the index of the last log entry that it contains. */
+interface IndexedSnapshot {
   readonly database: StateDatabase;
-  readonly snapshot: ReturnType<StateDatabase['snapshot']>;
+  readonly snapshot: DatabaseSnapshot;
   readonly index: number;
 }
 
 /**
  * A read-only view of a `StateDb` for another thread of the same process.
  *
- * The view is a LevelDB snapshot, overlaid with the writes of all later entries. It changes only when `apply` or
+ * The view is a snapshot of the database, overlaid with the writes of all later entries. It changes only when `apply` or
  * `activate` is called, so consecutive synchronous reads see one state, whatever the `StateDb` writes meanwhile. Reads
  * never wait for those writes to reach the disk.
  */
@@ -39,11 +38,11 @@ export class StateReplica {
   /** The latest write to each key since `#base`. An undefined value is a deletion. */
   readonly #overlay = new Map<string, { readonly stored: Uint8Array | undefined; readonly index: number }>();
   /** A snapshot of the database that `activate` will switch to. */
-  #opened: DatabaseSnapshot | undefined;
+  #opened: IndexedSnapshot | undefined;
   #database: StateDatabase | undefined;
-  #base: DatabaseSnapshot | undefined;
+  #base: IndexedSnapshot | undefined;
   /** A snapshot that replaces `#base` once its entries have arrived. */
-  #next: DatabaseSnapshot | undefined;
+  #next: IndexedSnapshot | undefined;
   /** The overlay has all writes after this index, so an older snapshot is unusable. */
   #activatedIndex = 0;
   #applied = LogIndex(0);
@@ -89,7 +88,7 @@ export class StateReplica {
 
   /** Opens a database that the `StateDb` has open. The `StateDb` must keep it open until this replica has closed it. */
   async open(path: string): Promise<void> {
-    this.#opened = takeSnapshot(await openDatabase(path, { isShared: true }));
+    this.#opened = takeSnapshot(new StateDatabase(path));
   }
 
   /** Synchronously switches to the opened database, then closes the previous one. */
@@ -151,15 +150,15 @@ export class StateReplica {
     for (const database of databases) await database?.close();
   }
 
-  #requireBase(): DatabaseSnapshot {
+  #requireBase(): IndexedSnapshot {
     if (this.#base === undefined) throw new LockstepError('unavailable', 'the state is not open; try again shortly');
     return this.#base;
   }
 
   #readStored(fullKey: string): Uint8Array | undefined {
-    const { database, snapshot } = this.#requireBase();
+    const { snapshot } = this.#requireBase();
     const written = this.#overlay.get(fullKey);
-    return written === undefined ? database.getSync<string, Uint8Array>(fullKey, { snapshot }) : written.stored;
+    return written === undefined ? snapshot.get(fullKey) : written.stored;
   }
 
   async #listKeys(prefix: string, range: KeyRange): Promise<readonly string[]> {
@@ -169,9 +168,9 @@ export class StateReplica {
     for (const [fullKey, { stored }] of this.#overlay)
       if (fullKey.startsWith(fullPrefix)) pending.set(fullKey, stored !== undefined);
     try {
-      return await listKeysInRange({ database, snapshot, pending, prefix, range });
+      return await listKeysInRange({ database: snapshot, pending, prefix, range });
     } catch (cause) {
-      if (database !== this.#database || !isLevelDbCorruption(cause)) throw cause;
+      if (database !== this.#database || !isCorruptionError(cause)) throw cause;
       const reason = 'a table file failed its integrity check';
       this.#options.onCorruption(reason);
       throw createCorruptStateError(reason, cause);
@@ -179,9 +178,9 @@ export class StateReplica {
   }
 }
 
-function takeSnapshot(database: StateDatabase): DatabaseSnapshot {
+function takeSnapshot(database: StateDatabase): IndexedSnapshot {
   const snapshot = database.snapshot();
-  const applied = database.getSync<string, Uint8Array>(appliedIndexStorageKey, { snapshot });
+  const applied = snapshot.get(appliedIndexStorageKey);
   assert(applied !== undefined, 'an open state database has an applied index');
   return { database, snapshot, index: appliedIndexRecordCodec.decode(applied) };
 }

@@ -3,6 +3,7 @@ import {
   scrubIntervalMs,
   scrubInitialDelayMs,
   scrubPollIntervalMs,
+  scrubRetryDelayMs,
   urgentScrubBytesPerSecond,
 } from './limits.ts';
 import type { StateIntegrityTracker } from './state-integrity.ts';
@@ -48,9 +49,9 @@ export class StateScrubber {
     await this.#inFlight;
   }
 
-  #schedule(): void {
+  #schedule(delayMs = scrubPollIntervalMs): void {
     if (this.#isClosed) return;
-    this.#stopTimer = this.#options.setTimer(scrubPollIntervalMs, () => {
+    this.#stopTimer = this.#options.setTimer(delayMs, () => {
       this.#inFlight = this.#scrubIfDue();
     });
   }
@@ -58,17 +59,13 @@ export class StateScrubber {
   async #scrubIfDue(): Promise<void> {
     const { integrity, isUnsealed: isOpen, nowMs, onFault } = this.#options;
     const isUrgent = this.#isUrgent || !integrity.isDigestKnown;
-    if (isOpen() && integrity.corruption === undefined && (isUrgent || nowMs() >= this.#dueMs)) {
-      try {
-        if (await integrity.scan((bytes) => this.#throttle(bytes, isUrgent))) {
-          this.passes++;
-          this.#isUrgent = false;
-          this.#dueMs = nowMs() + scrubIntervalMs;
-        }
-      } catch (error) {
-        onFault(error);
-      }
-    }
+    const isDue = isOpen() && integrity.corruption === undefined && (isUrgent || nowMs() >= this.#dueMs);
+    if (!isDue) return this.#schedule();
+    const isComplete = await integrity.scan((bytes) => this.#throttle(bytes, isUrgent)).catch(onFault);
+    if (isComplete !== true) return this.#schedule(scrubRetryDelayMs);
+    this.passes++;
+    this.#isUrgent = false;
+    this.#dueMs = nowMs() + scrubIntervalMs;
     this.#schedule();
   }
 

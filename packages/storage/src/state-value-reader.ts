@@ -1,9 +1,9 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { isLevelDbCorruption } from '@lockstep/core/log/leveldb-error';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
 import { plaintextCacheBytesMax } from './limits.ts';
 import { absentValueMarker, PlaintextCache } from './plaintext-cache.ts';
 import { createCorruptStateError } from './corruption-marker.ts';
+import { isCorruptionError } from './state-database.ts';
 import { decryptStateValue, type VersionedValue } from './stored-value.ts';
 
 export interface StateValueReaderOptions {
@@ -72,12 +72,14 @@ export class StateValueReader {
   }
 
   #open(sealer: RecordSealer, fullKey: string): VersionedValue | undefined {
+    let stored: Uint8Array | undefined;
     try {
-      const stored = this.#options.readStored(fullKey);
+      stored = this.#options.readStored(fullKey);
       return stored === undefined ? undefined : decryptStateValue(sealer, fullKey, stored);
     } catch (cause) {
+      const isUndecryptable = stored !== undefined && cause instanceof LockstepError && cause.code === 'internal';
       // Rethrow I/O errors: they indicate a failing disk rather than one corrupt value.
-      if (!isLevelDbCorruption(cause) && !(cause instanceof LockstepError && cause.code === 'internal')) throw cause;
+      if (!isUndecryptable && !isCorruptionError(cause)) throw cause;
       const reason = 'a stored value failed its integrity check';
       this.#options.onCorruption(reason);
       throw createCorruptStateError(reason, cause);

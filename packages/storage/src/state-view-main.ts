@@ -2,14 +2,14 @@
 import { assert } from '@lockstep/contract/errors';
 import type { DigestKeys } from './digest-verifier.ts';
 import type { SnapshotHeader } from './snapshot-file.ts';
-import { type SnapshotBlock, StateViewReader } from './state-view-reader.ts';
+import { StateDatabase } from './state-database.ts';
+import { type SnapshotBlock, StateViewReader, type StateViewReaderOptions } from './state-view-reader.ts';
 import { serveCalls } from './storage-thread.ts';
 
 export type StateViewCalls = {
-  readonly open: (source: {
-    readonly path: string;
-    readonly clusterId: string;
-  }) => Promise<{ readonly header: SnapshotHeader; readonly estimatedBytes: number }>;
+  readonly open: (
+    source: StateViewReaderOptions & { readonly path: string },
+  ) => Promise<{ readonly header: SnapshotHeader; readonly estimatedBytes: number }>;
   readonly useKeys: (keys: DigestKeys | undefined) => Promise<void>;
   readonly dropKeys: (nothing: undefined) => Promise<void>;
   readonly read: (offset: number) => Promise<SnapshotBlock>;
@@ -17,19 +17,24 @@ export type StateViewCalls = {
 };
 
 function createCalls(): StateViewCalls {
+  let database: StateDatabase | undefined;
   let reader: StateViewReader | undefined;
   return {
-    open: async ({ path, clusterId }) => {
-      reader = await StateViewReader.open(path, clusterId);
-      return { header: reader.header, estimatedBytes: await reader.estimateBytes() };
+    open: async ({ path, ...options }) => {
+      database = new StateDatabase(path);
+      reader = new StateViewReader(database.snapshot(), options);
+      return { header: reader.header, estimatedBytes: database.estimateBytes() };
     },
     useKeys: async (keys) => reader?.useKeys(keys),
     dropKeys: async () => reader?.dropKeys(),
-    read: (offset) => {
+    read: async (offset) => {
       assert(reader !== undefined, 'a view is opened before it is read');
       return reader.read(offset);
     },
-    close: async () => reader?.close(),
+    close: async () => {
+      reader?.dropKeys();
+      await database?.close();
+    },
   };
 }
 

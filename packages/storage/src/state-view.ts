@@ -4,15 +4,14 @@ import type { DiskReservation } from './disk-budget.ts';
 import { viewReservedBytesMax, viewReservedRatio, viewStallTimeoutMs } from './limits.ts';
 import type { SnapshotHeader } from './snapshot-file.ts';
 import type { StateViewCalls } from './state-view-main.ts';
-import type { SnapshotBlock } from './state-view-reader.ts';
+import type { SnapshotBlock, StateViewReaderOptions } from './state-view-reader.ts';
 import { StorageThread } from './storage-thread.ts';
 
 export type { SnapshotBlock, SnapshotSummary } from './state-view-reader.ts';
 
-export interface StateViewOptions {
-  /** Directory of a database that this process has open for sharing. Close the view before the database. */
+export interface StateViewOptions extends StateViewReaderOptions {
+  /** Directory of a database that this process has open. Close the view before the database. */
   readonly path: string;
-  readonly clusterId: string;
   /** A noun phrase for error messages, such as "a backup". */
   readonly purpose: string;
   /** An empty reservation. The view resizes and releases it. */
@@ -25,7 +24,7 @@ export interface StateViewOptions {
 
 /**
  * The state at one log index, readable as the bytes of a snapshot file (see snapshot-file.ts). No file is written: a
- * thread encodes and verifies a LevelDB snapshot as it is read. Values stay encrypted.
+ * thread encodes and verifies a snapshot of the database as it is read. Values stay encrypted.
  *
  * An open view keeps overwritten values on disk. It therefore closes itself if its reader stalls or the disk is almost
  * full. It also closes if the data is corrupt or the state is replaced.
@@ -51,9 +50,9 @@ export class StateView {
 
   /** Fixes the view's index. Called once, by `StateDb.openView`. */
   async open(): Promise<void> {
-    const { path, clusterId, reservation, keys } = this.#options;
+    const { path, clusterId, checksLookups, reservation, keys } = this.#options;
     try {
-      this.#opened = await this.#thread.call('open', { path, clusterId });
+      this.#opened = await this.#thread.call('open', { path, clusterId, checksLookups });
       this.signal.throwIfAborted();
       reservation.resize(Math.min(viewReservedBytesMax, Math.ceil(this.estimatedBytes * viewReservedRatio)));
       // Read the keys only now, so that they include every version that the view's values use.
@@ -125,7 +124,7 @@ export class StateView {
   async #stopThread(): Promise<void> {
     clearTimeout(this.#stallTimer);
     this.#options.reservation.release();
-    // If the thread has failed, LevelDB's binding has already closed its handle.
+    // If the thread has failed, the binding has already closed its handle.
     await this.#thread.call('close', undefined).catch(() => undefined);
     await this.#thread.stop();
     this.#options.onClosed();

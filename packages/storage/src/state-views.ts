@@ -24,7 +24,7 @@ export class OpenStateViews {
     this.#options = options;
   }
 
-  async open(purpose: string): Promise<StateView> {
+  async open(purpose: string, { checksLookups = false } = {}): Promise<StateView> {
     const { clusterId, budget, integrity, path } = this.#options;
     integrity.throwIfCorrupt();
     if (this.#isClosed) throw new LockstepError('unavailable', stoppingMessage);
@@ -37,9 +37,10 @@ export class OpenStateViews {
       path: path(),
       clusterId,
       purpose,
+      checksLookups,
       reservation: budget.reserve(purpose, 0),
       keys: () => integrity.exportKeys(),
-      onCorruption: (error) => integrity.markIfCorruptionError(error),
+      onCorruption: (error) => integrity.markCorrupt(error.message),
       onClosed: () => this.#views.delete(view),
     });
     this.#views.add(view);

@@ -1,11 +1,11 @@
 import { parentPort, Worker } from 'node:worker_threads';
 import { assert, type ErrorCode, LockstepError } from '@lockstep/contract/errors';
-import { getRootCauseMessage, isLevelDbCorruption } from '@lockstep/core/log/leveldb-error';
 
 /** The functions that a thread serves. Each takes one argument. Arguments and results are copied between threads. */
 type Methods<Api> = { readonly [Name in keyof Api]: (argument: never) => Promise<unknown> };
 
 interface Call {
+  readonly id: number;
   readonly name: string;
   readonly argument: never;
 }
@@ -14,60 +14,82 @@ type Reply =
   | { readonly kind: 'returned'; readonly result: never }
   | { readonly kind: 'threw'; readonly code: ErrorCode; readonly message: string };
 
-/** A worker thread for bulk work on the state. It runs calls one at a time, in order. */
+/** A worker thread for slow work on the state. It keeps the process alive only while a call is waiting. */
 export class StorageThread<Api extends Methods<Api>> {
   readonly #worker: Worker;
-  readonly #waiting: ((reply: Reply) => void)[] = [];
-  #failure: Reply | undefined;
+  readonly #waiting = new Map<number, (reply: Reply) => void>();
+  #lastId = 0;
+  #stopReason: string | undefined;
 
   /** @param main - A module that calls `serveCalls`. */
   constructor(main: URL) {
     this.#worker = new Worker(main);
-    this.#worker.on('message', (reply: Reply) => this.#waiting.shift()?.(reply));
-    this.#worker.on('error', (error) => this.#fail(`a storage thread failed: ${getRootCauseMessage(error)}`));
+    this.#worker.on('message', ({ id, reply }: { id: number; reply: Reply }) => this.#settle(id, reply));
+    this.#worker.on('error', (error) => this.#fail(`a storage thread failed: ${describeError(error)}`));
     this.#worker.on('exit', () => this.#fail('a storage thread has stopped'));
   }
 
-  /** @throws {LockstepError} The method's error. LevelDB's corruption errors have the code `corrupt`. */
+  /** @throws {LockstepError} The method's error, or `internal` if the thread has stopped. */
   async call<Name extends keyof Api & string>(
     name: Name,
     argument: Parameters<Api[Name]>[0],
   ): Promise<Awaited<ReturnType<Api[Name]>>> {
+    this.throwIfStopped();
     const reply = await new Promise<Reply>((resolve) => {
-      if (this.#failure !== undefined) return resolve(this.#failure);
-      this.#worker.postMessage({ name, argument }, []);
-      this.#waiting.push(resolve);
+      this.#worker.postMessage({ id: ++this.#lastId, name, argument }, []);
+      this.#waiting.set(this.#lastId, resolve);
+      this.#worker.ref();
     });
     if (reply.kind === 'threw') throw new LockstepError(reply.code, reply.message);
     return reply.result;
   }
 
+  throwIfStopped(): void {
+    if (this.#stopReason !== undefined) throw new LockstepError('internal', this.#stopReason);
+  }
+
   /** Ends the thread. Let it close its database first. */
   async stop(): Promise<void> {
+    this.#fail('a storage thread has stopped');
     await this.#worker.terminate();
   }
 
+  #settle(id: number, reply: Reply): void {
+    this.#waiting.get(id)?.(reply);
+    this.#waiting.delete(id);
+    if (this.#waiting.size === 0 && this.#stopReason === undefined) this.#worker.unref();
+  }
+
   #fail(message: string): void {
-    this.#failure ??= { kind: 'threw', code: 'internal', message };
-    for (const resolve of this.#waiting.splice(0)) resolve(this.#failure);
+    this.#stopReason ??= message;
+    for (const id of this.#waiting.keys()) this.#settle(id, { kind: 'threw', code: 'internal', message });
   }
 }
 
-/** Serves the calls of the `StorageThread` that started this thread. */
-export function serveCalls(api: { readonly [name: string]: (argument: never) => Promise<unknown> }): void {
+/**
+ * Serves the calls of the `StorageThread` that started this thread. Calls start in order. If they are `serial`, each
+ * waits until the previous one has ended.
+ */
+export function serveCalls(
+  api: { readonly [name: string]: (argument: never) => Promise<unknown> },
+  order: 'serial' | 'concurrent' = 'serial',
+): void {
   const port = parentPort;
   assert(port !== null, 'this module runs only as a worker thread');
-  const serve = async ({ name, argument }: Call): Promise<void> => {
+  const serve = async ({ id, name, argument }: Call): Promise<void> => {
     try {
-      port.postMessage({ kind: 'returned', result: await api[name]?.(argument) }, []);
+      port.postMessage({ id, reply: { kind: 'returned', result: await api[name]?.(argument) } }, []);
     } catch (error) {
-      const isOwn = error instanceof LockstepError;
-      const code = isLevelDbCorruption(error) ? 'corrupt' : isOwn ? error.code : 'internal';
-      port.postMessage({ kind: 'threw', code, message: isOwn ? error.message : getRootCauseMessage(error) }, []);
+      const code = error instanceof LockstepError ? error.code : 'internal';
+      port.postMessage({ id, reply: { kind: 'threw', code, message: describeError(error) } }, []);
     }
   };
   let last = Promise.resolve();
   port.on('message', (call: Call) => {
-    last = last.then(() => serve(call));
+    last = order === 'serial' ? last.then(() => serve(call)) : serve(call);
   });
+}
+
+function describeError(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }

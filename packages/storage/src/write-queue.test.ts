@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { LogIndex } from '@lockstep/contract/ids';
 import { afterEach, describe, expect, it } from 'vitest';
 import { writeQueueBytesMax, stateValueBytesMax } from './limits.ts';
-import { openDatabase, type StateDatabase } from './state-directory.ts';
+import { StateDatabase } from './state-database.ts';
 import { WriteQueue } from './write-queue.ts';
 
 const folders: string[] = [];
@@ -14,22 +14,22 @@ afterEach(async () => {
   for (const folder of folders.splice(0)) rmSync(folder, { recursive: true });
 });
 
-async function createQueue(callbacks: { onFatal?: (error: unknown) => void; onCaughtUp?: () => void } = {}) {
+function createQueue(callbacks: { onFatal?: (error: unknown) => void; onCaughtUp?: () => void } = {}) {
   const path = mkdtempSync(join(tmpdir(), 'lockstep-queue-'));
   folders.push(path);
-  const database = await openDatabase(path);
+  const database = new StateDatabase(path);
   databases.push(database);
   const fail = (error: unknown): never => {
     throw error;
   };
   const queue = new WriteQueue({
     database,
-    path,
     applied: LogIndex(0),
     onFatal: callbacks.onFatal ?? fail,
+    onCorruption: fail,
     onCaughtUp: callbacks.onCaughtUp ?? (() => undefined),
   });
-  return { database, queue };
+  return { path, database, queue };
 }
 
 const write = (key: string, value: string): ReadonlyMap<string, Uint8Array> => new Map([[key, Buffer.from(value)]]);
@@ -37,22 +37,27 @@ const write = (key: string, value: string): ReadonlyMap<string, Uint8Array> => n
 describe('WriteQueue', () => {
   it('stops writing and acknowledging after the first failure', async () => {
     const { promise: fatal, resolve: onFatal } = Promise.withResolvers<unknown>();
-    const { database, queue } = await createQueue({ onFatal });
+    const { path, database, queue } = createQueue({ onFatal });
     await database.close();
     queue.add(LogIndex(1), write('s/a', '1'), undefined);
     let resolvedCount = 0;
     const onResolved = (): void => void resolvedCount++;
     void queue.flush().then(onResolved);
     void queue.sync().then(onResolved);
-    expect(await fatal).toMatchObject({ code: 'LEVEL_DATABASE_NOT_OPEN' });
-    await database.open();
+    expect(await fatal).toMatchObject({ code: 'internal' });
+    const reopened = new StateDatabase(path);
+    databases.push(reopened);
     queue.add(LogIndex(2), write('s/b', '2'), undefined);
     void queue.flush().then(onResolved);
-    expect([queue.hasFailed, resolvedCount, await database.keys().all()]).toEqual([true, 0, []]);
+    expect([queue.hasFailed, resolvedCount, await reopened.listKeys({ prefix: 's/', limit: 1 })]).toEqual([
+      true,
+      0,
+      [],
+    ]);
   });
 
   it('merges writes while a batch is in flight and serves reads from the queue', async () => {
-    const { database, queue } = await createQueue();
+    const { database, queue } = createQueue();
     queue.add(LogIndex(1), write('s/a', '1'), undefined);
     queue.add(LogIndex(2), write('s/a', '2'), undefined);
     queue.add(LogIndex(3), new Map([['s/b', undefined]]), undefined);
@@ -65,12 +70,12 @@ describe('WriteQueue', () => {
     ]);
     await queue.flush();
     expect([queue.pending('s/a'), queue.isIdle, queue.pendingBytes]).toEqual([undefined, true, 0]);
-    expect(Buffer.from((await database.get('s/a'))!).toString()).toBe('2');
+    expect(Buffer.from(database.get('s/a')!).toString()).toBe('2');
   });
 
   it('is full above writeQueueBytesMax and calls onCaughtUp at half capacity', async () => {
     const { promise: caughtUp, resolve: onCaughtUp } = Promise.withResolvers<void>();
-    const { queue } = await createQueue({ onCaughtUp });
+    const { queue } = createQueue({ onCaughtUp });
     const large = Buffer.alloc(stateValueBytesMax);
     let index = 0;
     const next = (): void => queue.add(LogIndex(++index), new Map([[`s/${index}`, large]]), undefined);

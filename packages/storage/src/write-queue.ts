@@ -1,7 +1,8 @@
 import { assert } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
+import type { ActiveDatabase } from './active-database.ts';
 import { delayedWriteBytesMax, stateWriteDelayMs, writeQueueBytesMax } from './limits.ts';
-import { type StateDatabase, syncWriteAheadLogFiles } from './state-directory.ts';
+import { type EncodedWriteBatch, isCorruptionError } from './state-database.ts';
 import { appliedIndexStorageKey, sealConfigStorageKey, stateDigestStorageKey } from './state-key.ts';
 import {
   appliedIndexRecordCodec,
@@ -9,9 +10,6 @@ import {
   sealConfigRecordCodec,
   digestRecordCodec,
 } from './state-records.ts';
-
-/** Writes to store. Each key includes its mount prefix, and each value is encoded. An undefined value is a deletion. */
-export type EncodedWriteBatch = ReadonlyMap<string, Uint8Array | undefined>;
 
 interface Batch {
   readonly writes: Map<string, Uint8Array | undefined>;
@@ -27,17 +25,21 @@ interface Batch {
 }
 
 export interface WriteQueueOptions {
-  readonly database: StateDatabase;
-  readonly path: string;
+  readonly database: Pick<ActiveDatabase, 'write' | 'sync'>;
   readonly applied: LogIndex;
   /** Called once, on the first write failure. No further writes are made or acknowledged. */
   readonly onFatal: (error: unknown) => void;
+  /**
+   * Called instead of `onFatal` if a write fails because a compaction has found a corrupt file. The queue then discards
+   * all writes until the database is replaced, so the callback must durably mark the state as corrupt.
+   */
+  readonly onCorruption: (reason: string) => void;
   /** Called when a full queue has drained to half its capacity. */
   readonly onCaughtUp: () => void;
 }
 
 /**
- * Writes applied entries to LevelDB in order. One batch is in flight at a time, and later writes are merged into the
+ * Writes applied entries to the database in order. One batch is in flight at a time, and later writes are merged into the
  * next. Each batch includes its applied index, so the database is always at an entry boundary.
  *
  * A small batch waits for more entries unless a caller waits for it. Readers see queued writes, and the Raft log
@@ -45,8 +47,8 @@ export interface WriteQueueOptions {
  */
 export class WriteQueue {
   readonly #options: WriteQueueOptions;
-  #database: StateDatabase;
-  #path: string;
+  /** Undefined while writes are discarded; see `onCorruption`. */
+  #database: WriteQueueOptions['database'] | undefined;
   #applied: LogIndex;
   /** Highest index known to be durable. */
   #synced: LogIndex;
@@ -59,7 +61,6 @@ export class WriteQueue {
   constructor(options: WriteQueueOptions) {
     this.#options = options;
     this.#database = options.database;
-    this.#path = options.path;
     this.#applied = options.applied;
     this.#synced = LogIndex(0);
   }
@@ -76,7 +77,7 @@ export class WriteQueue {
     return this.#isFull;
   }
 
-  /** Whether all queued writes have reached LevelDB. */
+  /** Whether all queued writes have reached the database. */
   get isIdle(): boolean {
     return this.#next === undefined && this.#inFlight === undefined;
   }
@@ -130,7 +131,7 @@ export class WriteQueue {
     return found;
   }
 
-  /** Resolves once LevelDB has everything that was added before the call. */
+  /** Resolves once the database has everything that was added before the call. */
   flush(): Promise<void> {
     const last = this.#next ?? this.#inFlight;
     if (last === undefined) return Promise.resolve();
@@ -140,23 +141,22 @@ export class WriteQueue {
     });
   }
 
-  /** Resolves with the applied index once everything up to it is durable. */
+  /** Resolves with the applied index once everything up to it is durable, or with a lower one if writes are discarded. */
   sync(): Promise<LogIndex> {
     const index = this.#applied;
     if (index === this.#synced) return this.flush().then(() => index);
     return new Promise((resolve) => {
       const batch = this.#nextBatch();
       batch.mustSync = true;
-      batch.done.push(() => resolve(index));
+      batch.done.push(() => resolve(LogIndex(Math.min(index, this.#synced))));
       this.#start();
     });
   }
 
   /** Switches to another database whose state is at index `applied`. The queue must be idle. */
-  replace(next: { readonly database: StateDatabase; readonly path: string; readonly applied: LogIndex }): void {
+  replace(next: Pick<WriteQueueOptions, 'database' | 'applied'>): void {
     assert(this.isIdle, 'the write queue must be idle when the database is replaced');
     this.#database = next.database;
-    this.#path = next.path;
     this.#applied = next.applied;
     this.#synced = next.applied;
   }
@@ -191,28 +191,31 @@ export class WriteQueue {
     this.#inFlight = batch;
     this.#write(batch).then(
       () => this.#finish(batch),
-      // After a failed write, LevelDB acknowledges later writes but loses them, so stop permanently.
+      // After a failed write or sync, the contents of the files are unknown, so stop permanently.
       (error: unknown) => this.fail(error),
     );
   }
 
-  async #write(batch: Batch): Promise<void> {
-    const chain = this.#database.batch();
-    for (const [fullKey, stored] of batch.writes) {
-      if (stored === undefined) chain.del(fullKey);
-      else chain.put(fullKey, stored);
+  async #write({ writes, control, digest, applied, mustSync }: Batch): Promise<void> {
+    if (this.#database === undefined) return;
+    // Readers of the queue never ask for these keys, which are outside every mount.
+    if (control !== undefined) writes.set(sealConfigStorageKey, sealConfigRecordCodec.encode(control));
+    if (digest !== undefined) writes.set(stateDigestStorageKey, digestRecordCodec.encode({ digest, index: applied }));
+    writes.set(appliedIndexStorageKey, appliedIndexRecordCodec.encode(applied));
+    try {
+      await this.#database.write(writes);
+      if (!mustSync) return;
+      await this.#database.sync();
+      this.#synced = applied;
+    } catch (error) {
+      if (!isCorruptionError(error)) throw error;
+      this.#options.onCorruption(error.message);
+      this.#database = undefined;
     }
-    if (batch.control !== undefined) chain.put(sealConfigStorageKey, sealConfigRecordCodec.encode(batch.control));
-    if (batch.digest !== undefined)
-      chain.put(stateDigestStorageKey, digestRecordCodec.encode({ digest: batch.digest, index: batch.applied }));
-    chain.put(appliedIndexStorageKey, appliedIndexRecordCodec.encode(batch.applied));
-    await chain.write({ sync: batch.mustSync });
-    if (batch.mustSync) await syncWriteAheadLogFiles(this.#path);
   }
 
   #finish(batch: Batch): void {
     this.#inFlight = undefined;
-    if (batch.mustSync) this.#synced = batch.applied;
     this.#start();
     for (const done of batch.done) done();
     if (this.#isFull && this.pendingBytes <= writeQueueBytesMax / 2) {

@@ -41,7 +41,7 @@ function patchClock(faults: () => FaultFile): void {
   };
 }
 
-/** Applies disk faults to every synchronous LevelDB write and every fsync. */
+/** Applies disk faults to every synced write of the log and the state, and every fsync. */
 async function patchDisk(faults: () => FaultFile): Promise<void> {
   const sync: FsyncInterceptor = async (realSync, unsynced) => {
     const { disk } = faults();

@@ -15,7 +15,8 @@ import { decodeActiveSealConfiguration } from '@lockstep/server/apply/control-en
 import { NodeIdentityStore, type NodeIdentity } from '@lockstep/server/node/bootstrap/node-identity';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { openStateDb, type StateDb } from '@lockstep/storage/state-db';
-import { markCleanShutdown, openCurrentDatabase, type StateDatabase } from '@lockstep/storage/state-directory';
+import { StateDatabase } from '@lockstep/storage/state-database';
+import { openCurrentDatabase } from '@lockstep/storage/state-directory';
 import { mountPrefix } from '@lockstep/storage/state-key';
 
 /** The path of the KV mount that holds the seeded secrets. */
@@ -146,8 +147,10 @@ export async function scanSeededRecords(dataDirectory: string, mount: string): P
   return await withDatabase(dataDirectory, async (database) => {
     const hash = createHash('sha256');
     let [count, bytes] = [0, 0];
-    const records = database.iterator({ ...getKeyRange(mount), highWaterMarkBytes: entryBytes });
-    for (let batch = await records.nextv(1_000); batch.length > 0; batch = await records.nextv(1_000)) {
+    const [snapshot, prefix] = [database.snapshot(), mountPrefix(MountId(mount))];
+    const read = (afterKey = prefix) =>
+      snapshot.readRecords({ prefix, afterKey }, { bytesMax: entryBytes, recordsMax: 1_000 });
+    for (let batch = read(); batch.length > 0; batch = read(batch.at(-1)?.[0])) {
       for (const [key, value] of batch) {
         hash.update(key).update(value);
         bytes += key.length + value.length;
@@ -161,27 +164,23 @@ export async function scanSeededRecords(dataDirectory: string, mount: string): P
 /** Flips a bit in the value of the first seeded secret. The node notices when it reads that secret. */
 export async function corruptFirstSecret(dataDirectory: string, mount: string): Promise<void> {
   await withDatabase(dataDirectory, async (database) => {
-    const [record] = await database.iterator({ ...getKeyRange(mount), limit: 1 }).all();
-    assert(record !== undefined, 'the state has no seeded records');
-    const value = Buffer.from(record[1]);
+    const [key] = await database.listKeys({ prefix: mountPrefix(MountId(mount)), limit: 1 });
+    assert(key !== undefined, 'the state has no seeded records');
+    const value = Buffer.from(database.get(key) ?? []);
     value.writeUInt8(value.readUInt8(value.length - 1) ^ 1, value.length - 1);
-    await database.put(record[0], value);
+    await database.write([[key, value]]);
   });
-}
-
-function getKeyRange(mount: string): { readonly gt: string; readonly lt: string } {
-  const prefix = mountPrefix(MountId(mount));
-  return { gt: prefix, lt: `${prefix}~` };
 }
 
 async function withDatabase<T>(dataDirectory: string, use: (database: StateDatabase) => Promise<T>): Promise<T> {
   const directory = join(dataDirectory, 'state');
-  const { database } = await openCurrentDatabase(directory, readIdentity(dataDirectory).clusterId);
+  const opened = await openCurrentDatabase(directory, readIdentity(dataDirectory).clusterId);
+  const database = new StateDatabase(opened.database.path);
   try {
     return await use(database);
   } finally {
     await database.close();
-    await markCleanShutdown(directory);
+    await opened.database.close();
   }
 }
 

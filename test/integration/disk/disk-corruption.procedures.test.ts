@@ -1,7 +1,7 @@
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { defaultRaftTimings } from '@lockstep/core/clocks/timings';
-import { Level } from 'level';
+import { StateDatabase } from '@lockstep/storage/state-database';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
@@ -94,15 +94,12 @@ test('detects a corrupt value on read and refetches the state from a peer', asyn
   const value = await write(node);
   const reading = { until: false };
   const flip = async (data: string): Promise<void> => {
-    const database = new Level<string, Uint8Array>(currentStatePath(data), {
-      valueEncoding: 'view',
-      compression: false,
-    });
-    await database.open();
+    const database = new StateDatabase(currentStatePath(data));
     let changed = 0;
-    for await (const [key, stored] of database.iterator({ gte: 's/', lt: 't' })) {
+    for (const key of await database.listKeys({ prefix: 's/', limit: 100_000 })) {
+      const stored = database.get(key) ?? new Uint8Array(0);
       if (!key.includes('disks') || stored.length <= 8) continue;
-      await database.put(key, Uint8Array.from(stored).with(-1, (stored.at(-1) ?? 0) ^ 1));
+      await database.write([[key, Uint8Array.from(stored).with(-1, (stored.at(-1) ?? 0) ^ 1)]]);
       changed++;
     }
     await database.close();

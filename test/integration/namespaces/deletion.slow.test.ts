@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
-import { Level } from 'level';
+import { StateDatabase } from '@lockstep/storage/state-database';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { ScheduledJobWorker } from '@lockstep/server/features/scheduler/scheduled-job-worker';
 import { clusterMounts, internalMountId } from '@lockstep/storage/mounts';
@@ -55,10 +55,10 @@ const hasUser = async (name: unknown): Promise<boolean> =>
 async function restart(): Promise<readonly string[]> {
   const [image, startMs] = [node.image(), node.clock.wallMs()];
   await node.close();
-  const database = new Level(
+  const database = new StateDatabase(
     join(directory, 'state', readdirSync(join(directory, 'state')).findLast((name) => name.startsWith('state-'))!),
   );
-  const keys = await database.keys().all();
+  const keys = await database.listKeys({ prefix: 's/', limit: 100_000 });
   await database.close();
   node = await openRecordReplayNode({ image, directory, clusterId, staticKey: Buffer.from(staticKey, 'hex'), startMs });
   return keys;

@@ -9,18 +9,26 @@ const require = createRequire(import.meta.url);
 const abstract = createRequire(require.resolve('level'))('abstract-level');
 
 /** A key in Latin-1, so that strings compare as bytes, and its value. A deletion has no value. */
-type Row = readonly [key: string, value: Buffer | undefined];
+export type Row = readonly [key: string, value: Buffer | undefined];
 type Write = { readonly key: Buffer; readonly value?: Buffer | undefined };
 type WriteOptions = { readonly sync?: boolean };
 type ReadOptions = { readonly snapshot?: { readonly table: Table } };
 type Range = { readonly [bound in 'gt' | 'gte' | 'lt' | 'lte']?: Buffer } & { reverse: boolean; limit: number };
 
 /** A sorted map. */
-class Table {
+export class Table {
   keys: string[] = [];
   values = new Map<string, Buffer>();
   /** For each batch since the last sync, the rows that undo it. */
   unsynced: (readonly Row[])[] = [];
+
+  #isShared = false;
+
+  /** Returns a snapshot. The next write copies the rows. */
+  share(): Table {
+    this.#isShared = true;
+    return Object.assign(new Table(), { keys: this.keys, values: this.values });
+  }
 
   /** Returns the position of the first key that is not less than `key`. */
   find(key: string): number {
@@ -35,6 +43,7 @@ class Table {
 
   /** Returns the row that `row` replaced. */
   set([key, value]: Row): Row {
+    if (this.#isShared) [this.keys, this.values, this.#isShared] = [[...this.keys], new Map(this.values), false];
     const old = this.values.get(key);
     if (old === undefined && value !== undefined) this.keys.splice(this.find(key), 0, key);
     if (old !== undefined && value === undefined) this.keys.splice(this.find(key), 1);
@@ -64,17 +73,22 @@ export function installMemoryLevel(): void {
   require('level').Level = openLevel;
 }
 
+export function openTable(path: string): Table {
+  // A directory without this file is new, even if an earlier one had its path.
+  const table = (existsSync(`${path}/CURRENT`) ? tables.get(path) : undefined) ?? new Table();
+  tables.set(path, table);
+  mkdirSync(path, { recursive: true });
+  writeFileSync(`${path}/CURRENT`, '');
+  return table;
+}
+
 /** Implements the private API of abstract-level. Callers use it as a constructor. */
 function openLevel(path: string, options: object): object {
   const level = new abstract.AbstractLevel(
     { encodings: { buffer: true }, explicitSnapshots: true, getSync: true },
     options,
   );
-  // A directory without this file is new, even if an earlier one had its path.
-  const table = (existsSync(`${path}/CURRENT`) ? tables.get(path) : undefined) ?? new Table();
-  tables.set(path, table);
-  mkdirSync(path, { recursive: true });
-  writeFileSync(`${path}/CURRENT`, '');
+  const table = openTable(path);
   const get = (key: Buffer, { snapshot }: ReadOptions): Buffer | undefined => {
     const value = (snapshot?.table ?? table).values.get(key.toString('latin1'));
     return value && Buffer.from(value);
@@ -94,10 +108,7 @@ function openLevel(path: string, options: object): object {
         _write: (write: WriteOptions) => writeRows(table, rows, write),
       });
     },
-    _snapshot: (settings: object) => {
-      const copy = Object.assign(new Table(), { keys: [...table.keys], values: new Map(table.values) });
-      return Object.assign(new abstract.AbstractSnapshot(settings), { table: copy });
-    },
+    _snapshot: (settings: object) => Object.assign(new abstract.AbstractSnapshot(settings), { table: table.share() }),
     _iterator: (range: Range & ReadOptions) => {
       const rows = readRange(range.snapshot?.table ?? table, range);
       return Object.assign(new abstract.AbstractIterator(level, range), {
@@ -112,19 +123,26 @@ function openLevel(path: string, options: object): object {
 }
 
 /** Copies a write at once, as LevelDB does. The Raft log reuses its buffers. */
-const toRow = ({ key, value }: Write): Row => [key.toString('latin1'), value && Buffer.from(value)];
+export const toRow = ({ key, value }: Write): Row => [key.toString('latin1'), value && Buffer.from(value)];
 
 const writeRows = withDiskDelay(async (table: Table, rows: readonly Row[], { sync }: WriteOptions) => {
-  for (const [key, value] of rows) loop.trace.update(key).update(value ?? '');
-  const undo = rows.map((row) => table.set(row));
-  table.unsynced.push(undo);
-  if (sync !== true) return;
-  diskEvents.emit('sync', currentProcess.getStore()?.machine);
-  await waitForSync();
-  table.unsynced.splice(0, table.unsynced.indexOf(undo) + 1);
+  applyRows(table, rows);
+  if (sync === true) await syncTable(table);
 });
 
-function readRange(table: Table, { gt, gte, lt, lte, reverse, limit }: Range): Buffer[][] {
+export function applyRows(table: Table, rows: readonly Row[]): void {
+  for (const [key, value] of rows) loop.trace.update(key).update(value ?? '');
+  table.unsynced.push(rows.map((row) => table.set(row)));
+}
+
+export async function syncTable(table: Table): Promise<void> {
+  const last = table.unsynced.at(-1);
+  diskEvents.emit('sync', currentProcess.getStore()?.machine);
+  await waitForSync();
+  if (last !== undefined) table.unsynced.splice(0, table.unsynced.indexOf(last) + 1);
+}
+
+export function readRange(table: Table, { gt, gte, lt, lte, reverse, limit }: Range): Buffer[][] {
   const find = (key: Buffer | undefined, suffix = ''): number | undefined =>
     key && table.find(key.toString('latin1') + suffix);
   const keys = table.keys.slice(find(gte) ?? find(gt, '\0'), find(lt) ?? find(lte, '\0'));

@@ -20,6 +20,11 @@ patchSources([
     from: 'const names = await listFiles(directory);',
     to: 'return { files: [], tables: [] };',
   },
+  {
+    module: '/src/state-database.ts',
+    from: "'@harperfast/rocksdb-js'",
+    to: `'${import.meta.resolve('./memory-rocksdb.ts')}'`,
+  },
   // These metrics start real timers, which would outlive a crashed node.
   { module: '/metrics/metrics.ts', from: 'collectDefaultMetrics({', to: 'void ({' },
   // A password hash would otherwise cost as much CPU time as 20 requests.

@@ -5,11 +5,11 @@
 const diskErrorCodes: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'EFBIG', 'EIO', 'EROFS'];
 
 /**
- * Matches the messages of LevelDB's disk errors, which contain only a path and the strerror(3) text of glibc or musl.
+ * Matches the messages of LevelDB's and RocksDB's disk errors, which end with the strerror(3) text of glibc or musl.
  * "Invalid argument" is included because a truncated table file causes it.
  */
-const levelDbDiskErrorPattern =
-  /^IO error: .*: (?:No space left on device|(?:Disk q|Q)uota exceeded|File too large|(?:Input\/output|I\/O) error|Read-only file system|Invalid argument)$/i;
+const databaseDiskErrorPattern =
+  /\bIO error: .*: (?:No space left on device|(?:Disk q|Q)uota exceeded|File too large|(?:Input\/output|I\/O) error|Read-only file system|Invalid argument)$/i;
 
 /**
  * Returns true if the error or any of its causes is a disk failure. Lock, missing-file and permission errors do not
@@ -19,7 +19,7 @@ export function isDiskFailure(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
   return (
     ('code' in error && diskErrorCodes.includes(error.code)) ||
-    levelDbDiskErrorPattern.test(error.message) ||
+    databaseDiskErrorPattern.test(error.message) ||
     isDiskFailure(error.cause)
   );
 }

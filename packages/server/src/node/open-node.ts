@@ -52,7 +52,6 @@ import { markMissingStateAsCorrupt } from '@lockstep/storage/corruption-marker';
 import { DiskBudget } from '@lockstep/storage/disk-budget';
 import { openStateDb, type StateDb } from '@lockstep/storage/state-db';
 import type { StateScrubber } from '@lockstep/storage/state-scrubber';
-import { startDeferredTableCheck } from '@lockstep/storage/table-check';
 import { createPeerRequestHandlers, type PeerRequestHandlers } from './peer-handlers.ts';
 import { LoginFailureLog } from '../request/login/login-failures.ts';
 import { createReplicatedLog } from '../request/replicated-log.ts';
@@ -149,6 +148,9 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
   const callbacks = { unsealed: ignore, resumeApply: ignore, corrupt: ignore, differs: ignore };
   const components = await openMachine(dependencies, { directory, canResetState: isMultiNode }, callbacks);
   const { state, sealController, unsealer, machine, snapshots } = components;
+  // RocksDB stops replaying a write-ahead log at its first corrupt record, and opens with an earlier state.
+  if (isMultiNode && state.appliedIndex < (existingLog?.stored.snapshot.index ?? 0))
+    state.integrity.markCorrupt(`the state ends at entry ${state.appliedIndex}, before the start of the log`);
   const raftLog = existingLog ?? (await openRaftLog(logParts, directory.canCreateLog(state), driverResources));
   const diskOptions = { directories: directory.areas, config: config.disk, log: log.named('storage'), setTimer };
   const disk = await startDiskMonitoring({ ...dependencies, ...diskOptions }, opened);
@@ -185,13 +187,6 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
   unsealer.wake();
   const scrubber = createScrubber(components, log);
   opened.defer(() => scrubber.close());
-  opened.use(
-    startDeferredTableCheck({
-      directory: directory.stateDirectory,
-      onCorruption: (reason) => state.integrity.markCorrupt(reason),
-      onFault: (error) => logTaskFailure(log.named('storage'), 'scrub-failed', error),
-    }),
-  );
   callbacks.differs = () => scrubber.requestUrgentScrub();
   const started = { pull, consensus, scrubber, autopilot, promoter };
   return await startServices({ ...dependencies, ...components, ...handlers, ...started });

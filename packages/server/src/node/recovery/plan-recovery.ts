@@ -6,7 +6,7 @@ import { listMemberIds } from '@lockstep/core/raft/membership';
 import { findMemberById } from '@lockstep/core/raft/member-list';
 import type { Member, Membership } from '@lockstep/core/raft/types';
 import { decodeControlEntry } from '../../apply/control-entry.ts';
-import type { StateMetadata } from '@lockstep/storage/state-directory';
+import type { StateMetadata } from '@lockstep/storage/state-metadata';
 import type { MemberProbe } from './probe-members.ts';
 
 /** The on-disk state of a stopped node, as input to recovery planning. */

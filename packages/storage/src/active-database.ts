@@ -1,0 +1,98 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import type { KeyRange } from '@lockstep/contract/state';
+import type { ActiveDatabaseCalls } from './active-database-main.ts';
+import { type EncodedWriteBatch, StateDatabase } from './state-database.ts';
+import { batchMarkerStorageKey, batchMarkerStorageKeyPrefix } from './state-key.ts';
+import { StorageThread } from './storage-thread.ts';
+
+/**
+ * The database that holds a node's state, for use on the main thread.
+ *
+ * A second thread opens and closes the database, and lists its keys. Those calls of the binding are synchronous, and
+ * their time has no bound: one step of a list skips any number of deleted keys.
+ */
+export class ActiveDatabase {
+  readonly path: string;
+  readonly #thread: StorageThread<ActiveDatabaseCalls>;
+  readonly #handle: StateDatabase;
+  readonly #lists = new Set<Promise<unknown>>();
+  #batchNumber: number;
+
+  private constructor(path: string, thread: StorageThread<ActiveDatabaseCalls>, batchNumber: number) {
+    this.path = path;
+    this.#thread = thread;
+    this.#handle = new StateDatabase(path);
+    this.#batchNumber = batchNumber;
+  }
+
+  /** Opens an existing database. Throws the errors of `StateDatabase`, or `corrupt` if it has lost a batch. */
+  static async open(path: string): Promise<ActiveDatabase> {
+    const thread = new StorageThread<ActiveDatabaseCalls>(new URL('./active-database-main.ts', import.meta.url));
+    try {
+      await thread.call('open', path);
+      const batchNumber = await readBatchNumber({ listKeys: (range) => thread.call('listKeys', range) });
+      if (batchNumber === undefined)
+        throw new LockstepError('corrupt', `state: the database in ${path} has lost writes`);
+      return new ActiveDatabase(path, thread, batchNumber);
+    } catch (error) {
+      await thread.call('close', undefined).catch(() => undefined);
+      await thread.stop();
+      throw error;
+    }
+  }
+
+  get(key: string): Uint8Array | undefined {
+    return this.#handle.get(key);
+  }
+
+  /** Lists keys in byte order. The result may reflect a write that is in flight, but none that starts later. */
+  listKeys(range: KeyRange): Promise<readonly string[]> {
+    const list = this.#thread.call('listKeys', range).finally(() => this.#lists.delete(list));
+    this.#lists.add(list);
+    return list;
+  }
+
+  /** Applies a batch atomically. It is not durable until `sync`. Wait for one write before starting the next. */
+  async write(writes: EncodedWriteBatch): Promise<void> {
+    await Promise.allSettled(this.#lists);
+    // A node that cannot list keys must stop, and a failed write stops it.
+    this.#thread.throwIfStopped();
+    await this.#handle.write(this.#addBatchMarker(writes));
+    this.#batchNumber++;
+  }
+
+  sync(): Promise<void> {
+    return this.#handle.sync();
+  }
+
+  /** Closes the database, or deletes it. All other handles must be closed. */
+  async close(action: 'close' | 'destroy' = 'close'): Promise<void> {
+    await Promise.allSettled(this.#lists);
+    await this.#handle.close();
+    try {
+      await this.#thread.call(action, undefined);
+    } finally {
+      await this.#thread.stop();
+    }
+  }
+
+  *#addBatchMarker(writes: EncodedWriteBatch): Iterable<readonly [string, Uint8Array | undefined]> {
+    yield* writes;
+    yield [batchMarkerStorageKey(this.#batchNumber), undefined];
+    yield [batchMarkerStorageKey(this.#batchNumber + 1), new Uint8Array(0)];
+  }
+}
+
+/**
+ * Returns the number of the last batch, or undefined if an earlier batch is missing.
+ *
+ * RocksDB does not notice a write-ahead log or manifest that has lost whole records at its end. It replays the next log
+ * on top, and the keys of the lost batches keep their old values. Each batch therefore deletes the previous batch's
+ * marker and adds its own. If batches are missing, the marker before them remains beside the last one.
+ */
+export async function readBatchNumber(database: Pick<StateDatabase, 'listKeys'>): Promise<number | undefined> {
+  const [marker, other] = await database.listKeys({ prefix: batchMarkerStorageKeyPrefix, limit: 2 });
+  return marker === undefined || other !== undefined
+    ? undefined
+    : Number(marker.slice(batchMarkerStorageKeyPrefix.length));
+}

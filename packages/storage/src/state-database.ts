@@ -1,0 +1,275 @@
+import { setImmediate } from 'node:timers/promises';
+import { type Key, RocksDatabase, type RocksDatabaseOptions, Transaction } from '@harperfast/rocksdb-js';
+import { assert, LockstepError } from '@lockstep/contract/errors';
+import type { KeyRange } from '@lockstep/contract/state';
+import {
+  databaseBlockCacheBytes,
+  databaseInfoLogBytes,
+  databaseKeyBytesMax,
+  databaseSliceMs,
+  databaseWriteBufferBytes,
+  rangeEndBytesMax,
+} from './limits.ts';
+
+/** Writes to store. Each key includes its mount prefix, and each value is encoded. An undefined value is a deletion. */
+export type EncodedWriteBatch = ReadonlyMap<string, Uint8Array | undefined>;
+
+export type StoredRecord = readonly [key: string, value: Uint8Array];
+
+/**
+ * - `read-write`: writes go through the write-ahead log.
+ * - `bulk-load`: writes skip the write-ahead log, and are durable once `close` has resolved.
+ * - `read-only`: opening changes no file.
+ */
+export type DatabaseMode = 'read-write' | 'bulk-load' | 'read-only';
+
+/**
+ * One thread's handle of a RocksDB database. This is the only module that uses the binding. All handles of a directory
+ * in one process share one database, which closes with the last of them. Only one handle may write.
+ *
+ * RocksDB verifies a checksum in every read. All methods throw a `LockstepError`: `corrupt` if a file is corrupt or
+ * missing, `failed-precondition` if another process has the database open, and otherwise `internal`.
+ */
+export class StateDatabase implements AsyncDisposable {
+  readonly #rocks: RocksDatabase;
+  readonly #snapshots = new Set<DatabaseSnapshot>();
+
+  /** Opens or creates a database. For the first handle, this blocks the thread while RocksDB recovers its files. */
+  constructor(path: string, mode: DatabaseMode = 'read-write') {
+    RocksDatabase.config({
+      blockCacheSize: databaseBlockCacheBytes,
+      // The default flushes at exit, which would write after a failed write and wait for a hung disk.
+      shutdownOnExit: false,
+      // A single writer needs neither more threads nor a table of locks.
+      commitThreads: 1,
+      occValidation: 'serial',
+    });
+    const options = { ...databaseOptions, disableWAL: mode === 'bulk-load', readOnly: mode === 'read-only' };
+    this.#rocks = callBinding(() => RocksDatabase.open(path, options));
+  }
+
+  get(key: string): Uint8Array | undefined {
+    return getValue(this.#rocks, key);
+  }
+
+  /** Returns the current contents, which later writes do not change. The caller must close the snapshot. */
+  snapshot(): DatabaseSnapshot {
+    const snapshot = new DatabaseSnapshot(this.#rocks, () => this.#snapshots.delete(snapshot));
+    this.#snapshots.add(snapshot);
+    return snapshot;
+  }
+
+  /** Lists keys as of the call. See `DatabaseSnapshot.listKeys`. */
+  async listKeys(range: KeyRange): Promise<readonly string[]> {
+    await using snapshot = this.snapshot();
+    return await snapshot.listKeys(range);
+  }
+
+  /** Applies a batch atomically. It is not durable until `sync`. Wait for one write before starting the next. */
+  async write(writes: Iterable<readonly [key: string, value: Uint8Array | undefined]>): Promise<void> {
+    try {
+      const transaction = new Transaction(this.#rocks.store, { disableSnapshot: true });
+      const slice = new TimeSlice();
+      for (const [key, value] of writes) {
+        assert(isStorable(key), `a database key has at most ${databaseKeyBytesMax} bytes`);
+        if (value === undefined) transaction.removeSync(key);
+        else transaction.putSync(key, value);
+        if (slice.isOver) await slice.yield();
+      }
+      await transaction.commit();
+    } catch (error) {
+      throw translateError(error);
+    }
+  }
+
+  /** Makes all completed writes durable. */
+  async sync(): Promise<void> {
+    await this.#rocks.syncWal().catch((error: unknown) => {
+      throw translateError(error);
+    });
+  }
+
+  /** Estimates the size of the records from the files. Overwritten values may count, and the write buffers do not. */
+  estimateBytes(): number {
+    const read = (name: string): number => callBinding(() => this.#rocks.getDBIntProperty(`rocksdb.${name}`)) ?? 0;
+    return read('live-sst-files-size') + read('live-blob-file-size') - read('live-blob-file-garbage-size');
+  }
+
+  /** Closes the handle and its snapshots. The last handle blocks the thread while it flushes the write buffer. */
+  async close(): Promise<void> {
+    await Promise.all([...this.#snapshots].map((snapshot) => snapshot.close()));
+    callBinding(() => this.#rocks.close());
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** Closes the database and deletes its files, even after a failed write. No other handle may be open. */
+  async destroy(): Promise<void> {
+    await Promise.all([...this.#snapshots].map((snapshot) => snapshot.close()));
+    callBinding(() => this.#rocks.destroy());
+  }
+}
+
+/** The contents of a database at one time. While it is open, overwritten and deleted values stay on disk. */
+export class DatabaseSnapshot implements AsyncDisposable {
+  /** The binding offers snapshots only through transactions. This one never writes. */
+  readonly #transaction: Transaction;
+  readonly #onClosed: () => void;
+  readonly #lists = new Set<Promise<unknown>>();
+  #closing: Promise<void> | undefined;
+
+  /** Use `StateDatabase.snapshot`. */
+  constructor(rocks: RocksDatabase, onClosed: () => void) {
+    this.#transaction = callBinding(() => new Transaction(rocks.store));
+    this.#onClosed = onClosed;
+    // The first read takes the snapshot. This key sorts before all others, so the read touches no file.
+    this.get('\0');
+  }
+
+  get(key: string): Uint8Array | undefined {
+    return getValue(this.#transaction, key);
+  }
+
+  /** Lists keys in byte order. A long list yields to the event loop, except while RocksDB skips deleted keys. */
+  listKeys(range: KeyRange): Promise<readonly string[]> {
+    const list = this.#listKeys(range).finally(() => this.#lists.delete(list));
+    this.#lists.add(list);
+    return list;
+  }
+
+  /** Reads the records under `prefix` that follow `afterKey`, until one of the limits is reached. Blocks the thread. */
+  readRecords(
+    { prefix, afterKey }: { readonly prefix: string; readonly afterKey: string },
+    { bytesMax, recordsMax }: { readonly bytesMax: number; readonly recordsMax: number },
+  ): readonly StoredRecord[] {
+    return callBinding(() => {
+      const range = { ...getBounds(prefix, afterKey), exclusiveStart: true, limit: recordsMax };
+      const found: Iterable<{ readonly key: string; readonly value: Buffer }> = this.#transaction.getRange(range);
+      const records: StoredRecord[] = [];
+      let bytes = 0;
+      for (const { key, value } of found) {
+        records.push([key, value]);
+        bytes += key.length + value.length;
+        if (bytes >= bytesMax) break;
+      }
+      return records;
+    });
+  }
+
+  /** Releases the snapshot once its lists have ended. May be called again. */
+  close(): Promise<void> {
+    this.#closing ??= Promise.allSettled(this.#lists).then(() => {
+      this.#onClosed();
+      return callBinding(() => this.#transaction.abort());
+    });
+    return this.#closing;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #listKeys({ prefix, from = prefix, limit }: KeyRange): Promise<readonly string[]> {
+    const keys: string[] = [];
+    const slice = new TimeSlice();
+    try {
+      const range = { ...getBounds(prefix, from), limit, values: false, fillCache: true };
+      const found: Iterable<{ readonly key: string }> = this.#transaction.getRange(range);
+      for (const { key } of found) {
+        if (!key.startsWith(prefix)) break;
+        keys.push(key);
+        if (slice.isOver) await slice.yield();
+      }
+    } catch (error) {
+      throw translateError(error);
+    }
+    return keys;
+  }
+}
+
+/** Divides synchronous work, so that the event loop runs in between. */
+class TimeSlice {
+  #endMs = performance.now() + databaseSliceMs;
+
+  get isOver(): boolean {
+    return performance.now() > this.#endMs;
+  }
+
+  async yield(): Promise<void> {
+    await setImmediate();
+    this.#endMs = performance.now() + databaseSliceMs;
+  }
+}
+
+const databaseOptions: RocksDatabaseOptions = {
+  encoding: 'binary',
+  // Keys are UTF-8. The binding's own encodings escape some bytes, or allocate a buffer for each key.
+  keyEncoder: {
+    writeKey: (key: Key, target, start) => {
+      if (typeof key === 'string') return start + target.write(key, start);
+      assert(Buffer.isBuffer(key), 'a key is a string or a buffer');
+      return start + key.copy(target, start);
+    },
+    readKey: (source, start, end) => source.toString('utf8', start, end),
+  },
+  // Encrypted values do not compress.
+  compression: 'none',
+  writeBufferSize: databaseWriteBufferBytes,
+  maxWriteBufferNumber: 2,
+  // The default retains flushed write buffers to detect conflicts between writers. 0 would select that default.
+  maxWriteBufferSizeToMaintain: 1,
+  parallelismThreads: 1,
+  // Log warnings and errors.
+  infoLogLevel: 2,
+  maxLogFileSize: databaseInfoLogBytes,
+};
+
+function getValue(source: RocksDatabase | Transaction, key: string): Uint8Array | undefined {
+  if (!isStorable(key)) return undefined;
+  const value = callBinding(() => source.getBinarySync(key));
+  assert(typeof value !== 'number', 'only a read with an expected version returns a number');
+  return value;
+}
+
+function isStorable(key: string): boolean {
+  return key.length * 3 <= databaseKeyBytesMax || Buffer.byteLength(key) <= databaseKeyBytesMax;
+}
+
+/**
+ * Returns bounds that fit in the binding's key buffer together. Shortening the start changes no result, because no
+ * stored key is that long. Shortening the end admits keys that follow the prefix, at which the caller must stop.
+ */
+function getBounds(prefix: string, from: string): { readonly start: Buffer; readonly end: Buffer } {
+  const [first, given] = [Buffer.from(prefix), Buffer.from(from)];
+  return {
+    start: (given.compare(first) > 0 ? given : first).subarray(0, databaseKeyBytesMax + 1),
+    // The byte 0xff never occurs in UTF-8.
+    end: Buffer.concat([first.subarray(0, rangeEndBytesMax - 1), Buffer.of(0xff)]),
+  };
+}
+
+function callBinding<T>(call: () => T): T {
+  try {
+    return call();
+  } catch (error) {
+    throw translateError(error);
+  }
+}
+
+/** Classifies an error by RocksDB's status text, because most of the binding's errors have no code. */
+function translateError(cause: unknown): unknown {
+  if (!(cause instanceof Error) || cause instanceof LockstepError) return cause;
+  const isLocked = 'code' in cause && cause.code === 'ERR_DATABASE_LOCKED';
+  const code = corruptionPattern.test(cause.message) ? 'corrupt' : isLocked ? 'failed-precondition' : 'internal';
+  return new LockstepError(code, `state: ${cause.message}`, { cause });
+}
+
+/** Matches a failed check, a missing file, and an OPTIONS file that was read but is invalid. */
+const corruptionPattern = /\bCorruption: |No such file or directory|^Failed to load persisted (?!.*IO error)/;
+
+/** Returns whether an error of this package means that the stored data is corrupt. */
+export function isCorruptionError(error: unknown): error is LockstepError {
+  return error instanceof LockstepError && error.code === 'corrupt';
+}

@@ -1,0 +1,212 @@
+// Tests the state against missing, truncated and corrupt files of the real database.
+import { randomBytes } from 'node:crypto';
+import {
+  copyFileSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { LogIndex, MountId } from '@lockstep/contract/ids';
+import { createKeyring } from '@lockstep/seal/keyring';
+import { createPooledRandom } from '@lockstep/seal/random';
+import { RecordSealer } from '@lockstep/seal/record-sealer';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { databaseWriteBufferBytes, storageKeyBytesMax } from './limits.ts';
+import { findDatabaseFile, flipBit } from './raw-database.fixture.ts';
+import { StateDatabase } from './state-database.ts';
+import { openStateDb, type StateDb } from './state-db.ts';
+import { inspectCurrentDatabase } from './state-directory.ts';
+import { StateViewReader } from './state-view-reader.ts';
+
+const random = createPooledRandom();
+const keyring = createKeyring({ clusterId: 'c1', nowMs: 1, random });
+const sealer = new RecordSealer({ keyring, use: 'state', random });
+const kv = MountId('kv');
+
+let folder: string;
+let directory: string;
+let path: string;
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'lockstep-files-'));
+  directory = join(folder, 'state');
+  path = join(directory, 'state-1');
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+async function open(at = directory): Promise<StateDb & AsyncDisposable> {
+  const state = await openStateDb({
+    directory: at,
+    clusterId: 'c1',
+    values: () => sealer,
+    hashKey: () => keyring.getStableKey('state-hash'),
+    onFatal: (error) => expect.unreachable(String(error)),
+  });
+  return Object.assign(state, { [Symbol.asyncDispose]: () => state.close() });
+}
+
+async function put(state: StateDb, keys: readonly string[], bytes = 100): Promise<number> {
+  state.applyEntry(LogIndex(state.appliedIndex + 1), (writer) => {
+    for (const key of keys) writer.mount(kv).put(key, randomBytes(bytes));
+  });
+  return await state.sync();
+}
+
+const listKeys = (state: StateDb): Promise<readonly string[]> => state.mountState(kv).keys({ prefix: '', limit: 1000 });
+const names = Array.from({ length: 200 }, (_, at) => `k${at}`);
+
+async function createClosedState(valueBytes: number): Promise<void> {
+  await using state = await open();
+  await put(state, names, valueBytes);
+}
+
+describe('after a crash', () => {
+  /** Returns a copy of the state with entry 1 in one write-ahead log, entry 3 in the next, and perhaps entry 2. */
+  async function copyWithTwoLogs({ hasSecondEntry }: { readonly hasSecondEntry: boolean }): Promise<string> {
+    const copy = join(folder, 'copy');
+    const first = await open();
+    await put(first, ['a']);
+    if (hasSecondEntry) await put(first, ['b']);
+    cpSync(directory, copy, { recursive: true });
+    if (!hasSecondEntry) await put(first, ['b']);
+    await first.close();
+    await using second = await open();
+    await put(second, ['c']);
+    const log = findDatabaseFile(path, /\.log$/);
+    copyFileSync(log, join(copy, 'state-1', basename(log)));
+    return copy;
+  }
+
+  it('recovers an earlier state if a write-ahead log has lost its end but the next one has not', async () => {
+    await using state = await open(await copyWithTwoLogs({ hasSecondEntry: false }));
+    expect([state.appliedIndex, await listKeys(state)]).toEqual([1, ['a']]);
+  });
+
+  it('replays two complete write-ahead logs', async () => {
+    await using state = await open(await copyWithTwoLogs({ hasSecondEntry: true }));
+    expect([state.appliedIndex, await listKeys(state)]).toEqual([3, ['a', 'b', 'c']]);
+  });
+
+  it('rejects a database whose manifest lacks its last table', async () => {
+    const copy = join(folder, 'copy');
+    const first = await open();
+    await put(first, ['a']);
+    await first.close();
+    cpSync(directory, copy, { recursive: true });
+    const second = await open();
+    await put(second, ['b']);
+    await second.close();
+    await using third = await open();
+    await put(third, ['c']);
+    rmSync(findDatabaseFile(join(copy, 'state-1'), /\.log$/));
+    const log = findDatabaseFile(path, /\.log$/);
+    copyFileSync(log, join(copy, 'state-1', basename(log)));
+    await expect(open(copy)).rejects.toMatchObject({
+      code: 'corrupt',
+      message: expect.stringContaining('has lost writes'),
+    });
+  });
+
+  it('creates the first database again if it was not complete', async () => {
+    mkdirSync(path, { recursive: true });
+    writeFileSync(join(directory, 'current'), 'none\n');
+    writeFileSync(join(path, 'CURRENT'), 'MANIFEST-000001\n');
+    await using state = await open();
+    expect([state.appliedIndex, readFileSync(join(directory, 'current'), 'utf8')]).toEqual([0, 'state-1\n']);
+  });
+});
+
+const truncate = (file: string): void => truncateSync(file, 5);
+
+it.each([
+  [/^CURRENT$/, rmSync],
+  [/^CURRENT$/, flipBit],
+  [/^MANIFEST/, rmSync],
+  [/^MANIFEST/, flipBit],
+  [/^MANIFEST/, truncate],
+  [/^OPTIONS/, truncate],
+  [/\.sst$/, rmSync],
+  [/\.sst$/, truncate],
+])('refuses to open, and keeps the tables, if %s is damaged (case %#)', async (pattern, damage) => {
+  await createClosedState(100);
+  damage(findDatabaseFile(path, pattern));
+  const listTables = (): readonly string[] => readdirSync(path).filter((name) => name.endsWith('.sst'));
+  const tables = listTables();
+  await expect(open()).rejects.toMatchObject({ code: 'corrupt' });
+  expect(listTables()).toEqual(tables);
+});
+
+describe.each([
+  ['a flipped bit in a table', 500, /\.sst$/, flipBit],
+  ['a flipped bit in a blob file', 5000, /\.blob$/, flipBit],
+  ['a missing blob file', 5000, /\.blob$/, rmSync],
+])('%s', (_name, valueBytes, pattern, damage) => {
+  beforeEach(async () => {
+    await createClosedState(valueBytes);
+    damage(findDatabaseFile(path, pattern));
+  });
+
+  it.each<[string, (state: StateDb) => Promise<unknown>]>([
+    ['a read', async (state) => names.map((name) => state.mountState(kv).get(name))],
+    ['a list', listKeys],
+    ['the scrub', (state) => state.integrity.scan(async () => 'continue').then(() => listKeys(state))],
+  ])('marks the state as corrupt in %s', async (_, read) => {
+    await using state = await open();
+    await expect(read(state)).rejects.toMatchObject({ code: 'unavailable' });
+    expect(state.integrity.corruption).toBeDefined();
+  });
+
+  it('fails the inspection before a recovery', async () => {
+    await expect(inspectCurrentDatabase(directory, 'c1')).rejects.toMatchObject({ code: 'corrupt' });
+  });
+});
+
+it('marks the state as corrupt, and keeps running, if a compaction finds a corrupt table', async () => {
+  await createClosedState(500);
+  flipBit(findDatabaseFile(path, /\.sst$/));
+  await using state = await open();
+  // These keys follow the table's last key, so that no read touches the corrupt block.
+  for (let round = 0; state.integrity.corruption === undefined && round < 100; round++)
+    await put(
+      state,
+      [0, 1, 2, 3].map((at) => `z${round}-${at}`),
+      databaseWriteBufferBytes / 8,
+    );
+  expect(state.integrity.corruption).toContain('checksum mismatch');
+  // The log must keep the entries that the database has discarded.
+  expect(await state.sync()).toBeLessThan(state.appliedIndex);
+});
+
+it('fails a scrub if a lookup returns an older value than a scan', async () => {
+  await createClosedState(100);
+  const database = new StateDatabase(path);
+  const old = database.snapshot();
+  const state = await open();
+  await put(state, ['k7']);
+  const snapshot = database.snapshot();
+  const faulty = {
+    readRecords: snapshot.readRecords.bind(snapshot),
+    get: (key: string) => (key.endsWith('/k7') ? old : snapshot).get(key),
+  };
+  const reader = new StateViewReader(faulty, { clusterId: 'c1', checksLookups: true });
+  expect(() => reader.read(reader.read(0).data.length)).toThrow('a lookup and a scan return different values');
+  await database.close();
+  await state.close();
+});
+
+it('reads and lists keys of the maximum length, and finds no longer ones', async () => {
+  await using state = await open();
+  const stem = 'x'.repeat(storageKeyBytesMax - 1);
+  await put(state, [`${stem}a`, `${stem}b`, `${'x'.repeat(1000)}y`]);
+  const view = state.mountState(kv);
+  const tooLong = `${stem}a${'a'.repeat(5000)}`;
+  expect(await view.keys({ prefix: stem, limit: 9 })).toEqual([`${stem}a`, `${stem}b`]);
+  expect(await view.keys({ prefix: stem, from: tooLong, limit: 9 })).toEqual([`${stem}b`]);
+  expect([await view.keys({ prefix: tooLong, limit: 9 }), view.get(tooLong)]).toEqual([[], undefined]);
+});
