@@ -1,18 +1,27 @@
+import { spawnSync } from 'node:child_process';
 import { hash } from 'node:crypto';
-import { readdirSync, readFileSync, rmSync, writeFileSync, existsSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { openPromotionFiles } from '@lockstep/server/disk/promotion-files';
 import { exitCodeOutdatedBuild } from '@lockstep/server/node/exit-codes';
 import { expect, test } from 'vitest';
-import { TestCluster } from '../../support/cluster/test-cluster.ts';
-import { spawnSync } from 'node:child_process';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import { waitTimeoutMs } from '../../support/wait.ts';
 
-/** Returns the path of every entry below `directory`, with the hash of each file. */
+/** Returns the path and modification time of `directory` and of every entry below it, with the hash of each file. */
 function readContents(directory: string): readonly string[] {
-  return readdirSync(directory, { recursive: true, withFileTypes: true }).map((entry) => {
-    const path = join(entry.parentPath, entry.name);
-    return entry.isFile() ? `${path} ${hash('sha256', readFileSync(path))}` : path;
+  return ['', ...readdirSync(directory, { recursive: true, encoding: 'utf8' })].map((name) => {
+    const path = join(directory, name);
+    const stats = statSync(path, { bigint: true });
+    return `${path} ${stats.mtimeNs} ${stats.isFile() ? hash('sha256', readFileSync(path)) : ''}`;
   });
+}
+
+/** Replaces the `format` field in both copies of the `NODE` file. */
+function replaceFormatField(directory: string, field: string): void {
+  for (const file of [join(directory, 'NODE'), join(directory, 'identity/NODE')])
+    writeFileSync(file, readFileSync(file, 'utf8').replace(/,"format":\d+/, field));
 }
 
 test('a node refuses an older cluster and its data directory, and changes no file of that directory', async () => {
@@ -28,8 +37,7 @@ test('a node refuses an older cluster and its data directory, and changes no fil
 
   await node.process.kill();
   const directory = join(node.folder, 'data');
-  for (const file of [join(directory, 'NODE'), join(directory, 'identity/NODE')])
-    writeFileSync(file, readFileSync(file, 'utf8').replace(/,"format":\d+/, ''));
+  replaceFormatField(directory, '');
   const expectRefusal = async (): Promise<void> => {
     const before = readContents(directory);
     await node.open({ nodeArguments: [] });
@@ -40,15 +48,38 @@ test('a node refuses an older cluster and its data directory, and changes no fil
   await expectRefusal();
   expect(node.logged).toMatch(/data directory .* has format 9 or older.*nothing was changed/);
 
-  const before = readContents(directory);
-  const { stderr } = spawnSync(
-    join(repositoryRoot, 'scripts/lockstep'),
-    ['cluster', 'recover', '--config', node.configFile],
-    { encoding: 'utf8' },
-  );
-  expect([stderr, readContents(directory)]).toEqual([expect.stringContaining('has format 9 or older'), before]);
-
   // A node would otherwise try to repair these losses.
   for (const name of ['state', 'NODE']) rmSync(join(directory, name), { recursive: true });
   await expectRefusal();
+});
+
+test('every command that opens a data directory of 0.1.0-rc.1 says how to move the data, and changes no file', async () => {
+  await using cluster = await TestCluster.create({ nodes: 0 });
+  const node = await cluster.bootstrap('node-1');
+  const joinToken = (await node.data('POST', 'sys/cluster/invite', {}))['token'];
+  await node.process.kill();
+  const directory = join(node.folder, 'data');
+  replaceFormatField(directory, ',"format":12');
+  const { node: id } = JSON.parse(readFileSync(join(directory, 'NODE'), 'utf8'));
+  await using primary = await TestCluster.start();
+  const env = { ...process.env, LOCKSTEP_ADDR: primary.first.http, LOCKSTEP_TOKEN: primary.rootToken };
+  const expectRefusal = (...command: string[]): void => {
+    const before = readContents(directory);
+    const args = [...command, '--config', node.configFile];
+    const { status, stderr } = spawnSync(join(repositoryRoot, 'scripts/lockstep'), args, {
+      encoding: 'utf8',
+      env,
+      timeout: waitTimeoutMs,
+    });
+    expect(stderr).toMatch(/has format 12.*nothing was changed.*0\.1\.0-rc\.1.*snapshot/);
+    expect(status).toBe(exitCodeOutdatedBuild);
+    expect(readContents(directory)).toEqual(before);
+  };
+  expectRefusal('cluster', 'recover', '--yes-lose-unreplicated-writes');
+  expectRefusal('region', 'failback');
+  expectRefusal('server');
+
+  // A node would otherwise move its data to `set-aside`.
+  openPromotionFiles(directory).write('rejoin', { node: id, joinToken: String(joinToken) });
+  expectRefusal('server');
 });

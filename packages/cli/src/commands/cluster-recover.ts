@@ -83,9 +83,15 @@ async function recover(options: RecoverCommandOptions, isConfirmed: boolean): Pr
       uid,
     });
   } catch (error) {
-    const { describeStartFailure } = await import('@lockstep/server/node/start-failure');
-    throw new CliError(1, describeStartFailure(error).message);
+    throw await createDataDirectoryError(error);
   }
+}
+
+/** Converts the failure of a command that opens a data directory. A format mismatch has the same exit code as in a node. */
+export async function createDataDirectoryError(error: unknown): Promise<CliError> {
+  const { describeStartFailure, isVersionMismatch } = await import('@lockstep/server/node/start-failure');
+  const { exitCode, message } = describeStartFailure(error);
+  return isVersionMismatch(error) ? new CliError(exitCode, message) : createLocalError(message);
 }
 
 /** Returns the `user@host` that runs this command. */

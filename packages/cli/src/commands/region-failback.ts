@@ -6,9 +6,8 @@ import type { Command } from 'commander';
 import { getObjectArrayField } from '@lockstep/contract/json';
 import type { ApiClient } from '../api.ts';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';
-import { createLocalError } from '../failure.ts';
 import { formatJson, formatValue } from '../output.ts';
-import { type DataDirectoryOptions, parseTarget } from './cluster-recover.ts';
+import { createDataDirectoryError, type DataDirectoryOptions, parseTarget } from './cluster-recover.ts';
 
 interface FailbackOptions extends DataDirectoryOptions {
   readonly dryRun?: boolean;
@@ -35,8 +34,8 @@ export function buildFailbackCommand(connect: SessionFactory): Command {
     .option('--dir <directory>', 'a data directory whose node is not to rejoin')
     .option('--dry-run', 'only list the lost writes')
     .action(async (options: FailbackOptions, self: Command) => {
-      await failBack(options, connect(self)).catch((error: unknown) => {
-        throw error instanceof LockstepError ? createLocalError(error.message) : error;
+      await failBack(options, connect(self)).catch(async (error: unknown) => {
+        throw error instanceof LockstepError ? await createDataDirectoryError(error) : error;
       });
     });
 }

@@ -7,7 +7,6 @@ import { NodeId } from '@lockstep/contract/ids';
 import type { LogIdentity } from '@lockstep/core/log/log-records';
 import { replaceFileDurably } from '@lockstep/core/log/sync-path';
 import type { DiskArea } from '@lockstep/storage/disk-budget';
-import { oldestFactVersion } from '@lockstep/contract/fact-version';
 
 // Layout of the data directory, in order of creation:
 // - `state/`: the state database.
@@ -20,6 +19,11 @@ import { oldestFactVersion } from '@lockstep/contract/fact-version';
 // - `identity/NODE`: a copy of `NODE`. It reveals that the node's private key was restored from a backup without the
 // log.
 
+/**
+ * The format of the directory's files, as recorded in `NODE`. A build opens only its own format. 0.1.0-rc.1 wrote format 12,
+ * whose state is in LevelDB. The number is independent of the fact version, which decides whether a snapshot restores.
+ */
+export const directoryFormat = 13;
 const identityFileName = 'NODE';
 /** Names of the files whose presence shows that the Raft log and the state database have been created. */
 const [logPointer, statePointer] = ['CURRENT', 'current'];
@@ -74,8 +78,8 @@ export class DataDirectory {
   }
 
   /**
-   * Checks the directory's format, which is the `oldestFactVersion` of the build that created it. The state's own version is
-   * encrypted, and a node votes, compacts and repairs before it can read that. Call this method before any write.
+   * Checks the directory's format. Call this method before any write: opening a database already changes its files, and a
+   * node replaces a state that it cannot read.
    *
    * @throws {DirectoryFormatError} If the directory has another format.
    */
@@ -85,13 +89,18 @@ export class DataDirectory {
         readIdentityFile(join(folder, identityFileName)) ?? '',
       );
       // `stamp` reports a damaged file.
-      if (format !== null && Number(format[1]) !== oldestFactVersion)
+      if (format !== null && Number(format[1]) !== directoryFormat)
         throw new DirectoryFormatError(path, format[1] ?? '9 or older');
     }
   }
 
-  /** Returns the identity of the node that owns the directory, or undefined if it has no `NODE` file yet. */
+  /**
+   * Returns the identity of the node that owns the directory, or undefined if it has no `NODE` file yet.
+   *
+   * @throws {DirectoryFormatError} If the directory has another format.
+   */
   static readIdentity(path: string): LogIdentity | undefined {
+    DataDirectory.requireSupportedFormat(path);
     const stamp = readIdentityFile(join(path, identityFileName));
     return stamp === undefined ? undefined : parseIdentityFile(stamp, path);
   }
@@ -131,7 +140,7 @@ export class DataDirectory {
    * it after opening the log and before contacting peers.
    */
   async stamp({ clusterId, node, incarnation }: LogIdentity): Promise<void> {
-    const expected = `${JSON.stringify({ cluster_id: clusterId, node, incarnation, format: oldestFactVersion })}\n`;
+    const expected = `${JSON.stringify({ cluster_id: clusterId, node, incarnation, format: directoryFormat })}\n`;
     if (this.#stamp !== undefined && this.#stamp !== expected)
       throw this.#incompleteError('its log belongs to another disk');
     for (const folder of this.#stampDirectories)
@@ -150,9 +159,13 @@ export class DataDirectory {
 /** Thrown for a data directory that this build cannot read. */
 export class DirectoryFormatError extends LockstepError {
   constructor(path: string, format: string) {
+    const nextStep =
+      format === '12'
+        ? 'start 0.1.0-rc.1 again, save a snapshot, and restore it into a new cluster in empty directories; see "Move from 0.1.0-rc.1" in docs/operations/upgrade.md'
+        : 'use the build that wrote it, or start a new cluster in empty directories';
     super(
       'failed-precondition',
-      `data directory ${path} has format ${format}, but this build reads format ${oldestFactVersion}. nothing was changed: use the build that wrote it, or start a new cluster in empty directories`,
+      `data directory ${path} has format ${format}, but this build reads format ${directoryFormat}. nothing was changed: ${nextStep}`,
     );
   }
 }

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LogIndex, Term } from '@lockstep/contract/ids';
 import { expect, onTestFinished, test } from 'vitest';
+import { directoryFormat } from '../../disk/data-directory.ts';
 import { findForkIndex, readLostEntries } from './read-lost-entries.ts';
-import { oldestFactVersion } from '@lockstep/contract/fact-version';
 
 // The survivor's log ended at index 20 in term 2, and was committed up to index 15.
 test.each([
@@ -25,7 +25,7 @@ test('refuses the disk of another cluster that excluded a node with the same id'
   onTestFinished(() => rmSync(directory, { recursive: true }));
   writeFileSync(
     join(directory, 'NODE'),
-    JSON.stringify({ cluster_id: 'a'.repeat(32), node: 1, incarnation: 1, format: oldestFactVersion }),
+    JSON.stringify({ cluster_id: 'a'.repeat(32), node: 1, incarnation: 1, format: directoryFormat }),
   );
   const recoveries = [{ removedNodes: [1], lastIndex: 20, lastTerm: 2, commit: 15 }];
   const options = { directory, clusterId: 'b'.repeat(32), recoveries, uid: undefined, onBatch: async () => {} };
