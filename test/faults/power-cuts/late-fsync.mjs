@@ -9,10 +9,11 @@ patchSources([
     to: `await operations.write({ sync: mustSync && this.#log.lastIndex < 30 });
     this.lateSync ??= setTimeout(() => {
       this.lateSync = undefined;
-      if (this.#state !== 'open') return;
-      const until = this.#log.lastIndex;
-      const again = this.#database.batch().put(hardStateStorageKey, encodeHardState(this.#hardState));
-      again.write({ sync: true }).then(() => (this.#syncedIndex = Math.min(until, this.#log.lastIndex)), () => undefined);
+      this.#enqueue('maintenance', async () => {
+        await this.#database.batch().put(hardStateStorageKey, encodeHardState(this.#hardState)).write({ sync: true });
+        this.#syncedIndex = this.#log.lastIndex;
+        return noop;
+      });
     }, 1_500);`,
   },
   {

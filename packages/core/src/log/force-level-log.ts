@@ -6,13 +6,13 @@ import { decodeMembershipChange } from '../raft/membership-codec.ts';
 import type { Entry } from '../raft/types.ts';
 import {
   defaultLogStorageTuning,
-  openLogDatabase,
   readLogHeader,
   requireLogBelongsToThisNode,
   addRecoveryHintIfCorrupt,
 } from './level-log.ts';
 import { logRecordBytesMax } from './limits.ts';
-import { type LogDatabase, forEachLogEntryAfter, recoverLog, type RecoveredLog } from './log-recovery.ts';
+import { LogDatabase } from './log-database.ts';
+import { forEachLogEntryAfter, recoverLog, type RecoveredLog } from './log-recovery.ts';
 import {
   createCorruptionError,
   encodeHardState,
@@ -90,7 +90,7 @@ export async function withStoppedLog<T>(location: LogLocation, use: (log: Stoppe
 async function validateAndUse<T>(location: LogLocation, use: (log: StoppedLog) => Promise<T>): Promise<T> {
   const { directory } = location;
   await scanLevelDb(directory, { gapBetweenLogs: 'accept', tables: 'check' });
-  const database = await openLogDatabase(directory);
+  const database = await LogDatabase.open(directory, defaultLogStorageTuning.writeBufferBytes);
   let marker: SyncedLogStateFile | undefined;
   try {
     marker = await SyncedLogStateFile.open(directory);

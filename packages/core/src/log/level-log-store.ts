@@ -3,7 +3,8 @@ import { LogIndex } from '@lockstep/contract/ids';
 import type { Entry, HardState, Membership, PersistBatch, SnapshotMeta } from '../raft/types.ts';
 import { logRecordsDeletedPerBatchMax, syncedIndexSaveIntervalMs, logStoreQueueLengthMax } from './limits.ts';
 import type { LevelDbSpaceReclaimer } from './space-reclaimer.ts';
-import type { LogDatabase, RecoveredLog } from './log-recovery.ts';
+import type { LogDatabase, WriteBatch } from './log-database.ts';
+import type { RecoveredLog } from './log-recovery.ts';
 import {
   encodeHardState,
   encodeLogMeta,
@@ -14,7 +15,7 @@ import {
 } from './log-records.ts';
 import type { LogStore, LogStoreStats } from './log-store.ts';
 import type { SyncedLogState, SyncedLogStateFile } from './synced-log-state-file.ts';
-import { PackedLogEntryStore, type RecordSizeLimits, type WriteBatch } from './record-log.ts';
+import { PackedLogEntryStore, type RecordSizeLimits } from './record-log.ts';
 
 interface LevelLogParts {
   readonly database: LogDatabase;
@@ -38,7 +39,7 @@ interface QueuedCall {
 type ReadRange = Parameters<LogStore['read']>[0];
 
 /**
- * A Raft log store backed by LevelDB. Calls run one at a time, in order.
+ * A Raft log store backed by LevelDB. Calls run one at a time, in order, as `LogDatabase` requires.
  *
  * After a failed write, LevelDB acknowledges further writes and then loses them, so the first failure of any kind
  * disables the store permanently.

@@ -2,20 +2,18 @@ import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
-import { Level } from 'level';
 import type { HardState, Membership } from '../raft/types.ts';
 import { LevelDbLogStore } from './level-log-store.ts';
 import { getRootCauseMessage, isLevelDbCorruption } from './leveldb-error.ts';
 import { LevelDbSpaceReclaimer } from './space-reclaimer.ts';
 import {
-  levelDbBlockBytes,
-  levelDbBlockCacheBytes,
   diskReclaimThresholdBytes,
   logRecordBytesMax,
   entriesPerLogRecordMax,
   levelDbWriteBufferBytes,
 } from './limits.ts';
-import { type LogDatabase, recoverLog } from './log-recovery.ts';
+import { LogDatabase } from './log-database.ts';
+import { recoverLog } from './log-recovery.ts';
 import {
   createCorruptionError,
   decodeHardState,
@@ -107,7 +105,7 @@ async function validateAndOpen(options: LevelLogOptions): Promise<OpenedLog> {
   // Allow missing writes between two LevelDB write-ahead log files, because a crash can lose unsynced writes.
   // `recoverLog` later verifies that no synced entry is missing.
   await scanLevelDb(directory, { gapBetweenLogs: 'accept', tables: 'check' });
-  const database = await openLogDatabase(directory, layout);
+  const database = await LogDatabase.open(directory, layout.writeBufferBytes);
   let marker: SyncedLogStateFile | undefined;
   try {
     marker = await SyncedLogStateFile.open(directory);
@@ -149,38 +147,14 @@ interface LogHeader {
 
 const initialMarkerState: SyncedLogState = { term: Term(0), vote: NodeId(0), lastIndex: LogIndex(0) };
 
-export async function openLogDatabase(
-  directory: string,
-  layout: LogStorageTuning = defaultLogStorageTuning,
-): Promise<LogDatabase> {
-  const database = new Level<Uint8Array, Uint8Array>(directory, {
-    keyEncoding: 'view',
-    valueEncoding: 'view',
-    // Encrypted entries do not compress, and the startup integrity check cannot read compressed blocks.
-    compression: false,
-    writeBufferSize: layout.writeBufferBytes,
-    cacheSize: levelDbBlockCacheBytes,
-    blockSize: levelDbBlockBytes,
-  });
-  try {
-    await database.open();
-  } catch (cause) {
-    const code = isLevelDbCorruption(cause) ? 'corrupt' : 'failed-precondition';
-    const isLocked = cause instanceof Error && Object(cause.cause).code === 'LEVEL_LOCKED';
-    const reason = `${getRootCauseMessage(cause)}${isLocked ? '; if the node is running, stop it' : ''}`;
-    throw new LockstepError(code, `log in ${directory} can't be opened: ${reason}`, { cause });
-  }
-  return database;
-}
-
 /** Reads the log's metadata and hard state. Returns undefined if the database is empty. */
 export async function readLogHeader(database: LogDatabase): Promise<LogHeader | undefined> {
-  const [meta, hardState] = await database.getMany([logMetadataStorageKey, hardStateStorageKey]);
+  const [meta, hardState] = [database.get(logMetadataStorageKey), database.get(hardStateStorageKey)];
   if (meta !== undefined && hardState !== undefined) {
     return { meta: decodeLogMeta(meta), hardState: decodeHardState(hardState) };
   }
-  const [anyKey] = await database.keys({ limit: 1 }).all();
-  if (anyKey !== undefined) throw createCorruptionError('log', 'its meta record or its hard state is missing');
+  for await (const page of database.scan({ limit: 1 }))
+    if (page.length > 0) throw createCorruptionError('log', 'its meta record or its hard state is missing');
   return undefined;
 }
 

@@ -80,6 +80,5 @@ export const snapshotIdBytesMax = 256;
 /** Maximum length of a cluster ID. */
 export const clusterIdBytesMax = 64;
 
-/** Records and bytes read per iterator call while the log is validated on open. */
+/** Records read per iterator call while the log is validated on open. */
 export const logRecoveryRecordsPerRead = 1024;
-export const logRecoveryBytesPerRead: number = MiB;

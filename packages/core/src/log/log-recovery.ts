@@ -1,14 +1,12 @@
 import { LogIndex, type Term } from '@lockstep/contract/ids';
-import type { Level } from 'level';
 import type { Entry, HardState } from '../raft/types.ts';
-import { logRecoveryBytesPerRead, logRecoveryRecordsPerRead, cachedLogTailBytesMax } from './limits.ts';
+import { logRecoveryRecordsPerRead, cachedLogTailBytesMax } from './limits.ts';
 import { decodeLogRecord } from './entry-records.ts';
+import type { LogDatabase } from './log-database.ts';
 import { createCorruptionError, LogEntryKeyEncoder, decodeLogIndexFromKey, type LogMeta } from './log-records.ts';
 import { LogSizeIndex } from './log-sizes.ts';
 import type { StoredLog } from './log-store.ts';
 import type { SyncedLogState } from './synced-log-state-file.ts';
-
-export type LogDatabase = Level<Uint8Array, Uint8Array>;
 
 /** The state that the store needs to resume writing at the end of the log. */
 export interface RecoveredLog {
@@ -84,9 +82,10 @@ export async function forEachLogEntryAfter(
 
 /** Yields each entry of a validated log whose index is above `through`, for a caller that must wait between entries. */
 export async function* iterateLogEntriesAfter(database: LogDatabase, through: LogIndex): AsyncGenerator<Entry> {
-  const range = { gte: encodeKey(await findFirstRecord(database, through)), lt: entryKeysEnd, fillCache: false };
-  for await (const [key, value] of database.iterator(range))
-    yield* decodeLogRecord(decodeLogIndexFromKey(key), value).entries.filter(({ index }) => index > through);
+  const range = { gte: encodeKey(await findFirstRecord(database, through)), lt: entryKeysEnd };
+  for await (const page of database.scan(range))
+    for (const [key, value] of page)
+      yield* decodeLogRecord(decodeLogIndexFromKey(key), value).entries.filter(({ index }) => index > through);
 }
 
 /** Validates log records in order, and collects their terms and the most recent entries. */
@@ -170,22 +169,8 @@ async function forEachRecord(
   from: number,
   visit: (key: Uint8Array, value: Uint8Array) => void,
 ): Promise<void> {
-  const gte = encodeKey(from);
-  const iterator = database.iterator({
-    gte,
-    lt: entryKeysEnd,
-    highWaterMarkBytes: logRecoveryBytesPerRead,
-    fillCache: false,
-  });
-  try {
-    for (;;) {
-      const page = await iterator.nextv(logRecoveryRecordsPerRead);
-      if (page.length === 0) return;
-      for (const [key, value] of page) visit(key, value);
-    }
-  } finally {
-    await iterator.close();
-  }
+  const options = { gte: encodeKey(from), lt: entryKeysEnd, pageRecordsMax: logRecoveryRecordsPerRead };
+  for await (const page of database.scan(options)) for (const [key, value] of page) visit(key, value);
 }
 
 /** Exclusive upper bound of the entry keys, which all start with `l`. */
@@ -197,17 +182,21 @@ const entryKeysEnd: Uint8Array = Buffer.from('m');
  */
 async function findFirstRecord(database: LogDatabase, through: number): Promise<number> {
   const next = through + 1;
-  const [found] = await database
-    .iterator({ gte: encodeKey(0), lte: encodeKey(next), reverse: true, limit: 1, fillCache: false })
-    .all();
-  if (found === undefined) return next;
-  const start = decodeLogIndexFromKey(found[0]);
-  return start + decodeLogRecord(start, found[1]).entries.length > next ? start : next;
+  const range = { gte: encodeKey(0), lt: encodeKey(next + 1), reverse: true, limit: 1 };
+  for await (const page of database.scan(range)) {
+    for (const [key, value] of page) {
+      const start = decodeLogIndexFromKey(key);
+      if (start + decodeLogRecord(start, value).entries.length > next) return start;
+    }
+  }
+  return next;
 }
 
 async function listRecordsBefore(database: LogDatabase, start: number): Promise<readonly number[]> {
-  const keys = await database.keys({ gte: encodeKey(0), lt: encodeKey(start) }).all();
-  return keys.map(decodeLogIndexFromKey);
+  const starts: number[] = [];
+  for await (const page of database.scan({ gte: encodeKey(0), lt: encodeKey(start) }))
+    for (const [key] of page) starts.push(decodeLogIndexFromKey(key));
+  return starts;
 }
 
 function encodeKey(index: number): Uint8Array {

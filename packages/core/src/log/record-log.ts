@@ -2,12 +2,10 @@ import { assert } from '@lockstep/contract/errors';
 import { LogIndex, type Term } from '@lockstep/contract/ids';
 import type { Entry, SnapshotMeta } from '../raft/types.ts';
 import { readPreviousRecordChecksum, decodeLogRecord, type LogEntryRecord, LogRecordEncoder } from './entry-records.ts';
-import { logBytesPerRead, logRecordsPerRead } from './limits.ts';
-import type { LogDatabase, RecoveredLog } from './log-recovery.ts';
+import type { LogDatabase, WriteBatch } from './log-database.ts';
+import type { RecoveredLog } from './log-recovery.ts';
 import { createCorruptionError, LogEntryKeyEncoder, decodeLogIndexFromKey } from './log-records.ts';
 import { LogRecordStartIndexList } from './record-starts.ts';
-
-export type WriteBatch = ReturnType<LogDatabase['batch']>;
 
 /** Maximum number of entries and bytes in one record. */
 export interface RecordSizeLimits {
@@ -137,26 +135,21 @@ export class PackedLogEntryStore {
     let bytes = 0;
     const gte = Uint8Array.from(this.#key.encode(this.#starts.findStart(range.from) ?? range.from));
     const lt = Uint8Array.from(this.#key.encode(until));
-    const iterator = this.#database.iterator({ gte, lt, highWaterMarkBytes: logBytesPerRead });
-    try {
-      while (range.from + entries.length < until) {
-        const page = await iterator.nextv(logRecordsPerRead);
-        if (page.length === 0) throw createCorruptionError('log', `entry ${range.from + entries.length} is missing`);
-        for (const [key, value] of page) {
-          for (const entry of decodeLogRecord(decodeLogIndexFromKey(key), value).entries) {
-            if (entry.index < range.from || entry.index >= until) continue;
-            if (entry.index !== range.from + entries.length)
-              throw createCorruptionError('log', `an entry before ${entry.index} is missing`);
-            bytes += entry.data.length;
-            if (bytes > range.bytesMax && entries.length > 0) return entries;
-            entries.push(entry);
-          }
+    for await (const page of this.#database.scan({ gte, lt })) {
+      for (const [key, value] of page) {
+        for (const entry of decodeLogRecord(decodeLogIndexFromKey(key), value).entries) {
+          if (entry.index < range.from || entry.index >= until) continue;
+          if (entry.index !== range.from + entries.length)
+            throw createCorruptionError('log', `an entry before ${entry.index} is missing`);
+          bytes += entry.data.length;
+          if (bytes > range.bytesMax && entries.length > 0) return entries;
+          entries.push(entry);
         }
       }
-      return entries;
-    } finally {
-      await iterator.close();
     }
+    const next = range.from + entries.length;
+    if (next < until) throw createCorruptionError('log', `entry ${next} is missing`);
+    return entries;
   }
 
   /**
@@ -223,7 +216,7 @@ export class PackedLogEntryStore {
   }
 
   #readValue(start: number): Uint8Array {
-    const value = this.#database.getSync(this.#key.encode(start));
+    const value = this.#database.get(this.#key.encode(start));
     if (value === undefined) throw createCorruptionError('log', `entry ${start} is missing`);
     return value;
   }

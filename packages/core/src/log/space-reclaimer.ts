@@ -1,4 +1,4 @@
-import type { LogDatabase } from './log-recovery.ts';
+import type { LogDatabase } from './log-database.ts';
 import { LogEntryKeyEncoder } from './log-records.ts';
 
 /**
@@ -55,20 +55,9 @@ export class LevelDbSpaceReclaimer {
 
   async #reclaim(last: number): Promise<void> {
     const database = this.#database;
-    if (!supportsCompaction(database)) return;
     const [from, until] = [new LogEntryKeyEncoder().encode(0), new LogEntryKeyEncoder().encode(last)];
     if ((await database.approximateSize(from, until)) < this.#thresholdBytes) return;
     await database.compactRange(from, until);
     this.#thresholdBytes = Math.max(this.#bytesMin, 2 * (await database.approximateSize(from, until)));
   }
-}
-
-/** Checks that the database has LevelDB's compaction methods. The type definitions of `level` omit them. */
-function supportsCompaction(database: LogDatabase): database is LogDatabase & CompactableDatabase {
-  return 'compactRange' in database && 'approximateSize' in database;
-}
-
-interface CompactableDatabase {
-  readonly approximateSize: (from: Uint8Array, until: Uint8Array) => Promise<number>;
-  readonly compactRange: (from: Uint8Array, until: Uint8Array) => Promise<void>;
 }
