@@ -1,5 +1,6 @@
 // Entry point of a script plugin's process. plugin-process.ts starts it and communicates over file descriptor 3. The
 // first message contains the plugin's source.
+import { closeSync, existsSync, fstatSync, readdirSync } from 'node:fs';
 import { createRequire, isBuiltin, registerHooks, stripTypeScriptTypes } from 'node:module';
 import { Socket } from 'node:net';
 import { compileFunction } from 'node:vm';
@@ -10,7 +11,20 @@ import { type PluginMessage, readMessages, sendMessage } from './messages.ts';
 /** A made-up file URL for the plugin. Bundled code needs one, because it calls `createRequire(import.meta.url)`. */
 const pluginUrl = new URL('plugin.mjs', import.meta.url).href;
 
+if (process.platform === 'linux') closeInheritedFiles();
 serve(new Socket({ fd: 3, readable: true, writable: true }));
+
+/**
+ * LevelDB 1.20 opens files without O_CLOEXEC, so this process inherits writable descriptors of the Raft log. The
+ * permission model of Node.js does not restrict open descriptors.
+ */
+function closeInheritedFiles(): void {
+  for (const descriptor of readdirSync('/proc/self/fdinfo').map(Number)) {
+    // The list includes the descriptor that was used to read it, which is closed by now.
+    const isOpen = existsSync(`/proc/self/fdinfo/${descriptor}`);
+    if (descriptor > 3 && isOpen && fstatSync(descriptor).isFile()) closeSync(descriptor);
+  }
+}
 
 function serve(node: Socket): void {
   const inFlight = new Map<unknown, AbortController>();

@@ -195,6 +195,8 @@ function startProcess(output: PluginOutputDestination): ChildProcess {
     '--permission',
     `--allow-fs-read=${packageRoot}`,
     `--allow-fs-read=${contract}`,
+    // main.ts lists its descriptors here. Unlike /proc/self/fd, the directory has no links to other files.
+    '--allow-fs-read=/proc/self/fdinfo',
     `--max-old-space-size=${pluginHeapMebibytesMax}`,
     '--disable-warning=ExperimentalWarning',
   ];
