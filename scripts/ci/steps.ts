@@ -53,6 +53,9 @@ const rows: readonly Row[] = [
   { name: 'linux', part: 'suites', tier: 'gate', limitMinutes: 15,
     summary: 'Run the unit and integration tests that need Linux',
     suites: { linux: [] } },
+  { name: 'model', part: 'suites', tier: 'gate', limitMinutes: 15,
+    summary: 'Compare the stores on disk with in-memory models, through compactions and kills',
+    suites: { model: [] } },
   { name: 'simulator', part: 'consensus', tier: 'gate', limitMinutes: 45,
     command: 'npm run simulate --', options: '--seeds 100 --seed $SEED', longOptions: '--seeds 500 --seed $SEED' },
   { name: 'server-simulator', part: 'consensus', tier: 'gate', limitMinutes: 90,
@@ -66,6 +69,8 @@ const rows: readonly Row[] = [
   { name: 'harnesses', part: 'suites', tier: 'full', limitMinutes: 30,
     summary: 'Test the simulator, the fault injectors and the benchmarks',
     suites: { harnesses: ['benchmarks', 'test/faults', 'test/simulator'] }, tools: ['cc', 'etcd-cases'] },
+  { name: 'model-full', part: 'suites', tier: 'full', limitMinutes: 45,
+    command: 'LOCKSTEP_MODEL_SEED=$SEED LOCKSTEP_MODEL_SCALE=10 npm run test:system -- model' },
   // The noise of this measurement exceeds its threshold of 5%.
   { name: 'cost', part: 'suites', tier: 'separate', limitMinutes: 30,
     command: 'npm run bench -- cost' },

@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { NodeId } from '@lockstep/contract/ids';
-import fc from 'fast-check';
 import { Level } from 'level';
 import { afterEach, describe, expect, test } from 'vitest';
 import { copyOpenLog } from './copy-open-log.fixture.ts';
@@ -22,7 +21,6 @@ import {
   writeBatches,
 } from './log-samples.fixture.ts';
 import type { LogStore } from './log-store.ts';
-import { createEmptyMemoryLogImage, MemoryLog } from './memory-log.fixture.ts';
 
 const cleanups: (() => Promise<void>)[] = [];
 afterEach(async () => {
@@ -257,146 +255,4 @@ describe('log format versions', () => {
     });
     expect(await formatByte(directory)).toBe(format);
   });
-});
-
-/** An operation applied to both stores. It is skipped if it is invalid for the current log. */
-type Step =
-  | { readonly kind: 'append'; readonly count: number; readonly newTerm: boolean }
-  | { readonly kind: 'cut'; readonly back: number; readonly count: number }
-  | { readonly kind: 'compact'; readonly share: number }
-  | { readonly kind: 'reset'; readonly ahead: number }
-  | { readonly kind: 'crash' };
-
-const steps = fc.array(
-  fc.oneof(
-    {
-      weight: 5,
-      arbitrary: fc.record({
-        kind: fc.constant('append' as const),
-        count: fc.integer({ min: 1, max: 7 }),
-        newTerm: fc.boolean(),
-      }),
-    },
-    {
-      weight: 3,
-      arbitrary: fc.record({
-        kind: fc.constant('cut' as const),
-        back: fc.integer({ min: 1, max: 12 }),
-        count: fc.integer({ min: 0, max: 5 }),
-      }),
-    },
-    {
-      weight: 2,
-      arbitrary: fc.record({
-        kind: fc.constant('compact' as const),
-        share: fc.double({ min: 0, max: 1, noNaN: true }),
-      }),
-    },
-    {
-      weight: 1,
-      arbitrary: fc.record({ kind: fc.constant('reset' as const), ahead: fc.integer({ min: -3, max: 4 }) }),
-    },
-    { weight: 1, arbitrary: fc.constant({ kind: 'crash' as const }) },
-  ),
-  { minLength: 5, maxLength: 25 },
-);
-
-/** Runs the same operations on a LevelDB log and an in-memory log, and compares the results. */
-class StorePair {
-  readonly #memory = new MemoryLog(createEmptyMemoryLogImage(threeVoters), {
-    schedule: (work) => void setImmediate(work),
-  });
-  #directory: string;
-  #level: OpenedLog;
-  #term = 1;
-  #shouldCombineBatches = false;
-
-  constructor(directory: string, level: OpenedLog) {
-    this.#directory = directory;
-    this.#level = level;
-  }
-
-  get #lastIndex(): number {
-    const { entries: storedEntries, snapshot } = this.#memory.durableImage();
-    return storedEntries.at(-1)?.index ?? snapshot.index;
-  }
-
-  async applyStep(step: Step): Promise<void> {
-    const { snapshot, entries: storedEntries } = this.#memory.durableImage();
-    const lastIndex = this.#lastIndex;
-    switch (step.kind) {
-      case 'append':
-        if (step.newTerm) this.#term++;
-        return this.#write(createBatch({ entries: createEntries(lastIndex + 1, lastIndex + step.count, this.#term) }));
-      case 'cut': {
-        const from = Math.max(snapshot.index + 1, lastIndex + 1 - step.back);
-        // Combine every second truncation with the preceding append in one write.
-        this.#shouldCombineBatches = !this.#shouldCombineBatches;
-        const before = this.#shouldCombineBatches
-          ? [createBatch({ entries: createEntries(lastIndex + 1, lastIndex + 2, this.#term) })]
-          : [];
-        this.#term++;
-        const appended = createEntries(from, from + step.count - 1, this.#term);
-        return this.#write(...before, createBatch({ truncateFrom: createEntry(from, 1).index, entries: appended }));
-      }
-      case 'compact': {
-        const last = storedEntries[Math.floor(step.share * storedEntries.length)];
-        if (last === undefined) return;
-        await compactLog(this.#memory, createSnapshotMeta(last.index, last.term));
-        return compactLog(this.#level.store, createSnapshotMeta(last.index, last.term));
-      }
-      case 'reset': {
-        this.#term++;
-        const index = Math.max(snapshot.index, lastIndex + step.ahead);
-        return this.#write(createBatch({ snapshot: createSnapshotMeta(index, this.#term) }));
-      }
-      case 'crash': {
-        const copy = await newDirectory();
-        await copyOpenLog(this.#directory, copy);
-        await this.#level.store.close();
-        this.#directory = copy;
-        this.#level = await openIn(copy);
-        const { stored } = this.#level;
-        const expected = new MemoryLog(this.#memory.durableImage(), { schedule: (work) => work() }).stored();
-        expect(summarizeLog(stored)).toEqual(summarizeLog(expected));
-        expect(stored.snapshot).toEqual(expected.snapshot);
-        return;
-      }
-      default:
-        step satisfies never;
-    }
-  }
-
-  async compare(): Promise<void> {
-    const from = this.#memory.durableImage().snapshot.index + 1;
-    const range = { from, until: this.#lastIndex + 2 };
-    expect(await readRange(this.#level.store, range)).toEqual(await readRange(this.#memory, range));
-  }
-
-  async close(): Promise<void> {
-    await this.#level.store.close();
-  }
-
-  async #write(...batches: Parameters<LogStore['write']>[0]): Promise<void> {
-    await writeBatches(this.#memory, ...batches);
-    await writeBatches(this.#level.store, ...batches);
-  }
-}
-
-test('the LevelDB log matches the in-memory log after any sequence of operations', async () => {
-  await fc.assert(
-    fc.asyncProperty(steps, fc.constantFrom(1, 3, entriesPerLogRecordMax), async (plan, entriesMax) => {
-      const directory = await newDirectory();
-      const pair = new StorePair(
-        directory,
-        await openIn(directory, { ...defaultLogStorageTuning, recordEntriesMax: entriesMax }),
-      );
-      for (const step of [...plan, { kind: 'crash' } as const]) {
-        await pair.applyStep(step);
-        await pair.compare();
-      }
-      await pair.close();
-    }),
-    { numRuns: 30 },
-  );
 });
