@@ -89,7 +89,7 @@ export async function withStoppedLog<T>(location: LogLocation, use: (log: Stoppe
 
 async function validateAndUse<T>(location: LogLocation, use: (log: StoppedLog) => Promise<T>): Promise<T> {
   const { directory } = location;
-  await scanLevelDb(directory, { gapBetweenLogs: 'accept', tables: 'check' });
+  await scanLevelDb(directory);
   const database = await LogDatabase.open(directory, defaultLogStorageTuning.writeBufferBytes);
   let marker: SyncedLogStateFile | undefined;
   try {

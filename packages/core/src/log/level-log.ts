@@ -102,9 +102,7 @@ async function validateAndOpen(options: LevelLogOptions): Promise<OpenedLog> {
     layout = defaultLogStorageTuning,
     onSync = () => undefined,
   } = options;
-  // Allow missing writes between two LevelDB write-ahead log files, because a crash can lose unsynced writes.
-  // `recoverLog` later verifies that no synced entry is missing.
-  await scanLevelDb(directory, { gapBetweenLogs: 'accept', tables: 'check' });
+  await scanLevelDb(directory);
   const database = await LogDatabase.open(directory, layout.writeBufferBytes);
   let marker: SyncedLogStateFile | undefined;
   try {

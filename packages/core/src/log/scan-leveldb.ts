@@ -6,77 +6,25 @@ import { listLiveTables } from './leveldb-manifest.ts';
 import { writeAheadLogBytesMax } from './limits.ts';
 import { scanLevelDbTable } from './scan-table.ts';
 
-/** The result of scanning one LevelDB write-ahead log file. */
-export interface ScannedFile {
-  readonly file: string;
-  readonly records: number;
-  /** Offset of an incomplete write at the end of the file, if any. LevelDB discards it. */
-  readonly tornTailAt: number | undefined;
-}
-
-export interface TableFile {
-  readonly name: string;
-  readonly bytes: number;
-}
-
-export interface LevelDbScan {
-  /** The write-ahead log files, oldest first. */
-  readonly files: readonly ScannedFile[];
-  /** The table files in use, newest first. */
-  readonly tables: readonly TableFile[];
-}
-
-export interface LevelDbScanOptions {
-  /**
-   * How to treat a gap in sequence numbers between two log files. Losing unsynced writes in a crash causes such a gap
-   * even on a healthy disk. Use `accept` only if the loss is detected in another way.
-   */
-  readonly gapBetweenLogs: 'refuse' | 'accept';
-  /** Whether to read and verify every table file that is in use. */
-  readonly tables: 'check' | 'skip';
-}
-
 /**
- * Verifies the write-ahead logs, the manifest and optionally the tables of a closed LevelDB database. LevelDB itself
- * may skip corrupt data, return it or abort the process.
+ * Verifies the write-ahead logs, the manifest and the tables of a closed LevelDB database. LevelDB itself may skip
+ * corrupt data, return it or abort the process.
  *
- * A torn tail left by a crash is accepted. A directory without a database gives an empty result.
+ * A crash can tear the end of a file, or lose the unsynced end of a write-ahead log that another one follows. Both are
+ * accepted, so the caller must verify that no synced write is missing. A directory without a database is accepted too.
  *
  * @throws {LockstepError} If a file is corrupt; the message names the file.
  */
-export async function scanLevelDb(directory: string, rules: LevelDbScanOptions): Promise<LevelDbScan> {
+export async function scanLevelDb(directory: string): Promise<void> {
   const names = await listFiles(directory);
-  const files: ScannedFile[] = [];
-  let expected: number | undefined;
-  for (const name of names.filter((name) => /^\d+\.log$/.test(name)).toSorted(byNumber)) {
-    const scanned = await scanFile(join(directory, name), 'batches');
-    const { firstSequence, nextSequence } = scanned;
-    if (
-      rules.gapBetweenLogs === 'refuse' &&
-      expected !== undefined &&
-      firstSequence !== undefined &&
-      firstSequence !== expected
-    ) {
-      throw createScanError(scanned.file, 0, `first sequence number is ${firstSequence}, expected ${expected}`);
-    }
-    expected = nextSequence ?? expected;
-    files.push({ file: scanned.file, records: scanned.records, tornTailAt: scanned.tornTailAt });
-  }
+  for (const name of names.filter((name) => /^\d+\.log$/.test(name))) await scanFile(join(directory, name), 'batches');
   const current = await readCurrentManifestName(directory, names);
-  let tables: readonly TableFile[] = [];
   for (const name of names.filter((name) => /^MANIFEST-\d+$/.test(name))) {
-    const { file, edits } = await scanFile(join(directory, name), 'manifest');
-    if (name === current) tables = listTableFiles(file, edits);
+    const edits = await scanFile(join(directory, name), 'manifest');
+    if (name !== current) continue;
+    for (const [number, bytes] of listLiveTables(join(directory, name), edits))
+      await scanLevelDbTable(join(directory, `${String(number).padStart(6, '0')}.ldb`), bytes);
   }
-  if (rules.tables === 'check')
-    for (const { name, bytes } of tables) await scanLevelDbTable(join(directory, name), bytes);
-  return { files, tables };
-}
-
-function listTableFiles(manifest: string, edits: readonly Uint8Array[]): readonly TableFile[] {
-  return [...listLiveTables(manifest, edits)]
-    .toSorted(([a], [b]) => b - a)
-    .map(([number, bytes]) => ({ name: `${String(number).padStart(6, '0')}.ldb`, bytes }));
 }
 
 /**
@@ -111,14 +59,8 @@ const last = 4;
 
 type FileKind = 'batches' | 'manifest';
 
-interface Scan extends ScannedFile {
-  readonly firstSequence: number | undefined;
-  readonly nextSequence: number | undefined;
-  /** If the file is a manifest, its records, each of which describes a change to the set of table files. */
-  readonly edits: readonly Uint8Array[];
-}
-
-async function scanFile(file: string, kind: FileKind): Promise<Scan> {
+/** Verifies a file. If it is a manifest, returns its records, each of which describes a change to the set of tables. */
+async function scanFile(file: string, kind: FileKind): Promise<readonly Uint8Array[]> {
   const { size } = await stat(file);
   if (size > writeAheadLogBytesMax) {
     throw new LockstepError('corrupt', `${file} is ${size} bytes, at most ${writeAheadLogBytesMax} are expected`);
@@ -126,16 +68,11 @@ async function scanFile(file: string, kind: FileKind): Promise<Scan> {
   return scanBytes(file, await readFile(file), kind);
 }
 
-function scanBytes(file: string, bytes: Buffer, kind: FileKind): Scan {
-  let records = 0;
-  let firstSequence: number | undefined;
+function scanBytes(file: string, bytes: Buffer, kind: FileKind): readonly Uint8Array[] {
   let nextSequence: number | undefined;
   /** The record being assembled, whose last fragment has not been read yet. */
   let open: PartialRecord | undefined;
   const edits: Uint8Array[] = [];
-  const result = (tornTailAt: number | undefined): Scan => {
-    return { file, records, tornTailAt, firstSequence, nextSequence, edits };
-  };
   let at = 0;
   while (at < bytes.length) {
     const left = blockBytes - (at % blockBytes);
@@ -146,12 +83,11 @@ function scanBytes(file: string, bytes: Buffer, kind: FileKind): Scan {
     const fragment = readFragment(bytes, at);
     if (fragment === undefined || fragment.type <= first !== (open === undefined)) {
       throwIfLaterWrite(file, bytes, { from: open?.at ?? at, badAt: at, kind, above: nextSequence });
-      return result(open?.at ?? at);
+      return edits;
     }
     open ??= { at, fragments: [] };
     open.fragments.push(bytes.subarray(fragment.payload, fragment.end));
     if (fragment.type === full || fragment.type === last) {
-      records++;
       if (kind === 'manifest') {
         edits.push(Buffer.concat(open.fragments));
       } else {
@@ -159,14 +95,13 @@ function scanBytes(file: string, bytes: Buffer, kind: FileKind): Scan {
         if (nextSequence !== undefined && batch.sequence !== nextSequence) {
           throw createScanError(file, open.at, `found sequence number ${batch.sequence}, expected ${nextSequence}`);
         }
-        firstSequence ??= batch.sequence;
         nextSequence = batch.sequence + batch.operations;
       }
       open = undefined;
     }
     at = fragment.end;
   }
-  return result(open?.at);
+  return edits;
 }
 
 interface PartialRecord {
@@ -249,8 +184,4 @@ async function listFiles(directory: string): Promise<readonly string[]> {
     if (isMissingFileError(cause)) return [];
     throw new LockstepError('failed-precondition', `directory ${directory} can't be read`, { cause });
   }
-}
-
-function byNumber(a: string, b: string): number {
-  return Number.parseInt(a, 10) - Number.parseInt(b, 10);
 }
