@@ -54,7 +54,8 @@ export async function buildServerArchives(
   cpSync(join(folder, 'sbom.cdx.json'), join(out, `${base}.cdx.json`));
   for (const architecture of architectures) {
     const name = `${base}-linux-${architecture}`;
-    installNode(join(folder, 'node'), architecture, work.path);
+    const node = `node-linux-${architecture}@${readNodeVersion()}`;
+    installLockedPackage(node, join(folder, 'node'), work.path, ['package/bin/node', 'package/LICENSE']);
     renameSync(folder, join(work.path, name));
     createArchive(join(work.path, name), join(out, `${name}.tar.gz`));
     renameSync(join(work.path, name), folder);
@@ -68,16 +69,15 @@ function readNodeVersion(): string {
   );
 }
 
-/** Downloads Node.js into `folder`, and checks it against the lock file. */
-function installNode(folder: string, architecture: string, downloads: string): void {
-  const name = `node-linux-${architecture}@${readNodeVersion()}`;
+/** Downloads the package `NAME@VERSION`, checks it against the lock file, and extracts `paths`, or all, into `folder`. */
+function installLockedPackage(name: string, folder: string, downloads: string, paths: readonly string[] = []): void {
   const pack = ['pack', '--silent', '--prefer-offline', name];
   const file = join(downloads, execFileSync('npm', pack, { cwd: downloads, encoding: 'utf8' }).trim());
   const entry = `  ${name}:\n    resolution: {integrity: sha512-${hash('sha512', readFileSync(file), 'base64')}}`;
-  if (!readFileSync(join(repositoryRoot, 'pnpm-lock.yaml'), 'utf8').includes(entry))
+  if (!readFileSync(join(repositoryRoot, 'pnpm-lock.yaml'), 'utf8').replaceAll("'", '').includes(entry))
     throw new Error(`the download of ${name} does not match pnpm-lock.yaml`);
   mkdirSync(folder, { recursive: true });
-  execFileSync('tar', ['-xzf', file, '-C', folder, '--strip-components=1', 'package/bin/node', 'package/LICENSE']);
+  execFileSync('tar', ['-xzf', file, '-C', folder, '--strip-components=1', ...paths]);
 }
 
 /**
@@ -146,6 +146,11 @@ function installDependencies(workspace: string, isMinimal: boolean): void {
   });
   for (const path of globSync('**/node_modules/{.*,@lockstep,node-linux-*}', { cwd: workspace }))
     rmSync(join(workspace, path), { recursive: true, force: true });
+  if (!isMinimal) return;
+  // The RocksDB binding needs a binary, but declares all of them as optional dependencies.
+  const { name, version } = readManifest(join(workspace, 'node_modules/@harperfast/rocksdb-js'));
+  for (const binary of [`${name}-linux-x64-glibc`, `${name}-linux-arm64-glibc`])
+    installLockedPackage(`${binary}@${version}`, join(workspace, 'node_modules', binary), workspace);
 }
 
 /** Returns the directories of the CLI package and its transitive workspace dependencies. */

@@ -41,7 +41,7 @@ test('has no server code, native module, dependency or install script', () => {
   expect(files.filter((file) => /^packages\/(server\/src\/node|dev-cluster|auth|engine-[^/]*)\//.test(file))).toEqual(
     [],
   );
-  expect(code).not.toMatch(/classic-level|node-gyp-build|process\.dlopen/);
+  expect(code).not.toMatch(/classic-level|rocksdb-js|node-gyp-build|process\.dlopen/);
 });
 
 test('has an SBOM and a notice for each bundled package', () => {
