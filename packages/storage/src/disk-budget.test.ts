@@ -66,6 +66,12 @@ test.each([
   expect(budget.planLogSpace({ sizeBytes: 0, reclaimableBytes: 0 }).retainedBytes).toBe(retained * MiB);
 });
 
+test("does not retain log in the space that the state's compactions need", () => {
+  const budget = new DiskBudget(64 * MiB);
+  budget.update([{ areas: ['state', 'log'], freeBytes: 1_100 * MiB, stopBytes: 800 * MiB }], 1_500 * MiB);
+  expect(budget.planLogSpace({ sizeBytes: 0, reclaimableBytes: 0 }).retainedBytes).toBe(100 * MiB);
+});
+
 test('gives the space of the retained log to a reservation, but not that of held entries', () => {
   const budget = createBudget(668);
   const usage = { sizeBytes: 300 * MiB, reclaimableBytes: 300 * MiB };

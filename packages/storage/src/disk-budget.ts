@@ -10,6 +10,8 @@ export type DiskArea = 'data' | 'state' | 'log' | 'restores';
 export interface FileSystemSpace {
   readonly areas: readonly DiskArea[];
   readonly freeBytes: number;
+  /** Free space below which the node refuses client writes, if the state's compactions raise it above `stop_free_bytes`. */
+  readonly stopBytes?: number;
 }
 
 /** Disk space that is set aside for one operation. The owner must release it. */
@@ -31,6 +33,8 @@ export interface DiskReservation extends Disposable {
   readonly release: () => void;
 }
 
+type TrackedFileSystem = Omit<FileSystemSpace, 'freeBytes'> & { freeBytes: number };
+
 interface Claim {
   readonly purpose: string;
   readonly area: DiskArea;
@@ -49,7 +53,7 @@ export class DiskBudget {
   readonly #floorBytes: number;
   readonly #claims = new Set<Claim>();
   /** The last measurement, less the bytes that were recorded as written since. */
-  #fileSystems: { readonly areas: readonly DiskArea[]; freeBytes: number }[] = [];
+  #fileSystems: TrackedFileSystem[] = [];
   /** Bytes that the log would give up for a reservation. */
   #reclaimableLogBytes = 0;
   #stateBytes = 0;
@@ -100,9 +104,9 @@ export class DiskBudget {
   /** Records the log's disk usage, and returns its share of the space that is neither reserved nor must stay free. */
   planLogSpace({ sizeBytes, reclaimableBytes }: LogSpaceUsage): LogSpaceLimits {
     this.#reclaimableLogBytes = Math.max(0, Math.min(reclaimableBytes, sizeBytes - retainedLogBytesMin));
-    const { areas = [], freeBytes = Number.POSITIVE_INFINITY } = this.#findFileSystem('log') ?? {};
+    const { areas = [], freeBytes = Number.POSITIVE_INFINITY, stopBytes = 0 } = this.#findFileSystem('log') ?? {};
     const reservedBytes = sumUnwrittenBytes([...this.#claims].filter(({ area }) => areas.includes(area)));
-    const spareBytes = freeBytes + sizeBytes - this.#floorBytes - reservedBytes;
+    const spareBytes = freeBytes + sizeBytes - Math.max(this.#floorBytes, stopBytes) - reservedBytes;
     // Beyond the size of the state, a snapshot is cheaper than the entries.
     const wantedBytes = Math.max(wantedLogBytesMin, this.#stateBytes);
     return {
@@ -118,7 +122,7 @@ export class DiskBudget {
     this.#abortAtFloor();
   }
 
-  #findFileSystem(area: DiskArea): { readonly areas: readonly DiskArea[]; freeBytes: number } | undefined {
+  #findFileSystem(area: DiskArea): TrackedFileSystem | undefined {
     return this.#fileSystems.find(({ areas }) => areas.includes(area));
   }
 

@@ -53,6 +53,15 @@ export const databaseWriteBufferBytes: number = 16 * MiB;
 /** Size of RocksDB's block cache, which contains ciphertext. The databases of a process share it. */
 export const databaseBlockCacheBytes: number = 32 * MiB;
 
+/**
+ * Tables that one compaction rewrites: a table of 64 MiB, and the eleven that it overlaps in a level of ten times the size.
+ * The binding does not allow smaller tables.
+ */
+export const compactedTableBytesMax: number = 768 * MiB;
+
+/** Values of 2 KiB or more are in blob files. A compaction can rewrite the oldest quarter of those files. */
+export const compactedBlobRatio = 0.25;
+
 /** Size at which RocksDB rotates its diagnostic log, the file LOG. It keeps five files. */
 export const databaseInfoLogBytes: number = 1 * MiB;
 

@@ -4,7 +4,7 @@ import { isMissingFileError, LockstepError } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
 import { replaceFileDurably, syncPath } from '@lockstep/core/log/sync-path';
 import { ActiveDatabase, readBatchNumber } from './active-database.ts';
-import { viewBlockBytes, viewBlockRecordsMax } from './limits.ts';
+import { compactedBlobRatio, compactedTableBytesMax, viewBlockBytes, viewBlockRecordsMax } from './limits.ts';
 import { StateDatabase } from './state-database.ts';
 import { readStateMetadata, type StateMetadata, writeStateMetadata } from './state-metadata.ts';
 import { digestBytes } from './state-record-hasher.ts';
@@ -75,19 +75,31 @@ export async function inspectCurrentDatabase(directory: string, clusterId: strin
   }
 }
 
+/** Disk space in bytes. */
+export interface StateSize {
+  readonly bytes: number;
+  /** Estimated temporary space of the largest compaction. RocksDB deletes its inputs only when it has ended. */
+  readonly compactionBytes: number;
+}
+
 /**
- * Returns the disk space of the largest database in the state directory, in bytes. While the state is being replaced,
- * that is the best estimate of its size.
+ * Measures the largest database in the state directory. While the state is being replaced, that is the best estimate of
+ * its size.
  */
-export async function measureStateBytes(directory: string): Promise<number> {
+export async function measureState(directory: string): Promise<StateSize> {
   const paths = (await listDatabaseNumbers(directory)).map((number) => getDatabaseDirectory(directory, number));
-  let largest = 0;
+  let largest: StateSize = { bytes: 0, compactionBytes: 0 };
   for (const path of [...paths, quarantineDirectory(directory)]) {
-    let bytes = 0;
+    let [bytes, tableBytes, blobBytes] = [0, 0, 0];
     // RocksDB deletes files at any time. One call at a time leaves the thread pool free for the log's writes.
-    for (const name of await readdir(path).catch(() => []))
-      bytes += (await stat(join(path, name)).catch(() => undefined))?.size ?? 0;
-    largest = Math.max(largest, bytes);
+    for (const name of await readdir(path).catch(() => [])) {
+      const size = (await stat(join(path, name)).catch(() => undefined))?.size ?? 0;
+      bytes += size;
+      if (name.endsWith('.sst')) tableBytes += size;
+      if (name.endsWith('.blob')) blobBytes += size;
+    }
+    const compactionBytes = Math.min(tableBytes, compactedTableBytesMax) + Math.ceil(blobBytes * compactedBlobRatio);
+    if (bytes > largest.bytes) largest = { bytes, compactionBytes };
   }
   return largest;
 }

@@ -101,6 +101,16 @@ test('warns if a second copy of the state would not fit', async () => {
   await setFreeSpace(1536 * MiB, 'ok');
 });
 
+test('refuses writes if the largest compaction would not fit', async () => {
+  const file = join(node.config.dataDirectory, 'state', 'state-1', 'sparse.sst');
+  writeFileSync(file, '');
+  truncateSync(file, 2048 * MiB);
+  await setFreeSpace(800 * MiB, 'full');
+  expect((await node.call('POST', 'secret/data/a', { body: { data: { b: 'c' } } })).status).toBe(507);
+  rmSync(file);
+  await setFreeSpace(800 * MiB, 'low');
+});
+
 test('an exhausted disk rejects even deletes', async () => {
   await setFreeSpace(stopFreeBytes / 4 - 1, 'exhausted');
   expect((await node.call('DELETE', 'secret/data/a')).status).toBe(507);

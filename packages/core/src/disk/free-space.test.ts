@@ -18,7 +18,7 @@ async function startMonitor(free: Record<string, number | Error>): Promise<{
   const watch = await FreeSpaceMonitor.watch({
     directories: Object.keys(free),
     warnBytes: (directory) => (directory === 'large-state' ? 10 * warnBytes : warnBytes),
-    stopBytes,
+    stopBytes: () => stopBytes,
     freeBytes: async (directory) => {
       const found = free[directory] ?? 0;
       if (found instanceof Error) throw found;

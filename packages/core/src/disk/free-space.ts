@@ -17,7 +17,8 @@ export interface FreeSpaceMonitorOptions {
   readonly directories: readonly string[];
   /** Returns the free space below which a directory is `low`. Called for each measurement. */
   readonly warnBytes: (directory: string) => number;
-  readonly stopBytes: number;
+  /** Returns the free space below which a directory is `full`. Called for each measurement. */
+  readonly stopBytes: (directory: string) => number;
   /** Returns the bytes available to this process in a directory. Production uses `fs.statfs`. */
   readonly freeBytes: (directory: string) => Promise<number>;
   readonly clock: Pick<Clock, 'setTimer'>;
@@ -38,7 +39,7 @@ export class FreeSpaceMonitor {
   #hasFailed = false;
 
   private constructor(options: FreeSpaceMonitorOptions) {
-    const { stopBytes } = options;
+    const stopBytes = Math.max(...options.directories.map(options.stopBytes));
     this.#options = options;
     this.#space = { level: 'ok', freeBytes: Number.MAX_SAFE_INTEGER, warnBytes: stopBytes, stopBytes };
   }
@@ -77,14 +78,18 @@ export class FreeSpaceMonitor {
   }
 
   #update(free: readonly number[]): void {
-    const { level: before, stopBytes } = this.#space;
+    const { level: before } = this.#space;
     const measured = this.#options.directories.map((directory, at) => ({
       freeBytes: free[at] ?? 0,
       warnBytes: this.#options.warnBytes(directory),
+      stopBytes: this.#options.stopBytes(directory),
     }));
-    const isAnyFull = Math.min(...free) < stopBytes * freeSpaceHysteresisFactor;
-    const rank = (space: (typeof measured)[number]): number => space.freeBytes / (isAnyFull ? 1 : space.warnBytes);
-    const { freeBytes, warnBytes } = measured.reduce((worst, space) => (rank(space) < rank(worst) ? space : worst));
+    const isAnyFull = measured.some(({ freeBytes, stopBytes }) => freeBytes < stopBytes * freeSpaceHysteresisFactor);
+    const rank = (space: (typeof measured)[number]): number =>
+      space.freeBytes / (isAnyFull ? space.stopBytes : space.warnBytes);
+    const { freeBytes, warnBytes, stopBytes } = measured.reduce((worst, space) =>
+      rank(space) < rank(worst) ? space : worst,
+    );
     const level = nextLevel(before, freeBytes, { warnBytes, stopBytes });
     this.#space = { level, freeBytes, warnBytes, stopBytes };
     if (level !== before) this.#options.log('disk-space', { disk: level, freeBytes, warnBytes, stopBytes });

@@ -5,27 +5,30 @@ export const defaultLowDiskWarningBytes: number = 1024 * MiB;
 
 /**
  * A node also warns unless this multiple of its state's size is free above the disk-full threshold. Installing a
- * snapshot needs a second copy of the state, and LevelDB needs room to compact it.
+ * snapshot needs a second copy of the state, and RocksDB needs room to compact it.
  */
 export const freeSpaceToStateSizeRatioMin = 1.25;
 
-/** Interval between measurements of the state's size. One reads the size of every file, 130 for each GiB. */
+/** Interval between measurements of the state's size. One reads the size of every file, up to 64 for each GiB. */
 export const stateSizeCheckIntervalMs = 5_000;
 
 /**
- * Default disk-full threshold: client writes are rejected if less space is free. It leaves room for LevelDB's write
- * buffers (96 MiB), one compaction, and one second of writes at the peak rate.
+ * Default disk-full threshold: client writes are rejected if less space is free. It leaves room for the databases' write
+ * buffers (96 MiB), a small compaction, and one second of writes at the peak rate.
  */
 export const defaultDiskFullThresholdBytes: number = 256 * MiB;
 
+/** Share of the disk-full threshold that is meant for a compaction. The threshold rises if the state's compactions need more. */
+export const compactionShareOfThreshold = 0.5;
+
 /**
  * Lowest allowed value of the disk-full threshold, the free space below which client writes are rejected. The node's
- * own writes stop at a quarter of the threshold, which leaves LevelDB room for compaction.
+ * own writes stop at a quarter of the threshold, which leaves the databases room for compaction.
  */
 export const diskFullThresholdBytesMin: number = 64 * MiB;
 
 /**
- * Default size of the ballast file, which reserves disk space. Deleting it frees enough for LevelDB to open and process
+ * Default size of the ballast file, which reserves disk space. Deleting it frees enough for the databases to open and process
  * deletes.
  */
 export const defaultBallastFileBytes: number = 64 * MiB;

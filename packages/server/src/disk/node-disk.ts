@@ -2,11 +2,11 @@ import { stat, statfs } from 'node:fs/promises';
 import { FreeSpaceMonitor } from '@lockstep/core/disk/free-space';
 import type { NodeOptions } from '@lockstep/core/node-options';
 import type { DiskArea, DiskBudget } from '@lockstep/storage/disk-budget';
-import { measureStateBytes } from '@lockstep/storage/state-directory';
+import { measureState, type StateSize } from '@lockstep/storage/state-directory';
 import type { Logger } from '../telemetry/log.ts';
 import { BallastFile } from './ballast.ts';
 import { PeerLogPositionFile } from './high-water-mark-file.ts';
-import { freeSpaceToStateSizeRatioMin, stateSizeCheckIntervalMs } from './limits.ts';
+import { compactionShareOfThreshold, freeSpaceToStateSizeRatioMin, stateSizeCheckIntervalMs } from './limits.ts';
 import { readQuarantineReason, writeQuarantineReason } from './quarantine-file.ts';
 import { logConsensusEvent } from '../telemetry/consensus-log.ts';
 
@@ -48,21 +48,25 @@ export async function startDiskMonitoring(
   opened.defer(() => ballast.close());
   const memory = new PeerLogPositionFile(directory, log);
   opened.defer(() => memory.close());
-  const getStateBytes = await watchStateSize(options, opened);
+  const getStateSize = await watchStateSize(options, opened);
   const statePath = fileSystems.find(({ areas }) => areas.includes('state'))?.path;
-  const getStateWarnBytes = (): number =>
-    config.stopFreeBytes + Math.ceil(freeSpaceToStateSizeRatioMin * getStateBytes());
+  const getStopBytes = (path: string): number => {
+    const missingBytes = getStateSize().compactionBytes - config.stopFreeBytes * compactionShareOfThreshold;
+    return config.stopFreeBytes + (path === statePath ? Math.max(0, Math.ceil(missingBytes)) : 0);
+  };
+  const getStateWarnBytes = (path: string): number =>
+    getStopBytes(path) + Math.ceil(freeSpaceToStateSizeRatioMin * getStateSize().bytes);
   const space = await FreeSpaceMonitor.watch({
     directories: fileSystems.map(({ path }) => path),
-    warnBytes: (path) => Math.max(config.warnFreeBytes, path === statePath ? getStateWarnBytes() : 0),
-    stopBytes: config.stopFreeBytes,
+    warnBytes: (path) => Math.max(config.warnFreeBytes, path === statePath ? getStateWarnBytes(path) : 0),
+    stopBytes: getStopBytes,
     freeBytes,
     clock: { setTimer },
-    log: (event, fields) => logConsensusEvent(log, event, { ...fields, stateBytes: getStateBytes() }),
+    log: (event, fields) => logConsensusEvent(log, event, { ...fields, stateBytes: getStateSize().bytes }),
     onMeasured: (measured, free) => {
       diskBudget.update(
-        fileSystems.map(({ areas }, at) => ({ areas, freeBytes: free[at] ?? 0 })),
-        getStateBytes(),
+        fileSystems.map(({ path, areas }, at) => ({ areas, freeBytes: free[at] ?? 0, stopBytes: getStopBytes(path) })),
+        getStateSize().bytes,
       );
       ballast.maybeCreate(measured);
     },
@@ -77,21 +81,21 @@ export async function startDiskMonitoring(
   };
 }
 
-/** Measures the state's size now and periodically. Returns a function that gives the latest size, in bytes. */
+/** Measures the state's size now and periodically. Returns a function that gives the latest size. */
 async function watchStateSize(
   { directories, setTimer }: DiskMonitoringOptions,
   opened: AsyncDisposableStack,
-): Promise<() => number> {
-  let bytes = 0;
+): Promise<() => StateSize> {
+  let size: StateSize = { bytes: 0, compactionBytes: 0 };
   let cancelTimer: (() => void) | undefined;
   const measure = async (): Promise<void> => {
     // Keep the last value after a failure. If the disk has failed, the next write will detect it.
-    bytes = await measureStateBytes(directories.state).catch(() => bytes);
+    size = await measureState(directories.state).catch(() => size);
     if (!opened.disposed) cancelTimer = setTimer(stateSizeCheckIntervalMs, () => void measure());
   };
   opened.defer(() => cancelTimer?.());
   await measure();
-  return () => bytes;
+  return () => size;
 }
 
 async function groupByFileSystem(
