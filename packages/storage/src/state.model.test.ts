@@ -1,0 +1,34 @@
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { measureState } from './state-directory.ts';
+import type { ModelRun } from './state-model.fixture.ts';
+
+const seed = Number(process.env['LOCKSTEP_MODEL_SEED'] ?? 1);
+const scale = Number(process.env['LOCKSTEP_MODEL_SCALE'] ?? 1);
+
+/** An entry writes about 450 kB, and RocksDB compacts after four write buffers of 16 MiB. */
+const entryBytes = 450_000;
+const processes = [
+  { entries: 1000, ending: 'kill' },
+  { entries: 150, ending: 'close' },
+  { entries: 150, ending: 'kill' },
+  { entries: 50, ending: 'close' },
+] as const;
+
+it(`equals a map through compactions, long views, reopenings and kills (seed ${seed})`, async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'lockstep-model-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  let syncedIndex = 0;
+  for (const { entries, ending } of Array.from({ length: scale }, () => processes).flat()) {
+    const run: ModelRun = { directory, seed, syncedIndex, lastIndex: syncedIndex + entries, ending };
+    const args = [join(import.meta.dirname, 'state-model.fixture.ts'), JSON.stringify(run)];
+    const { status, signal, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+    expect(signal ?? status, stderr).toBe(ending === 'kill' ? 'SIGKILL' : 0);
+    syncedIndex = Math.max(syncedIndex, ...stdout.split('\n').map(Number));
+  }
+  // The live values take 50 MB. Only compactions can have removed the others.
+  expect((await measureState(directory)).bytes).toBeLessThan(Math.min(syncedIndex * entryBytes, 600e6) / 2);
+});
