@@ -4,7 +4,6 @@ import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import type { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields, TestNode } from '../../support/cluster/test-node.ts';
 import { fetchNodeMetrics } from '../../support/node-metrics.ts';
-import { exitCodeDiskFailure } from '@lockstep/server/node/exit-codes';
 import { type FaultFile, writeFaultFile } from './fault-file.ts';
 import { nodeRestartDelayMs } from './limits.ts';
 import type { PeerNetwork } from '../../support/cluster/peer-network.ts';
@@ -31,8 +30,6 @@ export class ChaosHarness {
   readonly exits: NodeExit[] = [];
   /** Exit codes that the active faults may cause, by node name. */
   readonly #allowedExitCodes = new Map<string, readonly number[]>();
-  /** Names of the nodes whose state files were corrupted. */
-  readonly #corruptStates = new Set<string>();
   readonly #sizeLimits = new Map<string, number>();
   /** Names of the nodes that must not be restarted automatically. */
   readonly #keepDown = new Set<string>();
@@ -72,11 +69,6 @@ export class ChaosHarness {
   /** Marks these exit codes as expected for the node. Pass an empty list when the fault ends. */
   allowExitCodes(node: TestNode, codes: readonly number[]): void {
     this.#allowedExitCodes.set(node.name, codes);
-  }
-
-  /** Lets the node crash on corrupt state files without failing the test. Covers LevelDB aborts and failed reads. */
-  allowCorruptionExit(node: TestNode): void {
-    this.#corruptStates.add(node.name);
   }
 
   countExits(node: TestNode, exitStatus: number | string): number {
@@ -148,11 +140,8 @@ export class ChaosHarness {
   }
 
   #handleExit(node: TestNode, exitStatus: number | string): void {
-    const isCorruption =
-      (exitStatus === 'SIGABRT' || exitStatus === exitCodeDiskFailure) && this.#corruptStates.has(node.name);
     const isExpected =
-      isCorruption ||
-      (typeof exitStatus === 'number' && (this.#allowedExitCodes.get(node.name) ?? []).includes(exitStatus));
+      typeof exitStatus === 'number' && (this.#allowedExitCodes.get(node.name) ?? []).includes(exitStatus);
     this.exits.push({ node: node.name, exitStatus, isExpected });
     const restart = pause(nodeRestartDelayMs).then(() => {
       this.#restarts.delete(restart);

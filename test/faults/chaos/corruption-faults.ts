@@ -13,8 +13,8 @@ export const corruptionFaults: readonly Fault[] = [
   createCorruptionFault('flipped bit in the log', 'data/log', /^\d+\.log$/, flipBit),
   createCorruptionFault('truncated log', 'data/log', /^\d+\.log$/, truncateRandomly),
   createCorruptionFault('lost log file', 'data/log', /^(\d+\.log|CURRENT|MANIFEST-\d+)$/, (file) => rmSync(file)),
-  createCorruptionFault('flipped bit in the state', 'data/state', /^\d+\.(log|ldb)$|^MANIFEST-\d+$/, flipBit),
-  createCorruptionFault('truncated state', 'data/state', /^\d+\.(log|ldb)$/, truncateRandomly),
+  createCorruptionFault('flipped bit in the state', 'data/state', /^\d+\.(log|sst|blob)$|^MANIFEST-\d+$/, flipBit),
+  createCorruptionFault('truncated state', 'data/state', /^\d+\.(log|sst|blob)$/, truncateRandomly),
 ];
 
 type Change = (file: string, random: () => number) => void;
@@ -40,7 +40,6 @@ async function corruptFile(
   options.change(file, harness.random);
   const logged = harness.logBytes(node);
   harness.allowExitCodes(node, [corruptDataExitCode]);
-  if (options.folder === 'data/state') harness.allowCorruptionExit(node);
   const before = harness.countExits(node, corruptDataExitCode);
   harness.start(node);
   const isRefused = (): boolean => harness.countExits(node, corruptDataExitCode) > before;

@@ -14,6 +14,12 @@ export const mutants: readonly ServerMutant[] = [
     ],
   },
   {
+    name: 'scrub-only-scans',
+    invariant: 'scrub-misses-lookup',
+    workloads: ['scrub'],
+    patches: [{ module: '/src/state-db.ts', from: 'checksLookups: true', to: 'checksLookups: false' }],
+  },
+  {
     name: 'acknowledged-before-fsync',
     invariant: 'lost-write',
     workloads: ['kv'],

@@ -22,12 +22,14 @@ export class Table {
   /** For each batch since the last sync, the rows that undo it. */
   unsynced: (readonly Row[])[] = [];
 
+  /** A fault: lookups in snapshots miss the keys with this prefix, although scans return them. */
+  lostPrefix: string | undefined;
   #isShared = false;
 
   /** Returns a snapshot. The next write copies the rows. */
   share(): Table {
     this.#isShared = true;
-    return Object.assign(new Table(), { keys: this.keys, values: this.values });
+    return Object.assign(new Table(), { keys: this.keys, values: this.values, lostPrefix: this.lostPrefix });
   }
 
   /** Returns the position of the first key that is not less than `key`. */

@@ -48,7 +48,8 @@ export class Transaction {
   abort(): void {}
 
   getBinarySync(key: string): Buffer | undefined {
-    return getValue(this.#table, key);
+    const { lostPrefix } = this.#table;
+    return lostPrefix !== undefined && key.startsWith(lostPrefix) ? undefined : getValue(this.#table, key);
   }
 
   getRange({ start, end, limit, exclusiveStart = false }: RangeOptions): readonly object[] {

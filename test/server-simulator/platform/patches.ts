@@ -18,13 +18,15 @@ patchSources([
   {
     module: '/log/scan-leveldb.ts',
     from: 'const names = await listFiles(directory);',
-    to: 'return { files: [], tables: [] };',
+    to: 'return;',
   },
   {
     module: '/src/state-database.ts',
     from: "'@harperfast/rocksdb-js'",
     to: `'${import.meta.resolve('./memory-rocksdb.ts')}'`,
   },
+  // The first scrub starts early, so that it meets restores, seals and key rotations.
+  { module: '/storage/src/limits.ts', from: 'scrubInitialDelayMs = 600_000', to: 'scrubInitialDelayMs = 10_000' },
   // These metrics start real timers, which would outlive a crashed node.
   { module: '/metrics/metrics.ts', from: 'collectDefaultMetrics({', to: 'void ({' },
   // A password hash would otherwise cost as much CPU time as 20 requests.

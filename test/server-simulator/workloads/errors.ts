@@ -1,5 +1,6 @@
 // Invariants: no request meets a bug or fails only because others ran beside it, and no background task fails.
 import { getContext } from '../cluster.ts';
+import { tables } from '../platform/memory-level.ts';
 import type { Workload } from '../workload.ts';
 import type { World } from '../world.ts';
 
@@ -24,6 +25,8 @@ export const workload: Workload = {
       // A task rightly reports a full disk, or a leader that holds writes back for a restore, and runs again later.
       if (/is almost full|not enough disk space/.test(line)) return;
       if (line.includes('write queue is full') && world.rollbacks.some(({ endMs }) => endMs === Infinity)) return;
+      // The workload `scrub` injects this fault.
+      if (line.includes('a lookup and a scan') && tables.values().some(({ lostPrefix }) => lostPrefix)) return;
       if (level === 'error' && /fault|failed|corrupt|differ/.test(event)) fail(`error/${event}`, line);
     });
     return {};
