@@ -349,7 +349,7 @@ export const keysPerUsageCountBatch = 1_000;
  */
 export const eventHistoryBytesMax: number = 16 * 1024 * 1024;
 
-/** Maximum size of a decoded path. Paths become storage keys, which LevelDB compares in full. */
+/** Maximum size of a decoded path. Paths become storage keys, which RocksDB compares in full. */
 export const requestPathBytesMax: number = 4 * 1024;
 
 /** Maximum number of path segments, which bounds the cost of policy matching. */

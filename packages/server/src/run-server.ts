@@ -20,7 +20,7 @@ import type { LogFlags } from './telemetry/log-config.ts';
 
 /** Runs a node until SIGTERM or SIGINT, a disk failure (exit 74), or data that needs a newer build (exit 78). */
 export async function runServer(source: ConfigSource, options: ServerOptions = {}): Promise<void> {
-  // LevelDB's file modes come from the umask. All of a node's files must be private.
+  // The databases' file modes come from the umask. All of a node's files must be private.
   process.umask(0o077);
   // Node's diagnostic reports include the environment by default, and it may contain cloud credentials.
   process.report.excludeEnv = true;

@@ -58,7 +58,7 @@ export async function markMissingStateAsCorrupt(directory: string): Promise<void
 export function createCorruptStateError(reason: string, cause?: unknown): LockstepError {
   return new LockstepError(
     'unavailable',
-    `this node's copy of the state is corrupt (${reason}) and is being replaced from a peer; try another node`,
+    `this node's copy of the state is corrupt (${reason}) and is being replaced from a peer; try another node, or restore a snapshot if the cluster has no other`,
     { cause },
   );
 }

@@ -64,7 +64,7 @@ export function buildRecoverCommand(terminal: Terminal): Command {
 async function recover(options: RecoverCommandOptions, isConfirmed: boolean): Promise<RecoveryResult> {
   const { surviving = [], allowFenced: allowsFenced = false } = options;
   const at = parseTarget(options);
-  // Use the server's umask, because it determines the permissions of LevelDB's files.
+  // Use the server's umask, because it determines the permissions of the databases' files.
   process.umask(0o077);
   const { recoverNode } = await import('@lockstep/server/node/recovery/recover-node');
   const targetFlag = 'configFile' in at ? `--config ${at.configFile}` : `--dir ${at.directory}`;

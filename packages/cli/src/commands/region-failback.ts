@@ -46,7 +46,7 @@ async function failBack(options: FailbackOptions, session: CommandSession): Prom
   const target = parseTarget(options);
   const isDryRun = options.dryRun === true;
   const mustRejoin = !isDryRun && options.dir === undefined;
-  // Use the server's umask, because it determines the permissions of LevelDB's files.
+  // Use the server's umask, because it determines the permissions of the databases' files.
   process.umask(0o077);
   const { readStartConfig } = await import('@lockstep/server/node/config/read-config');
   const { readLostEntries } = await import('@lockstep/server/node/recovery/read-lost-entries');

@@ -7,7 +7,7 @@ const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 /** Calls `use` with a private temporary directory and deletes it afterwards, even if the process is interrupted. */
 export async function withTemporaryFolder<T>(prefix: string, use: (folder: string) => Promise<T>): Promise<T> {
   const folder = mkdtempSync(resolve(tmpdir(), prefix));
-  // Retry, because LevelDB's threads may still be creating files.
+  // Retry, because the databases' threads may still be creating files.
   const remove = (): void => rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
   const exit = (signal: NodeJS.Signals): void => process.exit(128 + constants.signals[signal]);
   process.on('exit', remove);

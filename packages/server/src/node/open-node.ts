@@ -148,9 +148,6 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
   const callbacks = { unsealed: ignore, resumeApply: ignore, corrupt: ignore, differs: ignore };
   const components = await openMachine(dependencies, { directory, canResetState: isMultiNode }, callbacks);
   const { state, sealController, unsealer, machine, snapshots } = components;
-  // RocksDB stops replaying a write-ahead log at its first corrupt record, and opens with an earlier state.
-  if (isMultiNode && state.appliedIndex < (existingLog?.stored.snapshot.index ?? 0))
-    state.integrity.markCorrupt(`the state ends at entry ${state.appliedIndex}, before the start of the log`);
   const raftLog = existingLog ?? (await openRaftLog(logParts, directory.canCreateLog(state), driverResources));
   const diskOptions = { directories: directory.areas, config: config.disk, log: log.named('storage'), setTimer };
   const disk = await startDiskMonitoring({ ...dependencies, ...diskOptions }, opened);

@@ -11,7 +11,7 @@ const diskFailureHint =
 /** Returns the message and exit code for a failed start. Operational errors get one line, and bugs a stack trace. */
 export function describeStartFailure(error: unknown): { readonly message: string; readonly exitCode: number } {
   if (!(error instanceof Error)) return { message: String(error), exitCode: 1 };
-  // Check this first: LevelDB writes while opening, so a full disk can cause any type of error.
+  // Check this first: a database writes while opening, so a full disk can cause any type of error.
   if (isDiskFailure(error)) return { message: `${error.message}; ${diskFailureHint}`, exitCode: exitCodeDiskFailure };
   if (isVersionMismatch(error)) return { message: error.message, exitCode: exitCodeOutdatedBuild };
   if (error instanceof LockstepError)

@@ -97,7 +97,7 @@ export interface SweepCursor {
   restoredIndex: number;
   /** The scans have skipped the tokens that were created before this time. */
   createdFromMs: number;
-  /** Position in the token expiry index. Resuming here avoids LevelDB's slow iteration over deleted keys. */
+  /** Position in the token expiry index. Resuming here avoids RocksDB's slow iteration over deleted keys. */
   expired: string;
   /** Position in the scan of all tokens. */
   allTokens: string;

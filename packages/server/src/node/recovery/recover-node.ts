@@ -139,7 +139,7 @@ function requireNotQuarantined(directory: string): void {
 }
 
 /**
- * Throws unless this process runs as the directory's owner. Otherwise LevelDB would create files that the node cannot
+ * Throws unless this process runs as the directory's owner. Otherwise the databases would create files that the node cannot
  * open.
  */
 export function requireOwner(directory: string, uid: number | undefined): void {

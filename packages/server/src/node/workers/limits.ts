@@ -1,6 +1,6 @@
 /** Fewest CPUs with which a node starts workers by default. Workers add CPU time to each request. */
 export const workersCpusMin = 4;
-/** CPUs that the default leaves to the main thread, LevelDB and the task pool. */
+/** CPUs that the default leaves to the main thread, the databases and the task pool. */
 export const mainThreadCpus = 2;
 /** Memory that the default leaves to the rest of the node, as docs/operations/sizing.md recommends. */
 export const mainThreadMemoryBytes: number = 1024 * 1024 * 1024;
@@ -24,7 +24,7 @@ export const workerCheckIntervalMs = 100;
 export const workerMissedChecksMax = 300;
 /** Maximum size of the state changes that a worker has not processed. Beyond it, the worker is terminated. */
 export const workerBacklogBytesMax: number = 256 * 1024 * 1024;
-/** Interval at which a worker moves to a newer LevelDB snapshot. It holds the writes of about two intervals in memory. */
+/** Interval at which a worker moves to a newer database snapshot. It holds the writes of about two intervals in memory. */
 export const replicaRefreshIntervalMs = 100;
 /** Interval at which the positions of event subscriptions are sent to a worker. Listeners report them far less often. */
 export const subscriptionPositionIntervalMs = 1_000;

@@ -4,7 +4,7 @@ const MiB = 1024 * KiB;
 /** Maximum size of a snapshot file received from an operator or a peer. Far above any practical state size. */
 export const restoreFileBytesMax: number = 1024 * 1024 * MiB;
 
-/** Size of a restored database as a multiple of its file's size. LevelDB adds index blocks and a write-ahead log. */
+/** Size of a restored database as a multiple of its file's size. RocksDB adds indexes and filters. */
 export const restoredDatabaseSizeRatio = 1.1;
 
 /** Bytes of a restore file between syncs. One sync of a whole file would delay the log's syncs for seconds. */
