@@ -26,7 +26,7 @@ export const workload: Workload = {
       if (/is almost full|not enough disk space/.test(line)) return;
       if (line.includes('write queue is full') && world.rollbacks.some(({ endMs }) => endMs === Infinity)) return;
       // The workload `scrub` injects this fault.
-      if (line.includes('a lookup and a scan') && tables.values().some(({ lostPrefix }) => lostPrefix)) return;
+      if (line.includes('a lookup and a scan') && [...tables.values()].some(({ lostPrefix }) => lostPrefix)) return;
       if (level === 'error' && /fault|failed|corrupt|differ/.test(event)) fail(`error/${event}`, line);
     });
     return {};
