@@ -17,8 +17,8 @@ set -- "$here/node_modules/@lockstep/cli/lib/main.cjs" "$@"
 case ${2-} in
 server | dev)
   export UV_THREADPOOL_SIZE="${UV_THREADPOOL_SIZE:-16}"
-  # The heap sizes of development nodes and benchmarks; see runtime-options.ts in packages/dev-cluster.
-  set -- --initial-old-space-size=128 --max-semi-space-size=16 "$@"
+  # The options of development nodes and benchmarks; see runtime-options.ts in packages/dev-cluster.
+  set -- --initial-old-space-size=128 --max-semi-space-size=16 --report-exclude-env "$@"
   ;;
 esac
 launch "$node" "$@"
