@@ -20,7 +20,7 @@ import { RecordSealer } from '@lockstep/seal/record-sealer';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { databaseWriteBufferBytes, storageKeyBytesMax } from './limits.ts';
 import { findDatabaseFile, flipBit } from './raw-database.fixture.ts';
-import { StateDatabase } from './state-database.ts';
+import { isCorruptionError, StateDatabase } from './state-database.ts';
 import { openStateDb, type StateDb } from './state-db.ts';
 import { inspectCurrentDatabase } from './state-directory.ts';
 import { StateViewReader } from './state-view-reader.ts';
@@ -120,6 +120,55 @@ describe('after a crash', () => {
     await using state = await open();
     expect([state.appliedIndex, readFileSync(join(directory, 'current'), 'utf8')]).toEqual([0, 'state-1\n']);
   });
+});
+
+it('rejects a write-ahead log with a flipped bit before synced writes', async () => {
+  const copy = join(folder, 'copy');
+  await using state = await open();
+  for (const name of names.slice(0, 40)) await put(state, [name], 5000);
+  cpSync(directory, copy, { recursive: true });
+  flipBit(findDatabaseFile(join(copy, 'state-1'), /\.log$/));
+  const opening = open(copy).then((opened) => opened.close().then(() => opened.appliedIndex));
+  await expect(opening).rejects.toMatchObject({ code: 'corrupt' });
+});
+
+it('rejects a manifest with a flipped bit in the length of a record, and keeps the tables', async () => {
+  await createClosedState(100);
+  const listTables = (): readonly string[] => readdirSync(path).filter((name) => name.endsWith('.sst'));
+  const older = listTables();
+  await createClosedState(100);
+  const newer = listTables().filter((name) => !older.includes(name));
+  const manifest = findDatabaseFile(path, /^MANIFEST/);
+  const content = readFileSync(manifest);
+  // A record has a checksum of 4 bytes, a length of 2 and a type of 1.
+  // Only a record that adds a table is this long.
+  const offsets: number[] = [];
+  for (let at = 0; at < content.length; at += 7 + content.readUInt16LE(at + 4)) offsets.push(at);
+  const last = offsets.findLast((at) => content.readUInt16LE(at + 4) > 60) ?? 0;
+  content.writeUInt8(content.readUInt8(last + 5) ^ 16, last + 5);
+  writeFileSync(manifest, content);
+  const outcome = await open().then(
+    (opened) => opened.close().then(() => `opened at entry ${opened.appliedIndex}`),
+    (error: unknown) => (isCorruptionError(error) ? 'corrupt' : error),
+  );
+  expect([outcome, listTables()]).toEqual(['corrupt', expect.arrayContaining([...newer])]);
+});
+
+it('keeps the tables if it rejects a database that has lost writes', async () => {
+  const copy = join(folder, 'copy');
+  const copyPath = join(copy, 'state-1');
+  await createClosedState(100);
+  cpSync(directory, copy, { recursive: true });
+  await createClosedState(100);
+  const table = findDatabaseFile(path, /\.sst$/);
+  copyFileSync(table, join(copyPath, basename(table)));
+  await using state = await open();
+  await put(state, ['c']);
+  rmSync(findDatabaseFile(copyPath, /\.log$/));
+  const log = findDatabaseFile(path, /\.log$/);
+  copyFileSync(log, join(copyPath, basename(log)));
+  await expect(open(copy)).rejects.toMatchObject({ message: expect.stringContaining('has lost writes') });
+  expect(readdirSync(copyPath)).toContain(basename(table));
 });
 
 const truncate = (file: string): void => truncateSync(file, 5);
