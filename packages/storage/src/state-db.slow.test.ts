@@ -3,6 +3,7 @@ import type { KeyObject } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { LogIndex, MountId, NamespaceId, NodeId, Term, qualifyMountId } from '@lockstep/contract/ids';
 import { memoizeParser, type ReadableState, type WritableState } from '@lockstep/contract/state';
 import { StateOverlay } from '@lockstep/contract/state-overlay';
@@ -712,6 +713,30 @@ describe('snapshots', () => {
     expect(await reopened()).toEqual([2, undefined, 'one', snapshot.id]);
     expect(readdirSync(directory).toSorted()).toEqual(['current', 'state-2']);
   });
+});
+
+it.each(['before', 'during'])('closes %s the switch to a restored database, and opens again', async (moment) => {
+  const source = await open(createDirectory());
+  put(source, { a: 'restored' });
+  const { bytes } = await download((await takeSnapshot(source)).id, source);
+  const directory = createDirectory();
+  const state = await open(directory);
+  const restored = {
+    index: LogIndex(5),
+    savedId: 's',
+    containments: undefined,
+    recoveries: undefined,
+    timeMs: 0,
+    versionOffset: 0,
+    timeOffsetMs: 0,
+  };
+  const control = { index: LogIndex(5), data: Buffer.from('keyring') };
+  const restoring = state.restore({ chunks: Readable.from([bytes]), control, restored }).then(() => 'restored', String);
+  const isSwitching = (): boolean => readFileSync(join(directory, 'current'), 'utf8') === 'state-2\n';
+  if (moment === 'during') await expect.poll(isSwitching, { interval: 1 }).toBe(true);
+  await opened.pop()!.close();
+  expect(await restoring).toContain(moment === 'during' ? 'restored' : 'this node is stopping');
+  expect(text(getKvState(await open(directory)).get('a'))).toBe(moment === 'during' ? 'restored' : undefined);
 });
 
 describe('a node that missed a key rotation', () => {

@@ -84,6 +84,9 @@ export class StateDb {
   #restored: LastRestoreRecord | undefined;
   /** Serializes database replacements. */
   #replacing: Promise<unknown> = Promise.resolve();
+  /** Pending while the state switches to a new database. */
+  #swapping: Promise<void> | undefined;
+  #isClosed = false;
   /** Pending while a replaced database is removed in the background. */
   #removing: Promise<void> | undefined;
 
@@ -333,6 +336,8 @@ export class StateDb {
 
   /** Syncs all applied entries and closes the database. */
   async close(): Promise<void> {
+    this.#isClosed = true;
+    if (!this.#queue.hasFailed) await this.#swapping;
     if (!this.#queue.hasFailed) await this.#queue.sync();
     await this.#removing;
     this.sender.close();
@@ -411,11 +416,12 @@ export class StateDb {
   #replace(build: () => Promise<number>): Promise<true> {
     const replaced = this.#replacing.then(async (): Promise<true> => {
       const number = await build();
+      // The next start deletes the new database.
+      if (this.#isClosed) throw new LockstepError('unavailable', 'this node is stopping');
       // A failure here is fatal, because the new database may already be recorded on disk as the active one.
-      await this.#swap(number).catch((error: unknown) => {
-        this.#queue.fail(error);
-        return new Promise<never>(() => undefined);
-      });
+      this.#swapping = this.#swap(number).catch((error: unknown) => this.#queue.fail(error));
+      await this.#swapping;
+      if (this.#queue.hasFailed) return new Promise<never>(() => undefined);
       return true;
     });
     this.#replacing = replaced.catch(() => undefined);
