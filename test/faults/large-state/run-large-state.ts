@@ -73,7 +73,7 @@ export async function runLargeState(options: LargeStateOptions): Promise<void> {
 
 /**
  * From a GiB, the nodes have the default configuration and volumes of four times the state. Below that, the space that must
- * stay free and LevelDB's write buffers would take most of such a volume, so they are added.
+ * stay free and the databases' write buffers would take most of such a volume, so they are added.
  */
 function buildClusterOptions(stateBytes: number): TestClusterOptions {
   const isFullSize = stateBytes >= GiB;

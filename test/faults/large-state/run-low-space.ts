@@ -26,8 +26,8 @@ interface Run extends SeededCluster {
 }
 
 const stateBytes = 104 * MiB;
-/** Less than the state, and enough for client writes. */
-const lowFreeBytes = 80 * MiB;
+/** Less than the state, and enough for client writes and a compaction. */
+const lowFreeBytes = 100 * MiB;
 /** The error must give the needed space, the free space and the next step. */
 const spaceError = /not enough disk space for .*needs \d+ MiB.* \d+ MiB free.*enlarge the volume/;
 
@@ -133,7 +133,7 @@ async function restore(run: Run, node: TestNode, file: string): Promise<number> 
 /** Fills a running node's volume, and waits until the node has measured it. */
 async function fillVolume(node: TestNode): Promise<void> {
   await node.until('a measurement of its free space', async () => {
-    // LevelDB may still be compacting, so adjust the filler each time.
+    // The databases may still be compacting, so adjust the filler each time.
     if (Math.abs(node.disk.freeBytes() - lowFreeBytes) > MiB) node.disk.fill(lowFreeBytes);
     return Math.abs((await readMetric(node, 'lockstep_disk_free_bytes')) - lowFreeBytes) < 2 * MiB;
   });

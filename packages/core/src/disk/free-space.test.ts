@@ -18,7 +18,8 @@ async function startMonitor(free: Record<string, number | Error>): Promise<{
   const watch = await FreeSpaceMonitor.watch({
     directories: Object.keys(free),
     warnBytes: (directory) => (directory === 'large-state' ? 10 * warnBytes : warnBytes),
-    stopBytes: () => stopBytes,
+    stopBytes,
+    extraBytes: (directory) => (directory === 'compacting' ? 500 : 0),
     freeBytes: async (directory) => {
       const found = free[directory] ?? 0;
       if (found instanceof Error) throw found;
@@ -55,6 +56,15 @@ test.each([
 ] as const)('classifies %d free bytes as %s', async (free, level) => {
   const { watch } = await startMonitor({ a: free });
   expect(watch.space).toEqual({ level, freeBytes: free, warnBytes, stopBytes });
+});
+
+test.each([
+  [900, 'low'],
+  [899, 'full'],
+  [600, 'full'],
+  [599, 'exhausted'],
+] as const)('classifies %d free bytes as %s if compactions need 500', async (free, level) => {
+  expect((await startMonitor({ compacting: free })).watch.space.level).toBe(level);
 });
 
 test('uses the disk with the least free space', async () => {

@@ -17,8 +17,9 @@ export interface FreeSpaceMonitorOptions {
   readonly directories: readonly string[];
   /** Returns the free space below which a directory is `low`. Called for each measurement. */
   readonly warnBytes: (directory: string) => number;
-  /** Returns the free space below which a directory is `full`. Called for each measurement. */
-  readonly stopBytes: (directory: string) => number;
+  readonly stopBytes: number;
+  /** Returns the bytes by which a directory's `full` and `exhausted` thresholds are raised. Called for each measurement. */
+  readonly extraBytes: (directory: string) => number;
   /** Returns the bytes available to this process in a directory. Production uses `fs.statfs`. */
   readonly freeBytes: (directory: string) => Promise<number>;
   readonly clock: Pick<Clock, 'setTimer'>;
@@ -39,7 +40,7 @@ export class FreeSpaceMonitor {
   #hasFailed = false;
 
   private constructor(options: FreeSpaceMonitorOptions) {
-    const stopBytes = Math.max(...options.directories.map(options.stopBytes));
+    const { stopBytes } = options;
     this.#options = options;
     this.#space = { level: 'ok', freeBytes: Number.MAX_SAFE_INTEGER, warnBytes: stopBytes, stopBytes };
   }
@@ -82,7 +83,7 @@ export class FreeSpaceMonitor {
     const measured = this.#options.directories.map((directory, at) => ({
       freeBytes: free[at] ?? 0,
       warnBytes: this.#options.warnBytes(directory),
-      stopBytes: this.#options.stopBytes(directory),
+      stopBytes: this.#options.stopBytes + this.#options.extraBytes(directory),
     }));
     const isAnyFull = measured.some(({ freeBytes, stopBytes }) => freeBytes < stopBytes * freeSpaceHysteresisFactor);
     const rank = (space: (typeof measured)[number]): number =>
@@ -90,13 +91,14 @@ export class FreeSpaceMonitor {
     const { freeBytes, warnBytes, stopBytes } = measured.reduce((worst, space) =>
       rank(space) < rank(worst) ? space : worst,
     );
-    const level = nextLevel(before, freeBytes, { warnBytes, stopBytes });
+    const exhaustedBytes = stopBytes - this.#options.stopBytes * (1 - criticalFreeSpaceRatio);
+    const level = nextLevel(before, freeBytes, { warnBytes, stopBytes, exhaustedBytes });
     this.#space = { level, freeBytes, warnBytes, stopBytes };
     if (level !== before) this.#options.log('disk-space', { disk: level, freeBytes, warnBytes, stopBytes });
   }
 }
 
-type Thresholds = Pick<DiskSpace, 'warnBytes' | 'stopBytes'>;
+type Thresholds = Pick<DiskSpace, 'warnBytes' | 'stopBytes'> & { readonly exhaustedBytes: number };
 
 function nextLevel(before: FreeSpaceLevel, freeBytes: number, thresholds: Thresholds): FreeSpaceLevel {
   const fallen = classifyFreeSpace(freeBytes, thresholds);
@@ -105,8 +107,8 @@ function nextLevel(before: FreeSpaceLevel, freeBytes: number, thresholds: Thresh
   return severity[risen] < severity[before] ? risen : before;
 }
 
-function classifyFreeSpace(freeBytes: number, { warnBytes, stopBytes }: Thresholds): FreeSpaceLevel {
-  if (freeBytes < stopBytes * criticalFreeSpaceRatio) return 'exhausted';
+function classifyFreeSpace(freeBytes: number, { warnBytes, stopBytes, exhaustedBytes }: Thresholds): FreeSpaceLevel {
+  if (freeBytes < exhaustedBytes) return 'exhausted';
   if (freeBytes < stopBytes) return 'full';
   return freeBytes < warnBytes ? 'low' : 'ok';
 }

@@ -50,16 +50,18 @@ export async function startDiskMonitoring(
   opened.defer(() => memory.close());
   const getStateSize = await watchStateSize(options, opened);
   const statePath = fileSystems.find(({ areas }) => areas.includes('state'))?.path;
-  const getStopBytes = (path: string): number => {
+  const getExtraBytes = (path: string): number => {
     const missingBytes = getStateSize().compactionBytes - config.stopFreeBytes * compactionShareOfThreshold;
-    return config.stopFreeBytes + (path === statePath ? Math.max(0, Math.ceil(missingBytes)) : 0);
+    return path === statePath ? Math.max(0, Math.ceil(missingBytes)) : 0;
   };
+  const getStopBytes = (path: string): number => config.stopFreeBytes + getExtraBytes(path);
   const getStateWarnBytes = (path: string): number =>
     getStopBytes(path) + Math.ceil(freeSpaceToStateSizeRatioMin * getStateSize().bytes);
   const space = await FreeSpaceMonitor.watch({
     directories: fileSystems.map(({ path }) => path),
     warnBytes: (path) => Math.max(config.warnFreeBytes, path === statePath ? getStateWarnBytes(path) : 0),
-    stopBytes: getStopBytes,
+    stopBytes: config.stopFreeBytes,
+    extraBytes: getExtraBytes,
     freeBytes,
     clock: { setTimer },
     log: (event, fields) => logConsensusEvent(log, event, { ...fields, stateBytes: getStateSize().bytes }),
