@@ -1,9 +1,14 @@
-import { LockstepError } from '@lockstep/contract/errors';
+import { constants } from 'node:fs';
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { isMissingFileError, LockstepError } from '@lockstep/contract/errors';
 import type { KeyRange } from '@lockstep/contract/state';
 import type { ActiveDatabaseCalls } from './active-database-main.ts';
 import { type EncodedWriteBatch, StateDatabase } from './state-database.ts';
 import { batchMarkerStorageKey, batchMarkerStorageKeyPrefix } from './state-key.ts';
 import { StorageThread } from './storage-thread.ts';
+
+const syncedFileName = 'SYNCED';
 
 /**
  * The database that holds a node's state, for use on the main thread.
@@ -31,8 +36,7 @@ export class ActiveDatabase {
     try {
       await thread.call('open', path);
       const batchNumber = await readBatchNumber({ listKeys: (range) => thread.call('listKeys', range) });
-      if (batchNumber === undefined)
-        throw new LockstepError('corrupt', `state: the database in ${path} has lost writes`);
+      if (batchNumber === undefined) throw createLostWritesError(path);
       return new ActiveDatabase(path, thread, batchNumber);
     } catch (error) {
       await thread.call('close', undefined).catch(() => undefined);
@@ -61,8 +65,14 @@ export class ActiveDatabase {
     this.#batchNumber++;
   }
 
-  sync(): Promise<void> {
-    return this.#handle.sync();
+  /** Makes all writes durable. See also `readSyncedBatchNumber`. */
+  async sync(): Promise<void> {
+    const number = String(this.#batchNumber).padStart(16, '0');
+    await this.#handle.sync();
+    await writeFile(join(this.path, syncedFileName), number, {
+      flag: constants.O_WRONLY | constants.O_CREAT,
+      mode: 0o600,
+    });
   }
 
   /** Closes the database, or deletes it. All other handles must be closed. */
@@ -95,4 +105,22 @@ export async function readBatchNumber(database: Pick<StateDatabase, 'listKeys'>)
   return marker === undefined || other !== undefined
     ? undefined
     : Number(marker.slice(batchMarkerStorageKeyPrefix.length));
+}
+
+/**
+ * Returns a batch number that the database has synced, or 0. RocksDB takes a corrupt record in its write-ahead log or
+ * manifest for a torn write, and silently opens with an earlier state. This number reveals that. Its file is not synced,
+ * because an older or missing number is also true.
+ */
+export async function readSyncedBatchNumber(path: string): Promise<number> {
+  try {
+    return Number(await readFile(join(path, syncedFileName), 'utf8')) || 0;
+  } catch (error) {
+    if (isMissingFileError(error)) return 0;
+    throw error;
+  }
+}
+
+export function createLostWritesError(path: string): LockstepError {
+  return new LockstepError('corrupt', `state: the database in ${path} has lost writes`);
 }

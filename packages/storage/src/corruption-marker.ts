@@ -1,6 +1,6 @@
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 
 const markerFileName = 'damaged';
@@ -31,6 +31,7 @@ export class CorruptionMarker {
     } finally {
       closeSync(file);
     }
+    syncDirectory(dirname(this.#path));
     return true;
   }
 
@@ -61,4 +62,13 @@ export function createCorruptStateError(reason: string, cause?: unknown): Lockst
     `this node's copy of the state is corrupt (${reason}) and is being replaced from a peer; try another node, or restore a snapshot if the cluster has no other`,
     { cause },
   );
+}
+
+function syncDirectory(path: string): void {
+  const directory = openSync(path, 'r');
+  try {
+    fsyncSync(directory);
+  } finally {
+    closeSync(directory);
+  }
 }

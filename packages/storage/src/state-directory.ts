@@ -3,9 +3,9 @@ import { dirname, join } from 'node:path';
 import { isMissingFileError, LockstepError } from '@lockstep/contract/errors';
 import { LogIndex } from '@lockstep/contract/ids';
 import { replaceFileDurably, syncPath } from '@lockstep/core/log/sync-path';
-import { ActiveDatabase, readBatchNumber } from './active-database.ts';
+import { ActiveDatabase, createLostWritesError, readBatchNumber, readSyncedBatchNumber } from './active-database.ts';
 import { compactedBlobRatio, compactedTableBytesMax, viewBlockBytes, viewBlockRecordsMax } from './limits.ts';
-import { StateDatabase } from './state-database.ts';
+import { isCorruptionError, StateDatabase } from './state-database.ts';
 import { readStateMetadata, type StateMetadata, writeStateMetadata } from './state-metadata.ts';
 import { digestBytes } from './state-record-hasher.ts';
 
@@ -146,8 +146,11 @@ async function createEmptyDatabase(directory: string, number: number, clusterId:
 }
 
 /**
- * Prepares a database for opening after a crash. If a write-ahead log has lost its unsynced end, renames the logs that
- * follow it, so that RocksDB does not replay them. Nothing in them was synced, so the result is an earlier state.
+ * Checks that a database has all its synced batches. Opening it for writing would delete the files that a corrupt manifest
+ * omits.
+ *
+ * If a crash has lost the unsynced end of a write-ahead log, renames the logs that follow it, so that RocksDB does not
+ * replay them. Nothing in them was synced, so the result is an earlier state.
  */
 async function prepareRecovery(path: string): Promise<void> {
   const names = await readdir(path).catch((error: unknown) => (isMissingFileError(error) ? [] : Promise.reject(error)));
@@ -155,17 +158,26 @@ async function prepareRecovery(path: string): Promise<void> {
   if (!names.some((name) => name === 'CURRENT'))
     throw new LockstepError('corrupt', `state: ${join(path, 'CURRENT')} is missing`);
   const logs = names.filter((name) => /^\d+\.log$/.test(name));
-  const newestFirst = logs.toSorted((a, b) => Number.parseInt(b, 10) - Number.parseInt(a, 10));
-  for (const name of newestFirst.slice(0, -1)) {
-    if (await hasAllBatches(path)) return;
-    await rename(join(path, name), join(path, `unsynced-${name}`));
+  logs.sort((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10));
+  let last = await readLastBatchNumber(path);
+  while (last === undefined && logs.length > 1) {
+    const newest = logs.pop() ?? '';
+    await rename(join(path, newest), join(path, `unsynced-${newest}`));
     await syncPath(path);
+    last = await readLastBatchNumber(path);
   }
+  if (last === undefined || last < (await readSyncedBatchNumber(path))) throw createLostWritesError(path);
 }
 
-async function hasAllBatches(path: string): Promise<boolean> {
-  await using database = new StateDatabase(path, 'read-only');
-  return (await readBatchNumber(database)) !== undefined;
+async function readLastBatchNumber(path: string): Promise<number | undefined> {
+  try {
+    await using database = new StateDatabase(path, 'read-only');
+    return await readBatchNumber(database);
+  } catch (error) {
+    // The binding reports every I/O error of a read-only open as "does not exist". A normal open throws the real error.
+    if (!isCorruptionError(error)) await new StateDatabase(path).close();
+    throw error;
+  }
 }
 
 async function readPointer(directory: string): Promise<number | 'none' | undefined> {
