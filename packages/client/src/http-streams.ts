@@ -43,7 +43,11 @@ export async function download(
   const body = response[Symbol.asyncIterator]();
   for (;;) {
     const next = await readChunk(body);
-    if (next instanceof Error) return { kind: 'lost', message: `response interrupted: ${next.message}` };
+    if (next instanceof Error)
+      return {
+        kind: 'lost',
+        message: `response interrupted: ${next.message}; see the node's log, or try another node`,
+      };
     if (next.done === true) break;
     bytes += next.value.length;
     await onChunk(next.value).catch((error: unknown) => {

@@ -171,9 +171,8 @@ export class StateReplica {
       return await listKeysInRange({ database: snapshot, pending, prefix, range });
     } catch (cause) {
       if (database !== this.#database || !isCorruptionError(cause)) throw cause;
-      const reason = 'a table file failed its integrity check';
-      this.#options.onCorruption(reason);
-      throw createCorruptStateError(reason, cause);
+      this.#options.onCorruption(cause.message);
+      throw createCorruptStateError(cause.message, cause);
     }
   }
 }

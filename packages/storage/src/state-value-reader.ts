@@ -80,7 +80,7 @@ export class StateValueReader {
       const isUndecryptable = stored !== undefined && cause instanceof LockstepError && cause.code === 'internal';
       // Rethrow I/O errors: they indicate a failing disk rather than one corrupt value.
       if (!isUndecryptable && !isCorruptionError(cause)) throw cause;
-      const reason = 'a stored value failed its integrity check';
+      const reason = isCorruptionError(cause) ? cause.message : 'a stored value failed its integrity check';
       this.#options.onCorruption(reason);
       throw createCorruptStateError(reason, cause);
     }
