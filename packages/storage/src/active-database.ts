@@ -69,10 +69,9 @@ export class ActiveDatabase {
   async sync(): Promise<void> {
     const number = String(this.#batchNumber).padStart(16, '0');
     await this.#handle.sync();
-    await writeFile(join(this.path, syncedFileName), number, {
-      flag: constants.O_WRONLY | constants.O_CREAT,
-      mode: 0o600,
-    });
+    const options = { flag: constants.O_WRONLY | constants.O_CREAT, mode: 0o600 };
+    // The writes are durable, so a failure here, such as a lack of file descriptors, must not stop the node.
+    await writeFile(join(this.path, syncedFileName), number, options).catch(() => undefined);
   }
 
   /** Closes the database, or deletes it. All other handles must be closed. */

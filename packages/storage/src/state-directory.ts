@@ -154,9 +154,10 @@ async function createEmptyDatabase(directory: string, number: number, clusterId:
  */
 async function prepareRecovery(path: string): Promise<void> {
   const names = await readdir(path).catch((error: unknown) => (isMissingFileError(error) ? [] : Promise.reject(error)));
-  // RocksDB would create a new database, and delete the old one's files.
-  if (!names.some((name) => name === 'CURRENT'))
-    throw new LockstepError('corrupt', `state: ${join(path, 'CURRENT')} is missing`);
+  // CURRENT names the manifest. Without either, RocksDB would create a new database or hide the cause of its failure.
+  const manifest = names.some((name) => name === 'CURRENT') ? await readFile(join(path, 'CURRENT'), 'utf8') : undefined;
+  if (!names.some((name) => name === manifest?.trim()))
+    throw new LockstepError('corrupt', `state: ${join(path, 'CURRENT')} is missing or names no manifest`);
   const logs = names.filter((name) => /^\d+\.log$/.test(name));
   logs.sort((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10));
   let last = await readLastBatchNumber(path);
@@ -173,10 +174,14 @@ async function readLastBatchNumber(path: string): Promise<number | undefined> {
   try {
     await using database = new StateDatabase(path, 'read-only');
     return await readBatchNumber(database);
-  } catch (error) {
-    // The binding reports every I/O error of a read-only open as "does not exist". A normal open throws the real error.
-    if (!isCorruptionError(error)) await new StateDatabase(path).close();
-    throw error;
+  } catch (cause) {
+    if (isCorruptionError(cause)) throw cause;
+    // The binding reports every I/O error of a read-only open as "does not exist".
+    throw new LockstepError(
+      'failed-precondition',
+      `state: the files in ${path} can't be read; check the disk and their owner`,
+      { cause },
+    );
   }
 }
 

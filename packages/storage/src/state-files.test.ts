@@ -8,7 +8,9 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  symlinkSync,
   truncateSync,
+  unlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -86,6 +88,18 @@ describe('after a crash', () => {
   it('recovers an earlier state if a write-ahead log has lost its end but the next one has not', async () => {
     await using state = await open(await copyWithTwoLogs({ hasSecondEntry: false }));
     expect([state.appliedIndex, await listKeys(state)]).toEqual([1, ['a']]);
+  });
+
+  it('changes no file if one cannot be read, and recovers once it can', async () => {
+    const copy = await copyWithTwoLogs({ hasSecondEntry: false });
+    const unreadable = join(copy, 'state-1', '999999.log');
+    symlinkSync(unreadable, unreadable);
+    const before = readdirSync(join(copy, 'state-1'));
+    await expect(open(copy)).rejects.toMatchObject({ code: 'failed-precondition' });
+    expect(readdirSync(join(copy, 'state-1'))).toEqual(before);
+    unlinkSync(unreadable);
+    await using state = await open(copy);
+    expect(await listKeys(state)).toEqual(['a']);
   });
 
   it('replays two complete write-ahead logs', async () => {
@@ -173,6 +187,12 @@ it('keeps the tables if it rejects a database that has lost writes', async () =>
   copyFileSync(log, join(copyPath, basename(log)));
   await expect(open(copy)).rejects.toMatchObject({ message: expect.stringContaining('has lost writes') });
   expect(readdirSync(copyPath)).toContain(basename(table));
+});
+
+it('syncs even if it cannot record the synced batch', async () => {
+  await using state = await open();
+  mkdirSync(join(path, 'SYNCED'));
+  expect(await put(state, ['a'])).toBe(1);
 });
 
 const truncate = (file: string): void => truncateSync(file, 5);

@@ -80,7 +80,8 @@ export function openTable(path: string): Table {
   const table = (existsSync(`${path}/CURRENT`) ? tables.get(path) : undefined) ?? new Table();
   tables.set(path, table);
   mkdirSync(path, { recursive: true });
-  writeFileSync(`${path}/CURRENT`, '');
+  writeFileSync(`${path}/CURRENT`, 'MANIFEST');
+  writeFileSync(`${path}/MANIFEST`, '');
   return table;
 }
 

@@ -46,7 +46,7 @@ export function recoverStartupState(stored: StoredLog, machine: StateMachine, bo
   if (applied < log.snapshot.index) {
     throw new LockstepError(
       'corrupt',
-      `state: ends at entry ${applied}, but the log begins after ${log.snapshot.index}; this node must be removed and join again`,
+      `state: ends at entry ${applied}, but the log begins after ${log.snapshot.index}; this node must be removed and join again, or be restored from a snapshot if it is the only one`,
     );
   }
   const isNew = log.membership.voters.length === 0 && log.appliedMembershipIndex === 0;
