@@ -66,10 +66,11 @@ test.each([
   expect(budget.planLogSpace({ sizeBytes: 0, reclaimableBytes: 0 }).retainedBytes).toBe(retained * MiB);
 });
 
-test("does not retain log in the space that the state's compactions need", () => {
+test("gives the space that the state's compactions need to neither the log nor a reservation", () => {
   const budget = new DiskBudget(64 * MiB);
-  budget.update([{ areas: ['state', 'log'], freeBytes: 1_100 * MiB, stopBytes: 800 * MiB }], 1_500 * MiB);
+  budget.update([{ areas: ['state', 'log'], freeBytes: 1_100 * MiB, compactionBytes: 800 * MiB }], 1_500 * MiB);
   expect(budget.planLogSpace({ sizeBytes: 0, reclaimableBytes: 0 }).retainedBytes).toBe(100 * MiB);
+  expect(() => budget.reserve('a restore', 301 * MiB)).toThrow('800 MiB must stay free');
 });
 
 test('gives the space of the retained log to a reservation, but not that of held entries', () => {

@@ -10,8 +10,8 @@ export type DiskArea = 'data' | 'state' | 'log' | 'restores';
 export interface FileSystemSpace {
   readonly areas: readonly DiskArea[];
   readonly freeBytes: number;
-  /** Free space below which the node refuses client writes, if the state's compactions raise it above `stop_free_bytes`. */
-  readonly stopBytes?: number;
+  /** Space that the state's largest compaction needs, if the state is on this file system. */
+  readonly compactionBytes?: number;
 }
 
 /** Disk space that is set aside for one operation. The owner must release it. */
@@ -49,7 +49,7 @@ interface Claim {
  * call of `update`.
  */
 export class DiskBudget {
-  /** Free space that bulk writers must leave. */
+  /** Free space that bulk writers must leave, unless a compaction needs more. */
   readonly #floorBytes: number;
   readonly #claims = new Set<Claim>();
   /** The last measurement, less the bytes that were recorded as written since. */
@@ -104,9 +104,9 @@ export class DiskBudget {
   /** Records the log's disk usage, and returns its share of the space that is neither reserved nor must stay free. */
   planLogSpace({ sizeBytes, reclaimableBytes }: LogSpaceUsage): LogSpaceLimits {
     this.#reclaimableLogBytes = Math.max(0, Math.min(reclaimableBytes, sizeBytes - retainedLogBytesMin));
-    const { areas = [], freeBytes = Number.POSITIVE_INFINITY, stopBytes = 0 } = this.#findFileSystem('log') ?? {};
+    const { areas = [], freeBytes = Number.POSITIVE_INFINITY } = this.#findFileSystem('log') ?? {};
     const reservedBytes = sumUnwrittenBytes([...this.#claims].filter(({ area }) => areas.includes(area)));
-    const spareBytes = freeBytes + sizeBytes - Math.max(this.#floorBytes, stopBytes) - reservedBytes;
+    const spareBytes = freeBytes + sizeBytes - this.#getFloorBytes('log') - reservedBytes;
     // Beyond the size of the state, a snapshot is cheaper than the entries.
     const wantedBytes = Math.max(wantedLogBytesMin, this.#stateBytes);
     return {
@@ -126,28 +126,34 @@ export class DiskBudget {
     return this.#fileSystems.find(({ areas }) => areas.includes(area));
   }
 
+  #getFloorBytes(area: DiskArea): number {
+    return Math.max(this.#floorBytes, this.#findFileSystem(area)?.compactionBytes ?? 0);
+  }
+
   #requireSpace(claim: Claim, neededBytes: number): void {
+    const floorBytes = this.#getFloorBytes(claim.area);
     const fileSystem = this.#findFileSystem(claim.area);
     if (fileSystem === undefined) return;
     const others = [...this.#claims].filter((other) => other !== claim && fileSystem.areas.includes(other.area));
     const reservedBytes = sumUnwrittenBytes(others);
     const reclaimableBytes = fileSystem.areas.includes('log') ? this.#reclaimableLogBytes : 0;
-    if (neededBytes <= fileSystem.freeBytes + reclaimableBytes - this.#floorBytes - reservedBytes) return;
+    if (neededBytes <= fileSystem.freeBytes + reclaimableBytes - floorBytes - reservedBytes) return;
     const reserved = reservedBytes === 0 ? '' : ` and ${formatSize(reservedBytes)} are reserved for other operations`;
     throw new LockstepError(
       'disk-full',
-      `not enough disk space for ${claim.purpose}: it needs ${formatSize(neededBytes)}, and this node has ${formatSize(fileSystem.freeBytes)} free, of which ${formatSize(this.#floorBytes)} must stay free${reserved}; ${describeRemedy(claim.area)}`,
+      `not enough disk space for ${claim.purpose}: it needs ${formatSize(neededBytes)}, and this node has ${formatSize(fileSystem.freeBytes)} free, of which ${formatSize(floorBytes)} must stay free${reserved}; ${describeRemedy(claim.area)}`,
     );
   }
 
   #abortAtFloor(): void {
     for (const { purpose, area, controller } of this.#claims) {
       const freeBytes = this.#findFileSystem(area)?.freeBytes ?? Number.POSITIVE_INFINITY;
-      if (freeBytes >= this.#floorBytes || controller.signal.aborted) continue;
+      const floorBytes = this.#getFloorBytes(area);
+      if (freeBytes >= floorBytes || controller.signal.aborted) continue;
       controller.abort(
         new LockstepError(
           'disk-full',
-          `not enough disk space to continue with ${purpose}: this node has ${formatSize(freeBytes)} free, and ${formatSize(this.#floorBytes)} must stay free; ${describeRemedy(area)}`,
+          `not enough disk space to continue with ${purpose}: this node has ${formatSize(freeBytes)} free, and ${formatSize(floorBytes)} must stay free; ${describeRemedy(area)}`,
         ),
       );
     }

@@ -72,7 +72,7 @@ export async function runLargeState(options: LargeStateOptions): Promise<void> {
 }
 
 /**
- * From a GiB, the nodes have the default configuration and volumes of four times the state. Below that, the space that must
+ * From a GiB, the nodes have the default configuration and volumes of four times the state, plus room for a compaction. Below that, the space that must
  * stay free and the databases' write buffers would take most of such a volume, so they are added.
  */
 function buildClusterOptions(stateBytes: number): TestClusterOptions {
@@ -82,7 +82,7 @@ function buildClusterOptions(stateBytes: number): TestClusterOptions {
     nodes: 0,
     hasKv: true,
     volume: {
-      bytes: 4 * stateBytes + (isFullSize ? 0 : 128 * MiB),
+      bytes: 4 * stateBytes + (isFullSize ? 768 * MiB : 128 * MiB),
       kind: isRoot && stateBytes >= 128 * MiB ? 'ext4' : 'tmpfs',
     },
     settings: isFullSize ? { disk: { ballast_bytes: 64 * MiB } } : smallClusterSettings,

@@ -67,6 +67,13 @@ test.each([
   expect((await startMonitor({ compacting: free })).watch.space.level).toBe(level);
 });
 
+test('applies no margin to the space that compactions need', async () => {
+  const free = { compacting: 599 };
+  const { next } = await startMonitor(free);
+  free.compacting = 615;
+  expect(await next()).toBe('full');
+});
+
 test('uses the disk with the least free space', async () => {
   expect((await startMonitor({ a: 5_000, b: 399 })).watch.space).toMatchObject({ level: 'full', freeBytes: 399 });
 });

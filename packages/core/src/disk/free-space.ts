@@ -91,14 +91,18 @@ export class FreeSpaceMonitor {
     const { freeBytes, warnBytes, stopBytes } = measured.reduce((worst, space) =>
       rank(space) < rank(worst) ? space : worst,
     );
-    const exhaustedBytes = stopBytes - this.#options.stopBytes * (1 - criticalFreeSpaceRatio);
-    const level = nextLevel(before, freeBytes, { warnBytes, stopBytes, exhaustedBytes });
+    // The extra bytes get no margin, so that deleting the ballast file still ends an `exhausted` level.
+    const extraBytes = stopBytes - this.#options.stopBytes;
+    const level = nextLevel(before, freeBytes - extraBytes, {
+      warnBytes: warnBytes - extraBytes,
+      stopBytes: this.#options.stopBytes,
+    });
     this.#space = { level, freeBytes, warnBytes, stopBytes };
     if (level !== before) this.#options.log('disk-space', { disk: level, freeBytes, warnBytes, stopBytes });
   }
 }
 
-type Thresholds = Pick<DiskSpace, 'warnBytes' | 'stopBytes'> & { readonly exhaustedBytes: number };
+type Thresholds = Pick<DiskSpace, 'warnBytes' | 'stopBytes'>;
 
 function nextLevel(before: FreeSpaceLevel, freeBytes: number, thresholds: Thresholds): FreeSpaceLevel {
   const fallen = classifyFreeSpace(freeBytes, thresholds);
@@ -107,8 +111,8 @@ function nextLevel(before: FreeSpaceLevel, freeBytes: number, thresholds: Thresh
   return severity[risen] < severity[before] ? risen : before;
 }
 
-function classifyFreeSpace(freeBytes: number, { warnBytes, stopBytes, exhaustedBytes }: Thresholds): FreeSpaceLevel {
-  if (freeBytes < exhaustedBytes) return 'exhausted';
+function classifyFreeSpace(freeBytes: number, { warnBytes, stopBytes }: Thresholds): FreeSpaceLevel {
+  if (freeBytes < stopBytes * criticalFreeSpaceRatio) return 'exhausted';
   if (freeBytes < stopBytes) return 'full';
   return freeBytes < warnBytes ? 'low' : 'ok';
 }

@@ -54,9 +54,8 @@ export async function startDiskMonitoring(
     const missingBytes = getStateSize().compactionBytes - config.stopFreeBytes * compactionShareOfThreshold;
     return path === statePath ? Math.max(0, Math.ceil(missingBytes)) : 0;
   };
-  const getStopBytes = (path: string): number => config.stopFreeBytes + getExtraBytes(path);
   const getStateWarnBytes = (path: string): number =>
-    getStopBytes(path) + Math.ceil(freeSpaceToStateSizeRatioMin * getStateSize().bytes);
+    config.stopFreeBytes + getExtraBytes(path) + Math.ceil(freeSpaceToStateSizeRatioMin * getStateSize().bytes);
   const space = await FreeSpaceMonitor.watch({
     directories: fileSystems.map(({ path }) => path),
     warnBytes: (path) => Math.max(config.warnFreeBytes, path === statePath ? getStateWarnBytes(path) : 0),
@@ -67,7 +66,11 @@ export async function startDiskMonitoring(
     log: (event, fields) => logConsensusEvent(log, event, { ...fields, stateBytes: getStateSize().bytes }),
     onMeasured: (measured, free) => {
       diskBudget.update(
-        fileSystems.map(({ path, areas }, at) => ({ areas, freeBytes: free[at] ?? 0, stopBytes: getStopBytes(path) })),
+        fileSystems.map(({ path, areas }, at) => ({
+          areas,
+          freeBytes: free[at] ?? 0,
+          compactionBytes: path === statePath ? getStateSize().compactionBytes : 0,
+        })),
         getStateSize().bytes,
       );
       ballast.maybeCreate(measured);
