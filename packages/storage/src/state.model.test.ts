@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { afterAll, expect, it } from 'vitest';
 import { measureState } from './state-directory.ts';
 import type { ModelRun } from './state-model.fixture.ts';
 
@@ -18,17 +18,24 @@ const processes = [
   { entries: 50, ending: 'close' },
 ] as const;
 
-it(`equals a map through compactions, long views, reopenings and kills (seed ${seed})`, async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'lockstep-model-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  let syncedIndex = 0;
-  for (const { entries, ending } of Array.from({ length: scale }, () => processes).flat()) {
-    const run: ModelRun = { directory, seed, syncedIndex, lastIndex: syncedIndex + entries, ending };
-    const args = [join(import.meta.dirname, 'state-model.fixture.ts'), JSON.stringify(run)];
-    const { status, signal, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
-    expect(signal ?? status, stderr).toBe(ending === 'kill' ? 'SIGKILL' : 0);
-    syncedIndex = Math.max(syncedIndex, ...stdout.split('\n').map(Number));
-  }
-  // The live values take 50 MB. Only compactions can have removed the others.
-  expect((await measureState(directory)).bytes).toBeLessThan(Math.min(syncedIndex * entryBytes, 600e6) / 2);
-});
+const directory = mkdtempSync(join(tmpdir(), 'lockstep-model-'));
+afterAll(() => rmSync(directory, { recursive: true }));
+let syncedIndex = 0;
+
+// Each round continues with the previous round's state.
+const rounds = Array.from({ length: scale }, (_, at) => at + 1);
+
+it.each(rounds)(
+  `equals a map through compactions, long views, reopenings and kills (seed ${seed}, round %i)`,
+  async () => {
+    for (const { entries, ending } of processes) {
+      const run: ModelRun = { directory, seed, syncedIndex, lastIndex: syncedIndex + entries, ending };
+      const args = [join(import.meta.dirname, 'state-model.fixture.ts'), JSON.stringify(run)];
+      const { status, signal, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+      expect(signal ?? status, stderr).toBe(ending === 'kill' ? 'SIGKILL' : 0);
+      syncedIndex = Math.max(syncedIndex, ...stdout.split('\n').map(Number));
+    }
+    // The live values take 50 MB. Only compactions can have removed the others.
+    expect((await measureState(directory)).bytes).toBeLessThan(Math.min(syncedIndex * entryBytes, 600e6) / 2);
+  },
+);
