@@ -57,13 +57,13 @@ function createRandom(name: string): (limit: number) => number {
 /** Returns the size of each value that an entry writes, or undefined for a deletion. */
 function generateWrites(index: number): ReadonlyMap<string, number | undefined> {
   const below = createRandom(`entry ${index}`);
-  const drawKey = (kind: string): string =>
+  const pickKey = (kind: string): string =>
     formatKey(kind, below(keysPerGroup) * groupCount + (Math.floor(index / entriesPerGroup) % groupCount));
   const writes = new Map<string, number | undefined>();
   for (let count = 0; count < 8; count++) {
-    writes.set(drawKey('large'), below(10) === 0 ? undefined : 48_000 + below(32_000));
+    writes.set(pickKey('large'), below(10) === 0 ? undefined : 48_000 + below(32_000));
     // These sizes include empty values, and lie on both sides of the size from which RocksDB uses blob files.
-    writes.set(drawKey('small'), below(4) === 0 ? undefined : below(4) * below(1500));
+    writes.set(pickKey('small'), below(4) === 0 ? undefined : below(4) * below(1500));
   }
   return writes;
 }
@@ -141,7 +141,7 @@ function applyNext(state: StateDb, model: Model): void {
 
 async function runOperations(state: StateDb, model: Model): Promise<void> {
   const below = createRandom(`run ${run.lastIndex}`);
-  const drawKey = (): string => allKeys[below(allKeys.length)] ?? '';
+  const pickKey = (): string => allKeys[below(allKeys.length)] ?? '';
   // This view stays open for the whole process. The other one is replaced when it ends.
   const longView = await openView(state, model);
   longView.view.restartStallTimer(3_600_000);
@@ -149,11 +149,11 @@ async function runOperations(state: StateDb, model: Model): Promise<void> {
   let list = Promise.resolve();
   while (state.appliedIndex < run.lastIndex) {
     applyNext(state, model);
-    checkReads(state, model, [drawKey(), drawKey()]);
+    checkReads(state, model, [pickKey(), pickKey()]);
     if (below(8) === 0 || state.isBehind) writeSync(1, `${await state.sync()}\n`);
     if (below(8) === 0) {
       await list;
-      list = checkList(state, model, { prefix: drawKey().slice(0, below(9)), from: drawKey(), limit: below(50) });
+      list = checkList(state, model, { prefix: pickKey().slice(0, below(9)), from: pickKey(), limit: below(50) });
     }
     if (below(4) === 0 && (await readView(shortView))) shortView = await openView(state, model);
     if (state.appliedIndex % entriesPerGroup !== 0) continue;
