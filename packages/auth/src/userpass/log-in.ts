@@ -61,7 +61,7 @@ export async function logIn(
 async function rehashImportedPassword(call: Call, user: User, password: string): Promise<readonly UserpassFact[]> {
   // bcrypt ignores the bytes after the limit, so a longer password is not necessarily the user's.
   if (!user.passwordHash.startsWith('$2') || Buffer.byteLength(password) > passwordBytesMax) return [];
-  return [{ type: 'userStored', ...user, passwordHash: await hashPasswordInWorker(call, user.name, password) }];
+  return [{ type: 'userStored', ...user, passwordHash: await hashPasswordInWorker(call, password) }];
 }
 
 function invalidCredentialsError(reason: string): LockstepError {
