@@ -202,7 +202,7 @@ describe('the home page', () => {
     await press(page, 'Save');
     await page.getByText('Rotation is overdue').waitFor();
     await follow(page, 'Home');
-    await page.getByText('secret/archive/fax is overdue').waitFor();
+    await page.getByText('overdue for rotation: secret/archive/fax').waitFor();
   });
 });
 

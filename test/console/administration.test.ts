@@ -319,18 +319,18 @@ describe('pages', () => {
     await node.call('POST', 'auth/people/login/ada', { body: { password: 'wrong' } });
     await follow(page, 'Home');
     const row = (text: RegExp): Promise<void> => page.getByRole('listitem').filter({ hasText: text }).waitFor();
-    await row(/^Attention.*expiring\/ \(default issuer\) expires in 10 days/);
+    await row(/^Attention.*CA of expiring\/ does not rotate, and expires at/);
     await row(/^Attention.*auth\/people\/ada from 127\.0\.0\.1/);
     await row(/^OK.*1 of 1 node healthy/);
     await row(/^OK.*No lease is stuck/);
-    await row(/^AttentionLast snapshotNone from the current nodes/);
+    await row(/^AttentionLast snapshotNo snapshot was ever saved from the current nodes/);
     await fetch(`${node.http}/v1/sys/storage/raft/snapshot`, {
       headers: { 'X-Vault-Token': node.rootToken },
     }).then((response) => response.bytes());
     await follow(page, 'Tools');
     await page.getByRole('heading', { level: 1, name: 'Tools' }).waitFor();
     await follow(page, 'Home');
-    await row(/^OKLast snapshotSaved .* ago/);
+    await row(/^OKLast snapshotA snapshot was saved at/);
   });
 
   browserTest('list leases for the documented administrator policy', async (page) => {

@@ -104,7 +104,7 @@ describe('an operator', () => {
     expect(await readChecks(page)).toEqual([
       'Not checkedService healthPermission denied',
       'Not checkedHost agentsbroken',
-      expect.stringMatching(/^IncompleteCertificate authorities.*1 SPIFFE mount not checked/),
+      expect.stringMatching(/^IncompleteCertificate authorities.*mounts? not fully checked/),
     ]);
     await page.getByText('3 checks could not be completed').waitFor();
   });

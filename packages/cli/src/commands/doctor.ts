@@ -1,10 +1,10 @@
+import type { HealthFinding } from '@lockstep/contract/health/finding';
 import { type Command, Option } from 'commander';
 import { readLocalFiles } from '../bootstrap/node-config-file.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { checkCluster } from '../doctor/check-cluster.ts';
-import type { DoctorFinding } from '../doctor/finding.ts';
 import { diagnoseLocalFiles } from '../doctor/machine.ts';
-import { formatJson } from '../output.ts';
+import { formatJson, formatPrintable } from '../output.ts';
 import { listResultLines } from '../terminal-width.ts';
 import { requestCorrection } from './time.ts';
 
@@ -50,6 +50,6 @@ export function buildDoctorCommand(connect: SessionFactory): Command {
     });
 }
 
-function formatFinding({ level, message, fix }: DoctorFinding): string {
-  return `${listResultLines(level, message, fix).join('\n')}\n`;
+function formatFinding({ level, message, fix }: HealthFinding): string {
+  return `${listResultLines(level, formatPrintable(message), fix).join('\n')}\n`;
 }

@@ -1,19 +1,20 @@
 import type { JsonObject } from '@lockstep/client/client';
+import { diagnoseContainments, diagnoseSecretRotations } from '@lockstep/contract/health/checks';
+import { type HealthFinding, createProblemFinding, createWarningFinding } from '@lockstep/contract/health/finding';
 import { isJsonObject } from '@lockstep/contract/json';
 import type { ApiClient } from '../api.ts';
+import { containmentPath, listContainments } from '../containment/requests.ts';
 import { CliError } from '../failure.ts';
 import { formatValue } from '../output.ts';
 import { diagnoseCluster } from './cluster.ts';
-import { checkContainments } from './containments.ts';
 import { diagnoseMembers, listCertificateExpiries } from './diagnostics.ts';
 import { checkExternalKeys } from './external-keys.ts';
-import { type DoctorFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 import { diagnoseCertificate, diagnoseNode, type NodeProbeResult, probeNode } from './node.ts';
 import { checkOverdueRotations } from './overdue-rotations.ts';
 import { checkPlugins } from './plugins.ts';
+import { readAndDiagnose } from './read-and-diagnose.ts';
 import { checkRegions } from './regions.ts';
 import { checkAuthorities } from './rotation.ts';
-import { checkSecretRotations } from './secret-rotations.ts';
 import { checkServices } from './services.ts';
 import { checkTimeWithoutToken } from './time.ts';
 
@@ -28,9 +29,9 @@ export async function checkCluster(
   api: ApiClient,
   addresses: readonly string[],
   readLocalTime?: () => Promise<JsonObject>,
-): Promise<readonly DoctorFinding[]> {
+): Promise<readonly HealthFinding[]> {
   const entry = await probeNode(api, { name: 'the node', address: api.address });
-  const probeDirectly = async (): Promise<readonly DoctorFinding[]> => {
+  const probeDirectly = async (): Promise<readonly HealthFinding[]> => {
     const others = [...new Set(addresses)].filter((address) => address !== api.address.replace(/\/$/, ''));
     const probes = await Promise.all(others.map((address) => probeNode(api, { name: address, address })));
     return [entry, ...probes].flatMap((probe) => diagnoseNode(probe, new Date()));
@@ -38,7 +39,7 @@ export async function checkCluster(
   if (entry.health === undefined || entry.health['sealed'] === true) return await probeDirectly();
   const read = async (path: string, query?: JsonObject): Promise<JsonObject> =>
     (await api.call('read', path, query)).data ?? {};
-  let nodeFindings: readonly DoctorFinding[] | undefined;
+  let nodeFindings: readonly HealthFinding[] | undefined;
   try {
     const members = await read('sys/cluster/members');
     nodeFindings = await checkMembers(api, entry, members);
@@ -54,8 +55,14 @@ export async function checkCluster(
       ...(await checkAuthorities(api, new Date())),
       ...(await checkOverdueRotations(api)),
       ...(await checkExternalKeys(api)),
-      ...(await checkContainments(api)),
-      ...(await checkSecretRotations(api)),
+      ...(await readAndDiagnose(api, { path: containmentPath, subject: 'the list of containments' }, async () =>
+        diagnoseContainments(await listContainments(api)),
+      )),
+      ...(await readAndDiagnose(
+        api,
+        { path: 'sys/secret-rotations', subject: 'the rotation of KV secrets' },
+        ({ data = {} }) => diagnoseSecretRotations(data),
+      )),
       ...(await checkServices(api)),
       ...(await checkPlugins(api)),
     ];
@@ -78,7 +85,7 @@ async function checkMembers(
   api: ApiClient,
   entry: NodeProbeResult,
   members: JsonObject,
-): Promise<readonly DoctorFinding[]> {
+): Promise<readonly HealthFinding[]> {
   try {
     const { data = {} } = await api.call('read', 'sys/diagnostics');
     const now = new Date();
@@ -96,7 +103,7 @@ async function checkMembers(
 }
 
 /** Checks each member at its own address, for a token that may read `sys/cluster/members` but not `sys/diagnostics`. */
-async function probeMembers(api: ApiClient, { members }: JsonObject): Promise<readonly DoctorFinding[]> {
+async function probeMembers(api: ApiClient, { members }: JsonObject): Promise<readonly HealthFinding[]> {
   const probes = await Promise.all(
     [members]
       .flat()

@@ -1,8 +1,13 @@
 import type { JsonObject } from '@lockstep/client/client';
+import { diagnoseLeases } from '@lockstep/contract/health/checks';
+import {
+  type HealthFinding,
+  createOkFinding,
+  createProblemFinding,
+  createWarningFinding,
+} from '@lockstep/contract/health/finding';
 import { getObjectField } from '@lockstep/contract/json';
-import { formatValue } from '../output.ts';
 import { listUnhealthyMembers } from '../unhealthy-members.ts';
-import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 
 /** The API responses that `doctor` uses for its cluster-wide checks. */
 export interface ClusterState {
@@ -16,17 +21,16 @@ export interface ClusterState {
   readonly sealStatus: JsonObject;
 }
 
-export function diagnoseCluster(state: ClusterState): readonly DoctorFinding[] {
+export function diagnoseCluster(state: ClusterState): readonly HealthFinding[] {
   return [
     quorumFinding(state.members),
     ...upgradeFindings(state.upgrade),
     ...keyShareFindings(state.sealStatus),
-    ...pauseFindings(state.leases),
-    ...leaseFindings(state.leases),
+    ...diagnoseLeases(state.leases),
   ];
 }
 
-function quorumFinding(members: JsonObject): DoctorFinding {
+function quorumFinding(members: JsonObject): HealthFinding {
   const quorum = getObjectField(members, 'quorum') ?? {};
   const voters = Array.isArray(quorum['voters']) ? quorum['voters'].length : 0;
   const left = Number(quorum['failures_left']);
@@ -46,7 +50,7 @@ function quorumFinding(members: JsonObject): DoctorFinding {
 function upgradeFindings({
   can_finish: canFinish,
   blocked_reason: blockedReason,
-}: JsonObject): readonly DoctorFinding[] {
+}: JsonObject): readonly HealthFinding[] {
   if (canFinish === true)
     return [
       createWarningFinding('all members run the new build, but the upgrade is not finished', 'lockstep upgrade finish'),
@@ -56,7 +60,7 @@ function upgradeFindings({
     : [];
 }
 
-function keyShareFindings({ n: shares }: JsonObject): readonly DoctorFinding[] {
+function keyShareFindings({ n: shares }: JsonObject): readonly HealthFinding[] {
   if (Number(shares) > 0) return [];
   return [
     createWarningFinding(
@@ -64,25 +68,4 @@ function keyShareFindings({ n: shares }: JsonObject): readonly DoctorFinding[] {
       'lockstep seal add shamir   (the keys then replace lockstep break-glass: docs/operations/break-glass.md)',
     ),
   ];
-}
-
-function pauseFindings({ paused }: JsonObject): readonly DoctorFinding[] {
-  if (paused !== true) return [];
-  return [
-    createProblemFinding(
-      'changes to external systems are paused after a restore or recovery: older leases do not expire, and passwords are not rotated',
-      'lockstep lease resume   (preview with --dry-run)',
-    ),
-  ];
-}
-
-function leaseFindings({ lease_count: count }: JsonObject): readonly DoctorFinding[] {
-  return Number(count) > 0
-    ? [
-        createWarningFinding(
-          `${formatValue(count)} leases have ended, but their revocation is failing`,
-          'lockstep lease stuck --namespace=/',
-        ),
-      ]
-    : [];
 }

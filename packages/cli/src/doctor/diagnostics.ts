@@ -1,22 +1,25 @@
 import type { JsonObject } from '@lockstep/client/client';
+import { diagnoseSnapshots } from '@lockstep/contract/health/checks';
+import {
+  type HealthFinding,
+  createOkFinding,
+  createProblemFinding,
+  createWarningFinding,
+} from '@lockstep/contract/health/finding';
 import { getObjectArrayField, getObjectField, getStringArrayField } from '@lockstep/contract/json';
 import { formatPrintable, formatValue } from '../output.ts';
-import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 import { diagnoseDisks, diagnoseNode } from './node.ts';
 import { diagnoseClusterTime } from './time.ts';
 
 /** Load shedding is reported for this long after it has ended. */
 const sheddingNoticeSeconds = 15 * 60;
-const hourMs = 3_600_000;
-/** A daily backup is overdue after this time. */
-const snapshotAgeMsMax = 26 * hourMs;
 
 /**
  * Derives findings from a response of `sys/diagnostics`. They do not depend on the node that served the request.
  *
  * @param now - The time at which the response arrived.
  */
-export function diagnoseMembers(diagnostics: JsonObject, now: Date): readonly DoctorFinding[] {
+export function diagnoseMembers(diagnostics: JsonObject, now: Date): readonly HealthFinding[] {
   const [nodes, failed] = [getObjectArrayField(diagnostics, 'nodes'), getObjectArrayField(diagnostics, 'failed_nodes')];
   return [
     ...nodes.flatMap((node) => diagnoseMember(node, now)),
@@ -30,7 +33,7 @@ export function diagnoseMembers(diagnostics: JsonObject, now: Date): readonly Do
         'see "Expiry backlog" in docs/operations/monitoring.md',
       ),
     ),
-    ...(nodes.length === 0 ? [] : [auditFinding(nodes), snapshotFinding(nodes, failed.length === 0, now)]),
+    ...(nodes.length === 0 ? [] : [auditFinding(nodes), diagnoseSnapshots(diagnostics, now)]),
   ];
 }
 
@@ -52,7 +55,7 @@ function findLatestStart(node: JsonObject): Date | undefined {
 }
 
 /** Names the key shares, and each seal that has decrypted the root key on every responding node that has it. */
-function describeWorkingSeals(nodes: readonly JsonObject[], isComplete: boolean): readonly DoctorFinding[] {
+function describeWorkingSeals(nodes: readonly JsonObject[], isComplete: boolean): readonly HealthFinding[] {
   const uses = nodes.flatMap((node) =>
     getObjectArrayField(getObjectField(node, 'seals'), 'seals')
       .filter((seal) => seal['on_this_node'] === true)
@@ -71,7 +74,7 @@ function describeWorkingSeals(nodes: readonly JsonObject[], isComplete: boolean)
     });
 }
 
-function diagnoseMember(node: JsonObject, now: Date): readonly DoctorFinding[] {
+function diagnoseMember(node: JsonObject, now: Date): readonly HealthFinding[] {
   const [name, health, expiries] = [
     formatValue(node['name']),
     getObjectField(node, 'health') ?? {},
@@ -120,7 +123,7 @@ function diagnoseMember(node: JsonObject, now: Date): readonly DoctorFinding[] {
   ];
 }
 
-function diagnoseJobs(node: JsonObject): readonly DoctorFinding[] {
+function diagnoseJobs(node: JsonObject): readonly HealthFinding[] {
   return getObjectArrayField(node, 'failing_jobs').map(({ job, error }) =>
     createProblemFinding(
       formatPrintable(`${formatValue(job)} keeps failing on ${formatValue(node['name'])}: ${formatValue(error)}`),
@@ -129,7 +132,7 @@ function diagnoseJobs(node: JsonObject): readonly DoctorFinding[] {
   );
 }
 
-function diagnoseFailedMember(node: JsonObject): DoctorFinding {
+function diagnoseFailedMember(node: JsonObject): HealthFinding {
   const [name, address] = [formatValue(node['name']), formatValue(node['api_address'])];
   const inspect = `on ${name}: systemctl status lockstep; journalctl -u lockstep`;
   const unchecked = `${name} was not checked: ${formatValue(node['error'])}`;
@@ -148,7 +151,7 @@ function diagnoseFailedMember(node: JsonObject): DoctorFinding {
   }
 }
 
-function auditFinding(nodes: readonly JsonObject[]): DoctorFinding {
+function auditFinding(nodes: readonly JsonObject[]): HealthFinding {
   const count = (node: JsonObject): number => Object.keys(getObjectField(node, 'audit_devices') ?? {}).length;
   const lacking = nodes.filter((node) => count(node) < 2).map(({ name }) => formatValue(name));
   return lacking.length === 0
@@ -157,18 +160,4 @@ function auditFinding(nodes: readonly JsonObject[]): DoctorFinding {
         `only one audit device on ${lacking.join(', ')}: requests fail whenever it can't write`,
         'list both the current device and a second one under "audit" in each node’s configuration, and restart the nodes one by one   (docs/operations/audit.md)',
       );
-}
-
-function snapshotFinding(nodes: readonly JsonObject[], isComplete: boolean, now: Date): DoctorFinding {
-  const last = nodes
-    .map((node) => node['last_snapshot'])
-    .filter((time) => typeof time === 'string')
-    .toSorted()
-    .at(-1);
-  const source = isComplete ? 'the current nodes' : 'the nodes that were checked';
-  const fix = 'lockstep snapshot backup FOLDER, at least daily   (docs/operations/snapshots.md)';
-  if (last === undefined) return createWarningFinding(`no snapshot was ever saved from ${source}`, fix);
-  return now.getTime() - Date.parse(last) > snapshotAgeMsMax
-    ? createWarningFinding(`no snapshot was saved from ${source} since ${last}`, fix)
-    : createOkFinding(`a snapshot was saved at ${last}`);
 }

@@ -1,12 +1,17 @@
 import type { JsonObject } from '@lockstep/client/client';
+import {
+  createOkFinding,
+  createProblemFinding,
+  createWarningFinding,
+  type HealthFinding,
+} from '@lockstep/contract/health/finding';
 import { getObjectArrayField, getStringArrayField } from '@lockstep/contract/json';
 import type { ApiClient } from '../api.ts';
 import { formatPrintable, formatValue } from '../output.ts';
-import { createOkFinding, createProblemFinding, createWarningFinding, type DoctorFinding } from './finding.ts';
 import { readAndDiagnose } from './read-and-diagnose.ts';
 
 /** Has every node sign with each external key of the client's namespace. */
-export async function checkExternalKeys(api: ApiClient): Promise<readonly DoctorFinding[]> {
+export async function checkExternalKeys(api: ApiClient): Promise<readonly HealthFinding[]> {
   const request = { path: 'sys/external-keys/health', subject: 'signing with external keys' };
   return await readAndDiagnose(api, request, ({ data = {} }) => [
     ...getObjectArrayField(data, 'keys').flatMap((key) => diagnoseKey(key, getStringArrayField(data, 'nodes'))),
@@ -19,7 +24,7 @@ export async function checkExternalKeys(api: ApiClient): Promise<readonly Doctor
   ]);
 }
 
-function diagnoseKey(key: JsonObject, nodes: readonly string[]): readonly DoctorFinding[] {
+function diagnoseKey(key: JsonObject, nodes: readonly string[]): readonly HealthFinding[] {
   const errors = getObjectArrayField(key, 'errors');
   if (errors.length === 0)
     return nodes.length === 0

@@ -1,8 +1,13 @@
 import { existsSync, statfsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
+import {
+  type HealthFinding,
+  createOkFinding,
+  createProblemFinding,
+  createWarningFinding,
+} from '@lockstep/contract/health/finding';
 import { isJsonObject } from '@lockstep/contract/json';
-import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 
 const auditBytesMin = 1024 ** 3;
 
@@ -11,7 +16,7 @@ const auditBytesMin = 1024 ** 3;
  *
  * @param configFile - The node configuration or cluster file that `config` comes from.
  */
-export function diagnoseLocalFiles(configFile: string, config: JsonObject): readonly DoctorFinding[] {
+export function diagnoseLocalFiles(configFile: string, config: JsonObject): readonly HealthFinding[] {
   const resolvePath = (path: string): string => resolve(dirname(configFile), path);
   const audits = (Array.isArray(config['audit']) ? config['audit'] : []).filter(isJsonObject);
   const privatePaths = listSettings(config).flatMap(([name, value]) => {
@@ -47,7 +52,7 @@ function isFile(path: string): boolean {
   return existsSync(path) && statSync(path).isFile();
 }
 
-function modeFinding(path: string): readonly DoctorFinding[] {
+function modeFinding(path: string): readonly HealthFinding[] {
   if (!existsSync(path))
     return [createProblemFinding(`${path} does not exist, or this user can't reach it`, `ls -l ${dirname(path)}`)];
   const { mode, uid, gid } = statSync(path);
@@ -58,7 +63,7 @@ function modeFinding(path: string): readonly DoctorFinding[] {
     : [createWarningFinding(`${path} is accessible to other users on this machine`, `chmod go= ${path}`)];
 }
 
-function spaceFinding(folder: string): readonly DoctorFinding[] {
+function spaceFinding(folder: string): readonly HealthFinding[] {
   try {
     const { bavail, bsize } = statfsSync(folder);
     const free = bavail * bsize;

@@ -1,9 +1,14 @@
 import { connect } from 'node:tls';
 import type { JsonObject } from '@lockstep/client/client';
+import {
+  type HealthFinding,
+  createOkFinding,
+  createProblemFinding,
+  createWarningFinding,
+} from '@lockstep/contract/health/finding';
 import type { ApiClient } from '../api.ts';
 import { CliError, CliTlsError } from '../failure.ts';
 import { formatValue } from '../output.ts';
-import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 
 /** A node's state, as probed from this machine or reported through another node. */
 export interface NodeProbeResult {
@@ -24,12 +29,12 @@ const clockSkewSecondsMax = 5;
 const dayMs = 24 * 3_600_000;
 const expiryWarningMs = 14 * dayMs;
 
-export function diagnoseNode(node: NodeProbeResult, now: Date): readonly DoctorFinding[] {
+export function diagnoseNode(node: NodeProbeResult, now: Date): readonly HealthFinding[] {
   const { name, address, health, clockOffSeconds: skew } = node;
   if (health === undefined) return [diagnoseFailedProbe(node)];
   const nonMember = diagnoseNonMember(name, health);
   if (nonMember.length > 0) return nonMember;
-  const found: DoctorFinding[] = [];
+  const found: HealthFinding[] = [];
   if (health['removed_from_cluster'] === true)
     found.push(
       createProblemFinding(
@@ -81,7 +86,7 @@ export function diagnoseCertificate(
   { name, certificateStarts: start, certificateEnds: expiry }: NodeProbeResult,
   now: Date,
   fix: string,
-): readonly DoctorFinding[] {
+): readonly HealthFinding[] {
   const subject = `${name}: its TLS certificate`;
   if (start !== undefined && now < start)
     return [createProblemFinding(`${subject} is not valid before ${start.toISOString()}`, fix)];
@@ -91,7 +96,7 @@ export function diagnoseCertificate(
 }
 
 /** Diagnoses a node that is joining, not initialized or fenced. The other checks would mislead for such a node. */
-function diagnoseNonMember(name: string, health: JsonObject): readonly DoctorFinding[] {
+function diagnoseNonMember(name: string, health: JsonObject): readonly HealthFinding[] {
   if (health['initialized'] === false && health['membership_status'] === 'joining')
     return [
       createProblemFinding(
@@ -119,7 +124,7 @@ function diagnoseNonMember(name: string, health: JsonObject): readonly DoctorFin
   return [];
 }
 
-function diagnoseFailedProbe({ name, address, failure, certificateEnds }: NodeProbeResult): DoctorFinding {
+function diagnoseFailedProbe({ name, address, failure, certificateEnds }: NodeProbeResult): HealthFinding {
   if (address.startsWith('http:') && certificateEnds !== undefined)
     return createProblemFinding(`${name} expects HTTPS`, `use the address ${address.replace('http:', 'https:')}`);
   const reason = failure === undefined ? '' : `: ${failure.message.replaceAll(/\s+/g, ' ')}`;
@@ -190,8 +195,8 @@ async function fetchValidityPeriod(address: string): Promise<{ readonly start: D
   });
 }
 
-export function diagnoseDisks(name: string, health: JsonObject): readonly DoctorFinding[] {
-  const found: DoctorFinding[] = [];
+export function diagnoseDisks(name: string, health: JsonObject): readonly HealthFinding[] {
+  const found: HealthFinding[] = [];
   if (typeof health['disk'] === 'string' && health['disk'] !== 'ok')
     found.push(
       (health['disk'] === 'low' ? createWarningFinding : createProblemFinding)(

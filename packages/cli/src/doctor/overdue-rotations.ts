@@ -1,8 +1,8 @@
 import type { JsonObject } from '@lockstep/client/client';
+import { createProblemFinding, createWarningFinding, type HealthFinding } from '@lockstep/contract/health/finding';
 import { isJsonObject } from '@lockstep/contract/json';
 import type { ApiClient } from '../api.ts';
 import { formatPrintable, formatValue } from '../output.ts';
-import { createProblemFinding, createWarningFinding, type DoctorFinding } from './finding.ts';
 import { readAndDiagnose } from './read-and-diagnose.ts';
 
 const path = 'sys/overdue-rotations';
@@ -12,7 +12,7 @@ const pagesMax = 250;
 const namedRotationsMax = 20;
 
 /** Reports the scheduled rotations of all namespaces that are overdue. */
-export async function checkOverdueRotations(api: ApiClient): Promise<readonly DoctorFinding[]> {
+export async function checkOverdueRotations(api: ApiClient): Promise<readonly HealthFinding[]> {
   return await readAndDiagnose(api, { path, subject: 'the rotation of keys and passwords' }, async ({ data = {} }) => {
     const pages = [data];
     const getNext = (): string => formatValue(pages.at(-1)?.['next']);
@@ -30,7 +30,7 @@ export async function checkOverdueRotations(api: ApiClient): Promise<readonly Do
   });
 }
 
-function diagnoseOverdue({ path: subject, due_time: time, cause }: JsonObject): DoctorFinding {
+function diagnoseOverdue({ path: subject, due_time: time, cause }: JsonObject): HealthFinding {
   return createProblemFinding(
     `the rotation of ${formatPrintable(subject)} has been due since ${formatValue(time)}: ${formatPrintable(cause)}`,
     'correct the cause, or run doctor again if the cluster has just resumed; if no attempt is scheduled, rotate it by hand, which restarts its schedule',

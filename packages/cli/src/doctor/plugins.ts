@@ -1,8 +1,13 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
+import {
+  createOkFinding,
+  createProblemFinding,
+  createWarningFinding,
+  type HealthFinding,
+} from '@lockstep/contract/health/finding';
 import { isJsonObject } from '@lockstep/contract/json';
 import type { ApiClient } from '../api.ts';
 import { formatPrintable } from '../output.ts';
-import { createOkFinding, createProblemFinding, createWarningFinding, type DoctorFinding } from './finding.ts';
 import { readAndDiagnose } from './read-and-diagnose.ts';
 
 const path = 'sys/plugins/status';
@@ -10,14 +15,14 @@ const path = 'sys/plugins/status';
 const reportedMountsMax = 10;
 
 /** Reports the mounts whose plugin does not run, and the nodes that could not run a mounted plugin as the leader. */
-export async function checkPlugins(api: ApiClient): Promise<readonly DoctorFinding[]> {
+export async function checkPlugins(api: ApiClient): Promise<readonly HealthFinding[]> {
   return await readAndDiagnose(api, { path, subject: 'the state of plugins' }, ({ data = {} }) =>
     diagnosePlugins(data),
   );
 }
 
 /** @param status - The response data of `sys/plugins/status`. */
-function diagnosePlugins(status: JsonObject): readonly DoctorFinding[] {
+function diagnosePlugins(status: JsonObject): readonly HealthFinding[] {
   const mounts = listObjects(status['mounts']);
   if (mounts.length === 0) return [];
   const down = mounts.filter(({ state }) => state !== 'running');
@@ -38,7 +43,7 @@ function diagnosePlugins(status: JsonObject): readonly DoctorFinding[] {
   return findings.length > 0 ? findings : [createOkFinding('every mounted plugin runs, and every node has its file')];
 }
 
-function reportMissingFile(node: Json | undefined, { type, name, version, error }: JsonObject): DoctorFinding {
+function reportMissingFile(node: Json | undefined, { type, name, version, error }: JsonObject): HealthFinding {
   const plugin = [type, 'plugin', name, version].filter(Boolean).map(formatPrintable).join(' ');
   return createProblemFinding(
     `${formatPrintable(node)} cannot run the ${plugin}, so its mounts fail while that node leads: ${formatPrintable(error)}`,
@@ -46,7 +51,7 @@ function reportMissingFile(node: Json | undefined, { type, name, version, error 
   );
 }
 
-function reportMount({ path: mount, name, state, reason }: JsonObject): DoctorFinding {
+function reportMount({ path: mount, name, state, reason }: JsonObject): HealthFinding {
   const cause = reason ? `: ${formatPrintable(reason)}` : '';
   const message = `the plugin ${formatPrintable(name)} at ${formatPrintable(mount)} does not run (${formatPrintable(state)})${cause}`;
   return state === 'failed'

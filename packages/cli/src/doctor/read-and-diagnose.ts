@@ -1,13 +1,13 @@
+import { createWarningFinding, type HealthFinding } from '@lockstep/contract/health/finding';
 import type { ApiClient, NodeResponse } from '../api.ts';
 import { CliError } from '../failure.ts';
-import { createWarningFinding, type DoctorFinding } from './finding.ts';
 
 /** Returns the findings for the response at `path`, or a warning if it cannot be read. */
 export async function readAndDiagnose(
   api: ApiClient,
   { path, subject }: { readonly path: string; readonly subject: string },
-  diagnose: (response: NodeResponse) => readonly DoctorFinding[] | Promise<readonly DoctorFinding[]>,
-): Promise<readonly DoctorFinding[]> {
+  diagnose: (response: NodeResponse) => readonly HealthFinding[] | Promise<readonly HealthFinding[]>,
+): Promise<readonly HealthFinding[]> {
   try {
     return await diagnose(await api.call('read', path));
   } catch (error) {

@@ -1,8 +1,13 @@
 import type { JsonObject } from '@lockstep/client/client';
+import {
+  type HealthFinding,
+  createOkFinding,
+  createProblemFinding,
+  createWarningFinding,
+} from '@lockstep/contract/health/finding';
 import { getObjectArrayField } from '@lockstep/contract/json';
 import type { ApiClient } from '../api.ts';
 import { formatValue } from '../output.ts';
-import { type DoctorFinding, createOkFinding, createProblemFinding, createWarningFinding } from './finding.ts';
 import { readAndDiagnose } from './read-and-diagnose.ts';
 import { findSecondLeaders } from './second-leader.ts';
 
@@ -12,7 +17,7 @@ const lagNoticeSeconds = 30;
 const guide = 'docs/operations/regions.md';
 
 /** Checks that each region could take over. A cluster without regions has no findings. */
-export async function checkRegions(api: ApiClient, members: JsonObject): Promise<readonly DoctorFinding[]> {
+export async function checkRegions(api: ApiClient, members: JsonObject): Promise<readonly HealthFinding[]> {
   if (!getObjectArrayField(members, 'members').some(({ region = '' }) => region !== '')) return [];
   const request = { path: 'sys/regions', subject: 'the state of the regions' };
   return await readAndDiagnose(api, request, async ({ data = {} }) => [
@@ -22,7 +27,7 @@ export async function checkRegions(api: ApiClient, members: JsonObject): Promise
 }
 
 /** Diagnoses the response of `sys/regions`. */
-export function diagnoseRegions(status: JsonObject): readonly DoctorFinding[] {
+export function diagnoseRegions(status: JsonObject): readonly HealthFinding[] {
   const regions = getObjectArrayField(status, 'regions');
   const hasOthers = regions.length > 1;
   return [
@@ -33,10 +38,10 @@ export function diagnoseRegions(status: JsonObject): readonly DoctorFinding[] {
   ];
 }
 
-function diagnoseLayout(status: JsonObject, regions: readonly JsonObject[]): readonly DoctorFinding[] {
+function diagnoseLayout(status: JsonObject, regions: readonly JsonObject[]): readonly HealthFinding[] {
   const { primary, waiver_expire_time: waiverEnd = '', members_without_region: unplaced = [] } = status;
   const names = [unplaced].flat().map(formatValue).join(', ');
-  const findings: DoctorFinding[] = [];
+  const findings: HealthFinding[] = [];
   const warn = (message: string, fix: string): void => void findings.push(createWarningFinding(message, fix));
   if (names !== '')
     warn(`some members have no region: ${names}`, 'set region in their configuration, and restart them');
@@ -66,7 +71,7 @@ function diagnoseLayout(status: JsonObject, regions: readonly JsonObject[]): rea
   return findings;
 }
 
-function diagnoseStandby(region: JsonObject): DoctorFinding {
+function diagnoseStandby(region: JsonObject): HealthFinding {
   const standby = `standby region ${formatValue(region['name'])}`;
   const lag = `lags by ${formatValue(region['lag_entries'])} entries (${formatValue(region['lag_seconds'])}s)`;
   const members = getObjectArrayField(region, 'members');
@@ -84,7 +89,7 @@ function diagnoseStandby(region: JsonObject): DoctorFinding {
     : createWarningFinding(`${standby} is not ready for a switch: ${formatValue(blocker)}`, command);
 }
 
-function diagnoseSeals(status: JsonObject): DoctorFinding {
+function diagnoseSeals(status: JsonObject): HealthFinding {
   const { name, seals = [], can_unseal_alone: canUnseal, seal_problems = [] } = status;
   const region = `region ${formatValue(name)}`;
   const problems = [seal_problems].flat().map(formatValue).join('; ');
@@ -96,7 +101,7 @@ function diagnoseSeals(status: JsonObject): DoctorFinding {
   return createOkFinding(`${region} unseals alone with ${[seals].flat().map(formatValue).join(' or ')}`);
 }
 
-function diagnoseMemberRegions(region: JsonObject): readonly DoctorFinding[] {
+function diagnoseMemberRegions(region: JsonObject): readonly HealthFinding[] {
   const { name: recorded } = region;
   return getObjectArrayField(region, 'members')
     .filter(({ configured_region: configured = '' }) => configured !== '' && configured !== recorded)

@@ -1,8 +1,8 @@
 import type { JsonObject } from '@lockstep/client/client';
+import { createProblemFinding, type HealthFinding } from '@lockstep/contract/health/finding';
 import { getObjectArrayField } from '@lockstep/contract/json';
 import type { ApiClient } from '../api.ts';
 import { formatValue } from '../output.ts';
-import { createProblemFinding, type DoctorFinding } from './finding.ts';
 import { fetchHealth } from './node.ts';
 
 /** The probed nodes are usually down, so each command waits this long. */
@@ -14,7 +14,7 @@ const probeTimeoutMs = 3_000;
  *
  * @param status - The response of `sys/regions`.
  */
-export async function findSecondLeaders(api: ApiClient, status: JsonObject): Promise<readonly DoctorFinding[]> {
+export async function findSecondLeaders(api: ApiClient, status: JsonObject): Promise<readonly HealthFinding[]> {
   const excluded = [status['excluded_addresses'] ?? []].flat().map(formatValue);
   const unreachable = getObjectArrayField(status, 'regions')
     .flatMap((region) => getObjectArrayField(region, 'members'))
@@ -33,7 +33,7 @@ export async function findSecondLeaders(api: ApiClient, status: JsonObject): Pro
   });
 }
 
-function describeSecondLeader(address: string, epoch: number, ownEpoch: number): DoctorFinding {
+function describeSecondLeader(address: string, epoch: number, ownEpoch: number): HealthFinding {
   const fix =
     epoch === ownEpoch
       ? 'both sides were recovered separately: choose one, and stop the nodes of the other'

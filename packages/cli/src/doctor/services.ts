@@ -1,3 +1,9 @@
+import {
+  createOkFinding,
+  createProblemFinding,
+  createWarningFinding,
+  type HealthFinding,
+} from '@lockstep/contract/health/finding';
 import type { ServiceHealth, ServiceSummary } from '@lockstep/contract/service-reports';
 import { getOwnerRecordPath } from '@lockstep/service/names';
 import { formatCount } from '../access/report-text.ts';
@@ -6,7 +12,6 @@ import { CliError } from '../failure.ts';
 import { formatPrintable } from '../output.ts';
 import { readServiceHealth, summarizeHealth } from '../services/health.ts';
 import { listHosts, listServices } from '../services/requests.ts';
-import { createOkFinding, createProblemFinding, createWarningFinding, type DoctorFinding } from './finding.ts';
 
 /** One change of a group or a role can affect hundreds of services. */
 const reportedServicesMax = 10;
@@ -15,7 +20,7 @@ const reportedServicesMax = 10;
  * Reports the worst of the services that the token can see, in all namespaces. For the root namespace, also reports silent
  * hosts, and owners without a record.
  */
-export async function checkServices(api: ApiClient): Promise<readonly DoctorFinding[]> {
+export async function checkServices(api: ApiClient): Promise<readonly HealthFinding[]> {
   try {
     const all = await listServices(api);
     return [
@@ -30,7 +35,7 @@ export async function checkServices(api: ApiClient): Promise<readonly DoctorFind
   }
 }
 
-function checkOwners(services: readonly ServiceSummary[]): readonly DoctorFinding[] {
+function checkOwners(services: readonly ServiceSummary[]): readonly HealthFinding[] {
   const owners = [...new Set(services.filter((one) => one.has_owner_record === false).map(({ owner }) => owner))];
   if (owners[0] === undefined) return [];
   const message = `${formatCount(owners.length, 'owner')} can place services anywhere, such as ${owners[0]}`;
@@ -38,7 +43,7 @@ function checkOwners(services: readonly ServiceSummary[]): readonly DoctorFindin
   return [createWarningFinding(formatPrintable(message), formatPrintable(nextStep))];
 }
 
-async function checkHosts(api: ApiClient): Promise<readonly DoctorFinding[]> {
+async function checkHosts(api: ApiClient): Promise<readonly HealthFinding[]> {
   const hosts = await listHosts(api).catch((error: unknown) => {
     if (!(error instanceof CliError) || error.status !== 403) throw error;
   });
@@ -55,7 +60,7 @@ async function checkHosts(api: ApiClient): Promise<readonly DoctorFinding[]> {
   });
 }
 
-function diagnoseHealth(health: ServiceHealth): readonly DoctorFinding[] {
+function diagnoseHealth(health: ServiceHealth): readonly HealthFinding[] {
   const { total, counts, services, truncated } = health;
   const fix = 'lockstep service check, in each namespace';
   const rest = truncated

@@ -1,15 +1,20 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { formatGoDuration } from '@lockstep/contract/duration';
 import { LockstepError } from '@lockstep/contract/errors';
+import {
+  createOkFinding,
+  createProblemFinding,
+  createWarningFinding,
+  type HealthFinding,
+} from '@lockstep/contract/health/finding';
 import { CliError } from '../failure.ts';
 import { formatValue } from '../output.ts';
-import { createOkFinding, createProblemFinding, createWarningFinding, type DoctorFinding } from './finding.ts';
 
 /** The smallest difference that `lockstep time rewind` corrects, and that a node treats as a clock step. */
 export const leadSecondsMin = 10;
 
 /** Derives findings from the field `time` of `sys/diagnostics`. Without a majority of the clocks, there are none. */
-export function diagnoseClusterTime(time: JsonObject = {}): readonly DoctorFinding[] {
+export function diagnoseClusterTime(time: JsonObject = {}): readonly HealthFinding[] {
   const { lead_seconds: leadSeconds, cluster_time: clusterTime, stable_time: stableTime } = time;
   if (typeof leadSeconds !== 'number') return [];
   const subject = `the cluster time (${formatValue(clusterTime)}) is ${formatGoDuration(Math.abs(leadSeconds))}`;
@@ -37,7 +42,7 @@ export function diagnoseClusterTime(time: JsonObject = {}): readonly DoctorFindi
 /** Checks the cluster time after the token was refused, because a wrong time may be the reason. */
 export async function checkTimeWithoutToken(
   readLocalTime: (() => Promise<JsonObject>) | undefined,
-): Promise<readonly DoctorFinding[]> {
+): Promise<readonly HealthFinding[]> {
   const subject = 'the cluster time was not checked';
   const fix =
     "run lockstep doctor -f CLUSTER_FILE on a node's machine, as the node's user   (docs/operations/clock.md)";

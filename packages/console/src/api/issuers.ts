@@ -116,7 +116,7 @@ export function parseRotation(data: JsonObject): Rotation {
   };
 }
 
-const ignoreStatus =
+export const ignoreStatus =
   (...statuses: readonly number[]) =>
   (error: unknown): undefined => {
     if (error instanceof ApiError && statuses.includes(error.status)) return undefined;

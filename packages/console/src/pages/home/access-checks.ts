@@ -1,21 +1,18 @@
 // The checks on the home page that concern access to secrets.
+import { diagnoseContainments, diagnoseSecretRotations } from '@lockstep/contract/health/checks';
 import { canReadReport, readReport } from '../../api/access-reports.ts';
+import { listContainments } from '../../api/containment.ts';
 import type { Requester } from '../../api/request.ts';
 import type { Session } from '../../api/session.ts';
 import { formatCount } from '../../components/count.ts';
-import { formatDuration, formatLocalTime } from '../../components/time.tsx';
+import { formatLocalTime } from '../../components/time.tsx';
 import { buildLink } from '../../router.ts';
 import { listAccessRequests } from '../access-requests.tsx';
-import { listDueSecrets, rotationNoticeDays } from '../inventory/rotations.tsx';
 import { defaultUnusedDays, unusedKinds } from '../inventory/unused.tsx';
-import type { Check, Finding } from './checks.ts';
-import { callContainment, listContainments } from '../../api/containment.ts';
-import { summarizeStatus } from '../containment/lists.tsx';
+import { type Check, type Finding, summarizeFindings } from './checks.ts';
 
 /** The report on unused objects reads every secret and use, so the home page reuses it for this long. */
 const unusedReportAgeMsMax = 15 * 60_000;
-/** Each containment's status is a request of its own. */
-const checkedContainmentsMax = 10;
 
 export const accessRequestCheck: Check = {
   title: 'Access requests',
@@ -30,13 +27,15 @@ export const accessChecks: readonly Check[] = [
     title: 'Containments',
     href: buildLink('access', ['containments']),
     isAllowed: ({ can }) => can('sys/containment', 'sudo'),
-    run: checkContainments,
+    run: async (request) =>
+      summarizeFindings(diagnoseContainments(await listContainments(request)), 'No revocation is outstanding'),
   },
   {
     title: 'Secret rotation',
     href: buildLink('access', ['rotations']),
     isAllowed: ({ can }) => can('sys/secret-rotations', 'read'),
-    run: checkRotations,
+    run: async (request) =>
+      summarizeFindings(diagnoseSecretRotations((await request('sys/secret-rotations')).data), 'No secret is due'),
   },
   {
     title: 'Unused access',
@@ -61,40 +60,6 @@ async function checkAccessRequests(request: Requester): Promise<Finding> {
     isIncomplete,
     summary: `${details.length || 'None'} awaiting a decision${scope}`,
     details,
-  };
-}
-
-async function checkContainments(request: Requester): Promise<Finding> {
-  // Secrets can remain to be replaced after a release.
-  const order = ['ending', 'contained', 'released'];
-  const all = (await listContainments(request)).toSorted((a, b) => order.indexOf(a.state) - order.indexOf(b.state));
-  const details: string[] = [];
-  for (const { id, name } of all.slice(0, checkedContainmentsMax)) {
-    const { data } = await callContainment(request, 'status', { principal: id, limit: 1 });
-    if (!data.is_resolved) details.push(`${name}: ${summarizeStatus(data)}`);
-  }
-  const uncheckedCount = all.length - checkedContainmentsMax;
-  const summary = details.length === 0 ? 'None is open' : formatCount(details.length, 'open containment');
-  return {
-    needsAttention: details.length > 0,
-    isIncomplete: uncheckedCount > 0,
-    summary: uncheckedCount > 0 ? `${summary} among the latest; ${uncheckedCount} more not checked` : summary,
-    details,
-  };
-}
-
-async function checkRotations(request: Requester, nowMs: number): Promise<Finding> {
-  const { secrets, isTruncated } = await listDueSecrets(request);
-  const overdueCount = secrets.filter(({ isOverdue }) => isOverdue).length;
-  const counts = `${overdueCount} overdue, ${secrets.length - overdueCount} due within ${rotationNoticeDays} days`;
-  return {
-    needsAttention: secrets.length > 0,
-    isIncomplete: isTruncated,
-    summary: isTruncated ? `At least ${counts}` : secrets.length === 0 ? 'No secret is due' : counts,
-    details: secrets.map(
-      ({ namespace, mount, name, time, isOverdue }) =>
-        `${namespace}${mount}${name} is ${isOverdue ? 'overdue by' : 'due in'} ${formatDuration(Date.parse(time) - nowMs)}`,
-    ),
   };
 }
 

@@ -1,15 +1,15 @@
 // The checks on the home page. Each needs its own permissions, so they succeed or fail independently.
-import { readValidityMs } from '../../api/certificate-validity.ts';
-import { parseRotation, readRotation } from '../../api/issuers.ts';
+import { diagnoseExpiry, diagnoseOutageBudget, diagnoseRotation } from '@lockstep/contract/health/authorities';
+import { diagnoseLeases, diagnoseSnapshots } from '@lockstep/contract/health/checks';
+import type { HealthFinding } from '@lockstep/contract/health/finding';
+import { ignoreStatus, listIssuers, parseRotation } from '../../api/issuers.ts';
 import { asNumber, asObject, asObjectArray, asString } from '../../api/fields.ts';
 import { type Mount, trimSlashes } from '../../api/mounts.ts';
 import type { Permissions } from '../../api/permissions.ts';
-import { encodePath, hasStatus, type Requester } from '../../api/request.ts';
+import { encodePath, type Requester } from '../../api/request.ts';
 import type { Session } from '../../api/session.ts';
 import { formatCount } from '../../components/count.ts';
 import type { Link } from '../../components/navigation.tsx';
-import { formatDuration } from '../../components/time.tsx';
-import { listEntries } from '../../forms/resources.ts';
 import { buildLink } from '../../router.ts';
 
 export interface Finding {
@@ -30,11 +30,8 @@ export interface Check {
 }
 
 const hourMs = 3_600_000;
-const caNoticeMs = 90 * 24 * hourMs;
-/** A daily backup is overdue after this time. */
-const snapshotAgeMsMax = 26 * hourMs;
-/** Limits on the requests that one page view sends. */
-const [pkiMountsMax, issuersPerMountMax] = [20, 10];
+/** Limits the requests that one page view sends. */
+const checkedMountsMax = 40;
 const snapshotPath = 'sys/storage/raft/snapshot';
 
 export const checks: readonly Check[] = [
@@ -48,9 +45,8 @@ export const checks: readonly Check[] = [
   {
     title: 'Certificate authorities',
     href: buildLink('certificates'),
-    isAllowed: ({ can, canBelow }, mounts) =>
-      can('sys/mounts', 'read') ||
-      mounts.some(({ path, type }) => type === 'pki' && canBelow(`${path}/issuer/`, 'read', 'update')),
+    isAllowed: ({ can }, mounts) =>
+      can('sys/mounts', 'read') || mounts.some(({ path, type }) => type === 'pki' && can(`${path}/rotation`, 'read')),
     run: checkAuthorities,
   },
   {
@@ -90,12 +86,19 @@ async function checkNodes(request: Requester): Promise<Finding> {
   return { needsAttention: details.length > 0, summary, details };
 }
 
-interface Authority {
-  readonly name: string;
-  readonly isDefault: boolean;
-  readonly leftMs: number;
-  /** True if automatic rotation will replace or retire the CA without an operator. */
-  readonly isRotating: boolean;
+/** Converts the findings of a check that `lockstep doctor` also runs. The summary is `fallback` if there are none. */
+export function summarizeFindings(
+  findings: readonly HealthFinding[],
+  fallback: string,
+  details: readonly string[] = [],
+): Finding {
+  const failures = findings.filter(({ level }) => level !== 'ok');
+  const [summary = fallback, ...others] = (failures.length > 0 ? failures : findings).map(({ message }) => message);
+  return {
+    needsAttention: failures.length > 0,
+    summary: summary.charAt(0).toUpperCase() + summary.slice(1),
+    details: [...others, ...details],
+  };
 }
 
 async function checkAuthorities(request: Requester, nowMs: number, session: Session): Promise<Finding> {
@@ -106,94 +109,46 @@ async function checkAuthorities(request: Requester, nowMs: number, session: Sess
         type: asObject(info)['type'],
       }))
     : session.mounts;
-  const select = (wanted: string): readonly string[] =>
-    mounts.flatMap(({ path, type }) => (type === wanted ? path : []));
-  const [pki, spiffe] = [select('pki'), select('spiffe')];
-  const lists = await Promise.all(spiffe.slice(0, pkiMountsMax).map((path) => listSpiffeProblems(request, path)));
-  const problems = lists.flatMap((list) => list ?? []);
-  const unchecked = spiffe.length - lists.filter((list) => list !== undefined).length;
+  const all = mounts.flatMap(({ path, type }) =>
+    type === 'pki' || type === 'spiffe' ? ({ path, type } as const) : [],
+  );
+  const results = await Promise.all(
+    all.slice(0, checkedMountsMax).map((mount) => checkMount(request, mount, new Date(nowMs))),
+  );
+  const uncheckedCount = all.length - results.filter(({ isComplete }) => isComplete).length;
   const omitted = [
-    ...(unchecked === 0 ? [] : [`${formatCount(unchecked, 'SPIFFE mount')} not checked`]),
+    ...(uncheckedCount === 0 ? [] : [`${formatCount(uncheckedCount, 'mount')} not fully checked`]),
     ...(seesAll ? [] : ['Only the mounts that you may use were checked']),
   ];
-  const expiry = await checkExpiry(request, pki, nowMs);
-  const isIncomplete = omitted.length > 0 || expiry.isIncomplete === true;
-  if (problems.length === 0)
-    return pki.length === 0 && spiffe.length > 0
-      ? { needsAttention: false, summary: 'No problem found in SPIFFE mounts', isIncomplete, details: omitted }
-      : { ...expiry, isIncomplete, details: [...omitted, ...(expiry.details ?? [])] };
-  const summary = `${formatCount(problems.length, 'problem')} in SPIFFE mounts`;
-  return {
-    needsAttention: true,
-    summary: expiry.needsAttention ? `${expiry.summary}; ${summary}` : summary,
-    details: [...omitted, ...(expiry.details ?? []), ...problems],
-  };
+  const failures = results.flatMap(({ findings }) => findings).filter(({ level }) => level !== 'ok');
+  return { ...summarizeFindings(failures, 'No problem found', omitted), isIncomplete: omitted.length > 0 };
 }
 
-/** Returns undefined if the token may not read the mount's status. */
-async function listSpiffeProblems(request: Requester, mount: string): Promise<readonly string[] | undefined> {
-  try {
-    const { problem, failingFederations } = parseRotation((await request(encodePath(`${mount}/rotation`))).data);
-    return [
-      ...(problem === '' ? [] : [`${mount}/ cannot rotate: ${problem}`]),
-      ...failingFederations.map(({ trustDomain }) => `${mount}/ cannot fetch the bundle of ${trustDomain}`),
-    ];
-  } catch (error) {
-    if (hasStatus(error, 403)) return undefined;
-    // The mount is not configured yet.
-    if (hasStatus(error, 400, 404)) return [];
-    throw error;
-  }
-}
-
-async function checkExpiry(request: Requester, mounts: readonly string[], nowMs: number): Promise<Finding> {
-  const lists = await Promise.all(mounts.slice(0, pkiMountsMax).map((path) => listAuthorities(request, path, nowMs)));
-  const unchecked = lists.reduce((sum, { omitted }) => sum + omitted, Math.max(0, mounts.length - pkiMountsMax));
-  // An expired issuer that is not the default has been replaced.
-  const current = lists.flatMap(({ found }) => found).filter(({ leftMs, isDefault }) => leftMs > 0 || isDefault);
-  const [first] = current.sort((a, b) => a.leftMs - b.leftMs);
-  if (first === undefined)
-    return {
-      needsAttention: false,
-      isIncomplete: unchecked > 0,
-      summary: unchecked === 0 ? 'No CA is set up' : `No CA found; ${unchecked} more not checked`,
-    };
-  const expiring = current.filter(({ leftMs, isRotating }) => leftMs < caNoticeMs && !isRotating);
-  const describe = ({ name, leftMs }: Authority): string =>
-    leftMs > 0 ? `${name} expires in ${formatDuration(leftMs)}` : `${name} expired ${formatDuration(leftMs)} ago`;
-  const summary =
-    expiring.length === 0
-      ? `The next CA expires in ${formatDuration(first.leftMs)}`
-      : `${formatCount(expiring.length, 'CA')} with less than 90 days left`;
-  return {
-    needsAttention: expiring.length > 0,
-    isIncomplete: unchecked > 0,
-    summary: unchecked === 0 ? summary : `${summary}; ${unchecked} more not checked`,
-    details: expiring.map(describe),
-  };
-}
-
-async function listAuthorities(
+/** The result is incomplete if the token may not read the mount's rotation, or the mount is not configured. */
+async function checkMount(
   request: Requester,
-  mount: string,
-  nowMs: number,
-): Promise<{ readonly found: readonly Authority[]; readonly omitted: number }> {
-  const issuers = (await listEntries(request, `${mount}/issuers`)).toSorted(
-    (a, b) => Number(b.info['is_default']) - Number(a.info['is_default']),
-  );
-  const rotation = await readRotation(request, mount);
-  const isRotating = rotation?.problem === '' && rotation.csr === '';
-  const found = issuers.slice(0, issuersPerMountMax).map(async ({ key, info }) => {
-    const { data } = await request(encodePath(`${mount}/issuer/${key}/json`));
-    const isDefault = info['is_default'] === true;
-    return {
-      name: `${mount}/ (${asString(info['issuer_name']) || (isDefault ? 'default issuer' : key)})`,
-      isDefault,
-      isRotating,
-      leftMs: readValidityMs(asString(data['certificate'])).untilMs - nowMs,
-    };
-  });
-  return { found: await Promise.all(found), omitted: issuers.length - found.length };
+  mount: { readonly type: 'pki' | 'spiffe'; readonly path: string },
+  now: Date,
+): Promise<{ readonly findings: readonly HealthFinding[]; readonly isComplete: boolean }> {
+  const { path } = mount;
+  const response = await request(encodePath(`${path}/rotation`)).catch(ignoreStatus(400, 403, 404));
+  if (response === undefined) return { findings: [], isComplete: false };
+  const status = response.data;
+  const findings = [...diagnoseOutageBudget(path, status)];
+  if (status['stage'] !== 'disabled') {
+    for (const { trustDomain } of parseRotation(status).failingFederations)
+      findings.push({ level: 'warning', message: `the mount ${path}/ cannot fetch the bundle of ${trustDomain}` });
+    return { findings: [...diagnoseRotation(mount, status, now), ...findings], isComplete: true };
+  }
+  const { issuers, omitted } = await listIssuers(request, path);
+  // An expired issuer that is not the default has been replaced.
+  for (const { id, name, isDefault, untilMs } of issuers.filter(
+    (one) => one.isDefault || one.untilMs > now.getTime(),
+  )) {
+    const ca = isDefault ? `the CA of ${path}/` : `the issuer ${name || id} of ${path}/`;
+    findings.push(...diagnoseExpiry(ca, path, new Date(untilMs).toISOString(), now));
+  }
+  return { findings, isComplete: omitted === 0 };
 }
 
 async function checkLeases(request: Requester): Promise<Finding> {
@@ -203,15 +158,8 @@ async function checkLeases(request: Requester): Promise<Finding> {
   const details = asObjectArray(data['leases']).map(
     (lease) => `${asString(lease['namespace'])}${asString(lease['lease_id'])}: ${asString(lease['error'])}`,
   );
-  if (data['paused'] === true)
-    return {
-      needsAttention: true,
-      summary: 'Revocation is paused after a restore; run lockstep lease resume',
-      details,
-    };
-  const summary =
-    details.length === 0 ? 'No lease is stuck' : `${formatCount(details.length, 'lease')} could not be revoked`;
-  return { needsAttention: details.length > 0, summary, details: [...warnings, ...details] };
+  const resume = data['paused'] === true ? ['Run lockstep lease resume'] : [];
+  return summarizeFindings(diagnoseLeases(data), 'No lease is stuck', [...resume, ...warnings, ...details]);
 }
 
 async function checkLogins(request: Requester, nowMs: number): Promise<Finding> {
@@ -250,18 +198,5 @@ async function checkLockedUsers(request: Requester): Promise<Finding> {
 
 async function checkSnapshot(request: Requester, nowMs: number): Promise<Finding> {
   const { data } = await request('sys/diagnostics');
-  const details = listUncheckedNodes(data);
-  const last =
-    asObjectArray(data['nodes'])
-      .map((node) => asString(node['last_snapshot']))
-      .toSorted()
-      .at(-1) ?? '';
-  if (last === '')
-    return {
-      needsAttention: true,
-      summary: `None from the ${details.length === 0 ? 'current nodes' : 'nodes that were checked'}`,
-      details,
-    };
-  const ageMs = nowMs - Date.parse(last);
-  return { needsAttention: ageMs > snapshotAgeMsMax, summary: `Saved ${formatDuration(ageMs)} ago`, details };
+  return summarizeFindings([diagnoseSnapshots(data, new Date(nowMs))], '', listUncheckedNodes(data));
 }

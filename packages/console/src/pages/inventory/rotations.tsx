@@ -12,7 +12,7 @@ import { NamespacedLink } from '../../reports/links.tsx';
 import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
 import { buildLink } from '../../router.ts';
 
-export const rotationNoticeDays = 14;
+const rotationNoticeDays = 14;
 
 interface DueSecret {
   /** Relative to the selected namespace. Like `mount`, it ends with a slash unless it is empty. */
@@ -61,7 +61,7 @@ export function RotationsPage(): JSX.Element {
   );
 }
 
-export async function listDueSecrets(
+async function listDueSecrets(
   request: Requester,
   signal?: AbortSignal,
 ): Promise<{ readonly secrets: readonly DueSecret[]; readonly isTruncated: boolean }> {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { diagnoseOutageBudget, diagnoseRotation } from './rotation.ts';
+import { diagnoseOutageBudget, diagnoseRotation } from './authorities.ts';
 
 const now = new Date('2026-01-01T00:00:00Z');
 const rotating = {
@@ -18,7 +18,8 @@ test.each([
   [{ stage: 'awaiting-key' }, ['warning']],
   [{ stage: 'disabled' }, ['warning']],
   [{ stage: 'disabled', issuer_expiration: '2025-12-31T00:00:00Z' }, ['problem']],
-  [{ stage: 'disabled', issuer_expiration: '2027-01-01T00:00:00Z' }, []],
+  [{ stage: 'disabled', issuer_expiration: '2026-03-31T00:00:00Z' }, ['warning']],
+  [{ stage: 'disabled', issuer_expiration: '2026-04-02T00:00:00Z' }, []],
   [{ stage: 'disabled', issuer_expiration: '' }, []],
 ])('a rotation with %j: %j', (changed, levels) => {
   expect(
