@@ -274,7 +274,7 @@ describe('a containment', () => {
     await press(page.getByRole('dialog'), label);
   }
 
-  browserTest('cuts off a host after a dry run, and lists what remains until it is dealt with', async (page) => {
+  browserTest('cuts off a host after a dry run, lists what it read, and releases it', async (page) => {
     await open(page, '#/identity');
     await page.getByRole('link', { name: 'web-2' }).click();
     await follow(page, 'Contain or offboard');
@@ -286,35 +286,23 @@ describe('a containment', () => {
     await page.getByText(/^Revoked: 2 tokens/).waitFor();
     expect([await readStatus(tokens['web-1']), await readStatus(tokens['web-2'])]).toEqual([200, 403]);
     await getRegion(page, 'Replace').getByRole('link', { name: 'payments/stripe' }).waitFor();
-    await confirm(page, 'Release');
-    await page.getByRole('dialog').getByRole('alert').waitFor();
-    await press(page, 'Cancel');
+    await getRegion(page, 'Replace').getByText('not written since the block').waitFor();
 
     await follow(page, 'Home');
-    await page.getByText('1 open containment').waitFor();
+    await page.getByText('No revocation is outstanding').waitFor();
     await write(secret, { data: { key: 'made-up-3' } });
     await follow(page, 'Containments');
-    await page.getByRole('row', { name: '1 to replace, 1 valid elsewhere' }).waitFor();
-    await follow(page, 'entity:web-2');
-    const dismiss = async (name: RegExp): Promise<void> => {
-      await page.getByRole('button', { name }).click();
-      await page.getByLabel('Reason').fill('disk recovered');
-      await press(page.getByRole('dialog'), 'Dismiss');
-    };
-    await dismiss(/^Dismiss auth\/corp/);
-    await page.getByText('Contained: 1 valid elsewhere').waitFor();
-    await confirm(page, 'Release');
-    await page.getByText('Released: 1 valid elsewhere').waitFor();
-    await follow(page, 'Home');
-    await page.getByText('entity:web-2: 1 valid elsewhere').waitFor();
-    await page.goBack();
-    await dismiss(/^Dismiss spiffe/);
-    await page.getByText('Released: nothing remains').waitFor();
+    await follow(page.getByRole('row', { name: 'Blocked' }), 'entity:web-2');
+    await getRegion(page, 'Replace').getByText('written after the block').waitFor();
+    await press(page, 'Release');
+    await page.getByRole('dialog').getByText('auth/corp').waitFor();
+    await press(page.getByRole('dialog'), 'Release');
+    await page.getByRole('status').getByText('Released', { exact: true }).waitFor();
     const [download] = await Promise.all([page.waitForEvent('download'), press(page, 'Export incident record')]);
     expect(JSON.parse(await readFile(await download.path(), 'utf8'))).toMatchObject({
       containment: { name: 'entity:web-2', reason: 'stolen disk' },
-      dismissed: { items: [{ reason: 'disk recovered' }, { reason: 'disk recovered' }] },
-      is_resolved: true,
+      replace: { items: [{ path: secret, is_written_after_block: true }] },
+      valid_elsewhere: { total: 1 },
     });
     expect(await readStatus(tokens['web-2'])).toBe(403);
   });
@@ -332,7 +320,7 @@ describe('a containment', () => {
     expect(await readStatus(tokens.grace)).toBe(403);
     expect((await node.data('LIST', 'auth/approle/role/reports/secret-id'))['keys']).toHaveLength(1);
     await follow(page, 'grace');
-    await follow(page, 'Contained: see what remains');
+    await follow(page, 'Contained: see the status');
   });
 
   browserTest(
@@ -354,7 +342,7 @@ describe('a containment', () => {
       await page.getByText('Revoked: 1 token.').waitFor();
       expect((await node.call('GET', account, { token })).status).toBe(403);
       await confirm(page, 'Rotate static accounts');
-      await page.getByText('Contained: nothing remains').waitFor();
+      await page.getByText(`Rotated ${account}.`).waitFor();
       expect((await node.data('GET', account))['password']).not.toBe(password);
       expect([...urls, page.url(), await page.content()].join()).not.toContain(token);
     },

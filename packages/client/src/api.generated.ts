@@ -389,12 +389,8 @@ export interface ClusterService {
 export interface ContainmentService {
   /** Blocks a principal, and starts to revoke everything that derives from it. */
   readonly contain: (request: ContainmentContainRequest, options?: CallOptions) => Promise<Outcome<ContainmentContainResponse>>;
-  /** Returns what remains to be revoked, replaced or reviewed. */
+  /** Returns the progress of the revocations, and what the principal has read, obtained or changed. */
   readonly getContainmentStatus: (request: GetContainmentStatusRequest, options?: CallOptions) => Promise<Outcome<GetContainmentStatusResponse>>;
-  /** Removes items from the lists of the status. */
-  readonly dismissContainmentItems: (request: DismissContainmentItemsRequest, options?: CallOptions) => Promise<Outcome<DismissContainmentItemsResponse>>;
-  /** Rotates the static accounts that the principal read. */
-  readonly rotateExposedAccounts: (request: ContainmentRotateExposedAccountsRequest, options?: CallOptions) => Promise<Outcome<ContainmentRotateExposedAccountsResponse>>;
   /** Allows new logins. Earlier credentials stay refused. */
   readonly releaseContainment: (request: ReleaseContainmentRequest, options?: CallOptions) => Promise<Outcome<ReleaseContainmentResponse>>;
   /** Lists the namespace's containments, including released ones. */
@@ -3021,8 +3017,6 @@ export interface GetContainmentStatusRequest {
 
 export interface GetContainmentStatusResponse {
   readonly containment: Containment;
-  /** True only if nothing remains. */
-  readonly is_resolved: boolean;
   /** Absent until the first scan has ended. */
   readonly scan_time?: string;
   readonly ending: JsonObject;
@@ -3031,12 +3025,15 @@ export interface GetContainmentStatusResponse {
   readonly valid_elsewhere: JsonObject;
   readonly replace: JsonObject;
   readonly review: JsonObject;
-  readonly dismissed: JsonObject;
-  readonly evidence: JsonObject;
   readonly notes: readonly string[];
-  readonly closed: JsonObject;
-  /** The services that cannot log in until someone confirms their place. */
-  readonly suspended_services: readonly string[];
+  /** The reasons why the lists may omit a use. */
+  readonly gaps: readonly string[];
+  /** What no containment stops. */
+  readonly limits: readonly string[];
+  /** What the revocation waits for, while the state is `ending`. */
+  readonly waiting: readonly string[];
+  /** The logins that a release allows again. */
+  readonly logins: readonly string[];
 }
 
 /** Times are in RFC 3339 format. */
@@ -3058,36 +3055,6 @@ export interface Containment {
   readonly released_by: string;
   /** API paths of the blocked objects. */
   readonly paths: readonly string[];
-}
-
-export interface DismissContainmentItemsRequest {
-  /** The containment's ID or principal. */
-  readonly principal: string;
-  /** IDs or paths of items, or `evidence`. */
-  readonly items: readonly string[];
-  readonly reason?: string | undefined;
-}
-
-export interface DismissContainmentItemsResponse {
-  readonly dismissed: number;
-}
-
-export interface ContainmentRotateExposedAccountsRequest {
-  /** The containment's ID or principal. */
-  readonly principal: string;
-}
-
-export interface ContainmentRotateExposedAccountsResponse {
-  readonly rotated: readonly string[];
-  readonly failed: readonly FailedRotation[];
-  /** The number of accounts that this call did not try. */
-  readonly remaining: number;
-  readonly warnings: readonly string[];
-}
-
-export interface FailedRotation {
-  readonly path: string;
-  readonly error: string;
 }
 
 export interface ReleaseContainmentRequest {

@@ -329,9 +329,12 @@ test('contains and releases a token', async () => {
   const principal: string = JSON.parse(created.text).auth.client_token;
   await call(`${service}/Contain`, { principal, reason: 'leaked' });
   expect((await node.call('GET', 'auth/token/lookup-self', { token: principal })).status).toBe(403);
-  await expect.poll(() => call(`${service}/GetContainmentStatus`, { principal })).toMatchObject({ is_resolved: true });
-  await call(`${service}/RotateExposedAccounts`, { principal });
-  await call(`${service}/DismissContainmentItems`, { principal, items: ['evidence'] });
+  await expect
+    .poll(() => call(`${service}/GetContainmentStatus`, { principal }))
+    .toMatchObject({
+      containment: { state: 'contained' },
+      limits: expect.arrayContaining([expect.stringContaining('does not stop')]),
+    });
   await call(`${service}/ReleaseContainment`, { principal });
   expect(await call(`${service}/ListContainments`, {})).toMatchObject({
     containments: [{ reason: 'leaked', state: 'released' }],

@@ -1,4 +1,3 @@
-import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
 import { type Command, Option } from 'commander';
 import {
   createLimitOption,
@@ -9,8 +8,9 @@ import {
 } from '../access/report-command.ts';
 import { formatCount, formatLines, formatSection, formatTime } from '../access/report-text.ts';
 import { addDefaultCommand, command, type CommandSession, type SessionFactory } from '../command.ts';
+import { requireConfirmation } from '../confirm.ts';
 import { type ContainOptions, containPrincipal } from '../containment/contain-principal.ts';
-import { classifyStatus, formatStatus, summarizeRemaining } from '../containment/format-status.ts';
+import { formatStatus } from '../containment/format-status.ts';
 import { listContainments, readPreview, readStatus, sendAction } from '../containment/requests.ts';
 import { type CheckResult, createLocalError, runCheck } from '../failure.ts';
 import { formatJson } from '../output.ts';
@@ -18,17 +18,13 @@ import { formatJson } from '../output.ts';
 const selectorHelp = "a contained principal, or a containment's ID; - reads stdin";
 
 const containHelp = `
-Exits with 0 when the principal is blocked and its stored credentials are revoked. lockstep contain status says what else remains.
+Exits with 0 when the principal is blocked and its stored credentials are revoked.
 Exits with 2 if a revocation or rotation is outstanding, or if a standby region has not confirmed the block.
 
-The block survives apply, import, upgrades and restores. It is lost in a restore of an earlier snapshot into a new cluster,
-and in the promotion of a region that has not confirmed it. It does not stop:
-  - SVIDs and certificates at peers that do not check for revocation, until they expire
-  - logins with another's password or secret ID
-  - another entity as which the same password or key logs in, which the status lists
-  - the tokens of a source Vault during a migration`;
+The block does not stop a login with a listed secret or credential, or through a listed change.
+docs/reference/containment.md explains the lists and the other limits.`;
 
-/** Builds the `lockstep contain` command, which ends a principal's access and tracks what remains. */
+/** Builds the `lockstep contain` command, which ends a principal's access and lists what it has used. */
 export function buildContainCommand(connect: SessionFactory): Command {
   const contain = command('contain', 'block a stolen host, token or person, and list what to rotate', [
     'lockstep contain --dry-run web-1',
@@ -39,7 +35,6 @@ export function buildContainCommand(connect: SessionFactory): Command {
   return addDefaultCommand(contain, start(connect))
     .addCommand(offboard(connect))
     .addCommand(status(connect))
-    .addCommand(dismiss(connect))
     .addCommand(release(connect))
     .addCommand(exportRecord(connect));
 }
@@ -87,7 +82,7 @@ function createContainCommand(name: string, summary: string, examples: readonly 
   return command(name, summary, examples)
     .option('--dry-run', 'only show what would be revoked, spared and listed')
     .option('--reason <text>', 'the reason, for the incident record')
-    .addOption(new Option('--rotate', 'also rotate the static database accounts that it read').conflicts('wait'))
+    .addOption(new Option('--rotate', 'also rotate the static accounts that it read').conflicts('wait'))
     .option('--no-wait', 'return once the principal is blocked')
     .option('-y, --yes', 'do not ask before revoking credentials that others may be using')
     .option(
@@ -98,7 +93,7 @@ function createContainCommand(name: string, summary: string, examples: readonly 
 }
 
 function status(connect: SessionFactory): Command {
-  return command('status', 'show what remains of one containment, or of all in the namespace', [
+  return command('status', 'show the status of one containment, or list all in the namespace', [
     'lockstep contain status',
     'lockstep contain status --limit=all web-1',
   ])
@@ -106,56 +101,36 @@ function status(connect: SessionFactory): Command {
     .addOption(createLimitOption())
     .addHelpText(
       'after',
-      '\nExits with 0 if nothing remains, 2 if something does, 3 if only the evidence is incomplete, and 1 on an error.',
+      '\nExits with 0 if the stored credentials are revoked, 2 while a revocation is outstanding, and 1 on an error.\nThe lists do not affect the exit code.',
     )
     .action(async (argument: string | undefined, options: LimitOption, self: Command) => {
       const session = connect(self);
       const limit = resolveLimit(session, options);
       await runCheck(session.exitWith, async () => {
-        if (argument === undefined) return await printAllStatuses(session, limit);
+        if (argument === undefined) return await printContainments(session, limit);
         const found = await readStatus(session.api, await readNameArgument(session.terminal, argument), limit);
         printReport(session, found, formatStatus(found, limit));
-        return classifyStatus(found);
+        return found.containment.state === 'ending' ? 'found' : 'none';
       });
     });
 }
 
-/** Includes the released containments, because a release does not replace the secrets that were read. */
-async function printAllStatuses(session: CommandSession, limit: number): Promise<CheckResult> {
+async function printContainments(session: CommandSession, limit: number): Promise<CheckResult> {
   const { api } = session;
-  const all: ContainmentStatus[] = [];
-  for (const { id } of await listContainments(api)) all.push(await readStatus(api, id, 1));
-  const open = all.filter((one) => !one.is_resolved);
-  const items = [...open, ...all.filter((one) => one.is_resolved)]
-    .slice(0, limit)
-    .map((one) => ({ ...one.containment, is_resolved: one.is_resolved, remaining: summarizeRemaining(one) }));
+  const all = await listContainments(api);
+  const ending = all.filter(({ state }) => state === 'ending');
+  const items = [...ending, ...all.filter(({ state }) => state !== 'ending')].slice(0, limit);
   const containments = { items, total: all.length };
   const table = formatSection('Containments', containments, {
     ID: ({ id }) => id,
     Principal: ({ name }) => name,
     State: ({ state }) => state,
     Started: ({ contained_time: time }) => formatTime(time),
-    Remaining: ({ remaining }) => remaining,
+    Reason: ({ reason }) => reason,
   });
-  const answer = `${formatCount(open.length, 'open containment')} in ${api.namespace || 'the root namespace'}.\n`;
+  const answer = `${formatCount(all.length, 'containment')} in ${api.namespace || 'the root namespace'}, ${ending.length} still revoking credentials.\n`;
   printReport(session, { containments }, answer + table);
-  if (open.length === 0) return 'none';
-  return open.some((one) => classifyStatus(one) === 'found') ? 'found' : 'unknown';
-}
-
-function dismiss(connect: SessionFactory): Command {
-  return command('dismiss', "remove items that you have dealt with from a containment's lists", [
-    'lockstep contain dismiss --reason="change was approved" mia sys/policies/acl/web',
-  ])
-    .argument('<containment>', selectorHelp)
-    .argument('<item...>', 'the path or ID of an item, or "evidence" to accept incomplete evidence')
-    .option('--reason <text>', 'the reason, for the incident record')
-    .action(async (argument: string, items: string[], options: { readonly reason?: string }, self: Command) => {
-      const { api, terminal, format } = connect(self);
-      const principal = await readNameArgument(terminal, argument);
-      const { data } = await sendAction(api, 'dismiss', { principal, items, ...options });
-      terminal.print(format === 'json' ? formatJson(data) : `Dismissed ${formatCount(data.dismissed, 'item')}.\n`);
-    });
+  return ending.length === 0 ? 'none' : 'found';
 }
 
 function release(connect: SessionFactory): Command {
@@ -163,13 +138,26 @@ function release(connect: SessionFactory): Command {
     'lockstep contain release web-1',
   ])
     .argument('<containment>', selectorHelp)
-    .action(async (argument: string, _options: object, self: Command) => {
-      const { api, terminal, format } = connect(self);
-      const { data } = await sendAction(api, 'release', { principal: await readNameArgument(terminal, argument) });
+    .option('-y, --yes', "do not ask before allowing the principal's logins")
+    .action(async (argument: string, { yes }: { readonly yes?: boolean }, self: Command) => {
+      const session = connect(self);
+      const { api, terminal, format } = session;
+      const principal = await readNameArgument(terminal, argument);
+      if (yes !== true) await confirmLogins(session, principal);
+      const { data } = await sendAction(api, 'release', { principal });
       const done = `Released ${data.containment.name}. Its earlier credentials stay refused.`;
-      const next = `To see what remains, run: lockstep contain status ${data.containment.id}`;
+      const next = `To see its lists, run: lockstep contain status ${data.containment.id}`;
       terminal.print(format === 'json' ? formatJson(data) : formatLines([done, next]));
     });
+}
+
+/** Asks the operator, because the server cannot know whether the credentials of the logins were replaced. */
+async function confirmLogins({ api, terminal }: CommandSession, principal: string): Promise<void> {
+  const { containment, logins } = await readStatus(api, principal, 1);
+  if (containment.state !== 'contained' || logins.length === 0) return;
+  const warning = 'A stolen password or key works again at these logins, unless you have replaced it:';
+  terminal.printError(formatLines([warning, ...logins.map((login) => `  ${login}`)]));
+  await requireConfirmation(terminal, 'allow these logins again');
 }
 
 function exportRecord(connect: SessionFactory): Command {

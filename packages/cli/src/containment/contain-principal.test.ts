@@ -9,17 +9,38 @@ const reply = (data: object, ...warnings: string[]): StubResponse => ({
   body: { request_id: '1', data, warnings },
 });
 const blocked = reply({ containment });
-const inState = (state: string) => reply({ containment: { ...containment, state }, ending: { total: 0 } });
+const inState = (state: string) =>
+  reply({ containment: { ...containment, state }, ending: { total: 0 }, waiting: ['Leases are paused.'] });
 const finished = inState('contained');
 const noLeader = { status: 503, code: 'no-leader', body: { errors: ['no leader'] } };
+const listAccounts = (...accounts: object[]) =>
+  reply({
+    replace: {
+      total: accounts.length,
+      items: accounts.map((one) => ({ kind: 'static-account', namespace: '', ...one })),
+    },
+  });
+// The first role has two accounts, so the third write is that of the second role.
 const rotations = [
-  reply({ rotated: ['a'], failed: [], remaining: 1 }),
-  reply({ rotated: [], failed: [{ path: 'b', error: 'down' }], remaining: 0 }),
+  listAccounts(
+    { path: 'a', rotation: { path: 'rotate/a', count: 2 } },
+    { path: 'b', rotation: { path: 'rotate/b', count: 1 } },
+  ),
+  reply({}),
+  reply({}),
+  { status: 400, body: { errors: ['down'] } },
 ];
 
 // The stub node sends these responses in order, and repeats the last.
 test.each([
-  ['a change of leader', '', [blocked, noLeader, inState('ending'), finished], '60', 0, 'scanning'],
+  [
+    'a change of leader',
+    '',
+    [blocked, noLeader, inState('ending'), finished],
+    '60',
+    0,
+    'Scanning for credentials.\nLeases are paused.',
+  ],
   [
     'an unconfirmed block',
     '',
@@ -29,7 +50,15 @@ test.each([
     'would undo',
   ],
   ['stalled revocations', '', [blocked, inState('ending')], '2', 2, 'have not finished'],
-  ['a failed rotation', ' -rotate', [blocked, finished, ...rotations, finished], '60', 2, 'b was not rotated: down'],
+  ['a failed rotation', ' -rotate', [blocked, finished, ...rotations, finished], '60', 2, 'b was not rotated'],
+  [
+    'a deleted role',
+    ' -rotate',
+    [blocked, finished, listAccounts({ path: 'c', rotation: null }), finished],
+    '60',
+    2,
+    'c was not rotated',
+  ],
 ])('prints the status and sets the exit code after %s', async (...[, option, responses, timeout, code, message]) => {
   let count = 0;
   const node = await openTestNode(() => responses[Math.min(count++, responses.length - 1)] ?? noLeader);

@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import { computeBackoffMs } from '@lockstep/contract/backoff';
-import type { ContainmentStatus, ContainRequest } from '@lockstep/contract/containment-reports';
+import type { ContainRequest } from '@lockstep/contract/containment-reports';
 import { tableRowsDefault } from '../access/read-report.ts';
 import { resolveLimit } from '../access/report-command.ts';
 import { formatCount, formatLines } from '../access/report-text.ts';
@@ -8,7 +8,7 @@ import type { CommandSession } from '../command.ts';
 import { requireConfirmation } from '../confirm.ts';
 import { CliError, remoteErrorExitCode } from '../failure.ts';
 import { formatJson } from '../output.ts';
-import { formatCredentialCounts, formatPreview, formatStatus } from './format-status.ts';
+import { formatPreview, formatProgress, formatStatus } from './format-status.ts';
 import { readPreview, readStatus, sendAction } from './requests.ts';
 
 export interface ContainOptions extends Pick<ContainRequest, 'since' | 'reason' | 'force'> {
@@ -22,7 +22,7 @@ const pollMsInitial = 50;
 const pollMsMax = 1_000;
 
 /**
- * Blocks a principal, waits for the revocations, and prints what remains.
+ * Blocks a principal, waits for the revocations, and prints the status.
  *
  * @throws {CliError} Also after the block, if a standby region, a revocation or a rotation is outstanding.
  */
@@ -56,15 +56,11 @@ async function confirmHandovers({ api, terminal }: CommandSession, request: Cont
     if (!(error instanceof CliError) || !isTransient(error)) throw error;
     throw new CliError(error.exitCode, error.message, 'Nothing is blocked. To block without a preview, pass --yes.');
   });
-  const [services, count] = [preview.suspended_services, preview.handed_over_count];
-  const actions = [
-    ...(services.length === 0 ? [] : [`suspend ${formatCount(services.length, 'service')}`]),
-    ...(count === 0 ? [] : [`revoke ${formatCount(count, 'credential')} that others may be using`]),
-  ];
+  const count = preview.handed_over_count;
   // The server refuses to block the caller, so a question would be pointless.
-  if (actions.length === 0 || (preview.blocks_caller && request.force !== true)) return;
+  if (count === 0 || (preview.blocks_caller && request.force !== true)) return;
   terminal.printError(`${formatPreview(preview, tableRowsDefault)}\n`);
-  await requireConfirmation(terminal, actions.join(', and '));
+  await requireConfirmation(terminal, `revoke ${formatCount(count, 'credential')} that others may be using`);
 }
 
 /** Does the steps after the block, and returns what has failed. */
@@ -76,13 +72,12 @@ async function followContainment(
   const { api, terminal, format } = session;
   const problems: string[] = [];
   try {
-    if (wait && !(await waitForRevocations(session, id)))
-      problems.push(
-        'the revocations have not finished; the cluster keeps trying, and lockstep lease stuck shows failures',
-      );
+    if (wait) await waitForRevocations(session, id);
     if (rotate === true) problems.push(...(await rotateAccounts(session, id)));
     const status = await readStatus(api, id, resolveLimit(session));
     terminal.print(format === 'json' ? formatJson(status) : formatStatus(status, tableRowsDefault));
+    if (wait && status.containment.state === 'ending')
+      problems.push('the revocations have not finished; the cluster keeps trying');
     return problems;
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
@@ -90,8 +85,8 @@ async function followContainment(
   }
 }
 
-/** Prints the progress, and outlasts a change of leader. Returns false if there is no progress within the client's timeout. */
-async function waitForRevocations({ api, terminal, settings }: CommandSession, id: string): Promise<boolean> {
+/** Prints the progress, and outlasts a change of leader. Gives up if there is no progress within the client's timeout. */
+async function waitForRevocations({ api, terminal, settings }: CommandSession, id: string): Promise<void> {
   let [printed, progressMs] = ['', performance.now()];
   for (let polls = 0; performance.now() - progressMs < settings.timeoutMs; polls++) {
     await setTimeout(computeBackoffMs(polls, pollMsInitial, pollMsMax));
@@ -100,16 +95,11 @@ async function waitForRevocations({ api, terminal, settings }: CommandSession, i
       throw error;
     });
     if (status === undefined) continue;
-    if (status.containment.state !== 'ending') return true;
+    if (status.containment.state !== 'ending') return;
     if (formatProgress(status) === printed) continue;
     [printed, progressMs] = [formatProgress(status), performance.now()];
-    terminal.printError(printed);
+    terminal.printError(formatLines([printed, ...status.waiting]));
   }
-  return false;
-}
-
-function formatProgress({ ending }: ContainmentStatus): string {
-  return ending.total === 0 ? 'scanning for credentials\n' : `revoking ${formatCredentialCounts(ending.counts)}\n`;
 }
 
 function isTransient({ status }: CliError): boolean {
@@ -118,13 +108,22 @@ function isTransient({ status }: CliError): boolean {
 
 /** Rotates the listed static accounts, and returns the failures. */
 async function rotateAccounts({ api, terminal }: CommandSession, id: string): Promise<readonly string[]> {
-  for (;;) {
-    const { rotated, failed, remaining } = (await sendAction(api, 'rotate', { principal: id })).data;
-    terminal.printError(formatLines(rotated.map((path) => `rotated ${path}`)));
-    if (remaining > 0 && rotated.length > 0) continue;
-    return [
-      ...failed.map(({ path, error }) => `${path} was not rotated: ${error}`),
-      ...(remaining === 0 ? [] : [`the rotation of ${formatCount(remaining, 'account')} was not tried`]),
-    ];
+  const { replace } = await readStatus(api, id, Number.POSITIVE_INFINITY);
+  const failures: string[] = [];
+  for (const { namespace, path, rotation } of replace.items.filter(({ kind }) => kind === 'static-account')) {
+    if (rotation === null) {
+      failures.push(
+        `${namespace}${path} was not rotated: no role has this path; change the account's credential by hand`,
+      );
+      continue;
+    }
+    try {
+      for (let done = 0; done < rotation.count; done++) await api.forLookup().call('write', namespace + rotation.path);
+      terminal.printError(formatLines([`Rotated ${namespace}${path}.`]));
+    } catch (error) {
+      if (!(error instanceof CliError)) throw error;
+      failures.push(`${namespace}${path} was not rotated: ${error.message}`);
+    }
   }
+  return failures;
 }

@@ -1,3 +1,4 @@
+import { createStuckAccount } from '@lockstep/test/integration/containment/stuck-account.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type ClusterFileHarness, openClusterFileHarness } from '../declarative/cluster-file.fixture.ts';
 
@@ -54,33 +55,58 @@ test('changes nothing in a dry run, without confirmation, or for a wrong name', 
     expect(await cluster.lockstep(line)).toEqual({ code, out: '', err: expect.stringContaining(message) });
   expect((await cluster.lockstep('contain ann', undefined, token)).err).toContain('own token');
   expect([await isValid(token), await isValid(orphan)]).toEqual([true, true]);
-  expect(await succeed('contain status')).toBe('0 open containments in the root namespace.\n');
+  expect(await succeed('contain status')).toBe('0 containments in the root namespace, 0 still revoking credentials.\n');
 });
 
-test('status and doctor report a containment until nothing remains, also after its release', async () => {
+test('exits with 0 once all is revoked, and keeps listing a secret after its replacement', async () => {
   const { token, orphan } = await createPerson('bob');
-  expect(await succeed('contain -yes -rotate -reason=stolen bob')).toMatch(
-    /^entity:bob is blocked. Remaining: 2 to replace/,
-  );
+  const output = await succeed('contain -yes -rotate -reason=stolen bob');
+  expect(output).toMatch(/^entity:bob is blocked. Revoked: 2 tokens.$/m);
+  expect(output).toMatch(/^Replace +secret\/data\/bob +NOT written since the block$/m);
+  expect(output.match(/The block does not stop/g)).toHaveLength(1);
   expect([await isValid(token), await isValid(orphan)]).toEqual([false, false]);
   expect(await succeed('__complete contain status entity:')).toBe('entity:bob\n');
-  await succeed('write auth/userpass/users/bob password=replaced');
-  const [, suggested = ''] = (await succeed('contain release bob')).trim().split('run: lockstep ');
-  expect(suggested).toMatch(/^contain status \w{10}$/);
-  for (const line of [suggested, 'contain status bob', 'contain status'])
-    expect(await cluster.lockstep(line)).toMatchObject({ code: 2, out: expect.stringContaining('1 to replace') });
-  expect((await cluster.lockstep('doctor')).out).toContain('the containment of entity:bob is open: 1 to replace');
-  await succeed('contain dismiss -reason=public bob secret/bob');
-  await succeed('contain status');
+  await succeed('kv put secret/bob key=new');
+  expect(await succeed('contain status bob')).toMatch(/^Replace +secret\/data\/bob +written after the block$/m);
+  expect(await succeed('contain status')).toMatch(/entity:bob +contained .* stolen/);
   expect((await cluster.lockstep('doctor')).out).not.toContain('containment');
   expect(JSON.parse(await succeed('contain export bob'))).toMatchObject({
-    containment: { reason: 'stolen', state: 'released' },
-    closed: { items: [{ path: 'auth/userpass/users/bob' }] },
-    dismissed: { items: [{ path: 'secret/data/bob', reason: 'public' }] },
+    containment: { reason: 'stolen', state: 'contained' },
+    replace: { items: [{ path: 'secret/data/bob', is_written_after_block: true }] },
   });
 });
 
-test('status exits with 3 until incomplete evidence is accepted', async () => {
+test('names the logins that a release allows again, and needs a confirmation', async () => {
+  const { token } = await createPerson('kim');
+  const login = 'write auth/userpass/login/kim password=password';
+  await succeed('contain -yes kim');
+  expect(await cluster.lockstep('contain release kim')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('  auth/userpass/users/kim\n'),
+  });
+  expect((await cluster.lockstep(login)).code).toBe(2);
+  const [, suggested = ''] = (await succeed('contain release -yes kim')).trim().split('run: lockstep ');
+  expect(suggested).toMatch(/^contain status \w{10}$/);
+  expect(await succeed(suggested)).toMatch(/^entity:kim is released.*secret\/data\/kim/s);
+  await succeed(login);
+  expect(await isValid(token)).toBe(false);
+});
+
+test('status and doctor report a containment while a revocation is outstanding', async () => {
+  await cluster.write('sys/mounts/pki', { type: 'pki' });
+  const token = await succeed('token create -policy=default -field=token');
+  const repair = await createStuckAccount(cluster.node.server.context.runtime, 'pki/', token);
+  await succeed(`contain -yes -no-wait ${token}`);
+  await expect
+    .poll(() => cluster.lockstep(`contain status ${token}`))
+    .toMatchObject({ code: 2, out: expect.stringMatching(/Still revoking: .*1 ACME account/) });
+  expect((await cluster.lockstep('contain status')).code).toBe(2);
+  expect((await cluster.lockstep('doctor')).out).toContain('is still revoking credentials');
+  await repair();
+  await expect.poll(() => cluster.lockstep('contain status')).toMatchObject({ code: 0 });
+});
+
+test('status names a gap in the record of uses, and exits with 0', async () => {
   // The uses of a deleted mount cannot be listed.
   await cluster.write('sys/mounts/gone', { type: 'kv' });
   await cluster.write('sys/policies/acl/gone', { policy: 'path "gone/key" { capabilities = ["create"] }' });
@@ -88,10 +114,7 @@ test('status exits with 3 until incomplete evidence is accepted', async () => {
   await succeed('write gone/key value=a', undefined, token);
   await cluster.node.data('DELETE', 'sys/mounts/gone');
   expect(await succeed(`contain ${token}`)).not.toContain(token);
-  const out = expect.stringMatching(/^.*the evidence is incomplete/);
-  expect(await cluster.lockstep(`contain status ${token}`)).toMatchObject({ code: 3, out });
-  await succeed(`contain dismiss ${token} evidence`);
-  expect(await cluster.lockstep(`contain status ${token}`)).toMatchObject({ code: 0, out });
+  expect(await succeed(`contain status ${token}`)).toMatch(/deleted.*lockstep access/s);
 });
 
 test('a plan marks an offboarded person, and apply does not let them log in', async () => {

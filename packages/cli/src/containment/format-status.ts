@@ -4,36 +4,33 @@ import type {
   ContainmentStatus,
   CredentialCounts,
   CredentialList,
-  RemainingList,
+  ExposedItem,
 } from '@lockstep/contract/containment-reports';
 import { formatCount, formatLines, formatSection, formatTime } from '../access/report-text.ts';
-import type { CheckResult } from '../failure.ts';
 
-/** Formats what remains of a containment, with at most `limit` rows in each list. */
+/** Formats the status of a containment, with at most `limit` rows in each list. */
 export function formatStatus(status: ContainmentStatus, limit: number): string {
-  const { containment: one, dismissed } = status;
+  const { containment: one } = status;
   const reason = one.reason === '' ? '' : `: ${one.reason}`;
+  const progress =
+    one.state === 'ending' ? formatProgress(status) : `Revoked: ${formatCredentialCounts(status.revoked)}.`;
   return [
     formatLines([
-      `${one.name} is ${one.state === 'released' ? 'released' : 'blocked'}. Remaining: ${summarizeRemaining(status)}.`,
-      status.is_resolved ? 'The containment is resolved.' : '',
-      status.closed.items.some(({ kind }) => kind === 'secret')
-        ? 'Pods, API clients, and programs that no agent reloads may still use a replaced secret.'
-        : '',
-      formatSuspended('Suspended services', status),
+      `${one.name} is ${one.state === 'released' ? 'released' : 'blocked'}. ${progress}`,
+      ...status.waiting,
       `Containment ${one.id}, by ${one.contained_by} at ${formatTime(one.contained_time)} UTC${reason}`,
       one.released_time === null ? '' : `Released by ${one.released_by} at ${formatTime(one.released_time)} UTC`,
-      `${one.state === 'ending' ? 'Revocation started' : 'Revoked'}: ${formatCredentialCounts(status.revoked)}`,
       one.spared_until === null
         ? ''
         : `Spared: the secret IDs, orphan tokens and certificates that it issued until ${formatTime(one.spared_until)} UTC, and what derives from them`,
-      dismissed.total === 0 ? '' : `Dismissed: ${formatCount(dismissed.total, 'item')}`,
-      status.review.items.some(({ kind }) => kind === 'service')
-        ? 'Confirm or delete the services under Review before you replace secrets, because a running service reads the new ones.'
-        : '',
     ]),
     formatLists(status, limit),
   ].join('');
+}
+
+/** Says what a containment in the state `ending` is doing. */
+export function formatProgress({ ending }: ContainmentStatus): string {
+  return ending.total === 0 ? 'Scanning for credentials.' : `Still revoking: ${formatCredentialCounts(ending.counts)}.`;
 }
 
 /** Formats the result of a dry run. */
@@ -41,7 +38,6 @@ export function formatPreview(preview: ContainmentPreview, limit: number): strin
   const { principal, ending, spared, handed_over_count: handedOver } = preview;
   return [
     formatLines([
-      formatSuspended('This would suspend these services', preview),
       `This would block ${principal.name}, and revoke ${formatCredentialCounts(ending.counts)}.`,
       handedOver === 0
         ? ''
@@ -53,38 +49,6 @@ export function formatPreview(preview: ContainmentPreview, limit: number): strin
   ].join('');
 }
 
-function formatSuspended(title: string, lists: ContainmentLists): string {
-  const names = lists.suspended_services;
-  return names.length === 0 ? '' : `${title}: ${names.join(', ')}`;
-}
-
-export function classifyStatus(status: ContainmentStatus): CheckResult {
-  if (status.is_resolved) return 'none';
-  return listRemaining(status).length > 0 ? 'found' : 'unknown';
-}
-
-/** Returns a phrase such as `2 to replace, 1 to review`. */
-export function summarizeRemaining(status: ContainmentStatus): string {
-  const { is_complete: isComplete, is_dismissed: isDismissed } = status.evidence;
-  const remaining = listRemaining(status).join(', ');
-  if (isComplete) return remaining || 'nothing';
-  return `${remaining || 'nothing known'}; the evidence is incomplete${isDismissed ? ', which was accepted' : ''}`;
-}
-
-function listRemaining({
-  containment,
-  ending,
-  valid_elsewhere: valid,
-  replace,
-  review,
-}: ContainmentStatus): readonly string[] {
-  const counts = { 'to revoke': ending, 'valid elsewhere': valid, 'to replace': replace, 'to review': review };
-  return [
-    ...(containment.state === 'ending' && ending.total === 0 ? ['the scan for credentials'] : []),
-    ...Object.entries(counts).flatMap(([label, { total }]) => (total === 0 ? [] : [`${total} ${label}`])),
-  ];
-}
-
 const credentialNouns = [
   ['tokens', 'token'],
   ['leases', 'lease'],
@@ -94,25 +58,20 @@ const credentialNouns = [
   ['oidc_grants', 'OIDC grant'],
 ] as const;
 
-export function formatCredentialCounts(counts: CredentialCounts): string {
+function formatCredentialCounts(counts: CredentialCounts): string {
   const parts = credentialNouns.flatMap(([key, noun]) => (counts[key] ? [formatCount(counts[key], noun)] : []));
   return parts.join(', ') || 'no stored credentials';
 }
 
 function formatLists(lists: ContainmentLists, limit: number): string {
-  const { evidence, notes } = lists;
   return [
     formatCredentials('To revoke', lists.ending, limit),
-    formatItems('Valid elsewhere', lists.valid_elsewhere, limit),
-    formatItems('Replace', lists.replace, limit),
-    formatItems('Review', lists.review, limit),
     formatCredentials('Spared', lists.spared, limit),
     '\n',
-    formatLines([
-      evidence.is_complete ? 'Evidence: complete.' : 'Evidence: INCOMPLETE, so the lists may omit something.',
-      ...evidence.problems.map((problem) => `  ${problem}`),
-      ...notes.map((note) => `Note: ${note}`),
-    ]),
+    formatExposures(lists, limit) ||
+      'No recorded use exposed a secret, left a credential elsewhere or made a change.\n',
+    '\n',
+    formatLines([...lists.gaps, ...lists.notes, ...lists.limits]),
   ].join('');
 }
 
@@ -127,14 +86,43 @@ function formatCredentials(title: string, { items, total }: CredentialList, limi
   });
 }
 
-/** Formats a list, and below it the next step for each kind of item. */
-function formatItems(title: string, { items, total }: RemainingList, limit: number): string {
-  const page = { items: items.slice(0, limit), total };
-  const table = formatSection(title, page, {
-    Kind: ({ kind }) => kind,
-    Path: ({ namespace, path, is_certain: isCertain }) => `${namespace}${path}${isCertain ? '' : ' (possibly)'}`,
-    'Last used': ({ last_used: time }) => formatTime(time),
-    'Valid until': ({ valid_until: time }) => formatTime(time),
+const exposureLists = [
+  ['replace', 'Replace'],
+  ['valid_elsewhere', 'Valid elsewhere'],
+  ['review', 'Review'],
+] as const;
+const titleWidth = 18;
+/** A longer path does not widen the other rows. */
+const pathWidthMax = 60;
+/** The kinds whose next step does not follow from the title of their list. */
+const explainedKinds: readonly ExposedItem['kind'][] = ['key', 'id-token', 'service', 'owner-record', 'entity'];
+
+/** Formats the three lists in common columns, with each title in its list's first row. */
+function formatExposures(lists: ContainmentLists, limit: number): string {
+  const pages = exposureLists.map(([name, title]) => ({
+    ...lists[name],
+    title,
+    items: lists[name].items.slice(0, limit),
+  }));
+  const longest = pages
+    .flatMap(({ items }) => items)
+    .reduce((length, { namespace, path }) => Math.max(length, namespace.length + path.length), 0);
+  const pathWidth = Math.min(longest, pathWidthMax);
+  const lines = pages.flatMap(({ title, items, total }) => {
+    const explained = items.filter(({ kind }) => explainedKinds.includes(kind));
+    const rows = [
+      ...items.map((item) => `${(item.namespace + item.path).padEnd(pathWidth)}   ${describeItem(item)}`),
+      ...(total > items.length ? [`and ${total - items.length} more, which contain status --limit=all shows`] : []),
+      ...new Set(explained.map(({ kind, action }) => `For each ${kind}: ${action}`)),
+    ];
+    return rows.map((row, at) => (at === 0 ? title : '').padEnd(titleWidth) + row);
   });
-  return table + formatLines([...new Set(page.items.map(({ kind, action }) => `  For each ${kind}: ${action}`))]);
+  return formatLines(lines);
+}
+
+function describeItem(item: ExposedItem): string {
+  if (item.is_written_after_block !== null)
+    return item.is_written_after_block ? 'written after the block' : 'NOT written since the block';
+  if (item.valid_until !== null) return `until ${formatTime(item.valid_until)}`;
+  return `last request about ${formatTime(item.last_used)}${item.place === '' ? '' : `; runs on ${item.place}`}`;
 }

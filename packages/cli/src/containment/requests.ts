@@ -2,14 +2,10 @@ import type {
   Containment,
   ContainmentList,
   ContainmentPreview,
-  ContainmentSelector,
   ContainmentStatus,
   ContainRequest,
   ContainResponse,
-  DismissRequest,
-  DismissResponse,
   ReleaseRequest,
-  RotateResponse,
   StatusRequest,
 } from '@lockstep/contract/containment-reports';
 import { getStringArrayField } from '@lockstep/contract/json';
@@ -20,20 +16,12 @@ import { formatPrintable } from '../output.ts';
 
 export const containmentPath = 'sys/containment';
 
-/** The request and the response of each route that changes something. */
-interface Actions {
-  readonly contain: readonly [ContainRequest, ContainResponse];
-  readonly dismiss: readonly [DismissRequest, DismissResponse];
-  readonly rotate: readonly [ContainmentSelector, RotateResponse];
-  readonly release: readonly [ReleaseRequest, ContainResponse];
-}
-
 /** Sends a request, and prints its warnings. `isReplicated` is false if a standby region did not confirm it. */
-export async function sendAction<Name extends keyof Actions>(
+export async function sendAction(
   api: ApiClient,
-  name: Name,
-  request: Actions[Name][0],
-): Promise<{ readonly data: Actions[Name][1]; readonly isReplicated: boolean }> {
+  name: 'contain' | 'release',
+  request: ContainRequest | ReleaseRequest,
+): Promise<{ readonly data: ContainResponse; readonly isReplicated: boolean }> {
   const response = await api.forLookup().call('write', `${containmentPath}/${name}`, request);
   for (const warning of response.warnings) api.warn(formatPrintable(warning));
   const all = getStringArrayField(response.body ?? {}, 'warnings');

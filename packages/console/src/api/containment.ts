@@ -3,23 +3,17 @@ import type {
   Containment,
   ContainmentList,
   ContainmentPreview,
-  ContainmentSelector,
   ContainmentStatus,
   ContainRequest,
   ContainResponse,
-  DismissRequest,
-  DismissResponse,
   ReleaseRequest,
-  RotateResponse,
   StatusRequest,
 } from '@lockstep/contract/containment-reports';
-import type { Requester } from './request.ts';
+import { ApiError, encodePath, type Requester } from './request.ts';
 
 interface Routes {
   readonly contain: { readonly request: ContainRequest; readonly response: ContainResponse };
   readonly status: { readonly request: StatusRequest; readonly response: ContainmentStatus };
-  readonly dismiss: { readonly request: DismissRequest; readonly response: DismissResponse };
-  readonly rotate: { readonly request: ContainmentSelector; readonly response: RotateResponse };
   readonly release: { readonly request: ReleaseRequest; readonly response: ContainResponse };
 }
 
@@ -61,7 +55,7 @@ export async function readStatusPage(
   return (await callContainment(request, 'status', { principal, offset, limit: itemsPerRequestMax })).data;
 }
 
-const pagedLists = ['valid_elsewhere', 'replace', 'review', 'closed', 'dismissed'] as const;
+const pagedLists = ['valid_elsewhere', 'replace', 'review'] as const;
 
 /** Reads a containment's status with all pages of its lists. */
 export async function readWholeStatus(request: Requester, principal: string): Promise<ContainmentStatus> {
@@ -73,4 +67,22 @@ export async function readWholeStatus(request: Requester, principal: string): Pr
       status = { ...status, [list]: { ...status[list], items: [...status[list].items, ...page[list].items] } };
   }
   return status;
+}
+
+/** Rotates the static accounts that a containment lists. Returns a sentence with the outcome for each. */
+export async function rotateAccounts(request: Requester, principal: string): Promise<readonly string[]> {
+  const { replace } = await readWholeStatus(request, principal);
+  const outcomes: string[] = [];
+  for (const { namespace, path, rotation } of replace.items.filter(({ kind }) => kind === 'static-account')) {
+    try {
+      if (rotation === null) throw new ApiError(404, "no role has this path; change the account's credential by hand");
+      for (let done = 0; done < rotation.count; done++)
+        await request(encodePath(namespace + rotation.path), { method: 'POST' });
+      outcomes.push(`Rotated ${namespace}${path}.`);
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      outcomes.push(`${namespace}${path} was not rotated: ${error.message}`);
+    }
+  }
+  return outcomes;
 }

@@ -10,7 +10,7 @@ import { Breadcrumbs } from '../../components/navigation.tsx';
 import { Warnings } from '../../components/response-fields.tsx';
 import { buildLink, navigate } from '../../router.ts';
 import { containmentBreadcrumbs } from './containments.tsx';
-import { CredentialTable, formatCredentialCounts, Limits, RemainingLists } from './lists.tsx';
+import { CredentialTable, ExposedLists, formatCredentialCounts, Limits } from './lists.tsx';
 
 const situations = [
   { value: 'theft', label: 'Stolen or leaked: end everything that derives from it' },
@@ -99,7 +99,7 @@ function Preview({ body, preview }: DryRun): JSX.Element {
       <Limits lists={preview} />
       <CredentialTable title="To revoke" list={preview.ending} />
       <CredentialTable title="Spared" list={preview.spared} />
-      <RemainingLists lists={preview} />
+      <ExposedLists lists={preview} />
     </>
   );
 }
@@ -109,10 +109,8 @@ function describeEffect({
   spared,
   handed_over_count: sharedCount,
   blocks_caller: blocksCaller,
-  suspended_services: services,
 }: ContainmentPreview): string {
   return [
-    ...(services.length > 0 ? [`These services would be suspended: ${services.join(', ')}.`] : []),
     `Containment blocks the principal on every node, and revokes ${formatCredentialCounts(ending.counts)}.`,
     ...(sharedCount > 0 ? [`That includes ${formatCount(sharedCount, 'credential')} that others may be using.`] : []),
     ...(spared.total > 0 ? [`It spares ${formatCredentialCounts(spared.counts)}.`] : []),
@@ -127,7 +125,7 @@ function ContainButton({ body, preview }: DryRun): JSX.Element {
   const label = body.since === '0s' ? 'Offboard' : 'Contain';
   const confirmation = preview.blocks_caller
     ? 'block my login'
-    : preview.handed_over_count > 0 || preview.suspended_services.length > 0
+    : preview.handed_over_count > 0
       ? 'revoke all'
       : undefined;
   const contain = async (): Promise<void> => {
@@ -155,7 +153,7 @@ function ContainButton({ body, preview }: DryRun): JSX.Element {
       {result === undefined ? null : (
         <Dialog title="Contained, with a warning" onClose={() => navigate(result.link)}>
           <Warnings warnings={result.warnings} />
-          <a href={result.link}>See what remains</a>
+          <a href={result.link}>See the status</a>
         </Dialog>
       )}
     </div>

@@ -1,7 +1,7 @@
 import type { ObjectReference } from '@lockstep/contract/access-reports';
 import type { Containment } from '@lockstep/contract/containment-reports';
 import type { JSX } from 'preact';
-import { callContainment, listContainments } from '../../api/containment.ts';
+import { listContainments } from '../../api/containment.ts';
 import { normalizeNamespace } from '../../api/namespace-path.ts';
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
@@ -11,12 +11,13 @@ import { QueryResult } from '../../components/query-result.tsx';
 import { RelativeTime } from '../../components/time.tsx';
 import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
 import { buildLink } from '../../router.ts';
-import { summarizeStatus } from './lists.tsx';
 
 export const containmentBreadcrumbs: readonly Link[] = [
   { name: 'Access', href: buildLink('access') },
   { name: 'Containments', href: buildLink('access', ['containments']) },
 ];
+
+export const stateLabels = { ending: 'Blocked, and still revoking', contained: 'Blocked', released: 'Released' };
 
 const columns: Columns<Containment> = {
   Principal: ({ id, name, reason }) => (
@@ -27,7 +28,7 @@ const columns: Columns<Containment> = {
       <p class="muted">{reason}</p>
     </>
   ),
-  State: (containment) => <StateSummary {...containment} />,
+  State: ({ state }) => <span class={state === 'ending' ? 'caution' : undefined}>{stateLabels[state]}</span>,
   Contained: ({ contained_time: time, contained_by: author }) => (
     <>
       <RelativeTime time={time} /> <small>by {author}</small>
@@ -59,23 +60,6 @@ export function ContainmentsPage(): JSX.Element {
   );
 }
 
-function StateSummary({ id, state }: Containment): JSX.Element {
-  const { request } = useSession();
-  const [query] = useQuery(
-    id,
-    async () => (await callContainment(request, 'status', { principal: id, limit: 1 })).data,
-  );
-  return (
-    <>
-      {state === 'released' ? 'Released' : 'Contained'}
-      {query.kind === 'failed' ? <p class="muted">Not checked: {query.error.message}</p> : null}
-      {query.kind === 'loaded' ? (
-        <p class={query.value.is_resolved ? 'muted' : 'muted caution'}>{summarizeStatus(query.value)}</p>
-      ) : null}
-    </>
-  );
-}
-
 function ContainLink({ principal }: { readonly principal: string }): JSX.Element {
   return (
     <IfAllowed path="sys/containment/contain" to="sudo">
@@ -102,7 +86,7 @@ export function ContainmentAction(object: ObjectReference): JSX.Element | null {
   if (found !== undefined)
     return (
       <a class="gone" href={buildLink('access', ['containment', found.id])}>
-        Contained: see what remains
+        Contained: see the status
       </a>
     );
   return isLocal && isContainable ? <ContainLink principal={toSelector(object)} /> : null;

@@ -1,44 +1,41 @@
 // The lists that a dry run and a containment's status have in common.
 import type {
   ContainmentLists,
-  ContainmentStatus,
   CredentialCounts,
   CredentialList,
-  RemainingItem,
+  ExposedItem,
 } from '@lockstep/contract/containment-reports';
-import type { ComponentChildren, JSX } from 'preact';
+import type { JSX } from 'preact';
 import { joinNamespace } from '../../api/namespace-path.ts';
 import { useSession } from '../../api/session.ts';
 import { formatCount } from '../../components/count.ts';
 import { RelativeTime } from '../../components/time.tsx';
 import { credentialColumns } from '../../reports/credentials.tsx';
-import { PathLink, PrincipalLink } from '../../reports/links.tsx';
+import { PathLink } from '../../reports/links.tsx';
 import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
 
-const remainingLists = [
-  ['replace', 'Replace', 'The principal may know these values. Each leaves the list when you replace it.'],
+const exposedLists = [
+  ['replace', 'Replace', 'The principal may know these values. They stay listed after you replace them.'],
   ['valid_elsewhere', 'Valid elsewhere', 'Other systems accept these credentials until they expire.'],
-  ['review', 'Review', 'The principal changed these paths.'],
+  ['review', 'Review', 'The block does not undo these changes, or stop these entities.'],
 ] as const;
 
-interface RemainingListsProps {
+interface ExposedListsProps {
   readonly lists: ContainmentLists;
   readonly readFrom?: (offset: number) => Promise<ContainmentLists>;
-  readonly actions?: Columns<RemainingItem>;
 }
 
-/** Shows what Lockstep cannot end by itself. */
-export function RemainingLists({ lists, readFrom, actions }: RemainingListsProps): JSX.Element {
-  const columns: Columns<RemainingItem> = {
+/** Shows what the principal has read, obtained or changed. */
+export function ExposedLists({ lists, readFrom }: ExposedListsProps): JSX.Element {
+  const columns: Columns<ExposedItem> = {
     Item: (item) => <ItemSummary {...item} />,
     'Next step': ({ action }) => action,
-    ...actions,
   };
   return (
     <>
-      {remainingLists.map(([list, title, hint]) => (
+      {exposedLists.map(([list, title, hint]) => (
         <PagedTable
-          // The key discards the later pages when an item leaves the list.
+          // The key discards the later pages when the list changes.
           key={`${list} ${lists[list].total}`}
           {...{ title, hint, columns }}
           source={{
@@ -51,31 +48,22 @@ export function RemainingLists({ lists, readFrom, actions }: RemainingListsProps
   );
 }
 
-export function ItemSummary(item: RemainingItem): JSX.Element {
-  const { last_used: lastUsed, valid_until: validUntil, path } = item;
+function ItemSummary(item: ExposedItem): JSX.Element {
+  const { valid_until: validUntil, is_written_after_block: isWritten } = item;
   const session = useSession();
-  const namespace = joinNamespace(item.namespace.startsWith('/') ? '' : session.namespace, item.namespace);
-  // A user's report leads to the form that replaces the password.
-  const isUser = item.kind === 'login' && /\/users\/[^/]+$/.test(path);
   return (
     <>
-      {isUser ? (
-        <code>
-          <PrincipalLink namespace={namespace} path={path} name={path} />
-        </code>
-      ) : (
-        <PathLink namespace={namespace} path={path} />
-      )}
+      <PathLink namespace={joinNamespace(session.namespace, item.namespace)} path={item.path} />
       <p class="notes muted">
-        {item.is_certain ? null : <span class="caution">possibly used</span>}
-        {lastUsed === null ? null : (
-          <span>
-            last used <RelativeTime time={lastUsed} />
-          </span>
-        )}
+        {isWritten === true ? <span>written after the block</span> : null}
+        {isWritten === false ? <span class="caution">not written since the block</span> : null}
+        {item.place === '' ? null : <span>runs on {item.place}</span>}
+        <span>
+          last used <RelativeTime time={item.last_used} />
+        </span>
         {validUntil === null ? null : (
           <span>
-            expires <RelativeTime time={validUntil} />
+            expiry <RelativeTime time={validUntil} />
           </span>
         )}
       </p>
@@ -124,42 +112,12 @@ export function formatCredentialCounts(counts: CredentialCounts): string {
 }
 
 /** States why the lists may be incomplete, and the limits of the containment. */
-export function Limits(props: {
-  readonly lists: ContainmentLists;
-  readonly children?: ComponentChildren;
-}): JSX.Element {
-  const { evidence, notes } = props.lists;
+export function Limits({ lists: { gaps, notes, limits } }: { readonly lists: ContainmentLists }): JSX.Element {
   return (
-    <div class={evidence.is_complete ? 'evidence' : 'evidence late'} role="note" aria-label="Evidence">
-      {evidence.is_complete ? (
-        <p>The evidence for these lists is complete.</p>
-      ) : (
-        <strong class="caution">
-          The evidence is incomplete, so the lists may omit something.{' '}
-          {evidence.is_dismissed ? 'An operator has accepted this.' : ''}
-        </strong>
-      )}
-      {[...evidence.problems, ...notes].map((text) => (
+    <div class={gaps.length === 0 ? 'evidence' : 'evidence late'} role="note" aria-label="Limits">
+      {[...gaps, ...notes, ...limits].map((text) => (
         <p key={text}>{text}</p>
       ))}
-      {props.children}
     </div>
   );
-}
-
-/** Says what remains, such as `2 to replace, 1 to review`. */
-export function summarizeStatus(status: ContainmentStatus): string {
-  if (status.is_resolved) return 'nothing remains';
-  const { containment, evidence } = status;
-  const counts = {
-    'to replace': status.replace,
-    'valid elsewhere': status.valid_elsewhere,
-    'to review': status.review,
-  };
-  const parts = [
-    ...(containment.state === 'ending' ? ['revoking credentials'] : []),
-    ...Object.entries(counts).flatMap(([text, { total }]) => (total === 0 ? [] : `${total.toLocaleString()} ${text}`)),
-    ...(evidence.is_complete || evidence.is_dismissed ? [] : ['incomplete evidence']),
-  ];
-  return parts.join(', ') || 'not resolved';
 }

@@ -1,34 +1,23 @@
 import type { Containment, ContainmentStatus } from '@lockstep/contract/containment-reports';
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import { callContainment, readStatusPage, readWholeStatus } from '../../api/containment.ts';
+import { callContainment, readStatusPage, readWholeStatus, rotateAccounts } from '../../api/containment.ts';
 import { useSession } from '../../api/session.ts';
 import { toApiError, useQuery } from '../../api/use-query.ts';
 import { ConfirmButton } from '../../components/confirm-button.tsx';
-import { formatCount } from '../../components/count.ts';
 import { downloadFile } from '../../components/download.ts';
-import { ActionForm, Dialog, TextField } from '../../components/forms.tsx';
-import { IfAllowed } from '../../components/if-allowed.tsx';
 import { Breadcrumbs } from '../../components/navigation.tsx';
 import { ApiErrorNotice, ErrorMessage } from '../../components/notices.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import { Warnings } from '../../components/response-fields.tsx';
-import { formatLocalTime, RelativeTime } from '../../components/time.tsx';
+import { formatLocalTime } from '../../components/time.tsx';
 import { getEntityPath, PrincipalLink } from '../../reports/links.tsx';
-import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
-import { containmentBreadcrumbs } from './containments.tsx';
-import {
-  CredentialTable,
-  formatCredentialCounts,
-  ItemSummary,
-  Limits,
-  RemainingLists,
-  summarizeStatus,
-} from './lists.tsx';
+import { containmentBreadcrumbs, stateLabels } from './containments.tsx';
+import { CredentialTable, ExposedLists, formatCredentialCounts, Limits } from './lists.tsx';
 
 const [endingPollIntervalMs, idlePollIntervalMs] = [2_000, 60_000];
 
-/** Page that shows the progress of a containment, and what remains to do. */
+/** Page that shows the progress of a containment, and its lists. */
 export function ContainmentPage({ id }: { readonly id: string }): JSX.Element {
   const { request } = useSession();
   // Keep the last status during an election, so that an open dialog stays open.
@@ -55,26 +44,25 @@ export function ContainmentPage({ id }: { readonly id: string }): JSX.Element {
       ) : (
         <Progress {...status} />
       )}
-      <Lists status={status} onChange={refresh} />
+      <Limits lists={status} />
+      <CredentialTable title="To revoke" list={status.ending} />
+      <ExposedLists lists={status} readFrom={(offset) => readStatusPage(request, id, offset)} />
+      <CredentialTable title="Spared" list={status.spared} />
     </>
   );
 }
 
-interface StatusProps {
+interface HeaderProps {
   readonly status: ContainmentStatus;
   readonly onChange: () => void;
 }
 
-function Header({ status: { containment, replace }, onChange }: StatusProps): JSX.Element {
+function Header({ status: { containment, replace, logins }, onChange }: HeaderProps): JSX.Element {
   const { request, permissions } = useSession();
   const { id: principal, name, state } = containment;
   const [warnings, setWarnings] = useState<readonly string[]>([]);
   const rotate = async (): Promise<void> => {
-    const { data, warnings: others } = await callContainment(request, 'rotate', { principal });
-    const untried =
-      data.remaining === 0 ? [] : [`Rotate again for the other ${formatCount(data.remaining, 'account')}.`];
-    setWarnings([...others, ...data.failed.map(({ path, error }) => `${path} was not rotated: ${error}`), ...untried]);
-    onChange();
+    setWarnings(await rotateAccounts(request, principal));
   };
   const release = async (): Promise<void> => {
     setWarnings((await callContainment(request, 'release', { principal })).warnings);
@@ -87,7 +75,7 @@ function Header({ status: { containment, replace }, onChange }: StatusProps): JS
       <header class="title">
         <h1 class="mono">{name}</h1>
         <span class="buttons">
-          {mayHaveAccounts && permissions.can('sys/containment/rotate', 'sudo') ? (
+          {mayHaveAccounts ? (
             <ConfirmButton
               label="Rotate static accounts"
               question="Rotate the listed static accounts?"
@@ -99,6 +87,9 @@ function Header({ status: { containment, replace }, onChange }: StatusProps): JS
           {state === 'contained' && permissions.can('sys/containment/release', 'sudo') ? (
             <ConfirmButton label="Release" question={`Release ${name}?`} onConfirm={release}>
               The principal can log in again. Its earlier credentials stay refused.
+              {logins.length === 0
+                ? ''
+                : ` A stolen password or key works again at these logins, unless you have replaced it: ${logins.join(', ')}.`}
             </ConfirmButton>
           ) : null}
           <ExportButton {...containment} />
@@ -170,84 +161,14 @@ function History(containment: Containment): JSX.Element {
 function Progress(status: ContainmentStatus): JSX.Element {
   const { state } = status.containment;
   return (
-    <div class={status.is_resolved ? 'verdict' : 'verdict late'} role="status">
-      <strong>
-        {state === 'released' ? 'Released' : 'Contained'}: {summarizeStatus(status)}
-      </strong>
+    <div class={state === 'ending' ? 'verdict late' : 'verdict unknown'} role="status">
+      <strong>{stateLabels[state]}</strong>
       <p>
         Revoked{state === 'ending' ? ' or being revoked' : ''}: {formatCredentialCounts(status.revoked)}.
       </p>
+      {status.waiting.map((text) => (
+        <p key={text}>{text}</p>
+      ))}
     </div>
   );
 }
-
-function Lists({ status, onChange }: StatusProps): JSX.Element {
-  const { request } = useSession();
-  const { containment, evidence, dismissed } = status;
-  const [selected, setSelected] = useState<{ readonly id: string; readonly name: string }>();
-  const close = (): void => setSelected(undefined);
-  const readFrom = (offset: number): Promise<ContainmentStatus> => readStatusPage(request, containment.id, offset);
-  const renderDismiss = (id: string, name: string): JSX.Element => (
-    <IfAllowed path="sys/containment/dismiss" to="sudo">
-      <button type="button" class="quiet" aria-label={`Dismiss ${name}`} onClick={() => setSelected({ id, name })}>
-        Dismiss
-      </button>
-    </IfAllowed>
-  );
-  return (
-    <>
-      {status.suspended_services.length === 0 ? null : (
-        <p class="caution">Suspended services: {status.suspended_services.join(', ')}</p>
-      )}
-      <Limits lists={status}>
-        {evidence.is_complete || evidence.is_dismissed || status.scan_time === null
-          ? null
-          : renderDismiss('evidence', 'the incomplete evidence')}
-      </Limits>
-      <CredentialTable title="To revoke" list={status.ending} />
-      <RemainingLists
-        lists={status}
-        readFrom={readFrom}
-        actions={{
-          Action: ({ id, kind, namespace, path }) => (kind === 'service' ? null : renderDismiss(id, namespace + path)),
-        }}
-      />
-      <CredentialTable title="Spared" list={status.spared} />
-      <PagedTable
-        key={dismissed.total}
-        title="Dismissed"
-        source={{ ...dismissed, readFrom: async (offset) => (await readFrom(offset)).dismissed.items }}
-        columns={dismissedColumns}
-      />
-      {selected === undefined ? null : (
-        <Dialog title={`Dismiss ${selected.name}?`} onClose={close}>
-          <p>This changes nothing except the list of what remains.</p>
-          <ActionForm
-            submitLabel="Dismiss"
-            onCancel={close}
-            onSubmit={async (field) => {
-              const reason = field('reason').trim();
-              await callContainment(request, 'dismiss', { principal: containment.id, items: [selected.id], reason });
-              close();
-              onChange();
-            }}
-          >
-            <TextField name="reason" label="Reason" />
-          </ActionForm>
-        </Dialog>
-      )}
-    </>
-  );
-}
-
-const dismissedColumns: Columns<ContainmentStatus['dismissed']['items'][number]> = {
-  Item: (item) => <ItemSummary {...item} />,
-  Reason: ({ reason, dismissed_by: author, dismissed_time: time }) => (
-    <>
-      {reason}
-      <p class="muted">
-        {author}, <RelativeTime time={time} />
-      </p>
-    </>
-  ),
-};

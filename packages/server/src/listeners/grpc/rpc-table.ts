@@ -78,8 +78,6 @@ export const rpcTable: { readonly [service: string]: { readonly [method: string]
   'lockstep.sys.v1.ContainmentService': {
     Contain: { operation: 'write', path: 'sys/containment/contain', dataField: 'data' },
     GetContainmentStatus: { operation: 'write', path: 'sys/containment/status' },
-    DismissContainmentItems: { operation: 'write', path: 'sys/containment/dismiss' },
-    RotateExposedAccounts: { operation: 'write', path: 'sys/containment/rotate' },
     ReleaseContainment: { operation: 'write', path: 'sys/containment/release' },
     ListContainments: { operation: 'read', path: 'sys/containment' },
   },
