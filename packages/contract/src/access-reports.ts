@@ -135,11 +135,10 @@ export type PathGrant = {
 };
 
 /** One way to obtain the access of another principal. */
-export type ChainStep = {
-  readonly kind: 'logs-in-as' | 'can-issue' | 'runs' | 'can-redefine';
+export type AccessStep = {
   /** Completes "can …", and is followed by the name of `to`. For example `create a secret ID for`. */
   readonly action: string;
-  /** Where to send the request. `*` stands for a name that the client chooses. The path of `logs-in-as` is empty. */
+  /** Where to send the request. `*` stands for a name that the client chooses. The path is empty for a host that runs a service. */
   readonly namespace: string;
   readonly path: string;
   /** Null if the request can give any access in `namespace`. */
@@ -148,8 +147,8 @@ export type ChainStep = {
   readonly conditions: readonly string[];
 };
 
-/** How a principal can obtain capabilities that its own policies do not grant. A chain without any condition can be followed. */
-export type AccessChain = Omit<PathGrant, 'rules'> & { readonly steps: readonly ChainStep[] };
+/** How a principal may obtain capabilities that its own policies do not grant. */
+export type IndirectGrant = Omit<PathGrant, 'rules'> & { readonly step: AccessStep };
 
 /** `GET sys/access/path`. The path may start with a descendant namespace, and may omit the `data/` of a KV secret. */
 export type PathRequest = ReportRequest & { readonly path: string };
@@ -164,19 +163,19 @@ export type PathReport = Report & {
   /** For a `folder`, `did` covers all paths below it, and `can` has those who can use any path below it. */
   readonly target: 'secret' | 'missing-secret' | 'folder' | 'path';
   readonly can: Page<PathGrant>;
-  /** Who can obtain the access of a principal in `can`. Chains without conditions come first, and those of administrators last. */
-  readonly indirect: Page<AccessChain>;
+  /** Who can obtain the access of a principal in `can` in one step. Steps without conditions come first, and those of administrators last. */
+  readonly indirect: Page<IndirectGrant>;
   /** Who may be able to obtain any access in the namespace, for example by writing a policy. Their only capability is `any`. */
-  readonly administrators: Page<AccessChain>;
-  /** False if further chains may exist, for example through a plugin. A note gives the reason. */
-  readonly are_chains_complete: boolean;
+  readonly administrators: Page<IndirectGrant>;
+  /** Sentences that limit `indirect` and `administrators`. Always show them with these lists. */
+  readonly indirect_notes: readonly string[];
   /** The latest first. */
   readonly did: Page<ReportedUse>;
   /** Set for a versioned KV secret. */
   readonly current_version: {
     readonly version: number;
     readonly created: string;
-    /** The last reads of the callers that are not known to have read this version. */
+    /** The last reads of the callers that are not known to have read this version, or whose hosts report another. */
     readonly not_read_by: Page<ReportedUse>;
   } | null;
 };
@@ -218,9 +217,10 @@ export type PrincipalReport = Report & {
   readonly policies: Page<PolicyAssignment & { readonly exists: boolean }>;
   /** The rules of those policies, including denials. */
   readonly can: Page<ReportedRule>;
-  /** The chains to the roles, entities, groups and namespaces whose access it can obtain. Empty for the root policy. */
-  readonly can_become: Page<Pick<AccessChain, 'steps'>>;
-  readonly are_chains_complete: PathReport['are_chains_complete'];
+  /** The roles, services, groups and namespaces whose access it can obtain in one step. Empty for the root policy. */
+  readonly can_become: Page<AccessStep>;
+  /** Sentences that limit `can_become`. Always show them with that list. */
+  readonly indirect_notes: readonly string[];
   /** The latest first. For a group or role, the uses of its members. For a policy, the uses that its rules decide. */
   readonly did: Page<ReportedUse>;
   /** Empty for a group or policy. */

@@ -86,7 +86,6 @@ import { vaultFields } from './vault-fields.ts';
 import { certificateStore } from './certificates/credential-store.ts';
 import { issuesWithRole } from './inventory.ts';
 import { listMountReferences } from './settings/mount-references.ts';
-import { declareEdges } from './edges.ts';
 
 const route = createRouteFactory<PkiFact>();
 
@@ -242,10 +241,7 @@ export const pki: Engine = defineEngine<PkiFact>({
   kind: 'pki',
   description: 'certificate authorities',
   isWorkerSafe: true,
-  inventory: {
-    listMountReferences,
-    edges: declareEdges([...issuanceRoutes, ...caRoutes, ...celRoutes, ...acmeRoutes]),
-  },
+  inventory: { listMountReferences },
   irreplaceableLists: { keys: 'private keys', issuers: 'issuers', certs: 'certificates', eab: 'ACME account keys' },
   facts: pkiFacts,
   standby: {

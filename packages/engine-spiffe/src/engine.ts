@@ -43,7 +43,6 @@ import {
 } from './trust-bundle.ts';
 import { changesSigningIssuers, findConfig, requireIssuers } from './records.ts';
 import type { Exposure, RouteDeclaration } from '@lockstep/contract/inventory';
-import { edges } from './edges.ts';
 
 const route = createRouteFactory<SpiffeFact>();
 
@@ -98,7 +97,7 @@ export const spiffe: Engine = defineEngine<SpiffeFact>({
   irreplaceableLists: { issuers: 'private keys' },
   plainAuditFields: ['spiffe_id', 'serial_number', 'jti'],
   findTrustBundle,
-  inventory: { edges, listMountReferences: (state) => [{ target: findConfig(state)?.parent ?? '' }] },
+  inventory: { listMountReferences: (state) => [{ target: findConfig(state)?.parent ?? '' }] },
   gauges: [rotationGauge],
   facts: spiffeFacts,
   standby: {

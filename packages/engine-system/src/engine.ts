@@ -115,7 +115,6 @@ export function createSystemEngine(
     kind: 'system',
     description: 'mounts and cluster configuration',
     facts: systemFacts,
-    inventory: { edges: { administration: [remountRequest] } },
     standby: { ordinaryWrites: ['regions/waiver', 'storage/raft/*'] },
     vaultFields: [
       rejectVaultFields('tune', 'allowed_managed_keys delegated_auth_accessors identity_token_key', notImplemented),
@@ -132,10 +131,3 @@ export function createSystemEngine(
     apply: applySystemFact,
   });
 }
-
-const remountRequest = {
-  kind: 'can-redefine',
-  path: 'remount',
-  action: 'move a mount',
-  condition: 'its policies allow the new path',
-} as const;

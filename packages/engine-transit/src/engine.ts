@@ -50,7 +50,7 @@ import { sign, signFields } from './sign.ts';
 import { generateRandomBytes, hashFields, hashInput, randomFields } from './tools.ts';
 import { verify, verifyFields } from './verify.ts';
 import { vaultFields } from './vault-fields.ts';
-import { inventory, keyMaterial, transitKey } from './inventory.ts';
+import { keyMaterial, transitKey } from './inventory.ts';
 
 const route = createRouteFactory<TransitFact>();
 
@@ -350,7 +350,6 @@ export const transit: Engine = defineEngine<TransitFact>({
   isWorkerSafe: true,
   irreplaceableLists: { keys: 'key versions' },
   facts: transitFacts,
-  inventory,
   standby: {
     // biome-ignore format: a list of globs
     ordinaryWrites: ['encrypt/*', 'decrypt/*', 'rewrap/*', 'datakey/*', 'sign/*', 'verify/*', 'hmac/*', 'hash', 'random', '*/csr'],

@@ -38,5 +38,3 @@ export const randomBytesMax: number = 128 * KiB;
 export const eventLoopBlockingMicrosecondsMax = 2_000;
 /** Maximum keys in a listing. Larger listings must be paginated, because a truncated list would look complete. */
 export const keysPerListResponseMax = 20_000;
-/** Maximum number of signing keys that each lead to every login that trusts a CA. Beyond it, one edge stands for all keys of the mount. */
-export const keysPerUnknownCaMax = 8;

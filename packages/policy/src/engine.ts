@@ -177,16 +177,6 @@ export const policyEngine: Engine = defineEngine<PolicyFact>({
   kind: 'policy',
   description: 'ACL and password policies',
   facts: policyFacts,
-  inventory: {
-    edges: {
-      administration: ['policies/acl/*', 'policy/*'].map((path) => ({
-        kind: 'can-redefine',
-        path,
-        action: 'write a policy',
-        condition: 'it has or can obtain that policy',
-      })),
-    },
-  },
   vaultFields: [
     rejectVaultFields('policies/password/*', 'entropy_source', 'Lockstep has no external entropy source', 'platform'),
   ],

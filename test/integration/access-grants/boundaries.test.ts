@@ -1,4 +1,3 @@
-import type { PathReport, PrincipalReport } from '@lockstep/contract/access-reports';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { recordInBatches } from '@lockstep/server/request/batches';
 import { clusterMounts } from '@lockstep/storage/mounts';
@@ -12,36 +11,6 @@ const root = new Client({ node });
 
 beforeAll(() => setUpFleet(root));
 afterAll(() => node.close());
-
-test('both reports follow a chain through a requester that has no policies', async () => {
-  const { name, mia } = await createTeam(root);
-  await root.ask('sys/auth/jwt', { type: 'jwt' });
-  const alias = { name: 'mia', canonical_id: await mia.lookUp('entity_id') };
-  await root.ask('identity/entity-alias', {
-    ...alias,
-    mount_accessor: await root.ask('sys/auth/jwt', undefined, 'data.accessor'),
-  });
-  await root.ask('sys/policy/sso', allow('auth/jwt/config'));
-  await root.enroll('sso', 'sso');
-  const { indirect } = await root.ask<PathReport>(`sys/access/path?path=secret/${name}`);
-  expect(indirect.items.map(({ principal }) => principal.name)).toContain('sso');
-  const { can_become } = await root.ask<PrincipalReport>('sys/access/principal', { name: 'auth/approle/role/sso' });
-  expect(can_become.items.map(({ steps }) => steps.at(-1)?.to?.name)).toContain(name);
-});
-
-test('a report follows a chain through an entity whose only group is in a child namespace', async () => {
-  const id = await root.ask('identity/entity', { name: 'guest' }, 'data.id');
-  await root.ask('sys/auth/guests', { type: 'jwt' });
-  const mount_accessor = await root.ask('sys/auth/guests', undefined, 'data.accessor');
-  await root.ask('identity/entity-alias', { name: 'guest', canonical_id: id, mount_accessor });
-  await root.ask('sys/namespaces/lab', {});
-  await root.ask('lab/sys/policy/all', allow('*'));
-  await root.ask('lab/identity/group/name/admins', { policies: 'all', member_entity_ids: [id] });
-  await root.ask('sys/policy/guests', allow('auth/guests/config'));
-  await root.enroll('guests', 'guests');
-  const { can_become } = await root.ask<PrincipalReport>('sys/access/principal', { name: 'auth/approle/role/guests' });
-  expect(can_become.items.map(({ steps }) => steps.at(-1)?.to?.name)).toContain('guest');
-});
 
 test("logins under later CAs do not drop the link to an earlier CA's access grant", async () => {
   const { mia, grant } = await createTeam(root, 'pki/*');

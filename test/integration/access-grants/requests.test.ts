@@ -282,11 +282,11 @@ describe('reports', () => {
       root.ask('sys/access/principal', { name: `${name}-mia`, kind: 'entity' });
     const isMia = ({ principal }: Pick<PrincipalReport, 'principal'>): boolean =>
       principal.kind === 'entity' && principal.name === `${name}-mia`;
-    const chain = { steps: [{ action: 'take emergency access to', to: { name } }] };
+    const step = { action: 'take emergency access to', to: { name } };
     const { can, indirect } = await readPath();
-    expect([can.items.filter(isMia), indirect.items.filter(isMia)]).toMatchObject([[], [chain]]);
+    expect([can.items.filter(isMia), indirect.items.filter(isMia)]).toMatchObject([[], [{ step }]]);
     expect(indirect.items.map(({ principal }) => principal.name)).not.toContain(`${name}-lee`);
-    expect((await readMia()).can_become.items).toMatchObject([chain]);
+    expect((await readMia()).can_become.items).toMatchObject([step]);
     await grant();
     expect((await readPath()).can.items.filter(isMia)).toMatchObject([
       { conditions: expect.arrayContaining(['access-grant']), rules: [{ groups: [{ name }] }] },

@@ -47,6 +47,18 @@ it('issues a token with an entity, the groups that the plugin reports, and its T
   });
 });
 
+it('reports that its logins are unknown, and counts its writers as administrators', async () => {
+  const policy = 'path "auth/corp/users/*" { capabilities = ["update"] }';
+  await node.call('POST', 'sys/policies/acl/helpdesk', { body: { policy } });
+  await node.data('POST', 'identity/group', { name: 'helpdesk', policies: ['helpdesk'] });
+  expect(await node.data('GET', 'sys/access/path?path=sys/mounts')).toMatchObject({
+    administrators: { items: [{ principal: { name: 'helpdesk' } }] },
+    indirect_notes: expect.arrayContaining([
+      expect.stringContaining('unknown who can obtain access through auth/corp/'),
+    ]),
+  });
+});
+
 it.each(['root', 'ROOT', ' root ', 'response-wrapping', 'a,root'])('refuses the policy "%s"', async (policy) => {
   const { status, body } = await tryLogin('mallory', { policies: [policy] });
   expect([status, body['auth']]).toEqual([400, undefined]);

@@ -64,10 +64,6 @@ it('treats an undeclared route of a plugin as unknown, also after a remount', as
     is_resolved: false,
     review: { items: [{ path: 'after/data' }, { path: 'after/data/key' }] },
   });
-  expect(await root.ask('sys/access/lookup', { name: 'after/data/key' })).toMatchObject({
-    are_chains_complete: false,
-    notes: expect.arrayContaining([expect.stringContaining('unknown who can obtain access through after/')]),
-  });
   const changes = [{ operation: 'delete', path: 'after/data/key' }];
   expect(await root.ask('sys/access/impact', { changes }, 'data.unevaluated')).toEqual([
     { change: 0, reason: expect.stringContaining('not evaluated') },

@@ -177,32 +177,12 @@ describe('a record with policies', () => {
     expect(groups.map(({ principal }) => principal.name).sort()).toEqual(['lab', 'shop']);
   });
 
-  test('shows who can join the owner, although another policy allows writing services', async () => {
-    const { admin } = await delegate();
-    const id = await admin.writeFor('data.id', 'identity/group/name/interns', {});
-    await admin.write('identity/group/name/shop', { policies: [], member_group_ids: [id] });
-    await createTeam(admin, 'other', manageServices);
-    const only = 'allowed_parameters = { member_entity_ids = [] }';
-    await createTeam(admin, 'leads', manageServices + rule('identity/group/name/shop', 'update', only));
-    const mentor = await createTeam(
-      admin,
-      'mentors',
-      manageServices + rule('identity/group/name/interns', 'update', only),
-    );
-    const { indirect } = (await admin.read('data', `sys/access/path?path=${secret}`)) as PathReport;
-    const entityId = await mentor.read('data.entity_id', 'auth/token/lookup-self');
-    await mentor.write('identity/group/name/interns', { member_entity_ids: [entityId] });
-    await mentor.write(path, production);
-    const groups = indirect.items.filter(({ principal }) => principal.kind === 'group');
-    expect(groups.map(({ principal }) => principal.name).sort()).toEqual(['leads', 'mentors']);
-  });
-
   test('states that an outsider with sudo needs access of its own', async () => {
     const { admin } = await delegate();
     await createTeam(admin, 'outsiders', rule('sys/services/*', 'create sudo'));
     const { indirect } = (await admin.read('data', `sys/access/path?path=${secret}`)) as PathReport;
-    const chain = indirect.items.find(({ principal }) => principal.name === 'outsiders');
-    expect(chain?.steps[0]?.conditions.join()).toContain("has the service's needs");
+    const grant = indirect.items.find(({ principal }) => principal.name === 'outsiders');
+    expect(grant?.step.conditions.join()).toContain("has the service's needs");
   });
 
   test('keeps the needs of its services in unused and tighten', async () => {

@@ -51,9 +51,7 @@ describe('several host groups', () => {
       { subject: 'web' },
     ]);
     const { indirect } = (await admin.read('data', `sys/access/path?path=${secret}`)) as PathReport;
-    const runners = indirect.items
-      .filter(({ steps }) => steps[0]?.kind === 'runs')
-      .map(({ principal }) => principal.name);
+    const runners = indirect.items.filter(({ step }) => step.action === 'run').map(({ principal }) => principal.name);
     expect(runners).toEqual(expect.arrayContaining(['hosts-jobs', 'hosts-web']));
     expect(await countImpacted(on('web'))).toBeGreaterThan(0);
     await team.write(path, on('web'));

@@ -74,8 +74,7 @@ async function declare({ world, signJob, logIn }: Site, random: SeededRandom, te
   if (isAllowed && secret === 'live') {
     const report = await read<PathReport>('sys/access/path', { path, limit: 1_000 });
     const isListed = report.data.indirect.items.some(({ principal }) => principal.name === team);
-    if (!isListed && report.data.are_chains_complete && isDurable(world, { ...report, sentMs }))
-      world.fail('who-can/owner-record', team);
+    if (!isListed && isDurable(world, { ...report, sentMs })) world.fail('who-can/owner-record', team);
   }
   const definition = { owner: team, runs_on: toRunsOn(place, 'pay-jobs'), env: { A: path } };
   await expect('owner-record', isAllowed, call('write', `sys/services/${team}`, definition, { token }));

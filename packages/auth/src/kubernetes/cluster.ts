@@ -1,6 +1,5 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { requireNodeEnvironment } from '@lockstep/contract/node-environment';
-import { identifyTrustedKey, publishedKeySigner, type Trust } from '@lockstep/contract/engine-edges';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldValues, listField, textField, refuseNull } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -132,15 +131,6 @@ function formatConfig(config: KubernetesConfig): JsonObject {
 
 const decodeConfig = memoizeParser((bytes) => kubernetesConfigCodec.decode(bytes));
 const defaultConfig: KubernetesConfig = { ...kubernetesConfigCodec.initial, ignoresIssuer: true };
-
-/** Returns the keys that every role of the mount accepts. The keys with which an API server reviews tokens are not known. */
-export async function findTrust({ state }: Call): Promise<() => Trust> {
-  const stored = state.get(configStorageKey);
-  const { publicKeys } = stored === undefined ? defaultConfig : decodeConfig(stored);
-  const signers = parsePemKeys('pem_keys', publicKeys).flatMap(({ key }) => identifyTrustedKey(key));
-  return () =>
-    publicKeys.length > 0 ? { signers, hasStaticKeys: true } : { signers: [publishedKeySigner], hasRemoteKeys: true };
-}
 
 /** Resolves the mount's cluster connection, taking any missing settings from this node's pod. */
 export async function resolveKubernetesCluster(call: Call): Promise<KubernetesCluster> {

@@ -28,7 +28,6 @@ import {
 import { roleRoutes } from './roles.ts';
 import { revokeToken } from './revoke-token.ts';
 import type { TokenEngineRuntime } from './token-runtime.ts';
-import { edges } from './edges.ts';
 
 const token = secretField(trimmedField(textField({ description: 'The token', default: '', max: batchTokenLengthMax })));
 const accessor = textField({ description: "The token's accessor", default: '', max: tokenLengthMax });
@@ -273,7 +272,7 @@ export function createTokenEngine(runtime: TokenEngineRuntime): Engine {
   return defineEngine<TokenFact>({
     class: 'auth',
     kind: 'token',
-    inventory: { edges },
+    inventory: { listRoleRequests: (name) => [{ path: `create/${name}`, action: 'create a token with' }] },
     description: 'Token-based authentication',
     vaultFields: [ignoreVaultFields('(lookup|renew)-self', 'token')],
     isWorkerSafe: true,

@@ -66,14 +66,16 @@ describe('access', () => {
     },
   );
 
-  test('prints each step of a chain, in both directions', async () => {
+  test('prints the step to another principal, in both directions', async () => {
     await succeed(
       'policy write helpdesk -',
       withStdin('path "auth/userpass/users/+/password" { capabilities = ["update"] }'),
     );
     await succeed('write identity/group/name/support policies=helpdesk');
     const step = 'can reset the password of auth/userpass/users/mia: auth/userpass/users/mia/password\n';
-    expect(await succeed('access secret/orders/stripe')).toContain(`${step}  then log in as entity mia\n`);
+    const out = await succeed('access secret/orders/stripe');
+    expect(out).toContain(step);
+    expect(out).toContain('Note: Indirect access covers one step.');
     expect(await succeed('access support')).toContain(step);
     for (const path of ['identity/group/name/support', 'sys/policies/acl/helpdesk']) await node.call('DELETE', path);
   });

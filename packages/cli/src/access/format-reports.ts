@@ -1,6 +1,6 @@
 import type {
-  AccessChain,
-  ChainStep,
+  AccessStep,
+  IndirectGrant,
   Page,
   PathReport,
   PolicyAssignment,
@@ -29,50 +29,52 @@ export function formatPathReport(report: PathReport): string {
   const name = report.namespace + report.display_path;
   return [
     formatLines([
-      `${name}: ${formatCount(can.total, 'principal')} with access${summarizeChains(report)}; ${summarizeUses(did)}${qualify(report)}.`,
+      `${name}: ${formatCount(can.total, 'principal')} with access${summarizeIndirectAccess(report)}; ${summarizeUses(did)}${qualify(report)}.`,
       describePath(report),
       current === null || current.not_read_by.total === 0
         ? ''
         : `No read of version ${current.version} is recorded for ${formatCount(current.not_read_by.total, 'earlier reader')}. See lockstep access outdated.`,
     ]),
     formatSection('Who did', did, buildUseColumns(name)),
-    formatSection('Who can', can, chainColumns, ({ rules }) =>
+    formatSection('Who can', can, grantColumns, ({ rules }) =>
       rules.map((one) => `${formatAssignment(one)}: ${one.rule}`),
     ),
-    formatSection('Who can, through another principal', report.indirect, chainColumns, listChainLines),
-    formatSection('Administrators', report.administrators, { ...chainColumns, Capabilities: () => '' }, listChainLines),
-    `\n${formatEvidence(report)}`,
+    formatSection('Who can, through another principal', report.indirect, grantColumns, ({ step }) =>
+      listStepLines(step),
+    ),
+    formatSection('Administrators', report.administrators, { ...grantColumns, Capabilities: () => '' }, ({ step }) =>
+      listStepLines(step),
+    ),
+    formatLimits(report),
   ].join('');
 }
 
-const chainColumns: Columns<Omit<AccessChain, 'steps'>> = {
+const grantColumns: Columns<Omit<IndirectGrant, 'step'>> = {
   Principal: ({ principal }) => formatReference(principal),
   Capabilities: ({ capabilities }) => capabilities.join(','),
   'Depends on': ({ conditions }) => conditions.join(','),
 };
 
-function summarizeChains({ indirect, administrators, are_chains_complete: isComplete }: PathReport): string {
+function summarizeIndirectAccess({ indirect, administrators }: PathReport): string {
   return [
     indirect.total === 0 ? '' : `, ${indirect.total} through another principal`,
     administrators.total === 0 ? '' : `, ${formatCount(administrators.total, 'administrator')}`,
-    isComplete ? '' : ', and possibly others',
   ].join('');
 }
 
-function listChainLines({ steps }: Pick<AccessChain, 'steps'>): readonly string[] {
-  return steps.flatMap((step, at) => [
-    `${at === 0 ? 'can' : 'then'} ${formatStep(step)}`,
-    ...step.conditions.map((condition) => `  only if ${condition}`),
-  ]);
+function listStepLines({ action, to, namespace, path, conditions }: AccessStep): readonly string[] {
+  const request = path === '' ? '' : `: ${namespace}${path}`;
+  return [
+    `can ${action}${to === null ? '' : ` ${formatReference(to)}`}${request}`,
+    ...conditions.map((condition) => `  only if ${condition}`),
+  ];
 }
 
-function formatStep({ kind, action, to, namespace, path }: ChainStep): string {
-  const request = path === '' || kind === 'runs' ? '' : `: ${namespace}${path}`;
-  return `${action}${to === null ? '' : ` ${formatReference(to)}`}${request}`;
+function formatLimits({ evidence, notes, indirect_notes: indirectNotes }: PathReport | PrincipalReport): string {
+  return `\n${formatEvidence({ evidence, notes: [...notes, ...indirectNotes] })}`;
 }
 
-function formatDestination({ steps }: Pick<AccessChain, 'steps'>): string {
-  const { to, namespace } = steps.at(-1) ?? {};
+function formatDestination({ to, namespace }: AccessStep): string {
   return to ? formatReference(to) : `administrator of ${namespace || 'the root namespace'}`;
 }
 
@@ -123,9 +125,9 @@ export function formatPrincipalReport(report: PrincipalReport): string {
       Policy: ({ policy, exists }) => `${formatName(policy)}${exists ? '' : ' (does not exist)'}`,
       Through: (assignment) => listSteps(assignment).join(' > '),
     }),
-    formatSection('Can become', report.can_become, { Principal: formatDestination }, listChainLines),
+    formatSection('Can become', report.can_become, { Principal: formatDestination }, listStepLines),
     formatRules(report),
-    `\n${formatEvidence(report)}`,
+    formatLimits(report),
   ].join('');
 }
 

@@ -109,7 +109,14 @@ function outdated(connect: SessionFactory): Command {
       const session = connect(self);
       await runCheck(session.exitWith, async () => {
         const report = await readAccessReport<PathReport>(session, 'path', { path }, options);
-        const { can: _can, did: _did, indirect: _indirect, administrators: _administrators, ...summary } = report;
+        const {
+          can: _can,
+          did: _did,
+          indirect: _indirect,
+          administrators: _administrators,
+          indirect_notes: _notes,
+          ...summary
+        } = report;
         const current = report.current_version;
         if (current === null)
           throw createLocalError(`there is no versioned secret at ${report.namespace}${report.path}`);

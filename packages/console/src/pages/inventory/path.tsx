@@ -17,7 +17,7 @@ import { PagedList, PagedTable } from '../../reports/paged-list.tsx';
 import { recordedUseColumns } from '../../reports/recorded-uses.tsx';
 import { type LoadedReport, useReport } from '../../reports/use-report.ts';
 import { buildLink } from '../../router.ts';
-import { chainColumns } from '../../reports/chains.tsx';
+import { indirectColumns } from '../../reports/indirect-access.tsx';
 
 /** Page that shows who can use a path, and who did. */
 export function PathPage({ path }: { readonly path: string }): JSX.Element {
@@ -82,7 +82,7 @@ function PathSections({ report, select }: LoadedReport<PathReport>): JSX.Element
             ? `No recorded reader${qualifier} still needs to read this version.`
             : undefined
         }
-        hint="These callers have read the secret, but no read of this version is recorded."
+        hint="These callers have read the secret, but no read of this version is recorded, or their hosts report an earlier one."
         source={select(({ current_version: version }) => version?.not_read_by ?? { items: [], total: 0 })}
         columns={recordedUseColumns}
       />
@@ -98,7 +98,7 @@ function PathSections({ report, select }: LoadedReport<PathReport>): JSX.Element
       <PagedTable
         title="Access through another principal"
         source={select(({ indirect }) => indirect)}
-        columns={chainColumns}
+        columns={indirectColumns}
       />
       <PagedTable
         title="Who did"
@@ -110,9 +110,9 @@ function PathSections({ report, select }: LoadedReport<PathReport>): JSX.Element
         title="Administrators"
         hint="These principals may be able to give themselves access to any path."
         source={select(({ administrators }) => administrators)}
-        columns={chainColumns}
+        columns={indirectColumns}
       />
-      <EvidenceNote {...report} />
+      <EvidenceNote {...report} notes={[...report.notes, ...report.indirect_notes]} />
     </>
   );
 }

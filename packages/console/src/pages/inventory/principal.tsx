@@ -19,7 +19,7 @@ import { buildMountLink } from '../mounts/mount-list.tsx';
 import { ObjectTabs } from './object-tabs.tsx';
 import { credentialColumns } from '../../reports/credentials.tsx';
 import { ContainmentAction } from '../containment/containments.tsx';
-import { ChainSteps } from '../../reports/chains.tsx';
+import { StepDescription } from '../../reports/indirect-access.tsx';
 
 /** Page that shows what an entity, group, role, policy or credential can do, has done and holds. */
 export function PrincipalPage({ name }: { readonly name: string }): JSX.Element {
@@ -125,8 +125,8 @@ function Relations({ report: { principal }, select }: LoadedReport<PrincipalRepo
       />
       <PagedTable
         title="Can become"
-        source={select(({ can_become: chains }) => chains)}
-        columns={{ How: ({ steps }) => <ChainSteps steps={steps} /> }}
+        source={select(({ can_become: steps }) => steps)}
+        columns={{ How: (step) => <StepDescription {...step} /> }}
       />
       <PagedTable
         title={memberTitles[principal.kind] ?? 'Members'}
@@ -172,7 +172,7 @@ function Activity({ report, select }: LoadedReport<PrincipalReport>): JSX.Elemen
         empty={`No use${qualifier} is recorded in this period.`}
         columns={recordedUseColumns}
       />
-      <EvidenceNote {...report} />
+      <EvidenceNote {...report} notes={[...report.notes, ...report.indirect_notes]} />
       <PagedTable title={isPolicy ? 'Grants' : 'Can do'} source={select(({ can }) => can)} columns={ruleColumns} />
     </>
   );

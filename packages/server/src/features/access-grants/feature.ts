@@ -5,7 +5,6 @@ import type { Feature } from '../feature.ts';
 import { createAccessGrantTasks } from './leader-tasks.ts';
 import { createRequestRoutes } from './request-routes.ts';
 import { createRuleRoutes } from './rule-routes.ts';
-import { accessRuleEdges } from './edges.ts';
 
 export const accessGrantsFeature: Feature = {
   // A request from before a rollback has ended, whatever its record says. The leader removes each index entry by itself.
@@ -13,7 +12,6 @@ export const accessGrantsFeature: Feature = {
     { mount: 'identity', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'deleted' },
     { mount: 'token', afterRestore: 'reverted', afterPromotion: 'ignored', afterNamespaceDeletion: 'kept' },
   ],
-  edges: [accessRuleEdges],
   routes: ({ runtime }) => {
     const engine = defineRoutes<IdentityFact>({
       kind: 'access-grants',

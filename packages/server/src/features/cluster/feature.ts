@@ -7,10 +7,8 @@ import { logTaskFailure } from '../../telemetry/log.ts';
 import { memberRoutes } from './member-routes.ts';
 import { registerMemberGauges } from './member-gauges.ts';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
-import { declareAdministration } from '../../request/access-edges.ts';
 
 export const clusterFeature: Feature<{ readonly carryover: Carryover }> = {
-  edges: [declareAdministration('invite a node', 'that node can join and is unsealed', 'sys/cluster/invite')],
   records: [
     { mount: 'system', afterRestore: (node) => node.carryover, afterPromotion: 'lost', afterNamespaceDeletion: 'kept' },
   ],

@@ -3,7 +3,6 @@ import type { Feature } from '../feature.ts';
 import type { OpenGroup } from './group-requests.ts';
 import { createHostRoutes, withHostTimers } from './routes.ts';
 import { openHostGroup } from '../services/open-host-group.ts';
-import { invitationEdges } from '../services/invitation-edges.ts';
 import { hostEdges, workingHostEdges } from './edges.ts';
 import { outageCheckIntervalMs } from './limits.ts';
 import { OutageMonitor } from './outage-monitor.ts';
@@ -15,7 +14,7 @@ export const hostsFeature: Feature<{ readonly outages: OutageMonitor }> = {
     opened.defer(() => clearInterval(timer));
   },
   records: [{ mount: 'identity', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'deleted' }],
-  edges: [hostEdges, workingHostEdges, invitationEdges],
+  edges: [hostEdges, workingHostEdges],
   routes: ({ runtime, consensus }) => {
     const openGroup: OpenGroup = (call, group) => openHostGroup(runtime, call, group);
     const store = withHostTimers(runtime, identity, openGroup);

@@ -43,18 +43,6 @@ export async function* scanGroupHosts(
   }
 }
 
-/** Yields the namespace's hosts with their last reports. It is cheaper than `scanGroupHosts`, and tracks no read. */
-export async function* scanHostReports(
-  runtime: Reader,
-  scope: Scope,
-): AsyncGenerator<readonly [StoredHost, HostReport]> {
-  const state = getScanState(runtime, scope.mounts.identity);
-  for await (const key of scanKeys(state, hostPrefix)) {
-    const stored = readHost(state, key.slice(hostPrefix.length));
-    if (stored !== undefined) yield [stored, readReport(runtime, scope, stored)];
-  }
-}
-
 function readReport(runtime: Reader, scope: Scope, { name }: StoredHost): HostReport {
   const json = readHostReportJson(getScanState(runtime, scope.mounts.identity), name);
   return json === '' ? { agent_version: '', services: [] } : JSON.parse(json);

@@ -8,10 +8,8 @@ import { defineMemberFlush } from './uses/flush-members.ts';
 import { expirySweepIntervalMs, expirySweepTimeoutMs } from '../../limits.ts';
 import { lastUseFlushTimeoutMs, useCollectIntervalMs } from '../../apply/inventory/limits.ts';
 import { toErrorLogFields } from '../../telemetry/log.ts';
-import { membershipEdges } from './graph/identity-edges.ts';
 import { mountEdges } from './graph/mount-edges.ts';
-import { engineRequestEdges, roleEntityEdges } from './graph/engine-edges.ts';
-import { templateEdges } from './graph/template-edges.ts';
+import { roleEntityEdges } from './graph/role-edges.ts';
 
 export const inventoryFeature: Feature<{ readonly useWriter: UseWriter; readonly flushMembers: FlushMembers }> = {
   records: [{ mount: 'uses', afterRestore: 'reverted', afterPromotion: 'ignored', afterNamespaceDeletion: 'kept' }],
@@ -20,7 +18,7 @@ export const inventoryFeature: Feature<{ readonly useWriter: UseWriter; readonly
     const useWriter = new UseWriter({ ...node, wasInterrupted, onFault: (error) => logFault(node, error) });
     return { useWriter, flushMembers: defineMemberFlush(node, node.runtime, useWriter) };
   },
-  edges: [engineRequestEdges, membershipEdges, mountEdges, roleEntityEdges, templateEdges],
+  edges: [mountEdges, roleEntityEdges],
   routes: (node) => [{ engine: createAccessReportRoutes(node.runtime, node.flushMembers), isNamespaced: true }],
   leaderTasks: ({ runtime }) => {
     const sweeper = new UseSweeper(runtime);

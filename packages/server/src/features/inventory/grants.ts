@@ -22,6 +22,7 @@ export interface Grant {
   /** The policies of a `config` apply to every login of the mount. A token from a `token-role` may have any subset. */
   readonly kind: 'role' | 'user' | 'group' | 'config' | 'token-role';
   readonly mount: MountView;
+  readonly inventory?: Engine['inventory'];
   /** Empty for a configuration. */
   readonly name: string;
   /** API path within the namespace, such as `auth/approle/role/web`. */
@@ -42,7 +43,6 @@ export interface RoleIndex {
   /** The roles and users, by `MOUNT-ID/NAME` in lower case. A configuration has an empty name. */
   readonly byLogin: ReadonlyMap<string, Grant>;
   readonly byPath: ReadonlyMap<string, Grant>;
-  readonly byMount: ReadonlyMap<string, readonly Grant[]>;
 }
 
 export async function readRoleIndex({ runtime, requester, pace }: EdgeContext, scope: Scope): Promise<RoleIndex> {
@@ -53,7 +53,7 @@ export async function readRoleIndex({ runtime, requester, pace }: EdgeContext, s
     byPath.set(grant.path, grant);
     if (grant.kind !== 'group') byLogin.set(`${grant.mount.id}/${grant.name.toLowerCase()}`, grant);
   }
-  return { all, byLogin, byPath, byMount: Map.groupBy(all, ({ mount }) => mount.id) };
+  return { all, byLogin, byPath };
 }
 
 /** Number of names per list request. */
@@ -170,6 +170,7 @@ async function readGrant(
     // GitHub's default user stands for every user.
     kind: list?.path === 'map/users' && name.toLowerCase() === 'default' ? 'group' : kind,
     mount: mount.view,
+    inventory: mount.engine.inventory,
     name,
     path: mount.view.path + (list === undefined ? read.path : `${list.path}/${name}`),
     policies: [...new Set(named.filter((policy) => !policy.includes('{{')))].sort(),

@@ -3,19 +3,8 @@ import { ForwardingLimitersAndCaches } from './forwarding.ts';
 import { forwardingRoutes } from './forwarding-routes.ts';
 import { importRecordRoutes } from './import-record-routes.ts';
 import { pluginsFeature } from '../plugins/feature.ts';
-import { declareAdministration } from '../../request/access-edges.ts';
-import { sourceLoginEdges } from './edges.ts';
 
 export const migrationFeature: Feature<{ readonly forwarding: ForwardingLimitersAndCaches }> = {
-  edges: [
-    declareAdministration(
-      'configure a migration',
-      'it controls the source Vault',
-      'sys/forwarding',
-      'sys/forwarding/mounts/*',
-    ),
-    sourceLoginEdges,
-  ],
   records: [
     { mount: 'forwarding', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'kept' },
     { mount: 'system', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'deleted' },

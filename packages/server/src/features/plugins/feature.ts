@@ -24,10 +24,8 @@ import { createStatusRoute } from './status-route.ts';
 import type { Feature, FeatureContext } from '../feature.ts';
 import { isUnsealedLeader } from '../../background/leader-tasks.ts';
 import { registerPluginGauge } from './plugin-gauge.ts';
-import { declareAdministration } from '../../request/access-edges.ts';
 
 export const pluginsFeature: Feature<Plugins> = {
-  edges: [declareAdministration('register a plugin', 'a mount runs that plugin', 'sys/plugins/catalog/*')],
   records: [{ mount: 'system', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'kept' }],
   create: createPlugins,
   routes: ({ routes }) => [{ mount: 'system', engine: routes }],

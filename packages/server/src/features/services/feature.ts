@@ -5,7 +5,7 @@ import { createServiceHealthRoute } from './health/route.ts';
 import { HealthMonitor } from './health/monitor.ts';
 import { createServiceRoutes } from './routes.ts';
 import { inventoryFeature } from '../inventory/feature.ts';
-import { serviceDependencyEdges, serviceLoginEdges, serviceWriteEdges } from './edges.ts';
+import { serviceDependencyEdges, serviceLoginEdges } from './edges.ts';
 
 export const servicesFeature: Feature<{ readonly monitor: HealthMonitor }> = {
   create: () => ({ monitor: new HealthMonitor() }),
@@ -14,7 +14,7 @@ export const servicesFeature: Feature<{ readonly monitor: HealthMonitor }> = {
   ],
   gauges: ({ metrics, monitor }) => monitor.registerGauge(metrics.registry),
   records: [{ mount: 'service', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'deleted' }],
-  edges: [serviceDependencyEdges, serviceLoginEdges, serviceWriteEdges],
+  edges: [serviceDependencyEdges, serviceLoginEdges],
   routes: (node) => {
     const diagnosis = createServiceDiagnosisRoutes(node.runtime, { ...node, ...node.use(inventoryFeature) });
     return [

@@ -1,4 +1,4 @@
-// START HERE: the graph of who can become whom, and of what depends on what. `request/access-edges.ts` has its types.
+// START HERE: the graph of who logs in as whom, and of what depends on what. `request/access-edges.ts` has its types.
 import { LockstepError } from '@lockstep/contract/errors';
 import { renewWorkBudget, yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import {
@@ -11,7 +11,7 @@ import {
 } from '../../../request/access-edges.ts';
 import type { Requester } from '../../../request/nested-requests.ts';
 import type { EngineRunner } from '../../../request/runtime-interfaces.ts';
-import { rootScope, type Scope } from '../../../request/scope.ts';
+import type { Scope } from '../../../request/scope.ts';
 
 /** Maximum number of edges that one graph reads. */
 const edgesMax = 1_000_000;
@@ -21,7 +21,7 @@ type Direction = 'from' | 'to';
 type EdgeIndex = Record<Direction, Map<string, AccessEdge[]>> & { readonly all: AccessEdge[] };
 
 /**
- * Reads the edges that the features supply. It caches them, so create one graph for each report or scan. It is not a snapshot,
+ * Reads the edges that the features supply. It caches them, so create one graph for each report. It is not a snapshot,
  * and does no authorization.
  *
  * Each method throws `too-large` at the limit of edges, and `deadline-exceeded` once the requester's signal is aborted. No
@@ -31,22 +31,14 @@ export class AccessGraph implements EdgeContext {
   readonly runtime: EngineRunner;
   readonly requester: Requester;
   readonly pace: () => Promise<void>;
-  readonly top: Scope;
-  readonly unknownPaths: AccessNode[] = [];
   readonly #results = new Map<object, Map<string, Promise<unknown>>>();
   #edgeCount = 0;
 
   /** @param requester - A client's call, or `{ job: { now, signal } }`. */
-  constructor(
-    runtime: EngineRunner,
-    requester: Requester,
-    pace: () => Promise<void> = createPacer(requester),
-    top: Scope = rootScope,
-  ) {
+  constructor(runtime: EngineRunner, requester: Requester, pace: () => Promise<void> = createPacer(requester)) {
     this.runtime = runtime;
     this.requester = requester;
     this.pace = pace;
-    this.top = top;
   }
 
   readonly readOnce: EdgeContext['readOnce'] = (read, scope) => this.#cache(read, scope, () => read(this, scope));
@@ -56,7 +48,7 @@ export class AccessGraph implements EdgeContext {
     const edges: AccessEdge[] = [];
     for (const supplier of this.#listSuppliers(kinds)) {
       const index = supplier.list && (await this.#readIndex(supplier, node.scope));
-      const direct = (direction === 'from' ? supplier.listFrom : supplier.listTo)?.(this, node);
+      const direct = direction === 'from' ? supplier.listFrom?.(this, node) : [];
       for (const source of [index?.[direction].get(getNodeKey(node)), direct])
         for await (const edge of source ?? []) {
           await this.#countEdge();
@@ -72,25 +64,6 @@ export class AccessGraph implements EdgeContext {
     for (const supplier of this.#listSuppliers(['depends-on']))
       lists.push((await this.#readIndex(supplier, scope)).all);
     return lists.flat().filter(({ kind }) => kind === 'depends-on');
-  }
-
-  /** Yields each node that can be reached from `starts`, or that leads to them, once and with its edge. Nearer nodes come first. */
-  async *traverse(
-    direction: Direction,
-    starts: readonly AccessNode[],
-    kinds: readonly EdgeKind[],
-  ): AsyncGenerator<{ readonly node: AccessNode; readonly edge: AccessEdge }> {
-    const reached = new Map(starts.map((node) => [getNodeKey(node), node]));
-    // The loop also visits the entries that it adds.
-    for (const current of reached.values()) {
-      await this.pace();
-      for (const edge of await this.listEdges(direction, current, kinds)) {
-        const node = direction === 'from' ? edge.to : edge.from;
-        if (reached.has(getNodeKey(node))) continue;
-        reached.set(getNodeKey(node), node);
-        yield { node, edge };
-      }
-    }
   }
 
   #listSuppliers(kinds: readonly EdgeKind[]): readonly EdgeSupplier[] {

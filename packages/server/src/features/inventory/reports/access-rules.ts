@@ -4,7 +4,6 @@ import { readGroup } from '@lockstep/auth/identity/read-identity';
 import { scanAccessRules } from '../../../request/access-rules.ts';
 import type { Scope } from '../../../request/scope.ts';
 import { listLineage, type ReportContext } from './context.ts';
-import { type Candidate, readCandidates } from './holders.ts';
 import { type Access, iterateRecords, resolveGroupAccess, type Subject } from './subjects.ts';
 import { listAccessRequestIds, readAccessRequest } from '@lockstep/auth/identity/access-grants/records';
 
@@ -13,22 +12,21 @@ export function listOwnGroupIds({ scope, grants: [home] }: Access): readonly str
   return home?.scope.id === scope.id ? (home.groups ?? home.identity?.groups ?? []).map(({ id }) => id) : [];
 }
 
-/** Lists a group and its direct and inherited members. */
-export async function listMemberCandidates(
+/** Returns the IDs of the direct and inherited members of groups, together with `groupIds`. */
+export async function listMemberIds(
   context: ReportContext,
   scope: Scope,
-  groupId: string,
-): Promise<readonly Candidate[]> {
+  groupIds: Iterable<string>,
+): Promise<ReadonlySet<string>> {
   const mount = scope.mounts.identity;
-  const ids = new Set([groupId]);
+  const ids = new Set(groupIds);
   // The loop also visits the entries that it adds.
   for (const id of ids) {
     await context.pace();
     if (readGroup(context.runtime.state(mount), id) === undefined) continue;
     for await (const member of iterateRecords(context, mount, groupMembersPrefix(id), (name) => name)) ids.add(member);
   }
-  const { all } = await readCandidates(context, scope);
-  return all.filter(({ node, baseline }) => baseline === undefined && ids.has(node?.name ?? ''));
+  return ids;
 }
 
 /** Returns a subject once for each group that its stored requests have granted. A use does not record its access grant. */

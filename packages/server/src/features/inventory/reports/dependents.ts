@@ -3,7 +3,6 @@ import { readEntity, readGroup } from '@lockstep/auth/identity/read-identity';
 import { getServicePolicyName, servicePolicyPrefix } from '@lockstep/service/names';
 import { type AccessNode, getNodeKey } from '../../../request/access-edges.ts';
 import type { Scope } from '../../../request/scope.ts';
-import { findLogin } from './chain-steps.ts';
 import type { ReportContext } from './context.ts';
 import type { EvaluatedUse } from './evaluate-use.ts';
 import type { Candidate } from './holders.ts';
@@ -34,6 +33,15 @@ export async function* iterateDependents(context: ReportContext, scope: Scope): 
     const entityId = (await findLogin(context, node, 'entity')) ?? '';
     yield { subject: { scope, entityId, policies: role === undefined ? [] : listRolePolicies(role) }, group, needs };
   }
+}
+
+/** Returns the name of the entity or role as which a node logs in. */
+export async function findLogin(
+  { graph }: ReportContext,
+  node: AccessNode,
+  kind: 'entity' | 'role',
+): Promise<string | undefined> {
+  return (await graph.listEdges('from', node, ['logs-in-as'])).find(({ to }) => to.kind === kind)?.to.name;
 }
 
 /** Reports whether a caller is a deleted service, a removed host, or a service on a host that no longer runs it. */

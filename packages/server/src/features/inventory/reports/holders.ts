@@ -52,11 +52,12 @@ interface CandidateIndex {
   readonly byPolicy: ReadonlyMap<string, readonly Candidate[]>;
 }
 
-/** Yields the visible holders in a namespace: those with a policy that `isRelevant` selects, or all. */
+/** Yields the visible holders in a namespace: those with a policy that `isRelevant` selects, or all. `isIncluded` adds others. */
 export async function* iterateHolders(
   context: ReportContext,
   scope: Scope,
-  isRelevant?: (home: Scope, policy: string) => boolean,
+  isRelevant?: (home: Scope, policy: string) => boolean | Promise<boolean>,
+  isIncluded?: (candidate: Candidate) => boolean,
 ): AsyncGenerator<VisibleHolder & { readonly candidate: Candidate }> {
   const { all, byPolicy } = await readCandidates(context, scope);
   const selected = new Set<Candidate>();
@@ -64,11 +65,13 @@ export async function* iterateHolders(
     const prefix = getPolicyKey(home, '');
     for (const [key, candidates] of byPolicy) {
       await context.pace();
-      if (key.startsWith(prefix) && isRelevant?.(home, key.slice(prefix.length)))
+      if (key.startsWith(prefix) && (await isRelevant?.(home, key.slice(prefix.length))))
         for (const one of candidates) selected.add(one);
     }
   }
-  for (const candidate of isRelevant === undefined ? all : all.filter((one) => selected.has(one))) {
+  for (const candidate of isRelevant === undefined
+    ? all
+    : all.filter((one) => selected.has(one) || isIncluded?.(one))) {
     await context.pace();
     const holder = resolveHolder(context, candidate, scope);
     if (holder !== undefined) yield { ...holder, candidate };
@@ -76,7 +79,7 @@ export async function* iterateHolders(
 }
 
 /** Returns undefined if the client may not see the candidate, or if all of its requests are denied. */
-export function resolveHolder(context: ReportContext, candidate: Candidate, scope: Scope): VisibleHolder | undefined {
+function resolveHolder(context: ReportContext, candidate: Candidate, scope: Scope): VisibleHolder | undefined {
   const { subject, group, role, baseline } = candidate;
   const principal = refer(context, candidate);
   const access = principal && resolveCandidateAccess(context, candidate, scope);
@@ -116,7 +119,7 @@ function refer(
 const indexes = new WeakMap<ReportContext['graph'], Map<string, CandidateIndex>>();
 
 /** Reads the candidates of a namespace and its ancestors, once for each report. */
-export async function readCandidates(context: ReportContext, scope: Scope): Promise<CandidateIndex> {
+async function readCandidates(context: ReportContext, scope: Scope): Promise<CandidateIndex> {
   const cache = indexes.get(context.graph) ?? new Map<string, CandidateIndex>();
   const cached = cache.get(scope.id);
   if (cached !== undefined) return cached;
@@ -221,12 +224,9 @@ export async function readHostLogins(context: ReportContext, scope: Scope): Prom
   for (const role of (await readRoles(context, scope)).all.filter(({ name }) =>
     name.startsWith(getHostGroupRoleName('')),
   ))
-    for await (const { node } of graph.traverse(
-      'to',
-      [{ kind: 'role', scope, name: role.path }],
-      ['logs-in-as', 'member-of'],
-    ))
-      for (const { to, condition } of node.kind === 'host' ? await graph.listEdges('from', node, ['logs-in-as']) : [])
-        if (condition === undefined) logins.set(to.name, role);
+    for (const { from: group } of await graph.listEdges('to', { kind: 'role', scope, name: role.path }, ['logs-in-as']))
+      for (const { from: host } of await graph.listEdges('to', group, ['member-of']))
+        for (const { to, condition } of await graph.listEdges('from', host, ['logs-in-as']))
+          if (condition === undefined) logins.set(to.name, role);
   return logins;
 }

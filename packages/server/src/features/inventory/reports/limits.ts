@@ -27,13 +27,7 @@ export const reportLengthMax: number = 8 * 1024 * 1024;
 export const unusedPeriodMsDefault: number = 90 * 86_400_000;
 /** Age below which an object is too new to be reported as unused, unless the client chose the period. It covers monthly jobs. */
 export const newObjectAgeMsMax: number = 31 * 86_400_000;
-/** Maximum number of steps that the search for chains checks. A report states that further chains are unknown. */
-export const chainChecksMax = 200_000;
-/** Maximum duration of that search, so that the rest of the report can meet the request's deadline. */
-export const chainSearchMsMax = 15_000;
-/** Maximum number of entries in an index of rules or requests. */
-export const indexedRulesMax = 1_000_000;
-/** Maximum number of namespaces in which a principal's chains are searched. */
-export const searchedNamespacesMax = 1_000;
+/** Maximum time spent on indirect access, so that the rest of the report can meet the request's deadline. */
+export const indirectAccessMsMax = 15_000;
 /** Maximum number of groups, roles, entities and tokens that a report keeps in memory for one namespace. */
 export const candidatesMax = 500_000;

@@ -1,4 +1,4 @@
-// Finds the templated rules of an entity or user that its next login can complete.
+// Finds the templated rules of an entity that its next login can complete.
 import type { Group } from '@lockstep/auth/identity/facts.generated';
 import { groupPrefix } from '@lockstep/auth/identity/keys';
 import { listDirectGroups, readAlias, readGroup, toMetadataMap } from '@lockstep/auth/identity/read-identity';
@@ -9,10 +9,7 @@ import { readPolicy } from '@lockstep/policy/read-policy';
 import type { EdgeContext } from '../../../request/access-edges.ts';
 import { toTemplateIdentity } from '../../../request/caller-acl.ts';
 import { readScope, type Scope } from '../../../request/scope.ts';
-import type { Grant } from '../grants.ts';
-import { listAttributes } from '../graph/template-edges.ts';
 import type { ReportContext } from './context.ts';
-import { buildUserIdentity, isOwnPasswordRule } from './role-templates.ts';
 import { type Access, getPolicyKey, iterateRecords } from './subjects.ts';
 
 /** By {@link getPolicyKey}. Only the values that the login chooses are still placeholders. */
@@ -20,25 +17,18 @@ export type LoginTemplates = ReadonlyMap<string, readonly TemplateRule[]>;
 
 /**
  * Lists the rules that lack a value which a login can supply: an alias's metadata, an external group, or the alias of an entity that
- * has none yet. A value that exists is taken as final. `templateEdges` has those who can change it.
- *
- * @param role - Used if `access` has no entity.
+ * has none yet. A value that exists is taken as final.
  */
-export async function listLoginTemplates(
-  context: ReportContext,
-  { grants }: Access,
-  role: Grant | undefined,
-): Promise<LoginTemplates> {
+export async function listLoginTemplates(context: ReportContext, { grants }: Access): Promise<LoginTemplates> {
   const found = new Map<string, TemplateRule[]>();
   for (const { scope, policies, identity, lacksMfa } of grants) {
-    if (lacksMfa === true || (identity === undefined && role?.kind !== 'user')) continue;
+    if (lacksMfa === true || identity === undefined) continue;
     for (const name of policies)
       for (const rule of readPolicy(context.runtime.state(scope.mounts.policy), name)?.templates ?? []) {
         if (rule.isDeny || !/identity\.(?:entity\.aliases|groups)\./.test(rule.text) || isOwnPasswordRule(rule))
           continue;
         await context.pace();
-        const known = identity ? toTemplateIdentity(identity) : role && buildUserIdentity(role);
-        const completed = known && (await completeRule(context, scope, rule, known));
+        const completed = await completeRule(context, scope, rule, toTemplateIdentity(identity));
         const key = getPolicyKey(scope, name);
         if (completed && found.get(key)?.push(completed) === undefined) found.set(key, [completed]);
       }
@@ -57,7 +47,7 @@ async function completeRule(
   // The aliases of an ancestor's entity decide its groups, but are no values of this namespace.
   const accessors = (identity.forDenyRules ?? identity).entity?.aliases.map((alias) => alias.mountAccessor) ?? [];
   const mayLogIn = (accessor: string): boolean => accessors.length === 0 || accessors.includes(accessor);
-  const attributes = listAttributes(rule);
+  const attributes = [...rule.text.matchAll(/\{\{\s*identity\.(.*?)\}\}/gs)].map(([, name = '']) => name.trim());
   const groups = [...identity.groups];
   for (const attribute of attributes) {
     const key = /^groups\.((?:ids|names)\..+?)\.(?:id|name|metadata\..+)$/.exec(attribute)?.[1];
@@ -80,6 +70,10 @@ async function completeRule(
     template: parts.map((part) => (typeof part === 'string' || part === chosenValue ? part : (part(next) ?? ''))),
   };
 }
+
+/** An entity for which this rule selects a user already logs in as that user. */
+const isOwnPasswordRule = ({ text }: TemplateRule): boolean =>
+  /^auth\/[^{]+\/users\/\{\{\s*identity\.entity\.aliases\.[^.]+\.name\s*\}\}\/password$/.test(text);
 
 const chosenValue = (): string => 'name';
 

@@ -43,7 +43,7 @@ import { formatRule, listRootRule } from './who-can.ts';
 import { isWithin, type Scope } from '../../../request/scope.ts';
 import type { Grant } from '../grants.ts';
 import { isEntityContained } from '../holder.ts';
-import { type Actor, findObtainable } from './can-become.ts';
+import { type Actor, findObtainable } from './indirect-access.ts';
 import { listAccessGrants } from '../../../request/access-grants.ts';
 
 /** Reports what a principal can do, has done and holds, and who belongs to it. */

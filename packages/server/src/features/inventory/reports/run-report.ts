@@ -1,13 +1,13 @@
 import type { Evidence, Report } from '@lockstep/contract/access-reports';
 import type { Call } from '@lockstep/contract/engine';
-import { LockstepError, assert } from '@lockstep/contract/errors';
+import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { renewWorkBudget, yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import { requestDeadlineMs } from '../../../limits.ts';
 import { createClientDisconnectedError } from '../../../offload/client-disconnected.ts';
 import { AclCache } from '../../../request/caller-acl.ts';
 import type { Runtime } from '../../../request/runtime.ts';
-import { getCallScope, getTenantId, type Scope } from '../../../request/scope.ts';
+import { getCallScope, getTenantId } from '../../../request/scope.ts';
 import type { TenantQueryQueues } from '../../../background/query-queue.ts';
 import { type FlushMembers, readEvidence, type UseEvidence } from '../uses/evidence.ts';
 import { formatTime, type ReportContext } from './context.ts';
@@ -15,8 +15,6 @@ import { gapsPerReportMax, newObjectAgeMsMax, reportLengthMax, unusedPeriodMsDef
 import type { PageRange } from './pages.ts';
 import { Visibility } from './visibility.ts';
 import { AccessGraph } from '../graph/access-graph.ts';
-import { resolveMount } from '../../../request/resolve-mount.ts';
-import { createRequesterCall } from '../../../request/nested-requests.ts';
 
 export interface ReportDependencies {
   readonly runtime: Runtime;
@@ -65,7 +63,7 @@ async function buildInTurn(
     call,
     scope,
     current,
-    graph: new AccessGraph(runtime, call, pace, visibility.top),
+    graph: new AccessGraph(runtime, call, pace),
     visibility,
     range: fields,
     startMs,
@@ -78,29 +76,6 @@ async function buildInTurn(
   const body = await queue.run(getTenantId(scope), () => build({ ...context, targets: new Map() }));
   requireBoundedLength(body);
   return { ...body, evidence, is_restricted: restriction !== undefined, notes: [...notes] };
-}
-
-/** Returns the context in which a job searches the graph of a namespace and its descendants. Its period of uses is empty. */
-export function createJobContext(runtime: Runtime, job: Pick<Call, 'now' | 'signal'>, scope: Scope): ReportContext {
-  const mount = resolveMount(runtime, scope, 'read', 'identity/entity');
-  assert(mount !== undefined, 'every namespace has an identity store');
-  const call = createRequesterCall(runtime, { job }, mount.view);
-  const graph = new AccessGraph(runtime, { job }, undefined, scope);
-  return {
-    runtime,
-    call,
-    scope,
-    graph,
-    current: { state: runtime.state.bind(runtime), acls: new AclCache() },
-    visibility: new Visibility(runtime, call, undefined, scope.id),
-    range: { offset: 0, limit: 0 },
-    startMs: job.now,
-    newAfterMs: job.now,
-    evidence: formatEvidence({ startMs: job.now, gaps: [] }, job.now, job.now),
-    notes: new Set(),
-    pace: graph.pace,
-    targets: new Map(),
-  };
 }
 
 function requireBoundedLength(body: JsonObject): void {

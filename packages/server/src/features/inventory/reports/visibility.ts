@@ -21,18 +21,15 @@ export class Visibility {
   /** The outermost namespace in which the client has `sudo` on the route. */
   readonly #sudoNamespace: NamespaceId | undefined;
 
-  /**
-   * @param routePath - Undefined outside a report, where `sudo` reveals nothing.
-   * @param shown - The namespace that a job sees completely, although it has no client.
-   */
-  constructor(runtime: Authorizer, call: Call, routePath: string | undefined, shown?: NamespaceId) {
+  /** @param routePath - Undefined outside a report, where `sudo` reveals nothing. */
+  constructor(runtime: Authorizer, call: Call, routePath: string | undefined) {
     this.#runtime = runtime;
     this.#call = call;
     const { id, ancestors } = call.namespace;
     this.#sudoNamespace =
       routePath !== undefined && call.caller?.hasSudo === true
         ? (ancestors.find((ancestor) => this.#allows(readScope(runtime, ancestor), routePath, 'sudo')) ?? id)
-        : shown;
+        : undefined;
   }
 
   /** A note on what the report may omit. It depends only on the client, so it does not reveal whether anything was omitted. */

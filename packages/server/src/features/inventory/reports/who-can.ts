@@ -20,19 +20,18 @@ import { type Assignment, listAssignments } from './references.ts';
 import { listLoginTemplates, type LoginTemplates } from './login-templates.ts';
 import { type Access, getPolicyKey, resolveAccess } from './subjects.ts';
 import { hasConstraints } from '@lockstep/service/allows-need';
-import { type ChainEnd, findChains } from './chains.ts';
+import { type DirectGrant, findIndirectAccess } from './indirect-access.ts';
 import { isReserved } from './request-rules.ts';
-import { iterateChildTokens } from './chain-steps.ts';
 
 /** Lists the principals that can use a path, or any path below it if it ends in a slash. */
 export async function findWhoCan(
   context: ReportContext,
   scope: Scope,
   target: AclRequestPath,
-): Promise<Pick<PathReport, 'can' | 'indirect' | 'administrators' | 'are_chains_complete'>> {
+): Promise<Pick<PathReport, 'can' | 'indirect' | 'administrators' | 'indirect_notes'>> {
   const { offset, limit } = context.range;
   const items: PathGrant[] = [];
-  const ends: ChainEnd[] = [];
+  const direct: DirectGrant[] = [];
   let total = 0;
   const isRelevant = (home: Scope, name: string): boolean => {
     const policy = readPolicy(context.runtime.state(home.mounts.policy), name);
@@ -45,36 +44,26 @@ export async function findWhoCan(
     );
   };
   for await (const found of iterateHolders(context, scope, isRelevant)) {
-    const holder = { ...found, ofLogin: await listLoginTemplates(context, found.access, undefined) };
+    const holder = { ...found, ofLogin: await listLoginTemplates(context, found.access) };
     const evaluation = evaluate(context, holder, target);
-    ends.push(...(await listChainEnds(context, holder, target, evaluation)));
+    if (evaluation.capabilities.length > 0) direct.push(toDirectGrant(holder, evaluation));
     if (isRedundant(context, holder, target, evaluation)) continue;
     if (++total > offset && items.length < limit) items.push(explain(context, holder, evaluation));
   }
-  const listCapabilities = (access: Access): readonly string[] => evaluate(context, { access }, target).capabilities;
-  return { can: { items, total }, ...(await findChains(context, scope, ends, listCapabilities)) };
+  return { can: { items, total }, ...(await findIndirectAccess(context, scope, direct)) };
 }
 
-async function listChainEnds(
-  context: ReportContext,
-  holder: VisibleHolder & Pick<ChainEnd, 'candidate'>,
-  target: AclRequestPath,
+function toDirectGrant(
+  holder: VisibleHolder & Pick<DirectGrant, 'candidate'>,
   { capabilities, paths, templates }: Evaluation,
-): Promise<readonly ChainEnd[]> {
+): DirectGrant {
   const { candidate, principal, access } = holder;
   const rules = access.grants.flatMap((layer) => paths.flatMap((path) => listEffectiveRules(access, layer, path)));
   const conditions = holder.conditions.concat(
     templates.length > 0 ? 'template' : [],
     rules.some(hasConstraints) ? 'constraints' : [],
   );
-  const own = { candidate, principal, capabilities, conditions, steps: [] };
-  const ends: ChainEnd[] = capabilities.length > 0 ? [own] : [];
-  for await (const child of iterateChildTokens(context, { access, entityId: candidate.subject.entityId })) {
-    const gained = evaluate(context, child, target).capabilities;
-    if (child.step.to !== null && gained.some((one) => !capabilities.includes(one)))
-      ends.push({ ...own, capabilities: gained, steps: [child.step] });
-  }
-  return ends;
+  return { candidate, principal, capabilities, conditions };
 }
 
 const isFolder = ({ path }: AclRequestPath): boolean => path.endsWith('/');
@@ -107,11 +96,7 @@ interface Evaluation {
 
 function evaluate(
   context: ReportContext,
-  {
-    access,
-    principal,
-    ofLogin,
-  }: Partial<VisibleHolder> & { readonly access: Access; readonly ofLogin?: LoginTemplates },
+  { access, principal, ofLogin }: VisibleHolder & { readonly ofLogin?: LoginTemplates },
   target: AclRequestPath,
 ): Evaluation {
   const allowed = (isFolder(target) ? listSamples(context, access, target.path) : [target])
@@ -121,7 +106,7 @@ function evaluate(
       ({ granted, path }) =>
         granted.includes('sudo') || granted.includes('root') || !isReserved(context, access, path.path),
     );
-  const hasIdentity = principal?.kind !== 'role' && principal?.kind !== 'group';
+  const hasIdentity = principal.kind !== 'role' && principal.kind !== 'group';
   const templates =
     hasIdentity && !ofLogin?.size
       ? []

@@ -2,49 +2,47 @@ import type { ServerMutant } from '../mutant.ts';
 
 export const mutants: readonly ServerMutant[] = [
   {
-    name: 'graph-omits-svids',
+    name: 'report-omits-hosts',
     invariant: 'who-can/missing',
     workloads: ['attacker'],
-    patches: [
-      { module: '/graph/engine-edges.ts', from: 'yield* iterateTrustEdges(context, mount, role, to);', to: '' },
-    ],
+    patches: [{ module: '/reports/steps.ts', from: 'if (openTo !== undefined)', to: 'if (false)' }],
   },
   {
-    name: 'graph-omits-invitations',
+    name: 'report-omits-invitations',
     invariant: 'who-can/missing',
-    workloads: ['access-chains'],
-    patches: [{ module: '/services/invitation-edges.ts', from: "if (to.kind === 'host-group')", to: 'if (false)' }],
+    workloads: ['indirect-access'],
+    patches: [{ module: '/reports/steps.ts', from: 'return [invitation, ', to: 'return [' }],
   },
   {
-    name: 'graph-ignores-spellings',
+    name: 'report-ignores-spellings',
     invariant: 'who-can/missing',
-    workloads: ['access-chains'],
+    workloads: ['indirect-access'],
     patches: [{ module: '/reports/request-rules.ts', from: 'yield variant;', to: 'continue;' }],
   },
   {
-    name: 'graph-omits-child-tokens-of-roles',
-    invariant: 'who-can/missing',
-    workloads: ['access-chains'],
-    patches: [{ module: '/reports/chain-steps.ts', from: "if (kind === 'token-role' &&", to: 'if (false &&' }],
+    name: 'outdated-ignores-host-reports',
+    invariant: 'outdated/reported-version',
+    workloads: ['indirect-access'],
+    patches: [{ module: '/reports/path-report.ts', from: 'report.retained ?? []', to: '[]' }],
   },
   {
-    name: 'graph-omits-first-logins',
+    name: 'report-omits-first-logins',
     invariant: 'who-can/missing',
-    workloads: ['access-chains'],
+    workloads: ['indirect-access'],
     patches: [
       { module: '/reports/login-templates.ts', from: 'return isOpen ? chosenValue : part;', to: 'return part;' },
     ],
   },
   {
-    name: 'graph-ignores-reserved-roles',
-    invariant: 'who-can/false-chain',
-    workloads: ['access-chains'],
-    patches: [{ module: '/reports/request-rules.ts', from: ' || isReserved(context, access, path)', to: '' }],
+    name: 'report-skips-the-acl',
+    invariant: 'who-can/false-step',
+    workloads: ['indirect-access'],
+    patches: [{ module: '/reports/request-rules.ts', from: 'if (step.openTo !== undefined) return', to: 'return' }],
   },
   {
     name: 'unused-ignores-services',
     invariant: 'advice-breaks-service/unused',
-    workloads: ['access-chains'],
+    workloads: ['indirect-access'],
     patches: [
       {
         module: '/reports/last-uses.ts',
@@ -56,7 +54,7 @@ export const mutants: readonly ServerMutant[] = [
   {
     name: 'tighten-ignores-services',
     invariant: 'advice-breaks-service/tighten',
-    workloads: ['access-chains'],
+    workloads: ['indirect-access'],
     patches: [
       {
         module: '/reports/dependents.ts',

@@ -1,7 +1,7 @@
 // Gives a few roles random rights to become each other, a host or a service, in a namespace of their own.
-// Invariants: the report of a secret lists each role that can get to read it, each chain without a condition can be followed,
-// and the service works after all advice of `unused` and `tighten` is followed.
-import type { PathReport, TightenReport, UnusedReport } from '@lockstep/contract/access-reports';
+// Invariants: the report of a secret lists each role that can read it after one step, each listed step is allowed, a host is outdated
+// while it reports an earlier version, and the service works after all advice of `unused` and `tighten` is followed.
+import type { PathGrant, PathReport, TightenReport, UnusedReport } from '@lockstep/contract/access-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import type { Response } from '../client.ts';
 import { allowTeam, enableServiceMounts, enrollHost, mintSvid } from '../service-client.ts';
@@ -12,15 +12,10 @@ const [secret, servicePath, invitePath] = ['kv/prize', 'sys/services/app', 'sys/
 const definition = { owner: 'team', runs_on: { hosts: 'web' }, env: { API: secret } };
 const roles = ['a', 'b', 'c'];
 const hostMintPath = 'spiffe/role/hosts-web/mintjwt';
-/** Its tokens have their creator's policies, but no entity, and so lose the entity's denial. */
-const orphanPath = 'auth/token/create/orphan';
 const requests = [
   // A policy may spell a role's name in another case.
   ...['a', 'B', 'C'].map((name) => `auth/approle/role/${name}/secret-id`),
   'auth/token/create/minted',
-  orphanPath,
-  'spiffe/role/minted/mintjwt',
-  hostMintPath,
   invitePath,
 ];
 
@@ -28,20 +23,23 @@ export const workload: Workload = {
   setUp: async (outer, random) => {
     let count = 0;
     const check = async (): Promise<void> => {
-      const name = `chains-${++count}`;
+      const name = `steps-${++count}`;
       await outer.write(`sys/namespaces/${name}`);
       const world = enterNamespace(outer, [outer.namespace ?? [], name].flat().join('/'));
       const member = await declareService(world);
       await (count % 3 === 2
         ? checkAdvice(world, member, random)
-        : checkChains(world, await createRoles(world, random)));
-      if (count % 3 === 1) await checkFirstLogin(world, random);
+        : checkSteps(world, await createRoles(world, random)));
+      if (count % 3 === 1) {
+        await checkFirstLogin(world, random);
+        await checkOutdated(world, random);
+      }
     };
     return {
       check,
       finish: async () => {
         for (const name of await outer.list('sys/namespaces'))
-          if (name.startsWith('chains-')) await outer.remove(`sys/namespaces/${name.slice(0, -1)}`);
+          if (name.startsWith('steps-')) await outer.remove(`sys/namespaces/${name.slice(0, -1)}`);
       },
     };
   },
@@ -72,6 +70,7 @@ async function declareService(world: World): Promise<string> {
   const { auth } = await logIn(world, 'member');
   await write('sys/policies/acl/team', allowTeam('kv/*', 'sys/services/*'));
   await write('identity/group/name/team', { policies: 'team', member_entity_ids: [auth.entity_id] });
+  await write('sys/service-owners/team', { runs_on: [definition.runs_on] });
   await write(servicePath, definition);
   return auth.client_token;
 }
@@ -85,20 +84,11 @@ async function logIn({ write }: World, role: string, issuer: { readonly token?: 
 async function createRoles(world: World, random: SeededRandom): Promise<ReadonlyMap<string, string>> {
   const { write } = world;
   const draw = (): string => random.pick([...requests, secret, secret]);
-  for (const name of [...roles, 'minted', 'added'])
-    await write(`sys/policies/acl/${name}`, {
-      policy: `${allowTeam(draw(), draw(), random.pick([orphanPath, 'kv/idle'])).policy}\npath "auth/approle/role/+/role-id" { capabilities = ["read"] }`,
-    });
+  for (const name of [...roles, 'minted', 'added']) await write(`sys/policies/acl/${name}`, allowTeam(draw(), draw()));
   await write('sys/policies/acl/denied', {
     policy: `path "${random.pick([secret, draw()])}" { capabilities = ["deny"] }`,
   });
   await write('auth/token/roles/minted', { allowed_policies: 'minted', orphan: random.chance(0.5) });
-  await write('auth/token/roles/orphan', { orphan: true });
-  await write('spiffe/role/minted', { template: '/minted' });
-  await write('auth/spiffe/role/minted', {
-    workload_id_patterns: random.pick(['minted', '*', 'other']),
-    token_policies: 'minted',
-  });
   const tokens = new Map<string, string>();
   for (const name of roles) {
     await write(`auth/approle/role/${name}`, { role_id: name, token_policies: name });
@@ -109,19 +99,14 @@ async function createRoles(world: World, random: SeededRandom): Promise<Readonly
   return tokens;
 }
 
-async function checkChains(world: World, tokens: ReadonlyMap<string, string>): Promise<void> {
+async function checkSteps(world: World, tokens: ReadonlyMap<string, string>): Promise<void> {
   const { can, indirect } = (await world.read<PathReport>('sys/access/path', { path: secret })).data;
   for (const [id, token] of tokens) {
-    const rows = [...can.items.map((grant) => ({ ...grant, steps: [] })), ...indirect.items].filter(
-      ({ principal, capabilities }) => principal.path.endsWith(id) && capabilities.includes('read'),
-    );
-    if (rows.length === 0 && (await canObtain(world, token))) world.fail('who-can/missing', id);
-    for (const { steps } of rows.filter((row) => row.steps.every(({ conditions }) => conditions.length === 0))) {
-      let held: string | undefined = token;
-      for (const { path } of steps) if (path !== '') held &&= await follow(world, held, path);
-      if (held === undefined || !(await canRead(world, held)))
-        world.fail('who-can/false-chain', steps.map(({ path }) => path).join(' > '));
-    }
+    const isOwn = ({ principal }: Pick<PathGrant, 'principal'>): boolean => principal.path.endsWith(id);
+    const isListed = [...can.items, ...indirect.items].some((row) => isOwn(row) && row.capabilities.includes('read'));
+    if (!isListed && (await canObtain(world, token))) world.fail('who-can/missing', id);
+    for (const { step } of indirect.items.filter(isOwn))
+      if ((await follow(world, token, step.path)) === undefined) world.fail('who-can/false-step', step.path);
   }
 }
 
@@ -147,18 +132,38 @@ async function checkFirstLogin(world: World, random: SeededRandom): Promise<void
     world.fail('who-can/missing', id);
 }
 
+/** The host reads the second version of a secret, and reports that its program has either one. */
+async function checkOutdated(world: World, random: SeededRandom): Promise<void> {
+  const { read, write } = world;
+  const [path, apiPath] = ['versioned/key', 'versioned/data/key'];
+  await write('sys/mounts/versioned', { type: 'kv-v2' });
+  const entries: string[] = [];
+  for (const value of ['old', 'new']) {
+    const { data } = await write<{ version: number; created_time: string }>(apiPath, { data: { value } });
+    entries.push(`${data.version}:${Date.parse(data.created_time)}:${path}`);
+  }
+  await write('sys/policies/acl/team', allowTeam(apiPath));
+  await write(servicePath, { ...definition, env: { API: path } });
+  const { token } = await enrollHost(world, 'web', 'reporter');
+  await read(apiPath, {}, { token: (await follow(world, token, hostMintPath)) ?? '' });
+  const entry = random.pick(entries);
+  const services = [{ name: 'app', ready: true, retained: [entry] }];
+  await write('sys/hosts/self', { agent_version: '1.0.0', services }, { token });
+  const { current_version: current, did } = (await read<PathReport>('sys/access/path', { path })).data;
+  // The read may lie in a gap of the record.
+  const isOutdated = entry === entries[0] && did.items.some(({ capability }) => capability === 'read');
+  if (current?.not_read_by.total !== Number(isOutdated)) world.fail('outdated/reported-version', entry);
+}
+
 const canRead = async ({ call }: World, token: string): Promise<boolean> =>
   (await call('read', secret, {}, { token })).ok;
 
-/** Tries each request with each token that it obtains. */
-async function canObtain(world: World, first: string): Promise<boolean> {
-  const tokens = new Map([['', first]]);
-  for (const token of tokens.values()) {
-    if (await canRead(world, token)) return true;
-    for (const path of requests.filter((one) => !tokens.has(one))) {
-      const next = await follow(world, token, path);
-      if (next !== undefined) tokens.set(path, next);
-    }
+/** Tries the token itself, and the token to which each request leads. */
+async function canObtain(world: World, token: string): Promise<boolean> {
+  if (await canRead(world, token)) return true;
+  for (const path of requests) {
+    const next = await follow(world, token, path);
+    if (next !== undefined && (await canRead(world, next))) return true;
   }
   return false;
 }
@@ -167,11 +172,14 @@ async function canObtain(world: World, first: string): Promise<boolean> {
 async function follow(world: World, token: string, path: string): Promise<string | undefined> {
   const role = path.split('/').at(-2) ?? '';
   try {
-    if (path === invitePath) return (await enrollHost(world, 'web', `web-${world.secrets.size}`, { token })).token;
+    if (path === invitePath) {
+      const host = await enrollHost(world, 'web', `web-${world.secrets.size}`, { token });
+      return await follow(world, host.token, hostMintPath);
+    }
     if (path.endsWith('secret-id')) return (await logIn(world, role, { token })).auth.client_token;
     if (path.startsWith('auth/token/')) return (await world.write(path, {}, { token })).auth.client_token;
-    const svid = await mintSvid(world, { token, role, service: 'app', isX509: path.endsWith('x509') });
-    return requireOk(await svid.logIn(role === 'minted' ? role : undefined)).auth.client_token;
+    const svid = await mintSvid(world, { token, role, service: 'app', isX509: false });
+    return requireOk(await svid.logIn()).auth.client_token;
   } catch (error) {
     if (error instanceof RequestFailure) return undefined;
     throw error;
