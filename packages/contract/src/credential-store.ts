@@ -3,12 +3,8 @@ import type { Link } from './provenance.generated.ts';
 
 /** The credentials that an engine stores without a lease. The access inventory lists them, and containment revokes them. */
 export interface CredentialStore<Result = Decision<Uint8Array>> {
-  /**
-   * Yields the credentials that are valid now. Use `scanKeys`, which yields to the event loop.
-   *
-   * @param includesRevoked - Adds the revoked certificates that have not expired.
-   */
-  readonly scan: (call: Call, includesRevoked?: boolean) => AsyncIterable<StoredCredential>;
+  /** Yields the credentials that are valid now. Use `scanKeys`, which yields to the event loop. */
+  readonly scan: (call: Call) => AsyncIterable<StoredCredential>;
   /** Yields the valid credentials with which clients log in to a role. */
   readonly scanRole?: (
     call: Call,
@@ -16,8 +12,6 @@ export interface CredentialStore<Result = Decision<Uint8Array>> {
   ) => AsyncIterable<{ readonly accessor: string; readonly createdMs: number }>;
   /** Revokes credentials by their `key`, and skips those that are gone. The facts are recorded unconditionally. */
   readonly revoke: (call: Call, keys: readonly string[]) => Promise<Result>;
-  /** Reports whether the mount now serves a CRL that lists the certificate with this `id`. */
-  readonly isOnCrl?: (call: Call, id: string) => Promise<boolean>;
   /** Returns the certificate with a serial number in lower-case hex, even if it is expired or revoked. */
   readonly findCertificate?: (
     call: Pick<Call, 'state' | 'mount'>,
@@ -40,10 +34,6 @@ export interface StoredCredential {
   /** The links of whoever requested the credential, and then its own, if a client can log in with it. */
   readonly links: readonly Link[];
   readonly isCa?: boolean;
-  /** True if another system issued the certificate, so that its requester is unknown. */
-  readonly isImported?: boolean;
-  /** Set if the certificate is revoked. A CRL that has a revocation also has its unexpired ones with lower ordinals. */
-  readonly revocation?: { readonly ordinal: number; readonly getCrlPath: () => string } | undefined;
   /** The role and the alias name with which the credential logs in to this mount. */
   readonly login?: { readonly role: string; readonly aliasName: string };
 }

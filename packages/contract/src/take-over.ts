@@ -1,5 +1,5 @@
 import type { Secret } from './secret.ts';
-import { emptyValue, type WritableState } from './state.ts';
+import type { WritableState } from './state.ts';
 
 /**
  * The mount option that marks the copy of a source Vault's mount. The source still rotates the mount's passwords and revokes
@@ -17,9 +17,6 @@ export const stagedTimeMsMax = 253_402_300_799_999;
 /** Storage prefix of a mount's leases and static roles that await the take-over. Disabling the mount deletes them. */
 export const stagedPrefix = 'staged/';
 
-/** Storage key that each import of leases or certificates writes. A containment compares its version with that of its scan. */
-export const lastImportKey = 'last-import';
-
 /** Stores a staged entry. An empty value deletes it. */
 export function applyStagedEntry(
   state: WritableState,
@@ -28,5 +25,4 @@ export function applyStagedEntry(
   const bytes = value.reveal();
   if (bytes.length === 0) state.delete(stagedPrefix + key);
   else state.put(stagedPrefix + key, bytes);
-  if (bytes.length > 0 && key.startsWith('leases/')) state.put(lastImportKey, emptyValue);
 }

@@ -19,7 +19,7 @@ import {
 } from './facts.generated.ts';
 import { formatVersionMetadata } from './replies.ts';
 import { findRotationIndexKey, findValueOrigin, hasRotation } from './rotation.ts';
-import { extendLineage, putLineage, removeLineage } from './lineage.ts';
+import { putLineage, removeLineage } from './lineage.ts';
 
 /** Applies a KV fact. For `secretWritten`, returns the new version's metadata for the response. */
 export function applyKvFact(state: WritableState, fact: KvFact, at: FactApplyContext): JsonObject | undefined {
@@ -168,9 +168,8 @@ function copy(state: WritableState, fact: SecretCopied, at: FactApplyContext): u
   for (const { version } of metadata.versions) copyKey((name) => secretVersionStorageKey(name, version));
   copyKey(settingsKey);
   putMetadata(state, path, { ...metadata, fieldLoss: undefined });
-  const lineage = extendLineage(state, fact, at.timeMs);
   if (fact.isMove) applyKvFact(state, { type: 'secretRemoved', path: source }, at);
-  putLineage(state, path, lineage);
+  putLineage(state, fact, at.timeMs);
   state.put(lastCopyKey, emptyValue);
 }
 

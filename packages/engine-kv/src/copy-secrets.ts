@@ -8,8 +8,7 @@ import { mapYielding } from '@lockstep/contract/work-budget';
 import { createSecretEventBuilder } from './events.ts';
 import type { KvFact, SecretCopied, SecretMetadata } from './facts.generated.ts';
 import { lastCopyKey, metadataKey, metadataPrefix, secretVersionStorageKey, settingsKey } from './keys.ts';
-import { copyLimits, secretPathLengthMax, sourcesPerSecretMax } from './limits.ts';
-import { extendLineage } from './lineage.ts';
+import { copyLimits, secretPathLengthMax } from './limits.ts';
 import { isDeletedOrDestroyed, readMetadata } from './records.ts';
 import { pathField, requireFolderPath, requireSecretPath } from './secret-path.ts';
 
@@ -98,7 +97,7 @@ function* listRequests({ state, now }: Call, { source, path, isMove }: SecretCop
     yield { capability: 'update', path: `undelete/${source}` };
 }
 
-function requireCopyable({ state, mount, cluster, caller, now }: Call, copy: SecretCopied): SecretMetadata {
+function requireCopyable({ state, mount, cluster, caller }: Call, copy: SecretCopied): SecretMetadata {
   const source = mount.path + copy.source;
   const refuse = (message: string): never => {
     throw new LockstepError('failed-precondition', message);
@@ -111,8 +110,6 @@ function requireCopyable({ state, mount, cluster, caller, now }: Call, copy: Sec
   const consumers = copy.isMove ? cluster.findSecretConsumers(source) : undefined;
   if (consumers !== undefined)
     refuse(`${consumers.describe(caller)} uses ${source}; copy the secret, and change the definition`);
-  if (extendLineage(state, copy, now).sources.length > sourcesPerSecretMax)
-    refuse(`${source} has had ${sourcesPerSecretMax} earlier paths; read it, and write it to the new one`);
   return metadata;
 }
 

@@ -291,26 +291,11 @@ export const secretSettingsCodec: wire.MessageCodec<SecretSettings> = wire.messa
   rotateByVersion: wire.uint(7),
 });
 
-export interface SecretSource {
-  readonly path: string;
-  /** Time at which the secret was first copied or moved from this path. */
-  readonly copiedMs: number;
-  /** Whether every step from this path was a move. */
-  readonly isMove: boolean;
-}
-export const secretSourceCodec: wire.MessageCodec<SecretSource> = wire.message({
-  path: wire.text(1),
-  copiedMs: wire.uint(2),
-  isMove: wire.bool(3),
-});
-
-/** The paths from which a secret was copied or moved, directly or through others. */
+/** The record of a secret that was copied or moved. */
 export interface SecretLineage {
-  readonly sources: readonly SecretSource[];
   /** Time at which the secret got its current path. */
   readonly copiedMs: number;
 }
 export const secretLineageCodec: wire.MessageCodec<SecretLineage> = wire.message({
-  sources: wire.repeatedEmbed(1, secretSourceCodec),
   copiedMs: wire.uint(2),
 });

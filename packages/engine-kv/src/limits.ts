@@ -44,8 +44,6 @@ export const detailedListKeysMax = 2_000;
 export const versionsComparedPerWriteMax: number = retainedVersionsDefault;
 /** Maximum length of each field of an imported author. It equals the limit of a token's display name. */
 export const authorFieldLengthMax = 128;
-/** Bounds the history of a secret whose replacement is detected, and so the time and size of its fingerprint. */
-export const fingerprintLimits = { versions: 100, values: 128, bytes: 262_144 } as const;
 /** Maximum number of lost fields that a secret remembers, and that a message names. */
 export const lostFieldsMax = 32;
 /** Bounds one move or copy, which every node applies without a pause. */
@@ -54,5 +52,3 @@ export const copyLimits: { readonly secrets: number; readonly versions: number; 
   versions: 4_096,
   bytes: 8 * MiB,
 };
-/** Maximum number of earlier paths of a secret. Each has an index entry. */
-export const sourcesPerSecretMax = 32;

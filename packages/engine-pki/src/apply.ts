@@ -26,7 +26,6 @@ import {
   roleCodec,
   storedUrlsCodec,
 } from './facts.generated.ts';
-import { lastImportKey } from '@lockstep/contract/take-over';
 
 const textDecoder = new TextDecoder();
 const textEncoder = new TextEncoder();
@@ -45,8 +44,8 @@ export function applyPkiFact(state: WritableState, fact: PkiFact, at: FactApplyC
       noteCrlChange(state, at);
       return applyRevocation(state, fact, at);
     case 'revocationImported':
-    case 'certificatesImported':
-      return applyImportFact(state, fact, at);
+      noteCrlChange(state, at);
+      return applyRevocation(state, { ...fact, certificate: undefined }, { timeMs: fact.revokedAtMs });
     case 'crlSigned':
     case 'crlSigningAdvanced':
       return applyCrlSigningFact(state, fact, at);
@@ -89,18 +88,6 @@ export function applyPkiFact(state: WritableState, fact: PkiFact, at: FactApplyC
       wakeRotation(state, at);
       noteCrlChange(state, at);
       return applyCaFact(state, fact);
-  }
-}
-
-function applyImportFact(
-  state: WritableState,
-  fact: Extract<PkiFact, { type: `${string}Imported` }>,
-  at: FactApplyContext,
-): undefined {
-  if (fact.type === 'certificatesImported') state.put(lastImportKey, emptyValue);
-  else {
-    noteCrlChange(state, at);
-    applyRevocation(state, { ...fact, certificate: undefined }, { timeMs: fact.revokedAtMs });
   }
 }
 

@@ -1059,12 +1059,6 @@ export const certificateDeletedCodec: wire.MessageCodec<CertificateDeleted> = wi
   serial: wire.text(1),
 });
 
-/** Marks a transaction that stores certificates of a source Vault. */
-export interface CertificatesImported {
-}
-export const certificatesImportedCodec: wire.MessageCodec<CertificatesImported> = wire.message({
-});
-
 export type PkiFact =
   | ({ readonly type: 'roleWritten' } & RoleWritten)
   | ({ readonly type: 'roleDeleted' } & RoleDeleted)
@@ -1108,8 +1102,7 @@ export type PkiFact =
   | ({ readonly type: 'crlSigningAdvanced' } & CrlSigning)
   | ({ readonly type: 'childCertified' } & ChildCertified)
   | ({ readonly type: 'certificateRetained' } & CertificateRetained)
-  | ({ readonly type: 'certificateDeleted' } & CertificateDeleted)
-  | ({ readonly type: 'certificatesImported' } & CertificatesImported);
+  | ({ readonly type: 'certificateDeleted' } & CertificateDeleted);
 export const pkiFacts: wire.Codec<PkiFact> = wire.createFactCodec({
   roleWritten: [1, roleWrittenCodec],
   roleDeleted: [2, roleDeletedCodec],
@@ -1154,7 +1147,6 @@ export const pkiFacts: wire.Codec<PkiFact> = wire.createFactCodec({
   childCertified: [42, childCertifiedCodec],
   certificateRetained: [43, certificateRetainedCodec],
   certificateDeleted: [44, certificateDeletedCodec],
-  certificatesImported: [45, certificatesImportedCodec],
 });
 
 /** An issued certificate, stored at `cert/<serial>`. */

@@ -68,5 +68,3 @@ export const clusterAddressLengthMax = 300;
 
 /** Maximum duration of a waiver, so that a forgotten one ends. */
 export const standbyWaiverSecondsMax: number = 7 * 24 * 3600;
-/** Number of leases per namespace whose owners are remembered after `revoke-force`. Apply uses it, so it cannot change. */
-export const abandonedLeasesMax = 10_000;

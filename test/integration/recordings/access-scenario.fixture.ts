@@ -215,14 +215,13 @@ async function recordLeases({ send, record, mountId }: ScenarioContext): Promise
     isRevoking: false,
     maxExpiresMs: farFutureMs + 10,
   };
-  const ids = ['kept', 'ending', 'ended', 'abandoned'].map((name) => `secret/creds/${name}`);
-  const [retained = '', ending = '', ended = '', abandoned = ''] = ids;
+  const ids = ['kept', 'ending', 'ended'].map((name) => `secret/creds/${name}`);
+  const [retained = '', ending = '', ended = ''] = ids;
   const leases: readonly LeaseFact[] = [
     ...ids.map((id) => ({ type: 'leaseCreated', id, ...lease }) as const),
     { type: 'leaseRenewed', id: retained, ...renewal },
     { type: 'leaseRevocationsStarted', ids: [ending, ended] },
     { type: 'leasesDeleted', ids: [ended] },
-    { type: 'leasesAbandoned', ids: [abandoned] },
   ];
   await record(rootNamespaceMounts.lease, leases.map(leaseFacts.encode));
   const closed: readonly SystemFact[] = [

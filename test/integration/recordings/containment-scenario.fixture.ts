@@ -1,6 +1,5 @@
 import {
   containmentCodec,
-  containmentItemCodec,
   containmentScanCodec,
   type TokenFact,
   tokenFacts,
@@ -10,7 +9,6 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 
-const item = { ...containmentItemCodec.initial, id: 'item', kind: 'change', namespace: 'root', path: 'sys/policy/a' };
 const containment = {
   ...containmentCodec.initial,
   principals: [':e:stolen'],
@@ -24,7 +22,6 @@ const containment = {
 const facts: readonly TokenFact[] = [
   ...['root/kept', 'root/released', 'root/purged'].flatMap((key): readonly TokenFact[] => [
     { ...containment, type: 'containmentStarted', key, name: 'entity:stolen' },
-    { type: 'containmentItemsStored', key, items: [{ ...item, operatorLevel: 1 }] },
     { ...containmentScanCodec.initial, type: 'containmentScanned', key, scannedMs: 3, isFinished: true },
   ]),
   {
@@ -33,11 +30,9 @@ const facts: readonly TokenFact[] = [
     logTimeMs: 4,
     releasedMs: 4,
     releasedBy: 'root',
-    operatorLevel: 1,
   },
-  { type: 'containmentArchived', key: 'root/released', itemIds: ['item'] },
-  { type: 'containmentPurged', key: 'root/purged', itemIds: ['item'] },
-  { type: 'containmentPurged', key: 'root/purged', itemIds: [] },
+  { type: 'containmentArchived', key: 'root/released' },
+  { type: 'containmentPurged', key: 'root/purged' },
 ];
 
 /** Every fact about containments. They are built directly, because a recording has no leader jobs. */

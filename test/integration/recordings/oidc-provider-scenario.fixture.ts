@@ -39,7 +39,6 @@ const grantFacts: readonly IdentityFact[] = [
   },
   { ...grant, type: 'oidcGrantStored', id: 'gone', entityId: 'eve' },
   { type: 'oidcGrantRemoved', id: 'gone' },
-  { type: 'oidcIdTokensExpired', id: 'eve/web' },
 ];
 
 /** The facts of logins and timers. */

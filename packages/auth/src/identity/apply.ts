@@ -91,7 +91,6 @@ export function applyIdentityFact(state: WritableState, fact: IdentityFact, at: 
     case 'oidcResourceDeleted':
     case 'oidcGrantStored':
     case 'oidcGrantRemoved':
-    case 'oidcIdTokensExpired':
     case 'oidcSubjectImported':
       return applyProviderFact(state, fact);
     default:

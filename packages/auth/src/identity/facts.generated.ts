@@ -753,7 +753,6 @@ export type IdentityFact =
   | ({ readonly type: 'oidcResourceDeleted' } & OidcResourceDeleted)
   | ({ readonly type: 'oidcGrantStored' } & OidcGrant)
   | ({ readonly type: 'oidcGrantRemoved' } & Removed)
-  | ({ readonly type: 'oidcIdTokensExpired' } & Removed)
   | ({ readonly type: 'oidcSubjectImported' } & OidcSubjectImported)
   | ({ readonly type: 'groupsChanged' } & GroupsChanged)
   | ({ readonly type: 'accessRuleStored' } & AccessRule)
@@ -795,7 +794,6 @@ export const identityFacts: wire.Codec<IdentityFact> = wire.createFactCodec({
   oidcResourceDeleted: [32, oidcResourceDeletedCodec],
   oidcGrantStored: [33, oidcGrantCodec],
   oidcGrantRemoved: [34, removedCodec],
-  oidcIdTokensExpired: [35, removedCodec],
   oidcSubjectImported: [36, oidcSubjectImportedCodec],
   groupsChanged: [80, groupsChangedCodec],
   accessRuleStored: [60, accessRuleCodec],

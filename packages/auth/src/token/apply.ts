@@ -76,7 +76,6 @@ export function applyTokenFact(state: WritableState, fact: TokenFact, at: FactAp
       return applyContainmentFact(state, fact, at);
     case 'containmentReleased':
     case 'containmentScanned':
-    case 'containmentItemsStored':
     case 'containmentArchived':
     case 'containmentPurged':
       return applyContainmentFact(state, fact, at);

@@ -203,15 +203,12 @@ export interface ContainmentReleased {
   /** Cluster time, for display. */
   readonly releasedMs: number;
   readonly releasedBy: string;
-  /** As in `ContainmentItem`. */
-  readonly operatorLevel: number;
 }
 export const containmentReleasedCodec: wire.MessageCodec<ContainmentReleased> = wire.message({
   key: wire.text(1),
   logTimeMs: wire.uint(2),
   releasedMs: wire.uint(3),
   releasedBy: wire.text(4),
-  operatorLevel: wire.uint(5),
 });
 
 /** Blocks principals, and starts a scan for what derives from them. Used both in the log and in the state. */
@@ -240,9 +237,8 @@ export interface Containment {
   readonly containedMs: number;
   /** Log time before which the principal made no request, or 0 if it is unknown. */
   readonly createdMs: number;
-  /** The ID under which the uses of a contained token are recorded, and the token's policies. */
+  /** The ID under which the uses of a contained token are recorded. */
   readonly callerId: string;
-  readonly policies: readonly string[];
   readonly release: ContainmentReleased | undefined;
   /** The name that the operator gave, unless it may be a credential. */
   readonly foundAs: string;
@@ -267,7 +263,6 @@ export const containmentCodec: wire.MessageCodec<Containment> = wire.message({
   containedMs: wire.uint(13),
   createdMs: wire.uint(14),
   callerId: wire.text(15),
-  policies: wire.repeatedText(16),
   release: wire.embed(17, containmentReleasedCodec),
   foundAs: wire.text(18),
   operatorLevel: wire.uint(19),
@@ -285,7 +280,7 @@ export interface ContainmentScan {
   readonly isFinished: boolean;
   /** The members `ending`, `spared` and `revoked` of the status, in JSON. */
   readonly credentialsJson: string;
-  /** The reasons why the items may be incomplete. */
+  /** The reasons why the scan may have left credentials unrevoked. */
   readonly problems: readonly string[];
 }
 export const containmentScanCodec: wire.MessageCodec<ContainmentScan> = wire.message({
@@ -297,68 +292,12 @@ export const containmentScanCodec: wire.MessageCodec<ContainmentScan> = wire.mes
   problems: wire.repeatedText(6),
 });
 
-/** Something that an operator must replace, review or wait for. */
-export interface ContainmentItem {
-  readonly id: string;
-  readonly kind: string;
-  readonly namespace: string;
-  /** API path, relative to the mount if the item has one. */
-  readonly path: string;
-  /** The mount's ID, and the name of the secret or role in it. A change has no name. */
-  readonly mount: string;
-  readonly name: string;
-  /** The secret's revision when the item was listed. */
-  readonly revision: string;
-  readonly isCertain: boolean;
-  readonly lastUsedMs: number;
-  /** Time at which the issued credentials have expired, or 0. */
-  readonly validUntilMs: number;
-  /** The containment's `blocked_ms` when the item was listed or dismissed. */
-  readonly blockedMs: number;
-  readonly dismissedMs: number;
-  readonly dismissedBy: string;
-  readonly reason: string;
-  /** The mount's path when the item was listed. */
-  readonly mountPath: string;
-  /** How many levels the namespace of the dismissing operator lies above that of the containment. A root token adds one. */
-  readonly operatorLevel: number;
-}
-export const containmentItemCodec: wire.MessageCodec<ContainmentItem> = wire.message({
-  id: wire.text(1),
-  kind: wire.text(2),
-  namespace: wire.text(3),
-  path: wire.text(4),
-  mount: wire.text(5),
-  name: wire.text(6),
-  revision: wire.text(7),
-  isCertain: wire.bool(8),
-  lastUsedMs: wire.uint(9),
-  validUntilMs: wire.uint(10),
-  blockedMs: wire.uint(11),
-  dismissedMs: wire.uint(12),
-  dismissedBy: wire.text(13),
-  reason: wire.text(14),
-  mountPath: wire.text(15),
-  operatorLevel: wire.uint(16),
-});
-
-export interface ContainmentItemsStored {
-  readonly key: string;
-  readonly items: readonly ContainmentItem[];
-}
-export const containmentItemsStoredCodec: wire.MessageCodec<ContainmentItemsStored> = wire.message({
-  key: wire.text(1),
-  items: wire.repeatedEmbed(2, containmentItemCodec),
-});
-
-/** Deletes items of a deleted namespace's containment. Without items, deletes the containment and its blocks. */
+/** Deletes a deleted namespace's containment and its blocks. */
 export interface ContainmentPurged {
   readonly key: string;
-  readonly itemIds: readonly string[];
 }
 export const containmentPurgedCodec: wire.MessageCodec<ContainmentPurged> = wire.message({
   key: wire.text(1),
-  itemIds: wire.repeatedText(2),
 });
 
 /**
@@ -432,14 +371,12 @@ export const retirementsRestoredCodec: wire.MessageCodec<RetirementsRestored> = 
   id: wire.text(1),
 });
 
-/** Frees the room of a released containment, and deletes closed items. Its blocks stay. */
+/** Frees the room of a released containment. Its blocks stay. */
 export interface ContainmentArchived {
   readonly key: string;
-  readonly itemIds: readonly string[];
 }
 export const containmentArchivedCodec: wire.MessageCodec<ContainmentArchived> = wire.message({
   key: wire.text(1),
-  itemIds: wire.repeatedText(2),
 });
 
 /** Changes the index by which the leader finds the unfinished access requests of all namespaces. */
@@ -467,7 +404,6 @@ export type TokenFact =
   | ({ readonly type: 'containmentStarted' } & Containment)
   | ({ readonly type: 'containmentReleased' } & ContainmentReleased)
   | ({ readonly type: 'containmentScanned' } & ContainmentScan)
-  | ({ readonly type: 'containmentItemsStored' } & ContainmentItemsStored)
   | ({ readonly type: 'containmentPurged' } & ContainmentPurged)
   | ({ readonly type: 'principalRetired' } & PrincipalRetired)
   | ({ readonly type: 'retirementsScanned' } & RetirementsScanned)
@@ -490,7 +426,6 @@ export const tokenFacts: wire.Codec<TokenFact> = wire.createFactCodec({
   containmentStarted: [11, containmentCodec],
   containmentReleased: [12, containmentReleasedCodec],
   containmentScanned: [13, containmentScanCodec],
-  containmentItemsStored: [14, containmentItemsStoredCodec],
   containmentPurged: [15, containmentPurgedCodec],
   principalRetired: [16, principalRetiredCodec],
   retirementsScanned: [17, retirementsScannedCodec],

@@ -12,10 +12,10 @@ export interface User {
   readonly passwordHash: string;
   readonly tokenSettings: StoredTokenSettings | undefined;
   readonly legacyFieldNames: readonly string[];
-  /** SHA-256 digest of the bcrypt hash that was last imported. It shows whether the source Vault's password has changed. */
-  readonly importedHashDigest: string;
   /** True until the imported password is changed in this cluster. Rehashing does not change it. */
   readonly hasImportedPassword: boolean;
+  /** Salt of the bcrypt hash that was last imported. It shows whether the source Vault's password has changed. */
+  readonly importedSalt: string;
 }
 export const userCodec: wire.MessageCodec<User> = wire.message({
   name: wire.text(1),
@@ -23,8 +23,8 @@ export const userCodec: wire.MessageCodec<User> = wire.message({
   passwordHash: wire.text(3),
   tokenSettings: wire.embed(4, storedTokenSettingsCodec),
   legacyFieldNames: wire.repeatedText(5),
-  importedHashDigest: wire.text(6),
   hasImportedPassword: wire.bool(7),
+  importedSalt: wire.text(8),
 });
 
 export interface UserRemoved {

@@ -4,7 +4,7 @@ import { createImportRoute, type ImportDecision, replaceField } from '@lockstep/
 import { secretField } from '@lockstep/contract/secret-fields';
 import { roleNameField } from '../roles/role-name.ts';
 import type { UserpassFact } from './facts.generated.ts';
-import { digestHash, requireBcryptHash, users } from './users.ts';
+import { getBcryptSalt, requireBcryptHash, users } from './users.ts';
 
 /** Updates a user's password if it changed in the source Vault since the last import, and did not change here. */
 export const importPasswordRoute: Route<UserpassFact> = createImportRoute({
@@ -19,10 +19,10 @@ export const importPasswordRoute: Route<UserpassFact> = createImportRoute({
   handle: (call, request): ImportDecision<UserpassFact> => {
     const passwordHash = requireBcryptHash(request.password_hash);
     const user = users.require(call.state, request.username);
-    const importedHashDigest = digestHash(passwordHash);
+    const importedSalt = getBcryptSalt(passwordHash);
     const discardsLocalPassword = request.replace && !user.hasImportedPassword;
-    if (user.importedHashDigest === importedHashDigest && !discardsLocalPassword) return {};
+    if (user.importedSalt === importedSalt && !discardsLocalPassword) return {};
     if (!user.hasImportedPassword && !request.replace) return { conflict: 'another password was set here' };
-    return { facts: [{ type: 'userStored', ...user, passwordHash, importedHashDigest, hasImportedPassword: true }] };
+    return { facts: [{ type: 'userStored', ...user, passwordHash, importedSalt, hasImportedPassword: true }] };
   },
 });

@@ -8,7 +8,5 @@ export const argon2MemoryKiB = 19_456;
 export const argon2Passes = 2;
 export const saltBytes = 16;
 export const passwordHashBytes = 32;
-/** Maximum passwords in the history of a user name. Each takes five bytes, also in a containment's item. */
-export const passwordHistoryMax = 128;
 /** Maximum cost of an imported bcrypt hash. Each step doubles the time, and 14 takes about a second. */
 export const bcryptCostMax = 14;

@@ -38,8 +38,8 @@ export function requireUniqueRoleName(existing: object | undefined): void {
   if (existing !== undefined) throw new LockstepError('invalid-input', 'Role and Static Role names must be unique');
 }
 
-/** Returns a text that changes if a static role is given another account. */
-export function identifyAccounts(state: ReadableState, name: string): string | undefined {
+/** Implements `Exposure.countRotations`. A read can return a pending password, whose rotation the first write only finishes. */
+export function countRotations(state: ReadableState, name: string): number | undefined {
   const role = findStaticRole(state, name);
-  return role && JSON.stringify([role.connection, role.username, role.secondUsername]);
+  return role && (role.secondUsername === '' ? 1 : 2) + (role.next === undefined ? 0 : 1);
 }

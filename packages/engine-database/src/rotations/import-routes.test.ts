@@ -61,14 +61,3 @@ test('takes over only the named passwords, and starts an overdue rotation at onc
   expect((await mount.request('read', 'config/shop')).data).toMatchObject({ rotated_by_old_vault: true });
   await expect(mount.runDue()).rejects.toMatchObject({ code: 'unavailable' });
 });
-
-test("a recreated role does not replace the password of the former role's account", async () => {
-  const mount = await createMount();
-  const revision = database.inventory?.findRevision?.(mount.state.readable, 'billing') ?? '';
-  const isReplaced = () => database.inventory?.isReplaced?.(mount.state.readable, 'billing', revision);
-  for (const username of ['other', 'billing']) {
-    await mount.request('delete', 'static-roles/billing');
-    for (const password of ['second', 'third']) await importRole(mount, password, { username });
-    expect(isReplaced(), username).toBe(username === 'billing');
-  }
-});

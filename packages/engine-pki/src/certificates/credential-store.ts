@@ -16,23 +16,22 @@ import {
 import { findIssuerById } from '../issuers/load-issuer.ts';
 import { certificatePrefix, certificateStorageKey } from '../keys.ts';
 import { buildRevocationFact } from '../revocation/revoke-certificate.ts';
-import { getCrlPath, isOnServedCrl } from '../revocation/served-crl.ts';
 import { listCertificateLinks } from './links.ts';
 
 /** The stored certificates, and the ACME accounts and binding keys with which a client can obtain more. */
 export const certificateStore: CredentialStore<Decision<PkiFact>> = {
-  async *scan(call, includesRevoked = false) {
+  async *scan(call) {
     yield* scanAcmeCredentials(call);
     for await (const key of scanKeys(call.state, certificatePrefix)) {
       const stored = call.state.get(key);
       const record = stored && certificateCodec.decode(stored);
-      if (record === undefined || (record.revokedAtMs !== undefined && !includesRevoked)) continue;
+      if (record === undefined || record.revokedAtMs !== undefined) continue;
       // A clock that is ahead must not hide a certificate.
       const expiresMs = record.notAfterSeconds * 1000;
       if (expiresMs < call.now && expiresMs < call.cluster.time().stableMs) continue;
       const serial = key.slice(certificatePrefix.length);
       if (findIssuerById(call.state, record.issuerId)?.certificate.serial !== serial)
-        yield { ...toCredential(call.mount, serial, record), ...classify(call, serial, record) };
+        yield { ...toCredential(call.mount, serial, record), isCa: isCa(record) };
     }
   },
   revoke: withRevocationEvents((call, keys: readonly string[]) => {
@@ -40,7 +39,6 @@ export const certificateStore: CredentialStore<Decision<PkiFact>> = {
     // With `auto_rebuild`, the revocations would otherwise be missing from the CRL until its next rebuild.
     return { facts: [...facts, { type: 'crlRotated' }], reply: {} };
   }),
-  isOnCrl: isOnServedCrl,
   findCertificate: ({ state, mount }, serial) => {
     const stored = state.get(certificateStorageKey(serial));
     const record = stored && certificateCodec.decode(stored);
@@ -62,23 +60,13 @@ function toCredential(mount: MountView, serial: string, record: Certificate): St
   };
 }
 
-function classify(
-  { state }: Call,
-  serial: string,
-  record: Certificate,
-): Pick<StoredCredential, 'isCa' | 'isImported' | 'revocation'> {
-  const { role, certificate, links, revokedAtMs, revocation: ordinal } = record;
+function isCa({ role, certificate }: Certificate): boolean {
   // The first two conditions avoid parsing most certificates.
-  const isCa =
+  return (
     role === '-' &&
     Buffer.from(certificate).includes(oids.basicConstraints) &&
-    parseCertificate(certificate, 'certificate').isAuthority;
-  return {
-    isCa,
-    isImported: role === '-' && links.length === 0 && !isCa,
-    revocation:
-      revokedAtMs === undefined ? undefined : { ordinal, getCrlPath: () => getCrlPath(state, serial, record) },
-  };
+    parseCertificate(certificate, 'certificate').isAuthority
+  );
 }
 
 async function* scanAcmeCredentials({ state }: Call): AsyncGenerator<StoredCredential> {

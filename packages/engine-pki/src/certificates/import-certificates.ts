@@ -79,7 +79,6 @@ async function importCertificates(call: Call, items: readonly Item[]): Promise<I
   }
   // With `auto_rebuild`, the revocations would otherwise be missing from the CRL until its next rebuild.
   if (lastRevokedMsByIssuer.size > 0) facts.push({ type: 'crlRotated' });
-  if (facts.some(({ type }) => type === 'certificateIssued')) facts.push({ type: 'certificatesImported' });
   return { facts };
 }
 

@@ -3,18 +3,8 @@ import type { FactApplyContext } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { type Lease, leaseCodec, type LeaseFact, type LeaseRenewed } from './facts.generated.ts';
-import {
-  leaseCountKey,
-  tokenLeasesPrefix,
-  leaseKey,
-  totalLeaseCountKey,
-  abandonedCountKey,
-  abandonedLeasePrefix,
-  abandonedSlotPrefix,
-  forgottenLeaseKey,
-} from './keys.ts';
+import { leaseCountKey, tokenLeasesPrefix, leaseKey, totalLeaseCountKey } from './keys.ts';
 import { readLease } from './read-leases.ts';
-import { abandonedLeasesMax } from '../limits.ts';
 
 /**
  * Applies a lease change to the state. If it creates a lease, returns the lease ID, which lets a retry of the request
@@ -31,9 +21,6 @@ export function applyLeaseFact(state: WritableState, fact: LeaseFact, at: FactAp
       return undefined;
     case 'leasesDeleted':
       for (const id of fact.ids) deleteLease(state, id);
-      return undefined;
-    case 'leasesAbandoned':
-      for (const id of fact.ids) abandonLease(state, id);
       return undefined;
     default:
       return fact satisfies never;
@@ -70,25 +57,6 @@ function deleteLease(state: WritableState, id: string): void {
   state.delete(tokenLeasesPrefix(existing.tokenId) + id);
   state.wake(leaseKey(id), undefined);
   adjustCounts(state, existing.mount, -1);
-}
-
-function abandonLease(state: WritableState, id: string): void {
-  const existing = readLease(state, id);
-  if (existing === undefined) return;
-  deleteLease(state, id);
-  const count = readCounter(state.get(abandonedCountKey));
-  const slot = abandonedSlotPrefix + (count % abandonedLeasesMax);
-  const oldestKey = state.get(slot);
-  if (oldestKey !== undefined) forgetLease(state, Buffer.from(oldestKey).toString());
-  state.put(abandonedCountKey, encodeCounter(count + 1));
-  state.put(slot, Buffer.from(abandonedLeasePrefix + id));
-  state.put(abandonedLeasePrefix + id, leaseCodec.encode({ ...existing, tokenId: '', payload: emptyValue }));
-}
-
-function forgetLease(state: WritableState, key: string): void {
-  const { issuedMs } = leaseCodec.decode(state.get(key) ?? emptyValue);
-  state.put(forgottenLeaseKey, encodeCounter(Math.max(issuedMs, readCounter(state.get(forgottenLeaseKey)))));
-  state.delete(key);
 }
 
 function adjustCounts(state: WritableState, mount: string, delta: number): void {

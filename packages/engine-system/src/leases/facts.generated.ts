@@ -67,19 +67,11 @@ export const leaseRevocationsStartedCodec: wire.MessageCodec<LeaseRevocationsSta
   ids: wire.repeatedText(1),
 });
 
-/** Deletes leases that were revoked, or whose namespace is deleted. */
+/** Deletes leases that were revoked or removed by force, or whose namespace is deleted. */
 export interface LeasesDeleted {
   readonly ids: readonly string[];
 }
 export const leasesDeletedCodec: wire.MessageCodec<LeasesDeleted> = wire.message({
-  ids: wire.repeatedText(1),
-});
-
-/** Deletes leases whose credentials may still be valid, and keeps their links for containments. */
-export interface LeasesAbandoned {
-  readonly ids: readonly string[];
-}
-export const leasesAbandonedCodec: wire.MessageCodec<LeasesAbandoned> = wire.message({
   ids: wire.repeatedText(1),
 });
 
@@ -91,12 +83,10 @@ export type LeaseFact =
   | ({ readonly type: 'leaseCreated' } & Lease)
   | ({ readonly type: 'leaseRenewed' } & LeaseRenewed)
   | ({ readonly type: 'leaseRevocationsStarted' } & LeaseRevocationsStarted)
-  | ({ readonly type: 'leasesDeleted' } & LeasesDeleted)
-  | ({ readonly type: 'leasesAbandoned' } & LeasesAbandoned);
+  | ({ readonly type: 'leasesDeleted' } & LeasesDeleted);
 export const leaseFacts: wire.Codec<LeaseFact> = wire.createFactCodec({
   leaseCreated: [1, leaseCodec],
   leaseRenewed: [2, leaseRenewedCodec],
   leaseRevocationsStarted: [3, leaseRevocationsStartedCodec],
   leasesDeleted: [4, leasesDeletedCodec],
-  leasesAbandoned: [5, leasesAbandonedCodec],
 });

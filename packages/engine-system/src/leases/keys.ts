@@ -22,14 +22,6 @@ export function leaseCountKey(mount: string): string {
 /** Storage key of the counter of unrevoked leases across all mounts. */
 export const totalLeaseCountKey = 'total';
 
-/** Storage prefix of the latest leases that were deleted without a revocation, by ID. They have no payload. */
-export const abandonedLeasePrefix = 'abandoned/';
-/** Storage prefix of a ring buffer with the storage keys of those leases. */
-export const abandonedSlotPrefix = 'abandoned-slot/';
-export const abandonedCountKey = 'abandoned-count';
-/** Storage key of the latest time of issue among the leases that have left the ring buffer. */
-export const forgottenLeaseKey = 'abandoned-forgotten';
-
 /** Returns the end of the ids of a namespace's leases: `.<namespace id>`, or nothing in the root namespace. */
 export function getLeaseIdSuffix(namespace: NamespaceId): string {
   return namespace === rootNamespace ? '' : `.${namespace}`;

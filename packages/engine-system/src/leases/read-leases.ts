@@ -1,17 +1,8 @@
 import { readCounter } from '@lockstep/contract/counter';
 import type { ReadableState } from '@lockstep/contract/state';
 import { type Lease, leaseCodec } from './facts.generated.ts';
-import {
-  leaseCountKey,
-  tokenLeasesPrefix,
-  leaseKey,
-  leasePrefix,
-  totalLeaseCountKey,
-  abandonedLeasePrefix,
-  forgottenLeaseKey,
-} from './keys.ts';
+import { leaseCountKey, tokenLeasesPrefix, leaseKey, leasePrefix, totalLeaseCountKey } from './keys.ts';
 import { readTimedRecord } from '@lockstep/contract/cluster-time';
-import { scanKeys } from '@lockstep/contract/scan-keys';
 
 /** Returns a lease, even if it has expired or is being revoked. Returns undefined once revocation is complete. */
 export function readLease(state: Pick<ReadableState, 'get' | 'rewoundMs'>, id: string): Lease | undefined {
@@ -46,17 +37,4 @@ export async function listTokenLeaseIds(
 /** Returns the number of leases of a mount, or of all mounts if `mount` is omitted. */
 export function countLeases(state: Pick<ReadableState, 'get'>, mount?: string): number {
   return readCounter(state.get(mount === undefined ? totalLeaseCountKey : leaseCountKey(mount)));
-}
-
-/** Yields the latest leases that `revoke-force` deleted without revoking their credentials. They have no payload. */
-export async function* scanAbandonedLeases(state: ReadableState): AsyncGenerator<Lease> {
-  for await (const key of scanKeys(state, abandonedLeasePrefix)) {
-    const lease = readTimedRecord(state, key, leaseCodec.decode, ['issuedMs']);
-    if (lease !== undefined) yield lease;
-  }
-}
-
-/** Returns the latest time of issue, in Unix milliseconds, of a lease that {@link scanAbandonedLeases} omits, or 0. */
-export function readForgottenLeaseMs(state: Pick<ReadableState, 'get'>): number {
-  return readCounter(state.get(forgottenLeaseKey));
 }

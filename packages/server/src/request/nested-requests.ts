@@ -16,8 +16,7 @@ import type { ResolvedMount } from './resolution.ts';
 import { resolveMount } from './resolve-mount.ts';
 import { getCallScope, type Scope } from './scope.ts';
 import { StateOverlay } from '@lockstep/contract/state-overlay';
-import type { ApiRequest, ApiResponse } from './api-request.ts';
-import { handleRequest } from './pipeline/handle-request.ts';
+import type { ApiRequest } from './api-request.ts';
 import type { EngineRunner } from './runtime-interfaces.ts';
 
 /** A route of a mount, with the parameters from its path. */
@@ -50,24 +49,6 @@ export function extendRoute(
   complete: (call: Call, decision: EncodedDecision) => Promise<EncodedDecision>,
 ): EngineRoute {
   return { ...route, handle: async (call, fields) => await complete(call, await route.handle(call, fields)) };
-}
-
-/** Sends a request through the pipeline with the client's token. It has its own ACL check, audit lines and transaction. */
-export function sendAsClient(
-  runtime: Runtime,
-  client: Call,
-  request: Pick<ApiRequest, 'operation' | 'namespace' | 'path' | 'data' | 'deadlineMs'>,
-): Promise<ApiResponse> {
-  return handleRequest(runtime, {
-    ...request,
-    ...describeOrigin(client),
-    token: client.presentedToken,
-    transport: client.from?.transport ?? 'http',
-    idempotencyKey: undefined,
-    wrapTtl: undefined,
-    deadlineMs: Math.min(request.deadlineMs ?? Infinity, client.deadline - performance.now()),
-    signal: client.signal,
-  });
 }
 
 /** Runs a read or list route without an ACL check. Returns undefined if the object does not exist. */

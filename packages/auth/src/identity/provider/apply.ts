@@ -1,4 +1,3 @@
-import { encodeCounter } from '@lockstep/contract/counter';
 import type { WritableState } from '@lockstep/contract/state';
 import {
   type IdentityFact,
@@ -15,8 +14,6 @@ import {
   clientIdIndexKey,
   grantIndexKey,
   grantStorageKey,
-  idTokenExpiryPrefix,
-  idTokenExpiryStorageKey,
   type ResourceKind,
   resourceIndexKey,
   resourceStorageKey,
@@ -24,7 +21,7 @@ import {
   subjectStorageKey,
 } from './keys.ts';
 import { codesPerEntityMax, grantsPerEntityMax } from './limits.ts';
-import { defaultProvider, findClient, isRedeemed, readGrant, readIdTokenExpiryMs, readIndex } from './records.ts';
+import { defaultProvider, findClient, isRedeemed, readGrant, readIndex } from './records.ts';
 
 type ProviderFact = Extract<
   IdentityFact,
@@ -49,9 +46,6 @@ export function applyProviderFact(state: WritableState, fact: ProviderFact): und
       return storeGrant(state, fact);
     case 'oidcGrantRemoved':
       return removeGrant(state, fact.id);
-    case 'oidcIdTokensExpired':
-      state.delete(idTokenExpiryPrefix + fact.id);
-      return undefined;
     case 'oidcSubjectImported':
       removeSubject(state, fact.entityId);
       state.put(subjectIndexKey(fact.subject), Buffer.from(fact.entityId));
@@ -79,7 +73,7 @@ function storeResource(state: WritableState, kind: ResourceKind, name: string, v
 function storeClient(state: WritableState, client: OidcClient): undefined {
   storeResource(state, 'client', client.name, oidcClientCodec.encode(client));
   state.put(clientIdIndexKey(client.clientId), Buffer.from(client.name));
-  // The default provider can now issue tokens, and a containment finds providers by their storage keys.
+  // The default provider can now issue tokens.
   if (state.get(resourceStorageKey('provider', defaultProvider.name)) === undefined)
     storeResource(state, 'provider', defaultProvider.name, oidcProviderCodec.encode(defaultProvider));
 }
@@ -101,10 +95,6 @@ function storeGrant(state: WritableState, grant: OidcGrant): undefined {
   writeIndex(state, indexKey, [...readIndex(state, indexKey), grant.id]);
   state.put(grantStorageKey(grant.id), oidcGrantCodec.encode(grant));
   state.wake(grantStorageKey(grant.id), grant.expiresMs);
-  if (grant.idTokenExpiresMs <= readIdTokenExpiryMs(state, grant.provider, grant.entityId)) return;
-  const expiryKey = idTokenExpiryStorageKey(grant.entityId, grant.provider);
-  state.put(expiryKey, encodeCounter(grant.idTokenExpiresMs));
-  state.wake(expiryKey, grant.idTokenExpiresMs);
 }
 
 function removeGrant(state: WritableState, id: string): undefined {

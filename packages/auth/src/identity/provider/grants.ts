@@ -5,11 +5,10 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { buildDeletion } from '@lockstep/contract/read-set';
 import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
-import { readCounter } from '@lockstep/contract/counter';
 import { scanKeys } from '@lockstep/contract/scan-keys';
-import { type TimerRule, findTimerRule } from '@lockstep/contract/scheduled-job';
+import type { TimerRule } from '@lockstep/contract/scheduled-job';
 import type { IdentityFact, OidcGrant } from '../facts.generated.ts';
-import { grantPrefix, grantStorageKey, idTokenExpiryPrefix } from './keys.ts';
+import { grantPrefix, grantStorageKey } from './keys.ts';
 import { findClient, readGrant } from './records.ts';
 
 /** The prefixes let secret scanners recognize a credential. */
@@ -86,22 +85,15 @@ export const grantStore: CredentialStore<Decision<IdentityFact>> = {
     buildDeletion(keys.map((key) => ({ type: 'oidcGrantRemoved', id: key.slice(grantPrefix.length) }))),
 };
 
-/** The prefixes of the timers that {@link deleteExpiredRecord} handles. */
-export const providerTimers: readonly TimerRule[] = [
-  { prefix: grantPrefix, class: 'exempt', findDueMs: (state, id) => readGrant(state, id)?.expiresMs },
-  {
-    prefix: idTokenExpiryPrefix,
-    class: 'exempt',
-    findDueMs: (state, id) =>
-      readCounter(state.get(idTokenExpiryPrefix + id)) - state.rewoundMs(idTokenExpiryPrefix + id),
-  },
-];
+export const grantTimer: TimerRule = {
+  prefix: grantPrefix,
+  class: 'exempt',
+  findDueMs: (state, id) => readGrant(state, id)?.expiresMs,
+};
 
-/** Deletes a grant, or the expiry of an entity's ID tokens, unless a request has just extended it. */
-export function deleteExpiredRecord(call: Call, key: string): Decision<IdentityFact> {
-  const isGrant = key.startsWith(grantPrefix);
-  const id = key.slice((isGrant ? grantPrefix : idTokenExpiryPrefix).length);
-  const expiresMs = findTimerRule(providerTimers, key)?.findDueMs?.(call.state, id) ?? 0;
-  if (expiresMs > call.now) return { reply: {} };
-  return { facts: [{ type: isGrant ? 'oidcGrantRemoved' : 'oidcIdTokensExpired', id }], reply: {} };
+/** Deletes a grant, unless a request has just extended it. */
+export function deleteExpiredGrant(call: Call, key: string): Decision<IdentityFact> {
+  const id = key.slice(grantPrefix.length);
+  if ((readGrant(call.state, id)?.expiresMs ?? 0) > call.now) return { reply: {} };
+  return { facts: [{ type: 'oidcGrantRemoved', id }], reply: {} };
 }

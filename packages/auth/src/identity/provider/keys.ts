@@ -3,7 +3,6 @@ export type ResourceKind = 'provider' | 'client' | 'scope' | 'assignment';
 export const providerPrefix = 'oidc-provider/';
 export const clientPrefix = 'oidc-client/';
 export const grantPrefix = 'oidc-grant/';
-export const idTokenExpiryPrefix = 'oidc-id-token-expiry/';
 
 export function resourceStorageKey(kind: string, name: string): string {
   return `oidc-${kind}/${name}`;
@@ -29,11 +28,6 @@ export function grantIndexKey(
   isRedeemed: boolean,
 ): string {
   return `oidc-grants-of/${grant.entityId}/${grant.clientUid}/${isRedeemed ? 'tokens' : 'codes'}`;
-}
-
-/** Returns the key of the time at which all of an entity's ID tokens from one provider have expired. */
-export function idTokenExpiryStorageKey(entityId: string, provider: string): string {
-  return `${idTokenExpiryPrefix}${entityId}/${provider}`;
 }
 
 /** Returns the key of an imported entity's `sub` claim. */

@@ -1,6 +1,5 @@
 // Reads the provider's resources. The built-in ones are constants, so a namespace that does not use them stores nothing.
 import { readTimedRecord } from '@lockstep/contract/cluster-time';
-import { readCounter } from '@lockstep/contract/counter';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import {
   type OidcAssignment,
@@ -15,14 +14,7 @@ import {
   type OidcScope,
   oidcScopeCodec,
 } from '../facts.generated.ts';
-import {
-  clientIdIndexKey,
-  grantStorageKey,
-  idTokenExpiryStorageKey,
-  type ResourceKind,
-  resourceIndexKey,
-  resourceStorageKey,
-} from './keys.ts';
+import { clientIdIndexKey, grantStorageKey, type ResourceKind, resourceIndexKey, resourceStorageKey } from './keys.ts';
 import { resourceNameLengthMax } from './limits.ts';
 
 type PointReader = Pick<ReadableState, 'get'>;
@@ -104,19 +96,4 @@ export function readGrant(state: Pick<ReadableState, 'get' | 'rewoundMs'>, id: s
 
 export function isRedeemed(grant: OidcGrant): boolean {
   return grant.accessTokenHash !== '';
-}
-
-/**
- * Returns the time at which the last ID token that a provider has issued for an entity expires, in milliseconds since the
- * Unix epoch. Returns 0 if there is none. The record outlasts the grants, the client and the provider.
- */
-export function readIdTokenExpiryMs(state: PointReader, provider: string, entityId: string): number {
-  return readCounter(state.get(idTokenExpiryStorageKey(entityId, provider)));
-}
-
-/** Returns the longest `id_token_ttl` of a provider's clients in seconds, or undefined if it can issue no ID token. */
-export function findIdTokenTtlSeconds(state: PointReader, name: string): number | undefined {
-  const provider = findProvider(state, name);
-  const clients = listClients(state).filter(({ clientId }) => provider && allowsClient(provider, clientId));
-  return Math.max(0, ...clients.map(({ idTokenTtlSeconds }) => idTokenTtlSeconds)) || undefined;
 }

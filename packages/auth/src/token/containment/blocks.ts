@@ -27,11 +27,6 @@ export function refusesLinks(containment: Containment, links: readonly Link[]): 
   );
 }
 
-/** Returns the stored blocks that refuse one of the links. */
-export function listRefusingBlocks(state: PointState, links: readonly Link[]): readonly Block[] {
-  return links.flatMap((link) => readBlocks(state, link.principal).filter((block) => refusesLink(block, link)));
-}
-
 const decodeBlocks = memoizeParser(blocksCodec.decode);
 
 export function readBlocks(state: PointState, principal: string): readonly Block[] {

@@ -37,14 +37,6 @@ export function readVersion(state: Reader, path: string, version: number): Store
   return readTimedRecord(state, versionKey(path, version), storedVersionCodec.decode, ['timeMs']);
 }
 
-/** Returns a time after which no deleted object has lost its history. */
-export function findDeletionsKnownSinceMs(state: Reader, nowMs: number): number {
-  const { head } = deletionQueueCodec.decode(state.get(deletionQueueKey) ?? emptyValue);
-  const oldest =
-    head > 0 ? readTimedRecord(state, deletionKey(head), queuedDeletionCodec.decode, ['timeMs']) : undefined;
-  return oldest?.timeMs ?? nowMs - deletedHistoryRetentionMs;
-}
-
 /** Stores the next version of a path, and removes its oldest ones. */
 export function appendVersion(state: WritableState, path: string, stored: StoredVersion): void {
   const [before, encoded] = [readVersionIndex(state, path), storedVersionCodec.encode(stored)];

@@ -103,7 +103,7 @@ async function makeRoom(party: Party, isEmergency: boolean): Promise<readonly Id
     );
   await requireTenantRoom(party, isEmergency);
   if (stored.length < storedPerEntityMax) return [];
-  // A containment needs the past access grants, so withdrawn requests must not displace them.
+  // An investigation needs the past access grants, so withdrawn requests must not displace them.
   const finished = stored.filter(isFinished);
   const oldest = finished.find(({ startedMs }) => startedMs === 0) ?? finished[0];
   if (oldest === undefined)

@@ -91,7 +91,7 @@ async function forceRevocations(
     // The mark stops a concurrent request from renewing or returning the credential.
     await record(runtime, mount, 'leaseRevocationsStarted', ids);
     const remaining = await attempts.revoke(ids);
-    await record(runtime, mount, 'leasesAbandoned', remaining);
+    await record(runtime, mount, 'leasesDeleted', remaining);
     return remaining.length;
   };
   let count = await force(leaseIds);
@@ -140,7 +140,7 @@ async function* leasePages(runtime: StateReader, prefix: string, call: LeaseCall
 async function record(
   runtime: LogWriter,
   mount: MountId,
-  type: 'leaseRevocationsStarted' | 'leasesAbandoned',
+  type: 'leaseRevocationsStarted' | 'leasesDeleted',
   leaseIds: readonly string[],
 ): Promise<void> {
   await recordInBatches(runtime, leaseIds, {

@@ -9,7 +9,6 @@ import type { MountRouter } from '../runtime-interfaces.ts';
 import { getRoutingState, type Scope } from '../scope.ts';
 import { resolveMount } from '../resolve-mount.ts';
 import { findExposed, listUsedRoutes } from './used-routes.ts';
-import { formatSubject } from '../../apply/inventory/keys.ts';
 
 /** An access that a token's policies have allowed, or the login that issued the token. */
 export interface ObservedUse {
@@ -28,7 +27,7 @@ export interface ObservedUse {
   /** True for a login whose credential has an unknown accessor. */
   readonly isMerged?: boolean;
   readonly revision?: SecretRevision | undefined;
-  /** The version of the role that determines the lifetime or account of a credential. */
+  /** The version of the role that determines the lifetime of a credential. */
   readonly roleVersion?: number | undefined;
 }
 
@@ -48,26 +47,22 @@ export function toStoredUse(runtime: MountRouter, observed: ObservedUse): Stored
   const path = copyText(target.storedPath ?? target.path);
   const mount = findMountRecordByPath(getRoutingState(runtime, scope.mounts), path);
   const start = mount?.path.length ?? 0;
-  const issued =
-    observed.isMissing === true || observed.revision !== undefined
-      ? undefined
-      : describeIssued(runtime, observed, path);
+  const ttlSeconds =
+    observed.isMissing === true || observed.revision !== undefined ? 0 : findIssuedTtlSeconds(runtime, observed, path);
   const use: StoredUse = {
     namespace: scope.id,
     mount: mount?.id ?? '',
     path: path.slice(start),
     spelling: target.path === path || target.path === `${path}/` ? '' : copyText(target.path.slice(start)),
     capability,
-    detail:
-      observed.detail ??
-      (mount !== undefined && getEngineKind(mount) === 'kv-v1' ? 'kv-v1' : formatSubject(issued?.account)),
+    detail: observed.detail ?? (mount !== undefined && getEngineKind(mount) === 'kv-v1' ? 'kv-v1' : ''),
     usedSudo: observed.usedSudo === true,
     isMissing: observed.isMissing === true,
     isMerged: observed.isMerged === true,
     lastMs: Math.floor(observed.nowMs) + runtime.time.offsetMs,
     address: copyText(observed.address),
     revision: observed.revision,
-    ttlSeconds: issued?.ttlSeconds ?? 0,
+    ttlSeconds,
   };
   // The name of an existing KV secret is already in the state, so recording it reveals nothing.
   if (use.revision !== undefined || capability === 'login') return use;
@@ -80,22 +75,15 @@ export function omitUnrecordedName(path: string): string {
   return unrecordedNames.reduce((rest, pattern) => pattern.exec(rest)?.[0] ?? rest, path);
 }
 
-/** Returns the lifetime and account of the issued credential. They are read now, because the role may change while the credential is valid. */
-function describeIssued(
-  runtime: MountRouter,
-  { scope, capability }: ObservedUse,
-  path: string,
-): { readonly ttlSeconds: number; readonly account: string | undefined } | undefined {
+/** Returns the lifetime of the issued credential, or 0. It is read now, because the role may change while the credential is valid. */
+function findIssuedTtlSeconds(runtime: MountRouter, { scope, capability }: ObservedUse, path: string): number {
   const [exposed] = listUsedRoutes(runtime, { scope, path, capability }).map(findExposed);
-  if (typeof exposed !== 'object' || path.startsWith('auth/')) return undefined;
+  if (typeof exposed !== 'object' || path.startsWith('auth/')) return 0;
   const view = resolveMount(runtime, scope, 'read', path)?.view;
-  if (view === undefined) return undefined;
+  if (view === undefined) return 0;
   const state = ignoreConflicts(runtime.state(view.id), 'a use is recorded after its request is decided');
   const ttlSeconds = exposed.exposure.findTtlSeconds?.(state, exposed.name);
-  return {
-    ttlSeconds: ttlSeconds === 0 ? view.maxLeaseTtlSeconds : (ttlSeconds ?? 0),
-    account: exposed.exposure.findAccount?.(state, exposed.name),
-  };
+  return ttlSeconds === 0 ? view.maxLeaseTtlSeconds : (ttlSeconds ?? 0);
 }
 
 /** Returns a copy that does not keep a larger string in memory, such as a URL with its query. */

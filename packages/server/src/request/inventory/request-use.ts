@@ -28,7 +28,7 @@ export function recordRequestUse(
   }
   const { exposes } = route;
   const roleVersion =
-    typeof exposes === 'object' && (exposes.findTtlSeconds ?? exposes.findAccount) !== undefined
+    typeof exposes === 'object' && exposes.findTtlSeconds !== undefined
       ? call.state.version(exposes.prefix + String(fields[exposes.field]))
       : undefined;
   uses.record(

@@ -20,12 +20,10 @@ import {
   pathUsesPrefix,
   subjectPrefix,
   callerKey,
-  hashName,
-  usePrefix,
 } from '../../../apply/inventory/keys.ts';
 import { readStoredCaller, readStoredUse } from '../../../apply/inventory/records.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
-import { findScope, getRoutingState, isNamespaceLive, type Scope } from '../../../request/scope.ts';
+import { findScope, getRoutingState, type Scope } from '../../../request/scope.ts';
 
 type Runtime = Pick<StateReader, 'state' | 'time'>;
 
@@ -54,7 +52,7 @@ export interface Use {
   readonly eventType: string;
   /** The accessor of a login's secret ID, or empty. */
   readonly credentialAccessor: string;
-  /** The hashed result of `EngineInventory.findSubject` for a login or of `Exposure.findAccount`, or empty. */
+  /** The hashed result of `EngineInventory.findSubject` for a login, or empty. */
   readonly subject: string;
   /** Milliseconds since the Unix epoch. The last use was less than `useResolutionMs` later. */
   readonly lastMs: number;
@@ -96,18 +94,13 @@ export async function* iterateUsesBelow(runtime: Runtime, scope: Scope, prefix: 
       if (`${use.path}/`.startsWith(prefix) || (use.isMerged && prefix.startsWith(use.path))) yield use;
 }
 
-/** Yields the uses that a mount has served itself, without the forwarded ones. */
-export function iterateUsesOfMount(runtime: Runtime, scope: Scope, id: MountId): AsyncGenerator<Use> {
-  return iterateUses(runtime, mountUsesPrefix(scope.id, id));
-}
-
 /** Yields a caller's uses in all namespaces. */
 export function iterateUsesOfCaller(runtime: Runtime, { id }: Pick<UseCaller, 'id'>): AsyncGenerator<Use> {
   const prefix = callerIndexPrefix(id);
   return iterateUses(runtime, prefix, prefix.length);
 }
 
-/** Number of keys that one range read fetches for consecutive callers or mounts. */
+/** Number of keys that one range read fetches for consecutive callers. */
 const readAheadKeys = 128;
 
 /** Returns a function that lists the keys of a caller's uses. Callers in the order of their IDs share range reads. */
@@ -144,61 +137,6 @@ export function readDetachedUse(runtime: Runtime, key: string): StoredUse | unde
   return stored?.isMissing === false && !['login', 'subscribe'].includes(stored.capability) ? stored : undefined;
 }
 
-/** Yields the logins at a namespace's disabled auth mounts that may have a subject. Their paths omit the mount's. */
-export async function* iterateDetachedLogins(runtime: Runtime, scope: Scope): AsyncGenerator<Use> {
-  const isDetached = (first: string): boolean => readUse(runtime, first) === undefined;
-  for await (const key of scanLoginKeys(runtime, namespaceUsesPrefix(scope.id), isDetached)) {
-    const use = readSubjectLogin(runtime, key) && readUse(runtime, key, 'optional');
-    if (use !== undefined) yield use;
-  }
-}
-
-type SubjectLogin = Pick<Use, 'caller' | 'subject' | 'isMerged' | 'lastMs'> & { readonly tenant: string };
-
-/** Yields the logins that may have a subject, in all namespaces whose deletion has started. */
-export async function* iterateDeletedLogins(runtime: Runtime): AsyncGenerator<SubjectLogin> {
-  const isDeleted = (key: string): boolean => !isNamespaceLive(runtime, NamespaceId(key.split('/')[1] ?? ''));
-  for await (const key of scanLoginKeys(runtime, usePrefix, isDeleted)) {
-    const login = readSubjectLogin(runtime, key);
-    if (login !== undefined) yield login;
-  }
-}
-
-/**
- * Yields the keys of the logins below `prefix`, at each mount whose first key `selects` accepts. Small mounts share a range
- * read, because a tenant can create and delete any number of them.
- */
-async function* scanLoginKeys(
-  runtime: Runtime,
-  prefix: string,
-  selects: (first: string) => boolean,
-): AsyncGenerator<string> {
-  let [from, logins, isSelected] = [prefix, '', false];
-  for (const path = hashName('login'); ; ) {
-    const keys = await getUsesState(runtime).keys({ prefix, from, limit: readAheadKeys });
-    for (const key of keys) {
-      const mount = key.split('/').slice(0, -3).join('/');
-      if (logins !== `${mount}/${path}/`) [logins, isSelected] = [`${mount}/${path}/`, selects(key)];
-      const isLogin = isSelected && key.startsWith(logins);
-      if (isLogin) yield key;
-      // A tilde sorts after every hash.
-      from = isLogin ? `${key}\0` : isSelected && key < logins ? logins : `${mount}/~`;
-    }
-    if (keys.length < readAheadKeys) return;
-  }
-}
-
-/** Returns the login at a key if it may have a subject, even if its mount or namespace is gone. */
-export function readSubjectLogin(runtime: Runtime, key: string): SubjectLogin | undefined {
-  const state = getUsesState(runtime);
-  const stored = readStoredUse(state, key);
-  const { caller, tenant = '' } = readStoredCaller(state, parseCallerId(key)) ?? {};
-  if (stored?.capability !== 'login' || caller === undefined) return undefined;
-  const [subject, { isMerged }] = [getSubject(stored), stored];
-  if (subject === '' && !isMerged) return undefined;
-  return { caller, tenant, subject, isMerged, lastMs: readLastMs(runtime, key, stored) };
-}
-
 /** Yields the callers whose tokens belong to a namespace, or else those of all, even deleted ones. Their uses may be in descendants. */
 export async function* iterateCallers(runtime: Runtime, namespace?: NamespaceId): AsyncGenerator<UseCaller> {
   const state = getUsesState(runtime);
@@ -220,12 +158,8 @@ export function getRewoundToMs({ time }: Pick<Runtime, 'time'>): number {
   return time.rewinds.at(-1)?.toMs ?? 0;
 }
 
-/** Returns the use at a storage key. Returns undefined if it, its required mount or its namespace no longer exists. */
-export function readUse(
-  runtime: Runtime,
-  key: string,
-  mountRule: 'required' | 'optional' = 'required',
-): Use | undefined {
+/** Returns the use at a storage key. Returns undefined if it, its mount or its namespace no longer exists. */
+export function readUse(runtime: Runtime, key: string): Use | undefined {
   const state = getUsesState(runtime);
   const stored = readStoredUse(state, key);
   const caller = readStoredCaller(state, parseCallerId(key))?.caller;
@@ -233,7 +167,7 @@ export function readUse(
   if (stored === undefined || caller === undefined || scope === undefined) return undefined;
   const { mount, detail, usedSudo, isMissing, isMerged, address, revision } = stored;
   const record = mount === '' ? undefined : readMountTable(getRoutingState(runtime, scope.mounts)).byId.get(mount);
-  if (mount !== '' && record === undefined && mountRule === 'required') return undefined;
+  if (mount !== '' && record === undefined) return undefined;
   const capability = decodeCapability(stored);
   const isList = capability === 'list' || capability === 'scan';
   let prefix = record?.path ?? '';

@@ -25,7 +25,7 @@ import { getShareFraction, readStoredCaller, readStoredUse } from '../../../appl
 import type { LogWriter } from '../../../request/runtime-interfaces.ts';
 import { findScope, findTenantId, getTenantId, getRoutingState } from '../../../request/scope.ts';
 import { describeHistory } from './evidence.ts';
-import { getUsesState, readDetachedUse, readSubjectLogin, readUse } from './read-uses.ts';
+import { getUsesState, readDetachedUse, readUse } from './read-uses.ts';
 import { tryRecordInBatches } from '../../../request/batches.ts';
 import type { Runtime } from '../../../request/runtime.ts';
 import type { Transaction } from '../../../apply/transaction.ts';
@@ -115,7 +115,7 @@ export class UseSweeper {
       const tenant = key.slice(tenantGapsPrefix.length);
       return tenant !== allTenants && findScope(runtime, NamespaceId(tenant)) === undefined;
     }
-    const use = readUse(runtime, key) ?? readSubjectLogin(runtime, key);
+    const use = readUse(runtime, key);
     if (use === undefined)
       return (
         readStoredUse(getUsesState(runtime), key)?.mount !== deletedMountId ||
@@ -123,10 +123,10 @@ export class UseSweeper {
       );
     const ageMs = stableMs - use.lastMs - useResolutionMs;
     if (ageMs > useRetentionMs) return true;
-    const tenant = 'tenant' in use ? use.tenant : findTenantId(runtime, NamespaceId(use.caller.namespace));
+    const tenant = findTenantId(runtime, NamespaceId(use.caller.namespace));
     const isCrowded = getShareFraction(getUsesState(runtime), tenant, this.#limits) > sweptShareFraction;
     if (!isCrowded || ageMs <= crowdedUseRetentionMs) return false;
-    shortened.add(tenant).add('scope' in use ? getTenantId(use.scope) : tenant);
+    shortened.add(tenant).add(getTenantId(use.scope));
     return true;
   }
 }
