@@ -135,7 +135,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: 'An operator of {{ $labels.job }} has contained a principal'
-          description: 'Run `lockstep contain status`, and replace or review what it lists.'
+          description: 'Find it with `lockstep contain status`. Replace or review what `lockstep contain status ID` lists.'
       - alert: LockstepContainmentUnfinished
         expr: max by (job) (lockstep_containments{state="ending"}) > 0
         for: 15m

@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { enableDatabaseEngine, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
+import { Session } from '../integration/namespaces/tenants.fixture.ts';
 import { nextBasePort } from '../support/cluster/ports.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
@@ -30,9 +31,10 @@ async function runGuide(page: string, prelude = ''): Promise<string> {
   mkdirSync(join(home.path, 'secrets'));
   writeFileSync(join(home.path, 'secrets/new-key'), 'new');
   // These machines have AppRoles of their own. test/sequence has invited hosts.
-  const commands = extractShellScript(readFileSync(join(repositoryRoot, 'docs/access', page), 'utf8'))
-    .replaceAll('role/hosts-web/', 'role/hosts/')
-    .replaceAll(/^lockstep host .*$/gm, '');
+  const commands = extractShellScript(readFileSync(join(repositoryRoot, 'docs/access', page), 'utf8')).replaceAll(
+    /^lockstep host .*$/gm,
+    '',
+  );
   const script = `exec 2>&1\nlockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n${prelude}\n${commands}`;
   const env = {
     ...docCommandEnv,
@@ -49,12 +51,13 @@ async function runGuide(page: string, prelude = ''): Promise<string> {
   return stdout;
 }
 
-/** Like {@link runGuide}, but `access` and `contain` get only the documented policy of an on-call operator. */
+/** Like {@link runGuide}, without a root token: `access` and `contain` get only the documented on-call policy. */
 async function runIncidentGuide(page: string, prelude = ''): Promise<string> {
-  const guide = readFileSync(join(repositoryRoot, 'docs/access/stolen-host.md'), 'utf8');
-  await node.data('POST', 'sys/policies/acl/on-call', { policy: /^```hcl\n(.*?)^```$/ms.exec(guide)?.[1] });
-  const { auth } = JSON.parse((await node.call('POST', 'auth/token/create', { body: { policies: ['on-call'] } })).text);
-  const selectToken = `case $1 in access | contain) local -x LOCKSTEP_TOKEN=${auth.client_token};; esac`;
+  const guide = readFileSync(join(repositoryRoot, 'docs/reference/containment.md'), 'utf8');
+  const root = new Session(node, node.rootToken);
+  const onCall = await root.grant('on-call', /^```hcl\n(.*?)^```$/ms.exec(guide)?.[1] ?? '');
+  const team = await root.grant('team', 'path "secret/data/*" { capabilities = ["patch"] }');
+  const selectToken = `local -x LOCKSTEP_TOKEN=${team.token}; case $1 in access | contain) LOCKSTEP_TOKEN=${onCall.token};; esac`;
   return await runGuide(page, `lockstep() { ${selectToken}; node "$LOCKSTEP_PROGRAM" "$@"; }\n${prelude}`);
 }
 
@@ -126,21 +129,25 @@ test('rotate-a-key.md waits until every reader has the new key', async () => {
 
 test('leaked-token.md ends the token without printing it', async () => {
   const output = await runIncidentGuide('leaked-token.md', 'echo "$billing" > leaked-token');
-  expect(output).toMatch(/^secret +secret\/data\/billing\/bank /m);
+  expect(output).toMatch(/^Replace +secret\/billing\/bank +written after the block$/m);
   expect(output).not.toContain(tokens.billing);
   expect(await canRead('billing', 'billing/bank')).toBe(false);
 });
 
 test("stolen-host.md lets an on-call operator end the workloads of a machine's own AppRole, also after the release", async () => {
   const output = await runIncidentGuide('stolen-host.md');
-  expect(output).toMatch(/^jwt-svid +spiffe\/role\/hosts\/mintjwt /m);
-  expect(output).toMatch(/^Revoked: 2 tokens, 1 secret ID, 1 certificate$/m);
-  expect(output).toContain('Remaining: 2 valid elsewhere, 1 to replace.');
+  expect(output).toMatch(/^Valid elsewhere +spiffe\/role\/hosts\/mintjwt +until /m);
+  expect(output).toMatch(/web-1 is blocked. Revoked: 2 tokens, 1 secret ID, 1 certificate.$/m);
+  expect(output).toMatch(
+    /secret\/shop\/orders +NOT written since the block.*secret\/shop\/orders +written after the block/s,
+  );
   expect(await canRead('ordersOnWeb1', 'shop/db')).toBe(false);
   expect(await canRead('ordersOnWeb2', 'shop/db')).toBe(true);
 });
 
 test("compromised-ci-job.md ends the job's token, also after the release", async () => {
-  expect(await runIncidentGuide('compromised-ci-job.md')).toMatch(/^secret +secret\/data\/deploy\/registry /m);
+  expect(await runIncidentGuide('compromised-ci-job.md')).toMatch(
+    /^Replace +secret\/deploy\/registry +written after the block$/m,
+  );
   expect(await canRead('ciJob', 'deploy/registry')).toBe(false);
 });

@@ -4,12 +4,15 @@ import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Session } from '../integration/namespaces/tenants.fixture.ts';
 import { logInOnHost, rule } from '../integration/services/team.fixture.ts';
+import { listBlocks } from './page-commands.ts';
 import { ServiceSite } from './service-site.fixture.ts';
 
 const secrets = { DB: 'secret/shop/db' };
 let site: ServiceSite;
 let root: Session;
 let mia: string;
+/** Gives `access` and `contain` the documented on-call policy, and other commands an administrator's. Neither is root. */
+let selectToken: string;
 let replacements = 0;
 
 async function logIn(path: string, body: { readonly [field: string]: unknown } = { password: 'example' }) {
@@ -37,12 +40,12 @@ async function runAgent(host: string): Promise<string> {
 async function follow(name: string, heading: RegExp, edit = (text: string): string => text): Promise<string> {
   await site.run(`echo new-${++replacements} > secrets/new-key`);
   const page = site.readSections(`docs/access/${name}.md`, heading).replaceAll('secret/billing/', 'secret/shop/');
-  return await site.followAsAdministrator(edit(page));
+  return await site.follow(edit(page), (script) => site.run(`${selectToken}\n${script}`));
 }
 
-async function expectResolved(file: string): Promise<ContainmentStatus> {
+async function readExport(file: string): Promise<ContainmentStatus> {
   const record: ContainmentStatus = JSON.parse(await site.run(`cat ~/${file}`));
-  expect(record).toMatchObject({ is_resolved: true, evidence: { is_complete: true, is_dismissed: false } });
+  expect(record).toMatchObject({ containment: { state: 'contained' }, gaps: [] });
   return record;
 }
 
@@ -53,6 +56,15 @@ beforeAll(async () => {
   await root.write('sys/policies/acl/admin', { policy: rule('*', 'create read update patch delete list sudo') });
   await root.write('auth/userpass/users/mia', { password: 'example', token_policies: 'admin' });
   mia = await logIn('userpass/login/mia');
+  const [onCallPolicy] = listBlocks(site.readSections('docs/reference/containment.md', /^Give an on-call/));
+  await root.write('sys/policies/acl/on-call', { policy: onCallPolicy?.text });
+  const createToken = (policy: string) =>
+    root.writeFor('auth.client_token', 'auth/token/create', { policies: [policy] });
+  selectToken = `lockstep() {
+    local -x LOCKSTEP_TOKEN=${await createToken('admin')}
+    case $1 in access | contain) LOCKSTEP_TOKEN=${await createToken('on-call')};; esac
+    command lockstep "$@"
+  }`;
   const runAsMia = (script: string): Promise<string> => site.runAsAdministrator(`LOCKSTEP_TOKEN=${mia}\n${script}`);
   await site.prepare(runAsMia);
   await runAsMia(`for host in web-1 web-2; do
@@ -66,17 +78,19 @@ beforeAll(async () => {
 });
 afterAll(() => site.close());
 
-test.each(['live', 'revoked'])('a %s token that read one secret leaves two follow-ups', async (state) => {
+test.each(['live', 'revoked'])('a %s token is blocked, and its secret and service are listed', async (state) => {
   site.node.advance(2_000);
   const token = await logIn('userpass/login/ann');
   expect(await readAs(token, 'bank')).toBe(200);
   if (state === 'revoked') await root.as(token).write('auth/token/revoke-self');
   await site.run(`echo ${token} > leaked-token`);
-  expect(await follow('leaked-token', /^[12]\./)).toContain('Remaining: 1 to replace, 1 to review.');
+  expect(await follow('leaked-token', /^1\./)).toMatch(/secret\/shop\/bank +NOT written since the block/);
+  site.node.advance(2_000);
+  expect(await follow('leaked-token', /^2\./)).toMatch(/secret\/shop\/bank +written after the block/);
   // Ann declared the service in the hour before this login.
-  await site.runAsAdministrator('lockstep contain dismiss - sys/services/shop-orders < leaked-token');
-  expect(await follow('leaked-token', /^3\./)).toContain('The containment is resolved.');
-  await expectResolved('incident.json');
+  expect((await readExport('incident.json')).review.items).toContainEqual(
+    expect.objectContaining({ path: 'sys/services/shop-orders', place: 'hosts web' }),
+  );
   expect(await readAs(token)).toBe(403);
 });
 
@@ -85,27 +99,22 @@ test('the colleague who created the CA and invited the hosts is offboarded witho
   await follow('departed-colleague', /^[12]\./);
   const changes = (await readStatus('mia')).review.items.map(({ path }) => path);
   expect(changes).toEqual(expect.arrayContaining(['pki/root/generate/internal', 'sys/hosts/groups/web/invite']));
-  await site.runAsAdministrator(
-    `lockstep delete auth/userpass/users/mia; lockstep contain dismiss mia ${changes.join(' ')}`,
-  );
+  await site.runAsAdministrator('lockstep delete auth/userpass/users/mia');
   await follow('departed-colleague', /^4\./);
-  expect((await expectResolved('offboarding.json')).revoked.certificates).toBe(0);
+  expect((await readExport('offboarding.json')).revoked.certificates).toBe(0);
   expect([await readAs(mia), await readAs(running), await readAs(await runAgent('web-2'))]).toEqual([403, 200, 200]);
 });
 
-// This test is last, because an agent's clock does not advance with the node's.
-test("an intercepted invitation is resolved when the thief's SVID has expired", async () => {
+test('the thief of an invitation stays refused after the host is released and removed', async () => {
   const invitation = await root.writeFor('data.wrapping_token', 'sys/hosts/groups/web/invite', { name: 'web-3' });
   const { role_id, secret_id } = Object((await root.as(invitation).write('sys/wrapping/unwrap'))['data']);
   const thief = await logInOnHost(root.as(await logIn('approle/login', { role_id, secret_id })), 'web', 'shop-orders');
   await thief.send('GET', 'secret/data/shop/db');
-  await follow('stolen-host', /^1\./, (page) => page.replaceAll('web-1', 'host:web-3'));
+  const output = await follow('stolen-host', /^[1-3]\./, (page) =>
+    page.replaceAll('web-1', 'web-3').replaceAll('shop/orders', 'shop/db'),
+  );
+  expect(output).toMatch(/^Replace +secret\/shop\/db +NOT written.*^Replace +secret\/shop\/db +written after/ms);
+  expect(output).toMatch(/^Valid elsewhere +spiffe\/role\/hosts-web\/mintjwt +until /m);
   await expect(thief.send('GET', 'secret/data/shop/db')).rejects.toThrow('permission denied');
   await expect(logIn('approle/login', { role_id, secret_id })).rejects.toThrow('invalid role or secret ID');
-  await root.write('secret/data/shop/db', { data: { key: 'unread' } });
-  site.node.advance(6 * 60_000);
-  // The stopped agents of the earlier tests have left the stolen versions in their files.
-  expect(await readStatus('host:web-3')).toMatchObject({ is_resolved: false });
-  for (const name of ['web-1', 'web-2']) await root.write('sys/hosts/groups/web/remove', { name });
-  expect(await readStatus('host:web-3')).toMatchObject({ is_resolved: true, evidence: { is_complete: true } });
 });

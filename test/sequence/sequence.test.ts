@@ -153,8 +153,8 @@ test('contain a host, and replace it', async () => {
     'LOCKSTEP_TOKEN=$(cat ~/stolen/token) lockstep read secret/data/shop/orders',
     `(. ~/stolen/env; ${logInToDatabase})`,
   );
-  await follow('access/stolen-host', /^([12]\.|If you cannot wait)/);
-  await expect.poll(() => run('lockstep contain status web-1'), slowly).toContain('The containment is resolved.');
+  expect(await follow('access/stolen-host', /^[12]\./)).toMatch(/secret\/shop\/orders +written after the block/);
+  await follow('reference/containment', /^End SVIDs early/);
   await follow('access/stolen-host', /^3\./);
   expect(await runOn('web-1', 'cat /run/lockstep/shop-orders/env')).toContain('API_KEY=example');
   await run('destroy-machine web-1');
@@ -170,7 +170,7 @@ test('offboard a person', async () => {
     `lockstep login --token-only --method=userpass username=mia password=${await run('cat secrets/mia-password')}`,
     'LOCKSTEP_TOKEN=$mia lockstep token lookup',
   );
-  expect(await follow('access/departed-colleague')).toContain('The containment is resolved.');
+  expect(await follow('access/departed-colleague')).toContain('mia is blocked. Revoked:');
   await expectEndedAccess();
   await expectNoDrift();
 });
