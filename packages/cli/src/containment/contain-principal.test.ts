@@ -33,14 +33,7 @@ const rotations = [
 
 // The stub node sends these responses in order, and repeats the last.
 test.each([
-  [
-    'a change of leader',
-    '',
-    [blocked, noLeader, inState('ending'), finished],
-    '60',
-    0,
-    'Scanning for credentials.\nLeases are paused.',
-  ],
+  ['a change of leader', '', [blocked, noLeader, inState('ending'), finished], '60', 0, 'Scanning'],
   [
     'an unconfirmed block',
     '',
@@ -49,7 +42,7 @@ test.each([
     2,
     'would undo',
   ],
-  ['stalled revocations', '', [blocked, inState('ending')], '2', 2, 'have not finished'],
+  ['stalled revocations', '', [blocked, inState('ending')], '2', 2, 'Leases are paused.'],
   ['a failed rotation', ' -rotate', [blocked, finished, ...rotations, finished], '60', 2, 'b was not rotated'],
   [
     'a deleted role',

@@ -62,12 +62,12 @@ test('exits with 0 once all is revoked, and keeps listing a secret after its rep
   const { token, orphan } = await createPerson('bob');
   const output = await succeed('contain -yes -rotate -reason=stolen bob');
   expect(output).toMatch(/^entity:bob is blocked. Revoked: 2 tokens.$/m);
-  expect(output).toMatch(/^Replace +secret\/data\/bob +NOT written since the block$/m);
+  expect(output).toMatch(/^Replace +secret\/bob +NOT written since the block$/m);
   expect(output.match(/The block does not stop/g)).toHaveLength(1);
   expect([await isValid(token), await isValid(orphan)]).toEqual([false, false]);
   expect(await succeed('__complete contain status entity:')).toBe('entity:bob\n');
   await succeed('kv put secret/bob key=new');
-  expect(await succeed('contain status bob')).toMatch(/^Replace +secret\/data\/bob +written after the block$/m);
+  expect(await succeed('contain status bob')).toMatch(/^Replace +secret\/bob +written after the block$/m);
   expect(await succeed('contain status')).toMatch(/entity:bob +contained .* stolen/);
   expect((await cluster.lockstep('doctor')).out).not.toContain('containment');
   expect(JSON.parse(await succeed('contain export bob'))).toMatchObject({
@@ -87,7 +87,7 @@ test('names the logins that a release allows again, and needs a confirmation', a
   expect((await cluster.lockstep(login)).code).toBe(2);
   const [, suggested = ''] = (await succeed('contain release -yes kim')).trim().split('run: lockstep ');
   expect(suggested).toMatch(/^contain status \w{10}$/);
-  expect(await succeed(suggested)).toMatch(/^entity:kim is released.*secret\/data\/kim/s);
+  expect(await succeed(suggested)).toMatch(/^entity:kim is released.*secret\/kim/s);
   await succeed(login);
   expect(await isValid(token)).toBe(false);
 });

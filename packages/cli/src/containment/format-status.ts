@@ -106,12 +106,12 @@ function formatExposures(lists: ContainmentLists, limit: number): string {
   }));
   const longest = pages
     .flatMap(({ items }) => items)
-    .reduce((length, { namespace, path }) => Math.max(length, namespace.length + path.length), 0);
+    .reduce((length, { namespace, display_path: path }) => Math.max(length, namespace.length + path.length), 0);
   const pathWidth = Math.min(longest, pathWidthMax);
   const lines = pages.flatMap(({ title, items, total }) => {
     const explained = items.filter(({ kind }) => explainedKinds.includes(kind));
     const rows = [
-      ...items.map((item) => `${(item.namespace + item.path).padEnd(pathWidth)}   ${describeItem(item)}`),
+      ...items.map((item) => `${(item.namespace + item.display_path).padEnd(pathWidth)}   ${describeItem(item)}`),
       ...(total > items.length ? [`and ${total - items.length} more, which contain status --limit=all shows`] : []),
       ...new Set(explained.map(({ kind, action }) => `For each ${kind}: ${action}`)),
     ];

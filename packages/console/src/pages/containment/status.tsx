@@ -164,7 +164,7 @@ function Progress(status: ContainmentStatus): JSX.Element {
     <div class={state === 'ending' ? 'verdict late' : 'verdict unknown'} role="status">
       <strong>{stateLabels[state]}</strong>
       <p>
-        Revoked{state === 'ending' ? ' or being revoked' : ''}: {formatCredentialCounts(status.revoked)}.
+        Revoked{state === 'ending' ? ' so far' : ''}: {formatCredentialCounts(status.revoked)}.
       </p>
       {status.waiting.map((text) => (
         <p key={text}>{text}</p>
