@@ -1,7 +1,5 @@
 import type { PathReport, PrincipalReport, UnusedReport } from '@lockstep/contract/access-reports';
 import type { AccessRequestList } from '@lockstep/contract/access-requests';
-import { rootNamespace } from '@lockstep/contract/ids';
-import { createGap } from '@lockstep/server/apply/inventory/coverage';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { computePasscode } from '../../support/login-mfa.fixture.ts';
@@ -337,16 +335,5 @@ describe('reports', () => {
     expect(listPaths((await root.contain(await lee.lookUp('entity_id'))).review)).toContain(
       `${requestsPath}/${id}/deny`,
     );
-  });
-
-  // This test comes last, because its gap would make the evidence of the others incomplete.
-  test('after a gap, a containment lists what an access grant allowed to an entity that is now disabled', async () => {
-    const { name, mia, grant } = await createTeam(root);
-    await decide(mia, await grant(), 'end');
-    const entityId = await mia.lookUp('entity_id');
-    await root.ask(`identity/entity/id/${entityId}`, { disabled: true });
-    const nowMs = await node.runtime.confirmRead(performance.now() + 10_000);
-    node.runtime.uses.queue.addGap({ tenant: rootNamespace, gap: createGap('overload', 0, nowMs) });
-    expect(listPaths((await root.contain(entityId)).replace)).toEqual([`secret/data/${name}`]);
   });
 });

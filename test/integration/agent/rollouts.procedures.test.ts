@@ -7,7 +7,7 @@ import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { waitUntil } from '../../support/wait.ts';
-import { Client, listPaths } from '../containment/fleet.fixture.ts';
+import { Client } from '../containment/fleet.fixture.ts';
 import { findHost, type HostMachine, prepareForServices } from '../hosts/enrolled-host.fixture.ts';
 import type { SecretsCluster } from './secrets-cluster.fixture.ts';
 import {
@@ -152,7 +152,7 @@ it.each([
   ['files', { kye: 'two' }, {}],
   ['revision', { kye: 'two' }, { reload }],
   ['program', { key: 'bad' }, { reload }],
-])('keeps a containment open while an exposed value remains in the %s of a host', async (name, data, settings) => {
+])('lists a host as outdated while an exposed value remains in its %s', async (name, data, settings) => {
   await put(name, { key: 'one' });
   await declare(name);
   const [stolen] = await startHosts(name, 2, { services: { [name]: settings } });
@@ -160,39 +160,14 @@ it.each([
   const operator = new Client({ node });
   await operator.contain(`${name}-0`);
   const read = async () => ({
-    open: listPaths((await operator.readStatus(`${name}-0`)).replace),
     version: (await node.data('GET', `sys/access/path?path=secret/shop/${name}`))['current_version'],
   });
   await put(name, data);
   await cluster.write(`secret/destroy/shop/${name}`, { versions: [1] });
   await waitUntil(async () => (await findHost(node, `${name}-1`))?.services[0]?.ready === false);
-  expect(await read()).toMatchObject({ open: [`secret/data/shop/${name}`], version: { not_read_by: { total: 1 } } });
+  expect(await read()).toMatchObject({ version: { not_read_by: { total: 1 } } });
   await put(name, { key: 'three' });
-  await expect.poll(read).toMatchObject({ open: [], version: { not_read_by: { total: 0 } } });
-});
-
-it.each([
-  ['stopped', {}],
-  ['withdrawn', { reload }],
-  ['dropped', {}],
-  ['deleted', {}],
-])('lists an exposed version until its host is removed: %s', async (name, settings) => {
-  await put(name, { key: 'one' });
-  await declare(name);
-  const [stolen, other] = await startHosts(name, 2, { services: { [name]: settings } });
-  await stolen?.agent?.stop();
-  const operator = new Client({ node });
-  await operator.contain(`${name}-0`);
-  const listOpen = async () => listPaths((await operator.readStatus(`${name}-0`)).replace);
-  if (name === 'deleted') await node.call('DELETE', `sys/services/${name}`);
-  else await (name === 'dropped' ? declare(name, { KEY: 'secret/shop/missing#key' }) : other?.agent?.stop());
-  await waitUntil(async () => (await findHost(node, `${name}-1`))?.services[0]?.error);
-  await put(name, { key: 'two' });
-  await cluster.write(`secret/destroy/shop/${name}`, { versions: [1] });
-  if (name !== 'deleted') expect(other?.read(`run/${name}/env`)).toContain('one');
-  await expect.poll(listOpen, { timeout: 10_000 }).toEqual([`secret/data/shop/${name}`]);
-  await cluster.write('sys/hosts/groups/web/remove', { name: `${name}-1` });
-  expect(await listOpen()).toEqual([]);
+  await expect.poll(read).toMatchObject({ version: { not_read_by: { total: 0 } } });
 });
 
 it.each(['data', 'metadata'])('stops a bad value at one host after a deletion of the %s', async (name) => {

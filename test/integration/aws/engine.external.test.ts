@@ -274,9 +274,7 @@ test('a containment deletes IAM users, lists sessions, and rotates static keys',
     .poll(async () => (await issue('aws/static-creds/backup')).data['access_key'])
     .not.toBe(stolen.data['access_key']);
   expect(await aws.identify(stolen.data)).toBeDefined();
-  expect(await write('sys/containment/rotate', { principal: 'thief' })).toMatchObject({
-    rotated: ['aws/static-creds/backup'],
-  });
+  await root.rotateAccounts('thief');
   expect([await aws.identify(stolen.data), await aws.listKeyIds('backup')]).toEqual([undefined, [expect.any(String)]]);
 });
 

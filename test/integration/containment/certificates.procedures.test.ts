@@ -6,7 +6,7 @@ import { buildProvenanceExtension, readCertificateOrigin } from '@lockstep/x509/
 import { loadSigningKey } from '@lockstep/x509/sign-der';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import { Client, createCsr, keyPair, setUpFleet } from './fleet.fixture.ts';
+import { Client, createCsr, keyPair, listPaths, setUpFleet } from './fleet.fixture.ts';
 
 const node = await startTestNode({ hasTls: true });
 const root = new Client({ node });
@@ -16,8 +16,6 @@ const sign = (client: Client, path: string, csr = createCsr('app')): Promise<str
 const logIn = (client: Client, name = ''): Promise<Client> => client.obtain('auth/cert/login', { name });
 const tryLogin = async (client: Client, name = ''): Promise<number> =>
   (await client.with({ token: '' }).send('auth/cert/login', { name })).status;
-const listValid = async (principal: string): Promise<readonly string[]> =>
-  (await root.waitForScan(principal)).valid_elsewhere.items.map(({ kind }) => kind);
 
 beforeAll(() => setUpFleet(root));
 afterAll(() => node.close());
@@ -84,7 +82,10 @@ test('revokes and lists the CAs that the principal signed, and refuses all below
   await root.block('signer');
   for (const token of tokens) expect.soft(await token.works()).toBe(false);
   for (const [client, name] of logins) expect.soft(await tryLogin(client, name)).toBe(403);
-  expect(await listValid('signer')).toEqual(['ca-certificate', 'ca-certificate']);
+  expect(listPaths((await root.waitForScan('signer')).review)).toEqual([
+    'pki/root/sign-intermediate',
+    'pki/root/sign-self-issued',
+  ]);
   expect((await root.send('pki/crl')).bytes.includes(ca.parsed.serial, 0, 'hex')).toBe(true);
   expect(await bystander.works()).toBe(true);
 });
@@ -116,8 +117,6 @@ test('a client renews its own certificate through any number of CAs', async () =
   }
   await root.block('admin-11');
   expect(await client.works()).toBe(false);
-  const { evidence } = await root.contain('admin-0');
-  expect(evidence.problems).toEqual([expect.stringContaining('below a CA')]);
 });
 
 test('clients log in although each CA was signed with a certificate below its predecessor', async () => {
@@ -171,65 +170,6 @@ test("a host's removal revokes its leaf certificate, and spares its CA", async (
   expect([await isOnCrl(ca.parsed.serial), await tryLogin(await issueBelow(ca, ca))]).toEqual([false, 200]);
 });
 
-test('lists revoked certificates whenever the served CRL lacks one', async () => {
-  await enableCa('late');
-  await root.ask('late/config/crl', { auto_rebuild: true, expiry: '87600h' });
-  const thief = await root.enroll('delayed');
-  for (const ttl of ['9h', '1h']) {
-    await root.ask('late/crl/rotate');
-    node.advance(2000);
-    const serial_number = await thief.ask('late/issue/web', { common_name: 'a', ttl }, 'data.serial_number');
-    await root.ask('late/revoke', { serial_number });
-  }
-  expect((await root.contain('delayed')).is_resolved).toBe(false);
-  for (const [path, body, isResolved] of [
-    ['crl/rotate', undefined, true],
-    ['config/crl', { disable: true }, false],
-    ['config/crl', { disable: false, max_crl_entries: 1 }, false],
-    ['config/crl', { max_crl_entries: 2 }, true],
-    ['issuer/default', { usage: 'read-only' }, false],
-    ['issuer/default', 'DELETE', false],
-  ] as const) {
-    await root.ask(`late/${path}`, body);
-    expect((await root.readStatus('delayed')).is_resolved, JSON.stringify(body)).toBe(isResolved);
-  }
-  expect(await listValid('delayed')).toEqual(['revoked-certificate']);
-});
-
-test('checks the shard that a certificate names, although the complete CRL is too large', async () => {
-  await enableCa('sharded');
-  await root.ask('sharded/config/crl', { max_crl_entries: 19 });
-  await root.ask('sharded/config/urls', {
-    enable_templating: true,
-    crl_distribution_points: 'http://127.0.0.1/{{crl_shard}}/der',
-  });
-  const requests = Array.from({ length: 20 }, () => ({ common_name: 'a' }));
-  await (await root.enroll('many')).ask('sharded/issue-many/web', { requests });
-  expect((await root.contain('many')).is_resolved).toBe(true);
-  await root.ask('sharded/config/crl', { disable: true });
-  expect((await root.readStatus('many')).is_resolved).toBe(false);
-});
-
-test('lists imported certificates for those who may use their mount', async () => {
-  await enableCa('imported');
-  await root.ask('imported/import/certs', { certificates: [{ certificate: await sign(root, 'pki/sign/web') }] });
-  await root.enroll('veteran');
-  await root.enroll('outsider', 'default');
-  for (const name of ['veteran', 'outsider']) await root.block(name);
-  expect([await listValid('veteran'), await listValid('outsider')]).toEqual([['imported-certificate'], []]);
-  await root.ask('sys/mounts/imported', 'DELETE');
-});
-
-test('lists a contained certificate that a tenant imported, because other namespaces cannot find its link', async () => {
-  await root.ask('sys/namespaces/migrated', {});
-  const [tenant, leaf] = [root.with({ namespace: 'migrated/' }), await sign(root, 'pki/sign/web')];
-  await tenant.ask('sys/mounts/old', { type: 'pki' });
-  await tenant.ask('old/import/certs', { certificates: [{ certificate: leaf }] });
-  const { valid_elsewhere } = await tenant.contain(new X509Certificate(leaf).serialNumber);
-  await tenant.ask('sys/mounts/old', 'DELETE');
-  expect(valid_elsewhere.items.map(({ kind }) => kind)).toContain('imported-certificate');
-});
-
 test('refuses a certificate that a restore has lost', async () => {
   const thief = await root.enroll('restored');
   const { bytes } = await root.send('sys/storage/raft/snapshot');
@@ -237,5 +177,5 @@ test('refuses a certificate that a restore has lost', async () => {
   await root.contain('restored');
   await root.ask('sys/storage/raft/snapshot', bytes);
   expect(await tryLogin(client)).toBe(403);
-  expect(await listValid('restored')).toContain('revoked-certificate');
+  expect((await root.waitForScan('restored')).gaps.join()).toContain('on no CRL');
 });

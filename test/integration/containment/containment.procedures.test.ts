@@ -1,4 +1,4 @@
-import type { ContainmentList, ContainmentPreview, RotateResponse } from '@lockstep/contract/containment-reports';
+import type { ContainmentList, ContainmentPreview } from '@lockstep/contract/containment-reports';
 import { startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import { exportJwk, generateAccountKey, signJws } from '@lockstep/engine-pki/acme/acme-client.fixture';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -50,15 +50,13 @@ test('ends all that derives from a host, and leaves the other host of its worklo
   expect(await Promise.all(clients.map((client) => client.works()))).toEqual([false, false, false, false, true, true]);
   expect(await logInStatus('spiffe/login', { jwt })).toBe(403);
   const status = await root.waitForScan('web-1');
-  expect(status).toMatchObject({ is_resolved: false, ending: { total: 0 }, revoked: counts, review: { total: 0 } });
+  expect(status).toMatchObject({ waiting: [], ending: { total: 0 }, revoked: counts, review: { total: 0 } });
   expect(listPaths(status.valid_elsewhere)).toEqual(['spiffe/role/hosts/mintjwt']);
   expect(status.containment.paths).toContain('auth/approle/role/web-1');
   expect(await Promise.all(accounts.map(canConnect))).toEqual([false, false, true]);
   expect(await root.ask(`pki/cert/${serial}`, undefined, 'data.revocation_time')).toBeGreaterThan(0);
   expect(await logInStatus('approle/login', secretId)).toBe(400);
   expect((await root.send('sys/metrics')).text).toContain('lockstep_containments{state="contained"} 1');
-  node.advance(11 * 60_000);
-  await expect.poll(() => root.readStatus('web-1')).toMatchObject({ is_resolved: true });
 });
 
 test('a lease names its holder, and stays listed while its database refuses the revocation', async () => {
@@ -70,15 +68,19 @@ test('a lease names its holder, and stays listed while its database refuses the 
   const principal = await root.block(data.username);
   await expect
     .poll(() => root.readStatus(principal))
-    .toMatchObject({ is_resolved: false, ending: { items: [{ id: lease_id }] } });
+    .toMatchObject({
+      waiting: [expect.stringContaining('database')],
+      revoked: { leases: 0 },
+      ending: { items: [{ id: lease_id }] },
+    });
   expect(await root.ask('sys/leases/lookup', { lease_id })).toMatchObject({ credential_name: data.username, holder });
   expect((await root.send('sys/containment/release', { principal })).text).toContain('still being revoked');
   await root.ask('database/roles/stuck', { ...role, revocation_statements: 'DROP ROLE IF EXISTS "{{name}}"' });
   await root.ask('sys/leases/revoke', { lease_id });
-  expect(await root.waitForScan(data.username)).toMatchObject({ is_resolved: true });
+  expect(await root.waitForScan(data.username)).toMatchObject({ revoked: { leases: 1 } });
 });
 
-test('lists what was read and changed until each item is dealt with, and then allows only new logins', async () => {
+test('lists what was read and changed, also after its replacement, and a release allows only new logins', async () => {
   const principal = 'ann';
   for (const name of ['blue', 'green'])
     await database.query(`CREATE ROLE ${name} LOGIN ADMIN "${database.admin.username}"`);
@@ -98,48 +100,20 @@ test('lists what was read and changed until each item is dealt with, and then al
   const batch = await ann.obtain('auth/token/create-orphan', { type: 'batch' });
   const status = await root.contain(principal);
   expect(listPaths(status.replace)).toEqual([
-    'auth/userpass/users/ann',
     'database/static-creds/pair',
     'secret/data/deleted',
     'secret/data/read',
     'transit/export/encryption-key/app',
   ]);
   expect(listPaths(status.review)).toEqual(['sys/policies/acl/planted']);
-  expect((await root.send('sys/containment/release', { principal })).text).toContain('auth/userpass/users/ann');
-  await root.ask('sys/policy/responder', { policy: 'path "sys/containment/*" { capabilities = ["update", "sudo"] }' });
-  const responder = await root.obtain('auth/token/create', { policies: 'responder' });
-  expect((await responder.ask<RotateResponse>('sys/containment/rotate', { principal })).failed[0]?.error).toContain(
-    'permission denied',
-  );
-  const session = root.with({
-    token: '',
-    headers: buildConsoleHeaders(
-      'session',
-      await startConsoleSession(node.http, (await root.enroll('operator')).token),
-    ),
-  });
-  expect(await session.ask('sys/containment/rotate', { principal })).toEqual({
-    rotated: ['database/static-creds/pair'],
-    failed: [],
-    remaining: 0,
-  });
+  expect(status.logins).toEqual(['auth/userpass/users/ann']);
+  await root.rotateAccounts(principal);
   expect(await canConnect(account)).toBe(false);
-  const findAudited = (path: string): string => node.audited.split('\n').findLast((line) => line.includes(path)) ?? '';
-  expect(findAudited('rotate-role/pair')).toContain(JSON.parse(findAudited('containment/rotate')).request.id);
   await putSecret('read');
   await root.ask('secret/metadata/deleted', 'DELETE');
   await root.ask('transit/keys/app/rotate', {});
   await root.ask('auth/userpass/users/ann/password', { password: 'new' });
-  expect((await root.send('sys/containment/dismiss', { principal, items: ['secret/deleted', 'typo'] })).status).toBe(
-    400,
-  );
-  expect(listPaths((await root.contain(principal)).replace)).toEqual(['secret/data/deleted']);
-  await root.ask('sys/containment/dismiss', {
-    principal,
-    items: ['secret/deleted', status.review.items[0]?.id],
-    reason: 'checked',
-  });
-  expect(await root.readStatus(principal)).toMatchObject({ is_resolved: true, dismissed: { total: 2 } });
+  expect(listPaths((await root.contain(principal)).replace)).toEqual(listPaths(status.replace));
   expect(await logInStatus('userpass/login/ann', { password: 'new' })).toBe(403);
   await root.ask('sys/containment/release', { principal });
   const again = await root.obtain('auth/userpass/login/ann', { password: 'new' });
@@ -159,7 +133,7 @@ test("lists credentials that cannot be revoked, each for its role's maximum TTL"
   await host.ask('ssh/sign/app', { public_key, valid_principals: 'app' });
   await host.ask('pki/issue/unstored', { common_name: 'a' });
   const token = await host.ask('identity/oidc/token/app', undefined, 'data.token');
-  const { valid_elsewhere, containment, evidence } = await root.contain('signer');
+  const { valid_elsewhere, containment, gaps } = await root.contain('signer');
   const toHours = (time: string | null): number =>
     Math.round((Date.parse(time ?? '') - Date.parse(containment.contained_time)) / 3_600_000);
   expect(valid_elsewhere.items.map(({ kind, valid_until }) => `${kind} ${toHours(valid_until)}`)).toEqual([
@@ -167,7 +141,7 @@ test("lists credentials that cannot be revoked, each for its role's maximum TTL"
     'certificate 2',
     'ssh-certificate 3',
   ]);
-  expect(evidence.problems).toEqual([]);
+  expect(gaps).toEqual([]);
   expect(await root.ask('identity/oidc/introspect', { token }, 'active')).toBe(false);
 });
 
@@ -175,8 +149,8 @@ test('lists what the batch token of a token without an entity has read', async (
   await putSecret('hidden');
   const leaked = await root.obtain('auth/token/create', { policies: 'all', display_name: 'leaked' });
   await (await leaked.obtain('auth/token/create', { type: 'batch', display_name: 'other' })).ask('secret/data/hidden');
-  const { replace, evidence } = await root.contain(leaked.token);
-  expect([evidence.is_complete, listPaths(replace)]).toEqual([true, ['secret/data/hidden']]);
+  const { replace, gaps } = await root.contain(leaked.token);
+  expect([gaps, listPaths(replace)]).toEqual([[], ['secret/data/hidden']]);
 });
 
 test('offboarding spares what a person handed over, and a later containment can widen it', async () => {
@@ -208,7 +182,7 @@ test('a contained SPIFFE ID or secret ID stops only itself', async () => {
   const issued = await root.ask<Record<string, string>>('auth/approle/role/web-4/secret-id', { num_uses: 1 });
   const twin = await root.obtain('auth/approle/login', { role_id: 'web-4-id', secret_id: issued['secret_id'] });
   await root.block(issued['secret_id_accessor'] ?? '');
-  expect((await root.contain('spiffe://example.org/billing')).valid_elsewhere.total).toBe(2);
+  expect((await root.contain('spiffe://example.org/billing')).notes.join()).toContain('Peers accept the SVIDs');
   expect([await workload.works(), await twin.works()]).toEqual([false, false]);
   await expect(host.mintX509('billing')).rejects.toThrow('is contained');
   await host.mintJwt('orders');
@@ -286,7 +260,7 @@ test('deactivates the ACME account of a stolen binding key', async () => {
 test("needs sudo, and force for the caller's own token", async () => {
   await root.ask('sys/policy/no-sudo', { policy: 'path "*" { capabilities = ["read", "update"] }' });
   const [weak, self] = [await root.enroll('weak', 'no-sudo'), await root.enroll('self')];
-  for (const action of ['contain', 'status', 'dismiss', 'rotate', 'release'])
+  for (const action of ['contain', 'status', 'release'])
     expect((await weak.send(`sys/containment/${action}`, { principal: 'self' })).status).toBe(403);
   expect((await weak.send('sys/containment')).status).toBe(403);
   expect(
@@ -328,7 +302,7 @@ test('lists containments in pages', async () => {
   expect(await root.ask(`sys/containment?after=${next}`)).toEqual({ containments: containments.slice(2), next: '' });
 });
 
-test('a restore keeps a containment, repeats its scan, and lists all that the policies allowed', async () => {
+test('a restore keeps a containment, repeats its scan, and reports its gap', async () => {
   const principal = 'restored';
   await root.ask('sys/policy/shop', {
     policy: JSON.stringify({
@@ -337,7 +311,6 @@ test('a restore keeps a containment, repeats its scan, and lists all that the po
       ),
     }),
   });
-  await putSecret('shop/key');
   const host = await root.enroll(principal, 'shop');
   await host.ask('database/creds/app');
   const { bytes } = await root.send('sys/storage/raft/snapshot');
@@ -345,18 +318,13 @@ test('a restore keeps a containment, repeats its scan, and lists all that the po
   await root.ask('sys/containment/release', { principal });
   await root.ask('sys/storage/raft/snapshot', bytes);
   expect(await host.works()).toBe(false);
-  await expect.poll(async () => (await root.readStatus(principal)).notes.join()).toContain('lease resume');
+  await expect.poll(async () => (await root.readStatus(principal)).waiting.join()).toContain('lease resume');
   await root.ask('sys/leases/resume', {});
   const status = await root.waitForScan(principal);
   expect(status).toMatchObject({
     containment: { reason: 'stolen', state: 'contained' },
-    evidence: { is_complete: false },
+    gaps: expect.arrayContaining([expect.stringContaining('(rollback)')]),
   });
-  expect(status.replace.items).toMatchObject([{ path: 'secret/data/shop/key', is_certain: false }]);
-  await putSecret('shop/key');
-  expect(await root.readStatus(principal)).toMatchObject({ is_resolved: false, replace: { total: 0 } });
-  await root.ask('sys/containment/dismiss', { principal, items: 'evidence' });
-  expect(await root.readStatus(principal)).toMatchObject({ is_resolved: true });
   await root.ask('sys/containment/release', { principal });
   expect(await logInStatus('approle/login', await root.issueSecretId(principal))).toBe(200);
 });

@@ -1,9 +1,6 @@
 // A thief tries to separate its access from the principal that an operator will contain.
 import { createPublicKey, createSign } from 'node:crypto';
 import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
-import { containmentCodec } from '@lockstep/auth/token/facts.generated';
-import { isItemOpen } from '@lockstep/server/features/containment/items';
-import { listItems } from '@lockstep/server/features/containment/store';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
@@ -11,22 +8,21 @@ import { Client, keyPair, listPaths, setUpFleet } from './fleet.fixture.ts';
 import { UseSweeper } from '@lockstep/server/features/inventory/uses/use-sweeper';
 import { Session } from '../namespaces/tenants.fixture.ts';
 import { waitUntil } from '../../support/wait.ts';
-import { createGap } from '@lockstep/server/apply/inventory/coverage';
 
 const node = await startTestNode();
 const root = new Client({ node });
 const anonymous = root.with({ token: '' });
-const listOpen = ({ replace, review, valid_elsewhere, evidence }: ContainmentStatus): readonly string[] => [
+const listReported = ({ replace, review, valid_elsewhere, gaps }: ContainmentStatus): readonly string[] => [
   ...[replace, review, valid_elsewhere].flatMap(listPaths),
-  ...evidence.problems,
+  ...gaps,
 ];
 async function sweepUses(): Promise<void> {
   const sweeper = new UseSweeper(node.runtime);
   for (let page = 0; page < 5; page++) await sweeper.sweep(page && Date.now(), performance.now() + 10_000);
 }
-async function deleteNamespace(name: string, parent = root): Promise<void> {
-  await parent.ask(`sys/namespaces/${name}`, 'DELETE');
-  await waitUntil(async () => (await parent.send(`sys/namespaces/${name}`)).status === 404, 'the deletion');
+async function deleteNamespace(name: string): Promise<void> {
+  await root.ask(`sys/namespaces/${name}`, 'DELETE');
+  await waitUntil(async () => (await root.send(`sys/namespaces/${name}`)).status === 404, 'the deletion');
 }
 beforeAll(async () => {
   await setUpFleet(root);
@@ -48,7 +44,7 @@ describe('a credential that has ended', () => {
     const batch = await thief.obtain('auth/token/create-orphan', { type: 'batch', display_name: 'other' });
     await batch.ask('secret/data/b');
     await thief.ask('auth/token/revoke-self', {});
-    expect(listOpen(await root.contain(name))).toEqual(['secret/data/a', 'secret/data/b']);
+    expect(listReported(await root.contain(name))).toEqual(['secret/data/a', 'secret/data/b']);
     expect(await batch.works()).toBe(false);
   });
 
@@ -58,21 +54,21 @@ describe('a credential that has ended', () => {
     const issued = await root.ask<JsonFields>('auth/approle/role/once/secret-id', {});
     const thief = await root.obtain('auth/approle/login', { role_id: 'once', secret_id: issued['secret_id'] });
     await thief.ask('secret/data/a');
-    expect(listOpen(await root.contain(String(issued['secret_id_accessor'])))).toEqual(['secret/data/a']);
+    expect(listReported(await root.contain(String(issued['secret_id_accessor'])))).toEqual(['secret/data/a']);
     expect(await thief.works()).toBe(false);
   });
 
-  test('a token that left no record needs force, and has incomplete evidence', async () => {
+  test('a token that left no record needs force, and has a gap', async () => {
     const thief = await root.obtain('auth/token/create', { id: 'chosen', policies: 'all' });
     const principal = `accessor:${await thief.lookUp('accessor')}`;
     const batch = await thief.obtain('auth/token/create-orphan', { type: 'batch' });
     await thief.ask('auth/token/revoke-self', {});
     expect((await root.send('sys/containment/contain', { principal })).status).toBe(404);
-    expect((await root.contain(principal, { force: true })).evidence.is_complete).toBe(false);
+    expect((await root.contain(principal, { force: true })).gaps[0]).toContain('no entity');
     expect(await batch.works()).toBe(false);
   });
 
-  test("a token that shared its predecessor's link is not resolved by a block that refuses nothing", async () => {
+  test("a token that shared its predecessor's link is not contained by a block that refuses nothing", async () => {
     let thief = root;
     for (let count = 0; count < 4; count++) thief = await thief.obtain('auth/token/create-orphan', { policies: 'all' });
     await thief.ask('auth/token/revoke-self', {});
@@ -80,13 +76,15 @@ describe('a credential that has ended', () => {
   });
 });
 
-test("a token that read one secret leaves one item, whatever its holder's login did", async () => {
+test("a token's lists include the uses of its holder's other tokens, and say so", async () => {
   const holder = await root.enroll('holder');
   await holder.ask('secret/data/b');
   await holder.ask('sys/policy/one', { policy: 'path "secret/data/a" { capabilities = ["read"] }' });
   const leaked = await holder.obtain('auth/token/create', { policies: 'one' });
   await leaked.ask('secret/data/a');
-  expect(listOpen(await root.contain(leaked.token))).toEqual(['secret/data/a']);
+  const { replace, notes } = await root.contain(leaked.token);
+  expect(listPaths(replace)).toEqual(['secret/data/a', 'secret/data/b']);
+  expect(notes.join()).toContain('its other credentials');
 });
 
 test("lists the read of a cubbyhole, and of a webhook's URL", async () => {
@@ -94,10 +92,10 @@ test("lists the read of a cubbyhole, and of a webhook's URL", async () => {
   await root.ask(hook, { url: 'http://127.0.0.1:1/secret', event_types: 'none', secret: `whsec_${'s'.repeat(32)}` });
   await thief.ask('cubbyhole/key', { key: 'kept' });
   for (const path of [hook, 'cubbyhole/key']) await thief.ask(path);
-  expect(listOpen(await root.contain('curious'))).toEqual([hook, 'cubbyhole/*']);
+  expect(listReported(await root.contain('curious'))).toEqual(['cubbyhole/*', hook]);
 });
 
-test('a login to a deleted namespace makes the evidence incomplete, also after a sweep', async () => {
+test('a login to a deleted namespace is a gap, also after a sweep', async () => {
   await root.ask('sys/namespaces/gone', {});
   const gone = root.with({ namespace: 'gone/' });
   await gone.ask('sys/auth/spiffe', { type: 'spiffe' });
@@ -114,20 +112,7 @@ test('a login to a deleted namespace makes the evidence incomplete, also after a
   await root.ask('sys/containment/contain', { principal: 'minter', dry_run: true });
   await deleteNamespace('gone');
   await sweepUses();
-  expect((await root.contain('minter')).evidence.problems).toEqual([expect.stringContaining('deleted since')]);
-});
-
-test("a namespace's deletion does not hide the late login of a user that the thief created there", async () => {
-  const [principal, child] = ['planter', root.with({ namespace: 'planted/' })];
-  await root.ask('sys/namespaces/planted', {});
-  await child.ask('sys/auth/userpass', { type: 'userpass' });
-  await (await root.enroll(principal)).ask('planted/auth/userpass/users/late', { password: 'pw' });
-  await root.contain(principal);
-  await child.obtain('auth/userpass/login/late', { password: 'pw' });
-  await deleteNamespace('planted');
-  const items = (await root.readStatus(principal)).review.items.map(({ id }) => id);
-  await root.ask('sys/containment/dismiss', { principal, items });
-  expect(listOpen(await root.readStatus(principal))).toEqual([expect.stringMatching(/^\(deleted .*id\/\*$/)]);
+  expect((await root.contain('minter')).gaps[0]).toContain('deleted since');
 });
 
 describe('an unwrap without a client token', () => {
@@ -142,16 +127,6 @@ describe('an unwrap without a client token', () => {
     await root.block(thief.token);
     expect(await unwrap(after)).toBe(400);
     expect(listPaths((await root.waitForScan(thief.token)).replace)).toEqual(['secret/data/a', 'secret/data/b']);
-  });
-
-  test('keeps the secret that held the wrapping token listed after its replacement', async () => {
-    const [thief, path] = [await root.enroll('finder'), 'secret/data/handover'];
-    await root.ask(path, { data: { token: await wrap(root, 'secret/data/c') } });
-    expect(await unwrap(await thief.ask(path, undefined, 'data.data.token'))).toBe(200);
-    await root.contain('finder');
-    await root.ask(path, { data: { token: 'replaced' } });
-    const { replace } = await root.readStatus('finder');
-    expect(replace.items).toMatchObject([{ path, action: expect.stringContaining('wrapping token') }]);
   });
 });
 
@@ -198,7 +173,7 @@ describe("the cluster's own OIDC provider", () => {
     expect(review.items).toMatchObject([{ namespace, path: 'cubbyhole/*' }]);
   });
 
-  test("lists an authorization after its ID token's expiry, because the application's session may last", async () => {
+  test("lists an authorization without an expiry, because the application's session may last", async () => {
     const thief = await root.enroll('guest');
     await thief.ask(`${provider}/authorize`, {
       client_id: 'own',
@@ -206,9 +181,9 @@ describe("the cluster's own OIDC provider", () => {
       response_type: 'code',
       scope: 'openid',
     });
-    const { containment } = await root.contain('guest');
-    const items = await listItems(node.runtime, { ...containmentCodec.initial, key: `root/${containment.id}` });
-    expect(items.filter((item) => isItemOpen(node.runtime, item, Infinity))).toMatchObject([{ kind: 'id-token' }]);
+    expect((await root.contain('guest')).valid_elsewhere.items).toMatchObject([
+      { kind: 'id-token', valid_until: null },
+    ]);
   });
 
   test('reports the identity token of a contained token as inactive', async () => {
@@ -236,12 +211,7 @@ describe('a second entity of one credential', () => {
       bound_audiences: 'api',
       token_policies: 'all',
     });
-  const containLogin = async (name: string, admin = root): Promise<string> => {
-    const { containment, replace } = await admin.contain(name);
-    const items = replace.items.filter(({ kind }) => kind === 'login').map(({ id }) => id);
-    await admin.ask('sys/containment/dismiss', { principal: containment.id, items });
-    return containment.id;
-  };
+  const containLogin = async (name: string): Promise<string> => (await root.contain(name)).containment.id;
   const enable = async (mount: string, admin = root): Promise<void> => {
     const jwt_validation_pubkeys = [createPublicKey(keyPair.key).export({ type: 'spki', format: 'pem' }).toString()];
     await admin.ask(`sys/auth/${mount}`, { type: 'jwt' });
@@ -252,78 +222,27 @@ describe('a second entity of one credential', () => {
     for (const mount of ['first', 'second']) await enable(mount);
   });
 
-  test('in a parent or sibling namespace is listed for an operator, and hidden from the tenant', async () => {
+  test('in a parent or sibling namespace is hidden from the tenant', async () => {
     const createTenant = async (name: string) => {
       const { token } = await new Session(node, node.rootToken).createTenant(name);
       const operator = root.with({ namespace: `${name}/` });
       await enable('first', operator);
       await logIn('first', 'sub', 'roamer', operator);
-      return { operator, admin: operator.with({ token }) };
+      return operator.with({ token });
     };
-    const [home, sibling] = [await createTenant('home'), await createTenant('sibling')];
-    const principal = await containLogin('first/roamer', home.operator);
-    const listNamespaces = async () =>
-      (await home.operator.readStatus(principal)).review.items.map((one) => one.namespace);
-    const seen = await home.admin.readStatus(principal);
-    expect(await listNamespaces()).toEqual(['/sibling/']);
-    // The thief may have used the sibling's keys to become an operator.
-    const operator = (await root.enroll('roamers-operator')).with({ namespace: 'home/' });
-    const items = (await home.operator.readStatus(principal)).review.items.map(({ id }) => id);
-    expect((await operator.send('sys/containment/dismiss', { principal, items })).status).toBe(403);
-    // The thief may administer the sibling.
-    const own = await containLogin('first/roamer', sibling.admin);
-    expect(listOpen(await sibling.admin.readStatus(own))).toEqual([]);
-    expect(await listNamespaces()).toEqual(['/sibling/']);
-    await containLogin('first/roamer', sibling.operator);
-    expect(await listNamespaces()).toEqual([]);
-    const entityId = await (await logIn('first', 'sub', 'roamer')).lookUp('entity_id');
-    expect(await listNamespaces()).toEqual(['/']);
-    expect(await home.admin.readStatus(principal)).toEqual(seen);
-    await home.operator.ask('sys/containment/dismiss', { principal, items: `/identity/entity/id/${entityId}` });
-    expect((await home.operator.readStatus(principal)).is_resolved).toBe(true);
-    expect(await home.admin.readStatus(principal)).toEqual(seen);
-  });
-
-  test('in a deleted namespace is listed, also after a sweep, but not for another tenant', async () => {
-    const createTenant = async (name: string): Promise<Client> => {
-      const { token } = await new Session(node, node.rootToken).createTenant(name);
-      const admin = root.with({ namespace: `${name}/`, token });
-      await enable('first', admin);
-      await logIn('first', 'sub', 'hider', admin);
-      return admin;
-    };
-    const [parent, outsider] = [await createTenant('parent'), await createTenant('outsider')];
-    await parent.ask('sys/namespaces/child', {});
-    const child = parent.with({ namespace: 'parent/child/' });
-    await enable('first', child);
-    const entityId = await (await logIn('first', 'sub', 'hider', child)).lookUp('entity_id');
-    await deleteNamespace('child', parent);
-    const expected = [expect.stringMatching(`^\\(deleted .*/id/${entityId}$`)];
-    const preview = parent.ask('sys/containment/contain', { principal: 'first/hider', dry_run: true }, 'data.review');
-    expect.soft(await preview).toMatchObject({ items: [{ path: expected[0] }] });
-    await sweepUses();
-    expect(listPaths((await parent.contain('first/hider')).review)).toEqual(expected);
-    expect(listPaths((await outsider.contain('first/hider')).review)).toEqual([]);
-  });
-
-  test.for(['own', 'other'])('is listed although the %s mount was disabled and swept', async (which) => {
-    const name = `disabled-${which}`;
-    const findEntity = async (mount: string) => (await logIn(mount, 'sub', name)).lookUp('entity_id');
-    await enable(name);
-    const former = await findEntity(name);
-    await root.ask('sys/containment/contain', { principal: former, dry_run: true });
-    await root.ask(`sys/auth/${name}`, 'DELETE');
-    await sweepUses();
-    if (which === 'own') await root.contain(former);
-    const current = await findEntity('first');
-    const { review } = await (which === 'own' ? root.readStatus(former) : root.contain(current));
-    expect(listPaths(review)).toEqual([`identity/entity/id/${which === 'own' ? current : former}`]);
+    const home = await createTenant('home');
+    await createTenant('sibling');
+    await logIn('first', 'sub', 'roamer');
+    expect(listReported(await home.contain('first/roamer'))).toEqual([]);
+    const { review, logins } = await root.contain('first/roamer');
+    expect(review.items.map(({ namespace }) => namespace)).toEqual(['home/', 'sibling/']);
+    expect(logins).toEqual(['auth/first/ (roamer)']);
   });
 
   test.for([
     ['second', 'sub'],
     ['first', 'email'],
-  ] as const)('at the %s mount by %s keeps the containment open until its own is resolved', async ([mount, role]) => {
+  ] as const)('at the %s mount by %s is listed, and can be contained by its path', async ([mount, role]) => {
     await addRole(mount, role);
     await logIn('first', 'sub', role);
     await logIn(mount, role, 'bystander');
@@ -332,23 +251,17 @@ describe('a second entity of one credential', () => {
     await second.ask('secret/data/a');
     await root.ask('auth/first/role/email', 'DELETE');
     const first = await containLogin(`first/${role}`);
-    expect(listOpen(await root.readStatus(first))).toEqual([`identity/entity/id/${entityId}`]);
-    const principal = await containLogin(entityId);
-    expect((await root.readStatus(first)).is_resolved).toBe(false);
-    await root.ask('sys/containment/dismiss', { principal, items: 'secret/a' });
-    for (const id of [first, principal]) expect((await root.readStatus(id)).is_resolved).toBe(true);
+    expect(listReported(await root.readStatus(first))).toEqual([`identity/entity/id/${entityId}`]);
+    expect(listPaths((await root.contain(`identity/entity/id/${entityId}`)).replace)).toEqual(['secret/data/a']);
   });
 
   test.for(['status', 'release'])('is listed after a %s if it logs in after the scan', async (action) => {
     await addRole('first', 'email');
     await logIn('first', 'sub', action);
     const principal = await containLogin(`first/${action}`);
-    expect((await root.readStatus(principal)).is_resolved).toBe(true);
     const items = [`identity/entity/id/${await (await logIn('second', 'sub', action)).lookUp('entity_id')}`];
     await root.ask(`sys/containment/${action}`, { principal });
-    expect(listOpen(await root.readStatus(principal))).toEqual(items);
-    await root.ask('sys/containment/dismiss', { principal, items });
-    expect((await root.readStatus(principal)).is_resolved).toBe(true);
+    expect(listReported(await root.readStatus(principal))).toEqual(items);
   });
 });
 
@@ -367,37 +280,11 @@ describe('an intercepted invitation', () => {
     await intercept('removed');
     expect(await root.ask('sys/hosts?name=removed', undefined, 'data.hosts.0.state')).toBe('unreported');
     await root.ask('sys/hosts/groups/web/remove', { name: 'removed' });
-    expect(listOpen(await root.contain('removed'))).toEqual(['secret/data/a']);
+    expect(listReported(await root.contain('removed'))).toEqual(['secret/data/a']);
   });
 
   test('is not replaced by another', async () => {
     await intercept('repeated');
     await expect(invite('repeated', 'data')).rejects.toThrow('lockstep contain');
   });
-});
-
-// This test comes last, because its gap would make the evidence of the others incomplete.
-test('after a gap, lists what the principal could have read as another role', async () => {
-  await root.ask('sys/namespaces/gap', {});
-  const admin = root.with({ namespace: 'gap/' });
-  await admin.ask('sys/auth/approle', { type: 'approle' });
-  await admin.ask('sys/mounts/kv', { type: 'kv' });
-  for (const name of ['reachable', 'other', 'teams/a']) await admin.ask(`kv/${name}`, { name });
-  await admin.ask('sys/policy/job', { policy: 'path "kv/reachable" { capabilities = ["read"] }' });
-  const alias = `identity.entity.aliases.${await admin.ask('sys/auth/approle', undefined, 'data.accessor')}`;
-  await admin.ask('sys/policy/team', { policy: `path "kv/teams/{{${alias}.name}}" { capabilities = ["read"] }` });
-  await admin.ask('sys/policy/ci', { policy: 'path "auth/approle/role/job/secret-id" { capabilities = ["update"] }' });
-  await admin.ask('auth/approle/role/job', { token_policies: 'job,team' });
-  await admin.enroll('ci', 'ci');
-  const id = await root.ask('sys/namespaces/gap', undefined, 'data.id');
-  const nowMs = await node.runtime.confirmRead(performance.now() + 10_000);
-  node.runtime.uses.queue.addGap({ tenant: id, gap: createGap('overload', 0, nowMs) });
-  expect(listPaths((await admin.contain('ci')).replace)).toEqual(['kv/reachable', 'kv/teams/a']);
-  // A login in the gap may have set metadata that a later login has removed.
-  await admin.ask('sys/policy/own', {
-    policy: `path "kv/teams/{{${alias}.metadata.team}}" { capabilities = ["read"] }`,
-  });
-  await admin.enroll('member', 'own');
-  node.runtime.uses.queue.addGap({ tenant: id, gap: createGap('overload', 0, nowMs + 60_000) });
-  expect(listPaths((await admin.contain('member')).replace)).toEqual(['kv/teams/a']);
 });

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { request as requestHttp, type IncomingMessage } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import { buffer } from 'node:stream/consumers';
-import type { ContainmentStatus, RemainingList } from '@lockstep/contract/containment-reports';
+import type { ContainmentStatus, ExposedList } from '@lockstep/contract/containment-reports';
 import type { PostgresqlTestServer } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import { buildCsrPem, generateTestKeyPair, type TestKeyPair } from '@lockstep/x509/csr.fixture';
 import { expect } from 'vitest';
@@ -13,7 +13,7 @@ import { waitUntil } from '../../support/wait.ts';
 
 export const keyPair: TestKeyPair = await generateTestKeyPair({ type: 'ec', bits: 256 });
 export const createCsr = (commonName: string): string => buildCsrPem({ key: keyPair, commonName });
-export const listPaths = ({ items }: RemainingList): readonly string[] => items.map(({ path }) => path);
+export const listPaths = ({ items }: ExposedList): readonly string[] => items.map(({ path }) => path);
 
 interface ClientOptions {
   readonly node: TestNode;
@@ -125,6 +125,14 @@ export class Client {
 
   async contain(principal: string, fields?: JsonFields): Promise<ContainmentStatus> {
     return await this.waitForScan(await this.block(principal, fields));
+  }
+
+  /** Sends the rotations that a containment's status asks for. */
+  async rotateAccounts(principal: string): Promise<void> {
+    for (const { namespace, rotation } of (await this.readStatus(principal)).replace.items) {
+      if (rotation === null) continue;
+      for (let done = 0; done < rotation.count; done++) await this.ask(namespace + rotation.path, {});
+    }
   }
 
   async #name(name: string, client: Client): Promise<Client> {

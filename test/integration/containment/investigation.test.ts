@@ -94,22 +94,6 @@ test('deleting an offboarded user denies nobody', async () => {
   expect(await countDenied()).toBe(0);
 });
 
-test("a token's changes omit the secrets that nobody has written since its login", async () => {
-  const body = { data: { key: 'value' } };
-  await root.hire('lee');
-  await root.ask('auth/userpass/users/lee/password', { password: 'example' });
-  const logIn = () => root.obtain('auth/userpass/login/lee', { password: 'example' });
-  const earlier = await logIn();
-  for (const name of ['kept', 'changed', 'deleted']) await earlier.ask(`secret/data/${name}`, body);
-  await earlier.ask('secret/data/changed', body);
-  node.advance(2_000);
-  const leaked = await logIn();
-  for (const name of ['changed', 'deleted']) await leaked.ask(`secret/data/${name}`, body);
-  await node.call('DELETE', 'secret/metadata/deleted');
-  const { review } = await preview(await leaked.lookUp('accessor'));
-  expect(review.items.map(({ path }) => path).sort()).toEqual(['secret/data/changed', 'secret/data/deleted']);
-});
-
 test('the error for an unknown serial number leads to the audit log', async () => {
   for (const find of [lookUp, preview]) await expect(find('4a:01')).rejects.toThrow('trace-a-credential.md');
 });

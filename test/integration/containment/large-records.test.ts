@@ -1,23 +1,17 @@
 // Background jobs continue although a tenant's records are large, or cannot be revoked.
-import { parseContainmentKey, scanPrefix } from '@lockstep/auth/token/containment/records';
 import { readTokenRecordByValue } from '@lockstep/auth/token/lookup';
-import { MountId, NamespaceId } from '@lockstep/contract/ids';
+import { MountId } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
 import { leaseCodec, leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
-import { storedUseCodec, useCallerCodec, usesFacts } from '@lockstep/server/apply/inventory/facts.generated';
-import { useLimits } from '@lockstep/server/apply/inventory/limits';
 import type { FactRecord } from '@lockstep/server/apply/transaction';
 import { newSweepCursor, sweepExpiredRecords } from '@lockstep/server/features/cleanup/sweep';
 import { ContainmentScanner } from '@lockstep/server/features/containment/scanner';
-import { iterateDeletedLogins } from '@lockstep/server/features/inventory/uses/read-uses';
-import { getRoutingState, readScope } from '@lockstep/server/request/scope';
 import { clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { buildCsrPem } from '@lockstep/x509/csr.fixture';
 import { tryRecordInBatches } from '@lockstep/server/request/batches';
 import { afterAll, expect, test } from 'vitest';
-import { createUseFlush } from '../../support/recorded-node.fixture.ts';
 import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
 import { waitTimeoutMs } from '../../support/wait.ts';
 import { keyPair } from './fleet.fixture.ts';
@@ -30,9 +24,7 @@ const write = (path: string, data = {}) => ask({ operation: 'write', path, data 
 const record = (facts: readonly FactRecord[]) =>
   runtime.recordFacts({ facts, expects: [] }, performance.now() + waitTimeoutMs);
 const readStatus = async (principal: string) => (await write('sys/containment/status', { principal })).data;
-const flushMembers = createUseFlush(runtime, node.consensus);
-const scan = () =>
-  new ContainmentScanner({ runtime, consensus: node.consensus, flushMembers }).run(new AbortController().signal);
+const scan = () => new ContainmentScanner(runtime).run(new AbortController().signal);
 const { factVersion } = runtime;
 
 async function mountPki(path: string): Promise<MountId> {
@@ -97,7 +89,7 @@ test('a credential that cannot be revoked is reported, and delays no other', asy
     expect(await readStatus(stuck)).toMatchObject({
       containment: { state: 'ending' },
       ending: { total: 1, counts: { acme_accounts: 1 } },
-      evidence: { problems: expect.arrayContaining([expect.stringContaining('could not revoke')]) },
+      waiting: [expect.stringContaining('could not revoke')],
     });
     expect(runtime.jobFailures.list()).toMatchObject([{ job: expect.stringContaining('stuck/'), attempts: 3 }]);
   } finally {
@@ -129,66 +121,4 @@ test('a batch records the items beside one whose apply fails', async () => {
   });
   expect([...errors]).toMatchObject([[invalid, { code: 'internal' }]]);
   for (const id of ['first', 'last']) expect(readLease(runtime.state(mount), id)).toBeDefined();
-});
-
-test('a scan serves the tenants in turns', async () => {
-  const tenantsById = new Map<string, string>();
-  for (const tenant of ['one', 'two']) {
-    await write(`sys/namespaces/${tenant}`);
-    for (let count = 0; count < 3; count++) {
-      const principal = (await write(`${tenant}/auth/token/create`, { policies: ['default'] })).auth?.clientToken;
-      const { data } = await write(`${tenant}/sys/containment/contain`, { principal });
-      tenantsById.set(Object(data?.['containment']).id, tenant);
-    }
-  }
-  await scan();
-  const state = runtime.state(clusterMounts.token);
-  const served = (await state.keys({ prefix: scanPrefix, limit: 100 }))
-    .toSorted((a, b) => state.version(a) - state.version(b))
-    .flatMap((key) => tenantsById.get(parseContainmentKey(key.slice(scanPrefix.length)).id) ?? []);
-  expect(served.join(' ')).toMatch(/^(one two|two one) \1 \1$/);
-});
-
-test("a tenant's deleted namespaces share the range reads of a search for logins", async () => {
-  // Each has a login, and one has over a page of other uses and logins.
-  const callers = Array.from({ length: 600 }, (_, at) => {
-    const namespace = `gone${at < 300 ? at : 0}`;
-    const login = { ...storedUseCodec.initial, namespace, mount: 'auth', path: 'login', capability: 'login' };
-    const others = at < 300 ? [] : [{ ...login, path: `other${at}`, capability: 'read' }];
-    const caller = { ...useCallerCodec.initial, id: `caller${at}`, namespace };
-    return { caller, tenant: 'tenant', uses: [{ ...login, detail: 'subject a' }, ...others] };
-  });
-  while (callers.length > 0) {
-    const fact = usesFacts.encode({ type: 'usesRecorded', callers: callers.splice(0, 100), limits: useLimits });
-    await record([{ mount: clusterMounts.uses, factVersion, fact }]);
-  }
-  const before = node.state.operations.list;
-  const found: string[] = [];
-  for await (const { caller } of iterateDeletedLogins(runtime)) found.push(caller.id);
-  expect(found).toHaveLength(600);
-  expect(node.state.operations.list - before).toBeLessThan(100);
-});
-
-test("a scan reads a namespace's uses once, however many of its auth mounts have logins", async () => {
-  for (const name of ['crowded', 'contained']) await write(`sys/namespaces/${name}`);
-  const { data } = await ask({ operation: 'read', path: 'sys/namespaces/crowded' });
-  const scope = readScope(runtime, NamespaceId(Object(data).id));
-  for (let at = 0; at < 20; at++) await write(`crowded/sys/auth/login${at}`, { type: 'spiffe' });
-  for (let at = 0; at < 5; at++) await write(`crowded/sys/mounts/issuer${at}`, { type: 'spiffe' });
-  const use = { ...storedUseCodec.initial, namespace: scope.id, capability: 'read', lastMs: 2 ** 41 };
-  for (const { id } of readMountTable(getRoutingState(runtime, scope.mounts)).mounts) {
-    const caller = { ...useCallerCodec.initial, id, namespace: scope.id, loginMount: id };
-    const uses = Array.from({ length: 50 }, (_, at) => ({ ...use, path: `sys/policy/${at}` }));
-    const callers = [{ caller, tenant: scope.id, uses }];
-    const fact = usesFacts.encode({ type: 'usesRecorded', callers, limits: useLimits });
-    await record([{ mount: clusterMounts.uses, factVersion, fact }]);
-  }
-  const token = (await write('contained/auth/token/create', { policies: ['admin'] })).auth?.clientToken ?? '';
-  const policy = 'path "*" { capabilities = ["create", "update"] }';
-  await write('contained/sys/policy/admin', { policy });
-  await node.send({ operation: 'write', path: 'contained/sys/policy/planted', data: { policy }, token });
-  await write('contained/sys/containment/contain', { principal: token });
-  const before = node.state.operations.get;
-  await scan();
-  expect(node.state.operations.get - before).toBeLessThan(40_000);
 });

@@ -24,8 +24,6 @@ test('a login stays blocked after its auth mount is recreated, until the release
   const logIn = (): Promise<Client> => root.obtain('auth/userpass/login/ann', { password: 'pw' });
   await expect(logIn()).rejects.toThrow('permission denied');
   await root.hire('bob');
-  expect((await root.send('sys/containment/release', { principal })).text).toContain('could log in again');
-  await root.ask('sys/containment/dismiss', { principal, items: 'auth/userpass/users/ann' });
   await root.ask('sys/containment/release', { principal });
   await logIn();
 });
@@ -44,13 +42,6 @@ test('the access reports mark an entity while it is contained', async () => {
   expect(await readMarks()).toEqual([false, false, false]);
 });
 
-test('the status keeps an item that was replaced', async () => {
-  await (await root.enroll('reader')).ask('secret/data/key');
-  expect((await root.contain('reader')).closed.total).toBe(0);
-  await putSecret();
-  expect(listPaths((await root.readStatus('reader')).closed)).toEqual(['secret/data/key']);
-});
-
 test('lists an invitation, a snapshot, and a role ID that logs in without a secret ID', async () => {
   await root.ask('auth/approle/role/open', { bind_secret_id: false, secret_id_bound_cidrs: '127.0.0.0/8' });
   const thief = await root.enroll('collector');
@@ -60,18 +51,16 @@ test('lists an invitation, a snapshot, and a role ID that logs in without a secr
   const { review, replace } = await root.contain('collector');
   expect(listPaths(review)).toEqual(['sys/cluster/invite', 'sys/storage/raft/snapshot']);
   expect(listPaths(replace)).toEqual(['auth/approle/role/open/role-id']);
-  await root.ask('auth/approle/role/open/role-id', { role_id: 'replaced' });
-  expect((await root.readStatus('collector')).replace.total).toBe(0);
 });
 
-test('lists what a login could read as an entity that was deleted since', async () => {
+test('lists what a login read as an entity that was deleted since', async () => {
   const first = await root.enroll('recreated');
   await first.ask('secret/data/key');
   await first.ask('auth/token/revoke-self', {});
   await root.ask('identity/entity/name/recreated', 'DELETE');
   await root.enroll('recreated');
-  const { replace, evidence } = await root.contain('recreated');
-  expect([evidence.is_complete, listPaths(replace)]).toEqual([false, expect.arrayContaining(['secret/data/key'])]);
+  const { replace } = await root.contain('recreated');
+  expect(listPaths(replace)).toEqual(['secret/data/key']);
 });
 
 test('an upgrade of a KV mount hides no read, and replaces no secret', async () => {
@@ -80,7 +69,7 @@ test('an upgrade of a KV mount hides no read, and replaces no secret', async () 
   for (const name of ['early', 'late']) await (await root.enroll(name)).ask('old/key');
   await root.contain('early');
   await root.ask('sys/mounts/old/tune', { options: { version: '2' } });
-  expect((await root.readStatus('early')).replace.total).toBe(1);
+  expect((await root.readStatus('early')).replace.items).toMatchObject([{ is_written_after_block: false }]);
   expect(listPaths((await root.contain('late')).replace)).toEqual(['old/data/key']);
 });
 

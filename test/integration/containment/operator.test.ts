@@ -1,5 +1,5 @@
-import { readContainment, readItem } from '@lockstep/auth/token/containment/records';
-import { containmentCodec, containmentItemCodec } from '@lockstep/auth/token/facts.generated';
+import { readContainment } from '@lockstep/auth/token/containment/records';
+import { containmentCodec } from '@lockstep/auth/token/facts.generated';
 import { archiveContainments } from '@lockstep/server/features/containment/room';
 import { countRoom, getStore, toFactRecord } from '@lockstep/server/features/containment/store';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -40,7 +40,7 @@ async function fill(tenant: string, left: number): Promise<AsyncDisposable> {
     void (await runtime.recordFacts({ facts: [toFactRecord(runtime, fact)], expects: [] }));
   const principals = Array.from({ length: countRoom(runtime, 'blocks', tenant) - left }, (_, at) => `${tenant}${at}`);
   await record({ ...containmentCodec.initial, type: 'containmentStarted', key, tenant, principals });
-  return { [Symbol.asyncDispose]: () => record({ type: 'containmentPurged', key, itemIds: [] }) };
+  return { [Symbol.asyncDispose]: () => record({ type: 'containmentPurged', key }) };
 }
 
 test("a tenant's concurrent containments stop at its limit, which does not apply to an operator", async () => {
@@ -59,7 +59,7 @@ test("an administrator of the root namespace cannot use a root token's room", as
   await root.block(token);
 });
 
-test("a tenant cannot release or dismiss an operator's containment, even after a restore", async () => {
+test("a tenant cannot release an operator's containment, even after a restore", async () => {
   const { operator, admin } = await createTenant('hostile');
   const { bytes } = await root.send(snapshotPath);
   const earlier = await admin.block(spiffeId('thief'), { since: '0s' });
@@ -67,7 +67,6 @@ test("a tenant cannot release or dismiss an operator's containment, even after a
   expect(principal).not.toBe(earlier);
   await root.ask(snapshotPath, bytes);
   for (const id of [earlier, principal]) await admin.waitForScan(id);
-  expect((await admin.send('sys/containment/dismiss', { principal, items: ['evidence'] })).status).toBe(403);
   expect((await admin.send('sys/containment/release', { principal })).status).toBe(403);
   await admin.ask('sys/containment/release', { principal: spiffeId('thief') });
   await admin.block(principal);
@@ -130,11 +129,6 @@ test('a released containment frees its room after 32 days, and its credentials s
   const { bytes } = await root.send(snapshotPath);
   const principal = (await admin.contain(stolen.token)).containment.id;
   await admin.ask('sys/containment/release', { principal });
-  const name = await operator.ask('identity/entity', {}, 'data.id');
-  const items = [{ ...containmentItemCodec.initial, id: '0a', kind: 'entity', namespace: id, name }];
-  const fact = { type: 'containmentItemsStored', key: `${id}/${principal}`, items } as const;
-  await runtime.recordFacts({ facts: [toFactRecord(runtime, fact)], expects: [] });
-  await admin.contain(name);
   await using _filler = await fill(id, 0);
   const countFreed = async (): Promise<number> => {
     await archiveContainments(runtime);
@@ -144,8 +138,6 @@ test('a released containment frees its room after 32 days, and its credentials s
   node.advance(33 * 86_400_000);
   await stabilizeTime(node, runtime);
   expect(await countFreed()).toBe(1);
-  // This item depends on the status of another containment.
-  expect(readItem(getStore(runtime), fact.key, '0a')).toBeDefined();
   expect([await stolen.works(), await other.works()]).toEqual([false, true]);
   await root.ask(snapshotPath, bytes);
   expect([await stolen.works(), await other.works()]).toEqual([false, true]);

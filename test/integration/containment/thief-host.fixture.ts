@@ -54,8 +54,8 @@ export async function enrollHost(site: Site, name: string): Promise<EnrolledHost
   return { name, logins, accessKeyId: credentials.accessKeyId, ...(await requireMfa(site, name)) };
 }
 
-/** Makes each stolen login fail at its verifier, and dismisses those that the cluster cannot check. */
-export async function replaceLogins(site: Site, host: EnrolledHost, principal: string): Promise<void> {
+/** Makes each stolen login fail at its verifier. */
+export async function replaceLogins(site: Site, host: EnrolledHost): Promise<void> {
   const { node, kubernetes, ldap } = site;
   const { name, logins, accessKeyId } = host;
   for (const mount of ['userpass', 'mfa'])
@@ -66,12 +66,6 @@ export async function replaceLogins(site: Site, host: EnrolledHost, principal: s
   ldap.applyLdif(`dn: uid=${name},${people}\nchangetype: modify\nreplace: userPassword\nuserPassword: replaced\n`);
   const iam = new IAMClient(buildAwsSettings(site));
   await iam.send(new DeleteAccessKeyCommand({ UserName: name, AccessKeyId: accessKeyId }));
-  const items = [
-    ...['cert', 'ldap', 'oidc'].map((mount) => `auth/${mount}/login/${name}`),
-    `auth/kubernetes/login/shop/${name}`,
-    `auth/aws/login/${homeAccount}:user/${name}`,
-  ];
-  await node.data('POST', 'sys/containment/dismiss', { principal, items });
 }
 
 /** @param attributes - More lines of the entry, in LDIF. */

@@ -51,7 +51,7 @@ interface Theft {
   readonly restrict?: () => Promise<unknown>;
 }
 
-/** Contains the known login and dismisses it, as an operator does who has disabled it at its provider. */
+/** Contains the known login, and expects a listed entity for each survivor. */
 async function expectContained({ known, others, survivors, restrict }: Theft): Promise<void> {
   const tokens: (readonly [name: string, token: string])[] = [];
   const logIn = async (): Promise<void> => {
@@ -61,19 +61,18 @@ async function expectContained({ known, others, survivors, restrict }: Theft): P
   const entityId = String((await known())['entity_id']);
   await logIn();
   expect(tokens.length).toBeGreaterThan(0);
-  const { containment, replace } = await root.contain(entityId);
+  const { containment } = await root.contain(entityId);
   expect(await isAccepted(known())).toBe(false);
   await logIn();
   await root.ask(`identity/entity/id/${entityId}`, 'DELETE');
   await logIn();
-  await root.ask('sys/containment/dismiss', { principal: containment.id, items: [replace.items[0]?.id] });
   const observe = async (): Promise<object> => {
     const working = new Set<string>();
     for (const [name, token] of tokens) if (await root.with({ token }).works()) working.add(name);
-    const { is_resolved, evidence, review } = await root.readStatus(containment.id);
-    return { survivors: [...working], is_resolved, problems: evidence.problems, entities: review.total };
+    const { gaps, review } = await root.readStatus(containment.id);
+    return { survivors: [...working], gaps, entities: review.total };
   };
-  const expected = { survivors, is_resolved: survivors.length === 0, problems: [], entities: survivors.length };
+  const expected = { survivors, gaps: [], entities: survivors.length };
   expect(await observe()).toEqual(expected);
   if (survivors.length === 0) return;
   await restrict?.();
@@ -224,7 +223,7 @@ test('a login that was authenticated before the containment yields no token afte
   // In the other modes, the last request reaches the provider, which can refuse it.
   const oidc = await beginOidcLogin(site, 'web-1-direct');
   const principal = (await root.contain('web-1')).containment.id;
-  await replaceLogins(site, host, principal);
+  await replaceLogins(site, host);
   await root.ask('sys/containment/release', { principal });
   expect({ mfa: await isAccepted(mfa()), oidc: await isAccepted(oidc()) }).toEqual({ mfa: false, oidc: false });
 });

@@ -27,6 +27,8 @@ let principal = 'web-1';
 beforeAll(async () => {
   site = await startSite(resources, { regions: ['east', 'west'] });
   [stolen, other] = [await setUpHost('web-1'), await setUpHost('web-2')];
+  // The dry run stores the uses so far, so that the snapshot has them.
+  await site.node.data('POST', 'sys/containment/contain', { principal, dry_run: true });
   await lockstep(`snapshot save ${site.cluster.directory}/before.snapshot`);
   countAtSnapshot = stolen.thief.credentials.length;
 });
@@ -70,7 +72,7 @@ async function expectContained(): Promise<void> {
   const items: readonly Item[] = ['valid_elsewhere', 'replace', 'review'].flatMap((list) => Object(status[list]).items);
   const isListed = ({ listedAs, expiresMs = 0 }: Credential): boolean =>
     listedAs instanceof RegExp
-      ? listedAs.test(String(getAt(status, 'evidence.problems')))
+      ? listedAs.test(String(getAt(status, 'gaps')))
       : items.some(
           ({ namespace, path, valid_until }) =>
             namespace + path === listedAs && (valid_until === null || Date.parse(valid_until) >= expiresMs),
@@ -133,11 +135,13 @@ test('holds after a promotion of the standby region', async () => {
 });
 
 test('holds after the restore of an earlier snapshot', async () => {
-  // A restore forgets later certificates and their revocations, so the status can only report them.
+  // A restore forgets later uses and certificates, so the status can only report the gap.
   const { credentials } = stolen.thief;
-  for (const [at, each] of credentials.entries())
-    if (at >= countAtSnapshot && /^(?:team\/)?(?:pki\/sign\/web|ACME certificate)$/.test(each.name))
-      credentials[at] = { ...each, listedAs: /on no CRL/ };
+  for (const [at, each] of credentials.entries()) {
+    const isCertificate = /^(?:team\/)?(?:pki\/sign\/web|ACME certificate)$/.test(each.name);
+    if (at >= countAtSnapshot && (isCertificate || each.listedAs !== undefined))
+      credentials[at] = { ...each, listedAs: isCertificate ? /on no CRL/ : /\(rollback\)/ };
+  }
   await lockstep(`snapshot restore ${site.cluster.directory}/before.snapshot`);
   await site.node.until('leases resume', (node) => node.data('POST', 'sys/leases/resume', {}));
   await expectContained();
@@ -157,8 +161,7 @@ test('holds after the deletion of the entity', async () => {
 
 test('holds after a release', async () => {
   const { node } = site;
-  await expect(node.data('POST', 'sys/containment/release', { principal })).rejects.toThrow('could log in again');
-  await replaceLogins(site, stolen, principal);
+  await replaceLogins(site, stolen);
   await node.data('POST', 'sys/containment/release', { principal });
   for (const mount of ['userpass', 'ldap'])
     await node.data('POST', `auth/${mount}/login/web-1`, { password: 'replaced' });

@@ -14,7 +14,7 @@ export interface Credential {
   readonly name: string;
   /** Absent if Lockstep cannot invalidate the credential. */
   readonly isValid?: () => Promise<boolean>;
-  /** The path of an item, or a problem of the evidence, that the status must have unless the credential fails. */
+  /** The path of an item, or a gap, that the status must have unless the credential fails. */
   readonly listedAs?: string | RegExp | undefined;
   /** The listing must last until this time. */
   readonly expiresMs?: number;

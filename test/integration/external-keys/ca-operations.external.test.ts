@@ -83,7 +83,7 @@ describe('a root in an HSM', () => {
     await expect.poll(async () => (await readRootCrl(node, 'moved')).entries).toHaveLength(2);
   });
 
-  test('a containment stays open while the HSM hangs, and a restore replaces the CRL', async () => {
+  test('a containment revokes a certificate while the HSM hangs, and a restore replaces the CRL', async () => {
     using hsm = await createSoftHsm();
     await using cluster = await TestCluster.start({ isInProcess: true, settings: hsm.nodeConfig });
     const node = cluster.first;
@@ -95,10 +95,9 @@ describe('a root in an HSM', () => {
     await (await root.enroll('thief', 'web')).ask('ca/issue/web', leaf);
     await expect.poll(() => readRootCrl(node)).toBeDefined();
     hsm.setFault('hang');
-    expect.soft((await root.contain('thief')).valid_elsewhere.items).toMatchObject([{ kind: 'revoked-certificate' }]);
+    expect.soft((await root.contain('thief')).revoked.certificates).toBe(1);
     hsm.setFault(undefined);
     await expect.poll(async () => (await readRootCrl(node)).entries).toHaveLength(1);
-    expect((await root.readStatus('thief')).is_resolved).toBe(true);
 
     const { signature } = await readRootCrl(node);
     await root.ask('sys/storage/raft/snapshot', (await root.send('sys/storage/raft/snapshot')).bytes);

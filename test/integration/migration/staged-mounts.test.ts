@@ -6,7 +6,6 @@ import { writeScriptedPlugin } from '@lockstep/plugin-host/scripted-plugin.fixtu
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { Client, listPaths } from '../containment/fleet.fixture.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-staged-'));
 const plugin = writeScriptedPlugin(join(folder, 'scripted'), join(folder, 'state'));
@@ -119,28 +118,4 @@ test("a take-over cannot exceed a namespace's quota of leases", async () => {
   await node.data('POST', 'sys/quotas/namespace/shop', { max_leases: 3 });
   expect((await check()).status).toBe(200);
   expect(await node.data('POST', 'shop/sys/import/take-over')).toEqual({ mounts: ['aws/'] });
-});
-
-test('a containment lists the imported leases that its policies allow, and its own that were deleted by force', async () => {
-  const root = new Client({ node });
-  const list = async (name: string) => listPaths((await root.waitForScan(name)).valid_elsewhere);
-  await root.ask('sys/auth/approle', { type: 'approle' });
-  for (const name of ['a', 'b'])
-    await root.ask(`sys/policy/${name}`, { policy: `path "held/creds/${name}" { capabilities = ["read"] }` });
-  await enableCopy('held');
-  await stage('held', createLease('x'), createLease('y', { internal_data: '{"username":"y"}' }));
-  for (const name of ['early', 'late']) await root.enroll(name, 'a');
-  await root.contain('early');
-  expect.soft(await list('early')).toEqual(['held/creds/a/x', 'held/creds/a/y']);
-
-  await root.ask('sys/import/take-over', { mounts: 'held' });
-  const own = await (await root.enroll('other', 'b')).ask('held/creds/b', undefined, 'lease_id');
-  const recover = plugin.failAt('revoke');
-  for (const id of [own, 'held/creds/a/x']) await root.ask(`sys/leases/revoke-force/${id}`, {});
-  recover();
-  for (const name of ['late', 'other']) await root.block(name);
-  expect.soft(await list('other')).toEqual([own]);
-  expect.soft(await list('late')).toEqual(['held/creds/a/x', 'held/creds/a/y']);
-  await root.ask('sys/leases/revoke', { lease_id: 'held/creds/a/y', sync: true });
-  for (const name of ['early', 'late']) expect(await list(name)).toEqual(['held/creds/a/x']);
 });

@@ -61,7 +61,6 @@ it('treats an undeclared route of a plugin as unknown, also after a remount', as
   for (const path of ['before/data/key', 'before/data?list=true', 'auth/token/lookup-self']) await thief.ask(path);
   await root.ask('sys/remount', { from: 'before', to: 'after' });
   expect(await root.contain('entity:thief')).toMatchObject({
-    is_resolved: false,
     review: { items: [{ path: 'after/data' }, { path: 'after/data/key' }] },
   });
   const changes = [{ operation: 'delete', path: 'after/data/key' }];

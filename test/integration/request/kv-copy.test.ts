@@ -9,10 +9,6 @@ afterAll(() => node.close());
 const [root, operator] = [new Session(node, node.rootToken), new Client({ node })];
 await setUpFleet(operator);
 const put = (name: string, key = name): Promise<unknown> => root.write(`secret/data/${name}`, { data: { key } });
-const listOpen = async (name: string): Promise<readonly string[]> =>
-  listPaths((await operator.readStatus(`entity:${name}`)).replace)
-    .flatMap((path) => path.split('secret/data/')[1] ?? [])
-    .sort();
 
 test('a move keeps versions, authors, settings and the rotation date, and audits each secret', async () => {
   for (const key of ['one', 'two', 'three']) await put('old/deep/a', key);
@@ -106,42 +102,11 @@ test('a write that races a move is never lost', async () => {
   expect(new Set((await Promise.all(reads)).flat())).toEqual(new Set(keys.with(3, 'first')));
 });
 
-test("a thief's copy counts as a read, and a containment lists the secret's source and other copies", async () => {
-  await put('origin');
-  for (const to of ['stolen', 'sibling']) await root.write('secret/copy/origin', { to });
+test("a thief's copy counts as a read of its source", async () => {
+  await put('stolen');
   await (await operator.enroll('thief')).ask('secret/copy/stolen', { to: 'loot' });
   await root.send('DELETE', 'secret/metadata/loot');
-  await operator.contain('entity:thief');
-  expect(await listOpen('thief')).toEqual(['origin', 'sibling', 'stolen']);
-});
-
-test('a containment follows later copies and moves until each has a new value or is dismissed', async () => {
-  await put('a');
-  await (await operator.enroll('reader')).ask('secret/data/a');
-  await operator.contain('entity:reader');
-  await root.write('secret/copy/a', { to: 'b' });
-  await root.write('secret/move/b', { to: 'c' });
-  expect(await listOpen('reader')).toEqual(['a', 'c']);
-  await root.write('secret/move/a', { to: 'd' });
-  await put('d');
-  expect(await listOpen('reader')).toEqual(['c']);
-  await put('c');
-  expect(await listOpen('reader')).toEqual([]);
-  await root.write('secret/rollback/c', { version: 1 });
-  expect(await listOpen('reader')).toEqual(['c']);
-  await root.write('sys/containment/dismiss', { principal: 'entity:reader', items: ['secret/c'] });
-  expect(await listOpen('reader')).toEqual([]);
-});
-
-test('a containment lists the source and other copies of a stolen copy that was moved, deleted and written again', async () => {
-  await put('master');
-  for (const to of ['taken', 'twin']) await root.write('secret/copy/master', { to });
-  await (await operator.enroll('cleaner')).ask('secret/data/taken');
-  await root.write('secret/move/taken', { to: 'hidden' });
-  await root.send('DELETE', 'secret/metadata/hidden');
-  await put('taken');
-  await operator.contain('entity:cleaner');
-  expect(await listOpen('cleaner')).toEqual(['master', 'taken', 'twin']);
+  expect(listPaths((await operator.contain('entity:thief')).replace)).toEqual(['secret/data/stolen']);
 });
 
 test.each(['a\\b', 'a\u200Bb', 'a\u00A0b', '%2e%2e/b', `${'a/'.repeat(62)}b`])(

@@ -5,6 +5,7 @@ import { hashSync } from 'bcryptjs';
 import { describe, expect, it } from 'vitest';
 import { userpass } from './engine.ts';
 import { passwordBytesMax } from './limits.ts';
+import { users } from './users.ts';
 
 const { threshold: failuresMax, lockedMs: lockoutMs } = defaultLockout;
 
@@ -36,6 +37,32 @@ describe('a login', () => {
     expect((await tried.logIn('login/ann', { password: 'right' })).displayName).toBe('ann');
     await expect(tried.logIn('login/ann', { password: 'wrong' })).rejects.toMatchObject(invalidCredentials);
     expect((await tried.logIn('login/ann', { password: 'right' })).displayName).toBe('ann');
+  });
+});
+
+describe('a stored password', () => {
+  const dump = async ({ state: { readable } }: ReturnType<typeof tryEngine>): Promise<string> =>
+    (await readable.keys({ prefix: '', limit: 100 }))
+      .map((key) => key + Buffer.from(readable.get(key) ?? []).toString('latin1'))
+      .join();
+
+  it('has a new salt after each write, and leaves nothing of its predecessors', async () => {
+    const tried = await createMountWithUser();
+    const { length } = await dump(tried);
+    const former: string[] = [];
+    for (const [path, password] of [
+      ['users/ann', 'right'],
+      ['users/ann/password', 'other'],
+      ['users/ann', 'right'],
+    ] as const) {
+      // The last two parts of a PHC string are the salt and the hash.
+      former.push(...users.require(tried.state.readable, 'ann').passwordHash.split('$').slice(-2));
+      await tried.request('write', path, { password });
+      const stored = await dump(tried);
+      expect([former.filter((part) => stored.includes(part)), stored.length]).toEqual([[], length]);
+    }
+    await tried.request('delete', 'users/ann');
+    expect(await dump(tried)).toBe('');
   });
 });
 
