@@ -177,6 +177,11 @@ describe('who can', () => {
     expect(report.indirect_notes).toEqual([expect.stringContaining('Whoever can issue a certificate or JWT')]);
   });
 
+  test('lists an inviter once, although both the host group and its service have access', async () => {
+    const name = await createGroup(admin, rule('sys/hosts/groups/web/invite', 'update'));
+    expect((await reportPath(admin)).indirect.items.filter(({ principal }) => principal.name === name)).toHaveLength(1);
+  });
+
   test('omits a request that another rule denies', async () => {
     const name = await createGroup(
       admin,

@@ -131,7 +131,7 @@ describe('access', () => {
   test('outdated has an exit code for each answer', async () => {
     const check = (options = '') => lockstep(`access outdated ${options}secret/orders/db`);
     await succeed('kv put secret/orders/db key=2');
-    expect(await check()).toMatchObject({ code: 2, out: expect.stringMatching(/^1 caller has [^]* mia /) });
+    expect(await check()).toMatchObject({ code: 2, out: expect.stringMatching(/^1 caller may still lack [^]* mia /) });
     await succeed('kv get secret/orders/db', withToken(miaToken));
     expect((await check()).code).toBe(0);
     expect((await check('-since=90d ')).code).toBe(3);

@@ -33,7 +33,7 @@ export function formatPathReport(report: PathReport): string {
       describePath(report),
       current === null || current.not_read_by.total === 0
         ? ''
-        : `No read of version ${current.version} is recorded for ${formatCount(current.not_read_by.total, 'earlier reader')}. See lockstep access outdated.`,
+        : `${formatCount(current.not_read_by.total, 'earlier reader')} may still lack version ${current.version}. See lockstep access outdated.`,
     ]),
     formatSection('Who did', did, buildUseColumns(name)),
     formatSection('Who can', can, grantColumns, ({ rules }) =>
@@ -86,7 +86,7 @@ export function formatOutdatedReaders(report: PathReport, current: NonNullable<P
   const answer =
     readers.total === 0
       ? `Every recorded reader has read ${subject}`
-      : `${formatCount(readers.total, 'caller has', 'callers have')} no recorded read of ${subject}`;
+      : `${formatCount(readers.total, 'caller')} may still lack ${subject}`;
   return [
     formatLines([`${answer}${qualify(report)}.`, describePath(report)]),
     formatSection('Outdated readers', readers, { ...buildUseColumns(name), Capability: () => '' }),

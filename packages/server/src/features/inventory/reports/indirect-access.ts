@@ -139,7 +139,8 @@ async function listGrantingSteps(
     }
   }
   const steps: GrantingStep[] = [];
-  for (const [node, capabilities] of targets.values())
+  // The widest access comes first, so that one request does not also list its sender for a part of it.
+  for (const [node, capabilities] of [...targets.values()].sort(([, a], [, b]) => b.length - a.length))
     for (const step of await listStepsTo(context, node)) steps.push({ ...step, capabilities });
   return steps;
 }
@@ -154,7 +155,7 @@ async function* iterateTargets(context: ReportContext, { node, role }: Candidate
   }
 }
 
-/** Yields each allowed step that gives its sender a capability with which `listed` lacks it, and adds that to `listed`. */
+/** Yields each allowed step that gives its sender a capability that is not yet in `listed`, and adds it there. */
 async function* iterateGains(
   context: ReportContext,
   scope: Scope,
