@@ -2,7 +2,6 @@ import { readContainmentCounter } from '@lockstep/auth/token/containment/records
 import { findRetirement, readRetirement } from '@lockstep/auth/token/containment/retirements';
 import {
   containmentCodec,
-  containmentItemCodec,
   containmentReleasedCodec,
   type PrincipalRetired,
   principalRetiredCodec,
@@ -13,7 +12,7 @@ import { derivePrincipal } from '@lockstep/contract/provenance';
 import { rootNamespace } from '@lockstep/contract/ids';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { RetirementScanner } from '@lockstep/server/features/containment/retirement-scanner';
-import { decodeCarried, findActiveFilter } from '@lockstep/auth/token/containment/carried-blocks';
+import { decodeCarried } from '@lockstep/auth/token/containment/carried-blocks';
 import type { Runtime } from '@lockstep/server/request/runtime';
 import { getStore, toFactRecord } from '@lockstep/server/features/containment/store';
 import { withProofFile } from '@lockstep/server/features/seals/break-glass';
@@ -70,14 +69,6 @@ async function startSite() {
     'moved service': () => place('other'),
   };
   return { node, root, runtime, host, place, obtain, save, revoke };
-}
-
-/** Restores by force, which seals the node. As after a crash, the leader then writes nothing back from its memory. */
-async function restoreAndUnseal(root: Client, snapshot: Buffer): Promise<void> {
-  const { node } = root.options;
-  await root.ask(`${snapshotPath}-force`, snapshot);
-  await node.until('the seal', () => root.ask<boolean>('sys/seal-status', undefined, 'sealed'));
-  await unseal(root);
 }
 
 async function unseal(root: Client): Promise<void> {
@@ -180,64 +171,35 @@ describe('a restore with more retirements than its log entry can list', () => {
     return runtime.recordFacts({ facts, expects: [] });
   };
 
-  test("writes them all back, and one tenant does not displace another's", async () => {
+  test("needs force if they follow the snapshot, and one tenant does not displace another's", async () => {
+    const { node, root, runtime, obtain, revoke } = await startSite();
+    const use = await obtain();
+    const { bytes } = await root.send(snapshotPath);
+    await fill(runtime, { tenant: 'other', retiredMs: await runtime.confirmRead(performance.now() + waitTimeoutMs) });
+    await revoke['deleted service']();
+    const refusal = await root.send(snapshotPath, bytes);
+    expect([refusal.status, refusal.text]).toEqual([400, expect.stringMatching(/of the removals .* --force/)]);
+    expect(runtime.restoredIndex).toBe(0);
+    // This restore seals the node. As after a crash, the leader then writes nothing back from its memory.
+    const { text } = await root.send(`${snapshotPath}-force`, bytes);
+    await node.until('the seal', () => root.ask<boolean>('sys/seal-status', undefined, 'sealed'));
+    await unseal(root);
+    const lost = principals.filter((one) => !findRetirement(getStore(runtime), one));
+    expect(text).toContain(`no room for ${lost.length} removals`);
+    expect(await use()).toEqual([403, 403]);
+  });
+
+  test('lists those that follow the snapshot first, and writes back the earlier ones that it lacks', async () => {
     const { runtime, save, revoke } = await startSite();
     const restore = await save();
     await revoke['deleted service']();
-    await fill(runtime, { tenant: 'other' });
+    // A failback records retirements with their original times.
+    await fill(runtime, { tenant: rootNamespace, retiredMs: 1 });
     expect(await restore()).toEqual([]);
     const carried = decodeCarried(runtime.carriedContainments ?? expect.unreachable());
     expect(carried.retirements.map(({ principal }) => principal)).toContain(orders);
-    expect(principals.filter((one) => !readRetirement(getStore(runtime), one)).length).toBe(0);
-    expect(findActiveFilter(getStore(runtime), carried)).toBeUndefined();
+    await expect.poll(() => principals.filter((one) => !readRetirement(getStore(runtime), one)).length).toBe(0);
   });
-
-  test('keeps them until they expire if the leader cannot write them back', async () => {
-    const { node, root, runtime, host, obtain, save, revoke } = await startSite();
-    const use = await obtain();
-    const other = await HostMachine.enroll(node, 'web-2');
-    const restore = await save();
-    const { bytes } = await root.send(snapshotPath);
-    // Of teams with equally many retirements, the later ones are not listed.
-    const common = { ...principalRetiredCodec.initial, type: 'principalRetired', tenant: rootNamespace } as const;
-    const facts = principals.map((principal, at) => toFactRecord(runtime, { ...common, principal, shares: [`${at}`] }));
-    await runtime.recordFacts({ facts, expects: [] });
-    await revoke['deleted service']();
-    await revoke['removed host']();
-    const countBlocked = () => principals.filter((one) => findRetirement(getStore(runtime), one)).length;
-    for (const run of [() => restoreAndUnseal(root, bytes), restore]) {
-      await run();
-      expect([countBlocked(), await use()]).toEqual([700, [403, 403]]);
-      expect(readRetirement(getStore(runtime), orders)).toBeUndefined();
-      expect((await host.tryLogIn()).status).not.toBe(200);
-      expect((await other.tryLogIn()).status).toBe(200);
-    }
-    await new RetirementScanner(runtime).run(new AbortController().signal);
-    expect(await root.ask('auth/approle/role/hosts-web/secret-id?list=true', undefined, 'data.keys')).toHaveLength(1);
-    node.advance(33 * dayMs);
-    await stabilizeTime(node, runtime);
-    for (let left = 700; left > 0; left -= 100) await new RetirementScanner(runtime).run(new AbortController().signal);
-    expect(countBlocked()).toBe(0);
-    expect((await host.tryLogIn()).status).not.toBe(200);
-  });
-});
-
-test('a containment is not resolved after a restore has lost its items', async () => {
-  const { root, runtime } = await startSite();
-  const { token } = await root.obtain('auth/token/create', { policies: ['default'] });
-  const { containment, is_resolved } = await root.contain(token);
-  expect(is_resolved).toBe(true);
-  const { bytes } = await root.send(snapshotPath);
-  // A repeated scan adds items without changing the blocks.
-  const items = [{ ...containmentItemCodec.initial, id: 'abc', kind: 'change', namespace: rootNamespace }];
-  const fact = toFactRecord(runtime, { type: 'containmentItemsStored', key: `root/${containment.id}`, items });
-  await runtime.recordFacts({ facts: [fact], expects: [] });
-  for (const _ of [1, 2]) {
-    await restoreAndUnseal(root, bytes);
-    expect((await root.readStatus(containment.id)).is_resolved).toBe(false);
-  }
-  await root.ask('sys/containment/dismiss', { principal: containment.id, items: ['evidence'] });
-  expect((await root.readStatus(containment.id)).is_resolved).toBe(true);
 });
 
 test("a restore's log entry holds the most containments and retirements together", async () => {
@@ -270,7 +232,7 @@ test('a restore is refused if an interruption could lose archived containments t
       const facts = [
         { ...containmentCodec.initial, type: 'containmentStarted', key, principals, blockedMs, tenant: rootNamespace },
         { ...containmentReleasedCodec.initial, type: 'containmentReleased', key, logTimeMs: blockedMs + 1 },
-        { type: 'containmentArchived', key, itemIds: [] },
+        { type: 'containmentArchived', key },
       ] as const;
       await runtime.recordFacts({ facts: facts.map((fact) => toFactRecord(runtime, fact)), expects: [] });
     }

@@ -14,10 +14,16 @@ export const mutants: readonly ServerMutant[] = [
     ],
   },
   {
-    name: 'restore-ignores-filter',
+    name: 'old-retirements-displace-new',
     invariant: 'revoked-works',
     workloads: ['services', 'churn'],
-    patches: [{ module: '/containment/carried-retirements.ts', from: 'addToFilter(filter, one.principal);', to: '' }],
+    patches: [
+      {
+        module: '/containment/carryover.ts',
+        from: 'retirements, context.savedMs);',
+        to: 'retirements, 0); context = { ...context, isForced: true };',
+      },
+    ],
   },
   {
     // The block lasts an hour of cluster time, as long as an SVID, so every wrong clock deletes it.

@@ -471,34 +471,15 @@ export const blocksCodec: wire.MessageCodec<Blocks> = wire.message({
   blocks: wire.repeatedEmbed(1, blockCodec),
 });
 
-/** A Bloom filter of the retired principals that do not fit in a restore's log entry. */
-export interface RetirementFilter {
-  readonly bits: Uint8Array;
-  /** Random, so that no client can choose names that match another's principal. */
-  readonly salt: string;
-  /** Stands for all of the filter's retirements, and has their latest times. The filter expires with it. */
-  readonly retirement: PrincipalRetired | undefined;
-}
-export const retirementFilterCodec: wire.MessageCodec<RetirementFilter> = wire.message({
-  bits: wire.bytes(1),
-  salt: wire.text(2),
-  retirement: wire.embed(3, principalRetiredCodec),
-});
-
 /** The containments and retirements that a restore keeps. */
 export interface CarriedContainments {
   readonly containments: readonly Containment[];
   readonly retirements: readonly PrincipalRetired[];
   /** A random ID of the restore. */
   readonly id: string;
-  readonly filter: RetirementFilter | undefined;
-  /** The number of listed items of each of `containments`, as 32-bit big-endian integers. */
-  readonly itemCounts: Uint8Array;
 }
 export const carriedContainmentsCodec: wire.MessageCodec<CarriedContainments> = wire.message({
   containments: wire.repeatedEmbed(1, containmentCodec),
   retirements: wire.repeatedEmbed(2, principalRetiredCodec),
   id: wire.text(3),
-  filter: wire.embed(4, retirementFilterCodec),
-  itemCounts: wire.bytes(5),
 });

@@ -1,6 +1,8 @@
 // A retirement blocks the credentials of a removed host, or of a deleted or moved service. Unlike a containment, it has no
 // status, and its block expires. See docs/design/containment.md.
 import type { FactApplyContext } from '@lockstep/contract/engine';
+import { parsePrincipal } from '@lockstep/contract/provenance';
+import type { Link } from '@lockstep/contract/provenance.generated';
 import { emptyValue, type ReadableState, type WritableState } from '@lockstep/contract/state';
 import {
   type Block,
@@ -11,7 +13,7 @@ import {
 } from '../facts.generated.ts';
 import { retirementRetentionDays } from '../limits.ts';
 import { addToCounter, countBlocks, setBlocks } from './apply.ts';
-import { hasBlocksKey, readBlocks } from './blocks.ts';
+import { hasBlocksKey, readBlocks, refusesLink } from './blocks.ts';
 import { readContainment } from './records.ts';
 
 export type RetirementFact = Extract<TokenFact, { readonly type: 'principalRetired' | `retirements${string}` }>;
@@ -51,6 +53,25 @@ export const isRetirement = ({ key }: Block): boolean => key === blockKey;
 /** Returns the block of a principal's latest retirement, including one that only a restore's log entry has. */
 export function findRetirement(state: PointState, principal: string): Block | undefined {
   return readBlocks(state, principal).findLast(isRetirement);
+}
+
+/**
+ * Reports whether a retirement requires a credential's revocation. It spares what was handed over to others, such as the
+ * hosts that a provisioning service has invited, but not a host's own leaf certificates.
+ */
+export function isRetired(
+  { kind, links, isCa }: { readonly kind: string; readonly links: readonly Link[]; readonly isCa?: boolean },
+  findBlock: (principal: string) => Block | undefined,
+): boolean {
+  const requester = links.findLast(({ principal }) => parsePrincipal(principal, 'token') !== undefined);
+  return links.some((link) => {
+    const block = findBlock(link.principal);
+    if (block === undefined) return false;
+    return (
+      refusesLink(block, link) ||
+      (kind === 'certificate' && isCa !== true && block.releasedMs === 0 && link.timeMs === requester?.timeMs)
+    );
+  });
 }
 
 export function readRetirement(state: PointState, principal: string): PrincipalRetired | undefined {

@@ -1,12 +1,6 @@
 // Keeps retirements across a restore, for carryover.ts.
-import { randomBytes } from 'node:crypto';
-import { addToFilter, isFilterable } from '@lockstep/auth/token/containment/retirement-filter';
 import { rootNamespace } from '@lockstep/contract/ids';
-import {
-  decodeCarried,
-  findActiveFilter,
-  hasUnwrittenRetirements,
-} from '@lockstep/auth/token/containment/carried-blocks';
+import { decodeCarried, hasUnwrittenRetirements } from '@lockstep/auth/token/containment/carried-blocks';
 import {
   isNewRetirement,
   parseRetirementKey,
@@ -17,44 +11,34 @@ import {
   type CarriedContainments,
   type PrincipalRetired,
   principalRetiredCodec,
-  type RetirementFilter,
 } from '@lockstep/auth/token/facts.generated';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { filterYielding } from '@lockstep/contract/work-budget';
 import { recordInBatches } from '../../request/batches.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import type { LogWriter } from '../../request/runtime-interfaces.ts';
-import { carriedRetirementBytesMax, recordsPerBatchMax, retirementFilterBytes } from './limits.ts';
+import { carriedRetirementBytesMax, recordsPerBatchMax } from './limits.ts';
 import { toRetirement } from './retire.ts';
 import { findContainmentScope, getStore, toFactRecord } from './store.ts';
 
 export type CarryoverRuntime = LogWriter & Pick<Runtime, 'carriedContainments'>;
 
-/** Collects the retirements for a restore's log entry. Those that do not fit are added to a filter. */
+/** Collects the retirements that a restore must keep. */
 export class RetirementCollector {
-  /** The retirements that the entry lists. */
-  listed: readonly PrincipalRetired[] = [];
-  filter: RetirementFilter | undefined;
   readonly #runtime: CarryoverRuntime;
-  readonly #filtered: PrincipalRetired[] = [];
+  readonly #byPrincipal = new Map<string, PrincipalRetired>();
   readonly #seenKeys = new Set<string>();
-  /** True if the filter includes that of an earlier restore, whose principals are unknown. */
-  readonly #hasEarlierFilter: boolean;
 
   constructor(runtime: CarryoverRuntime) {
     this.#runtime = runtime;
     const carried = runtime.carriedContainments && decodeCarried(runtime.carriedContainments);
-    if (carried !== undefined && hasUnwrittenRetirements(getStore(runtime), carried))
-      this.listed = listCarried(runtime, carried);
-    const earlier = carried && findActiveFilter(getStore(runtime), carried);
-    this.filter = earlier && createFilter(earlier);
-    this.#hasEarlierFilter = earlier !== undefined;
+    if (carried === undefined || !hasUnwrittenRetirements(getStore(runtime), carried)) return;
+    for (const one of listCarried(runtime, carried)) this.#byPrincipal.set(one.principal, one);
   }
 
-  /** Adds the retirements that were stored since the last call. It reads only the keys of the others. */
-  async collect(): Promise<void> {
-    const store = getStore(this.#runtime);
-    const all = new Map(this.listed.map((one) => [one.principal, one]));
+  /** Returns all retirements. It reads only the keys of those that an earlier call has returned. */
+  async collect(): Promise<readonly PrincipalRetired[]> {
+    const [store, all] = [getStore(this.#runtime), this.#byPrincipal];
     for await (const key of scanKeys(store, retirementExpiryPrefix)) {
       if (this.#seenKeys.has(key)) continue;
       this.#seenKeys.add(key);
@@ -62,93 +46,52 @@ export class RetirementCollector {
       if (stored !== undefined && stored.retiredMs >= (all.get(stored.principal)?.retiredMs ?? 0))
         all.set(stored.principal, stored);
     }
-    this.listed = await this.#fit([...all.values()]);
-  }
-
-  /** Records the filter's retirements after the restore, which ends its use. */
-  async writeBack(): Promise<void> {
-    if (this.filter === undefined) return;
-    await writeRetirementsBack(this.#runtime, this.#filtered);
-    await writeCarriedRetirements(this.#runtime, this.#hasEarlierFilter ? undefined : this.filter);
-  }
-
-  /** Lists the retirements of the tenants and teams that have the fewest, because the filter can refuse too much. */
-  async #fit(all: readonly PrincipalRetired[]): Promise<readonly PrincipalRetired[]> {
-    const counts = new Map<string, number>();
-    const teams = new Map<string, { readonly tenant: string; readonly own: PrincipalRetired[] }>();
-    let bytes = 0;
-    const listed = await filterYielding(all, (one) => {
-      if (!isFilterable(one)) return true;
-      const [{ tenant }, name] = [one, one.tenant + one.shares.join()];
-      const team = teams.get(name) ?? { tenant, own: [] };
-      team.own.push(one);
-      teams.set(name, team);
-      if (tenant !== rootNamespace) counts.set(tenant, 1 + (counts.get(tenant) ?? 0));
-      if (bytes <= carriedRetirementBytesMax) bytes += measure(one);
-      return false;
-    });
-    if (this.filter === undefined && bytes <= carriedRetirementBytesMax) return all;
-    const ordered = [...teams.values()]
-      .map(({ tenant, own }) => ({ own, weight: own.length + (counts.get(tenant) ?? 0) }))
-      .sort((a, b) => a.weight - b.weight);
-    let room = carriedRetirementBytesMax - retirementFilterBytes;
-    const fitting = await filterYielding(
-      ordered.flatMap(({ own }) => own),
-      (one) => {
-        if (room >= 0) room -= measure(one);
-        if (room < 0) this.#addToFilter(one);
-        return room >= 0;
-      },
-    );
-    return [...listed, ...fitting];
-  }
-
-  #addToFilter(one: PrincipalRetired): void {
-    const filter = this.filter ?? createFilter();
-    const { retirement = one } = filter;
-    const retiredMs = Math.max(retirement.retiredMs, one.retiredMs);
-    const expiresMs = Math.max(retirement.expiresMs, one.expiresMs);
-    addToFilter(filter, one.principal);
-    this.filter = { ...filter, retirement: { ...retirement, retiredMs, expiresMs } };
-    this.#filtered.push(one);
+    return [...all.values()];
   }
 }
 
-/** Starts the principal of `RetirementFilter.retirement`. */
-export const filterPrincipalPrefix = 'filter/';
-
-/** Creates an empty filter, or a copy. The principal is new, so that no snapshot has the result of its scan. */
-function createFilter(earlier?: RetirementFilter): RetirementFilter {
-  const principal = filterPrincipalPrefix + randomBytes(16).toString('hex');
-  return {
-    bits: earlier === undefined ? Buffer.alloc(retirementFilterBytes) : Buffer.from(earlier.bits),
-    salt: earlier?.salt ?? randomBytes(16).toString('hex'),
-    retirement: { ...principalRetiredCodec.initial, ...earlier?.retirement, principal, tenant: rootNamespace },
+/**
+ * Selects the retirements for a restore's log entry. Those since the snapshot's log time, `savedMs`, come first, starting
+ * with the root namespace and the tenants that have the fewest. Earlier ones use the remaining room, because the snapshot
+ * lacks any that a failback has repeated since.
+ */
+export async function selectCarriedRetirements(
+  all: readonly PrincipalRetired[],
+  savedMs: number,
+): Promise<ReadonlySet<PrincipalRetired>> {
+  const laterByTenant = new Map<string, PrincipalRetired[]>();
+  const earlier = await filterYielding(all, (one) => {
+    if (one.retiredMs < savedMs) return true;
+    const later = laterByTenant.get(one.tenant) ?? [];
+    later.push(one);
+    laterByTenant.set(one.tenant, later);
+    return false;
+  });
+  const weigh = (own: readonly PrincipalRetired[]): number => (own[0]?.tenant === rootNamespace ? 0 : own.length);
+  const groups = [...laterByTenant.values()].sort((a, b) => weigh(a) - weigh(b));
+  let room = carriedRetirementBytesMax;
+  const fits = (one: PrincipalRetired): boolean => {
+    // Each also has a tag and a length.
+    if (room >= 0) room -= principalRetiredCodec.encode(one).length + 3;
+    return room >= 0;
   };
+  return new Set(await filterYielding(groups.flat().concat(earlier.toReversed()), fits));
 }
-
-/** Returns the bytes of a retirement in the entry, including its tag and length. */
-const measure = (one: PrincipalRetired): number => principalRetiredCodec.encode(one).length + 3;
 
 /** Records the retirements that the state lacks, which starts their scans. */
-async function writeRetirementsBack(runtime: LogWriter, all: readonly PrincipalRetired[]): Promise<void> {
-  await recordInBatches(runtime, await selectMissing(runtime, all), {
+export async function writeRetirementsBack(runtime: LogWriter, all: readonly PrincipalRetired[]): Promise<void> {
+  const missing = await filterYielding(all, (one) => isNewRetirement(getStore(runtime), one));
+  await recordInBatches(runtime, missing, {
     countMax: recordsPerBatchMax,
     build: (part) => ({ facts: part.map((one) => toFactRecord(runtime, { ...one, type: 'principalRetired' })) }),
   });
 }
 
-/**
- * Copies the retirements of the last restore's log entry to the state, once.
- *
- * @param written - A filter whose retirements are all in the state. Any other filter applies until it expires.
- */
-export async function writeCarriedRetirements(runtime: CarryoverRuntime, written?: RetirementFilter): Promise<void> {
+/** Copies the retirements of the last restore's log entry to the state, once. */
+export async function writeCarriedRetirements(runtime: CarryoverRuntime): Promise<void> {
   const carried = runtime.carriedContainments && decodeCarried(runtime.carriedContainments);
   if (carried === undefined || !hasUnwrittenRetirements(getStore(runtime), carried)) return;
-  const kept = carried.filter?.retirement;
-  const isKept = kept !== undefined && kept.principal !== written?.retirement?.principal;
-  await writeRetirementsBack(runtime, listCarried(runtime, carried).concat(isKept ? kept : []));
+  await writeRetirementsBack(runtime, listCarried(runtime, carried));
   await runtime.recordFacts({
     facts: [toFactRecord(runtime, { type: 'retirementsRestored', id: carried.id })],
     expects: [],
@@ -161,8 +104,4 @@ function listCarried(
   { retirements, containments }: CarriedContainments,
 ): readonly PrincipalRetired[] {
   return [...retirements, ...containments.filter((one) => !findContainmentScope(runtime, one)).map(toRetirement)];
-}
-
-function selectMissing(runtime: LogWriter, all: readonly PrincipalRetired[]): Promise<readonly PrincipalRetired[]> {
-  return filterYielding(all, (one) => isNewRetirement(getStore(runtime), one));
 }

@@ -1,6 +1,6 @@
-import { refusesLink } from '@lockstep/auth/token/containment/blocks';
 import {
   findRetirement,
+  isRetired,
   isRetiring,
   parseRetirementKey,
   retirementExpiryPrefix,
@@ -8,7 +8,6 @@ import {
 } from '@lockstep/auth/token/containment/retirements';
 import type { Block } from '@lockstep/auth/token/facts.generated';
 import type { Call } from '@lockstep/contract/engine';
-import { parsePrincipal } from '@lockstep/contract/provenance';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { filterYielding } from '@lockstep/contract/work-budget';
 import { internalMountId } from '@lockstep/storage/mounts';
@@ -16,8 +15,8 @@ import { listTimeGaps, sumTimeGaps } from '../../apply/cluster-time.ts';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { Runtime } from '../../request/runtime.ts';
 import { recordInBatches } from '../../request/batches.ts';
-import { type Credential, isCa } from '../inventory/credentials.ts';
-import { filterPrincipalPrefix, writeCarriedRetirements } from './carried-retirements.ts';
+import type { Credential } from '../inventory/credentials.ts';
+import { writeCarriedRetirements } from './carried-retirements.ts';
 import { recordsPerBatchMax, rescanPauseFactor, retirementScanBudget } from './limits.ts';
 import { revokeMatching } from './revoke-matching.ts';
 import { getStore, toFactRecord } from './store.ts';
@@ -32,26 +31,14 @@ export class RetirementScanner {
   #pausedUntilMs = 0;
   /** Monotonic time up to which earlier scans have used the budget. */
   #spentUntilMs = Number.NEGATIVE_INFINITY;
-  #isPaused = false;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
   }
 
-  /** Starts no work until the result is disposed. */
-  pause(): Disposable {
-    this.#isPaused = true;
-    return {
-      [Symbol.dispose]: () => {
-        this.#isPaused = false;
-      },
-    };
-  }
-
   async run(signal: AbortSignal): Promise<void> {
     const runtime = this.#runtime;
     const startMs = performance.now();
-    if (this.#isPaused) return;
     await writeCarriedRetirements(runtime);
     const store = getStore(runtime);
     const [pending, oldest] = [
@@ -85,41 +72,25 @@ export class RetirementScanner {
     const runtime = this.#runtime;
     const { restoredIndex } = runtime;
     const retiring = new Map<string, string>();
-    let hasFilter = false;
-    for await (const key of scanKeys(getStore(runtime), retiringPrefix)) {
+    for await (const key of scanKeys(getStore(runtime), retiringPrefix))
       retiring.set(parseRetirementKey(key).principal, key);
-      hasFilter ||= isFilterKey(key);
-    }
     const findBlock = (principal: string): Block | undefined =>
-      hasFilter || retiring.has(principal) ? findRetirement(getStore(runtime), principal) : undefined;
+      retiring.has(principal) ? findRetirement(getStore(runtime), principal) : undefined;
     const match = (credential: Credential): readonly string[] =>
-      isRetired(credential, findBlock) ? credential.links.map(({ principal }) => principal) : [];
+      isRetired('stored' in credential ? credential.stored : credential, findBlock)
+        ? credential.links.map(({ principal }) => principal)
+        : [];
     const { isComplete, failed } = await revokeMatching(runtime, { kind: 'retired', call, match });
     // A restore may have brought back credentials that the scan had passed.
     if (runtime.restoredIndex !== restoredIndex) return;
     // Nothing can derive from a blocked principal, so one scan without a failure is enough.
-    const finished = await filterYielding(isComplete ? [...retiring.values()] : [], (key) =>
-      isFilterKey(key) ? failed.size === 0 : !failed.has(parseRetirementKey(key).principal),
+    const finished = await filterYielding(
+      isComplete ? [...retiring.values()] : [],
+      (key) => !failed.has(parseRetirementKey(key).principal),
     );
     await recordInBatches(runtime, finished, {
       countMax: recordsPerBatchMax,
       build: (part) => ({ facts: [toFactRecord(runtime, { type: 'retirementsScanned', keys: part })] }),
     });
   }
-}
-
-const isFilterKey = (key: string): boolean => parseRetirementKey(key).principal.startsWith(filterPrincipalPrefix);
-
-/** Spares what was handed over to others, such as the hosts that a provisioning service has invited, but not a host's own leaf certificates. */
-function isRetired(credential: Credential, findBlock: (principal: string) => Block | undefined): boolean {
-  const { kind, links } = credential;
-  const requester = links.findLast(({ principal }) => parsePrincipal(principal, 'token') !== undefined);
-  return links.some((link) => {
-    const block = findBlock(link.principal);
-    if (block === undefined) return false;
-    return (
-      refusesLink(block, link) ||
-      (kind === 'certificate' && !isCa(credential) && block.releasedMs === 0 && link.timeMs === requester?.timeMs)
-    );
-  });
 }
