@@ -24,6 +24,9 @@ const old = {
   owner: '',
   contained: '',
   lostContained: '',
+  thief: '',
+  thiefSerial: '',
+  thiefUser: '',
 };
 
 const [east, west, latecomer] = [cluster.getNode(0), cluster.getNode(1), cluster.getNode(3)];
@@ -107,6 +110,7 @@ beforeAll(async () => {
   await post(east, 'sys/auth/approle', { type: 'approle' });
   await post(east, 'auth/approle/role/web', { role_id: 'web', token_policies: 'default' });
   await post(east, 'sys/policy/db', { policy: 'path "database/creds/*" { capabilities = ["read"] }' });
+  await post(east, 'sys/policy/pki', { policy: 'path "pki/issue/web" { capabilities = ["update"] }' });
 });
 
 afterAll(async () => {
@@ -139,6 +143,8 @@ test('the primary accepts writes that the standby never receives', async () => {
   for (const name of ['contained', 'lostContained'] as const)
     old[name] = await post(east, 'auth/token/create', { policies: ['default'], type: 'batch' }, 'auth.client_token');
   await post(east, 'sys/containment/contain', { principal: old.contained });
+  old.thief = await post(east, 'auth/token/create', { policies: ['db', 'pki'] }, 'auth.client_token');
+  old.thiefUser = (await leaseUser(east, 'long', old.thief)).name;
   const revoked = await leaseUser(east, 'long');
   const owner = await post(east, 'auth/token/create', { policies: ['db'], ttl: '1h' }, 'auth.client_token');
   Object.assign(old, { revokedUser: revoked.name, renewedUser: (await leaseUser(east, 'long', owner)).name });
@@ -148,6 +154,8 @@ test('the primary accepts writes that the standby never receives', async () => {
   await Promise.all(cluster.nodes.slice(1).map((node) => node.process.kill()));
   await post(east, 'auth/token/renew', { token: owner, increment: '1h' });
   old.lostSerial = await post(east, 'pki/issue/web', { common_name: 'b.example' }, 'data.serial_number');
+  const stolen = await east.call('POST', 'pki/issue/web', { token: old.thief, body: { common_name: 'c.example' } });
+  old.thiefSerial = String(getAt(stolen.body, 'data.serial_number'));
   old.lostUser = (await leaseUser(east, 'long')).name;
   await Promise.all([
     call(east, 'DELETE', 'sys/auth/userpass'),
@@ -220,6 +228,17 @@ test('new credentials are issued, renewed, revoked and expired at once, but olde
   expect((await west.call('GET', 'sys/metrics')).text).toContain('lockstep_leases_paused 1');
 });
 
+test('a containment revokes an older lease without the resume, and its status says which leases need it', async () => {
+  // PostgreSQL does not drop a user that owns a table.
+  await database.query(`CREATE TABLE loot (); ALTER TABLE loot OWNER TO "${old.thiefUser}"`);
+  const principal = await post(west, 'sys/containment/contain', { principal: old.thief }, 'data.containment.id');
+  const read = (field: string): Promise<string> => post(west, 'sys/containment/status', { principal }, `data.${field}`);
+  await expect.poll(() => read('waiting')).toMatch(/lease revoke --sync.*plugins.*lease resume/);
+  await database.query('DROP TABLE IF EXISTS loot');
+  await expect.poll(() => read('containment.state')).toBe('contained');
+  expect(await hasUser(old.thiefUser)).toBe(false);
+});
+
 test('a restarted old primary is fenced, and keeps its data', async () => {
   await east.open();
   await expect.poll(async () => (await east.call('GET', 'sys/health')).status).toBe(530);
@@ -238,18 +257,19 @@ test('failback lists the lost writes without values, and repeats the revocations
   const { out, err } = await failBack('-dry-run');
   expect(out, err).toMatch(/secret\/ +secretWritten "lost"/);
   expect(out).toMatch(/mountClosed "(auth\/)?userpass\/"[^]*NOT repeated/);
-  expect(out).toContain('to repeat: 6.');
+  expect(out).toContain('to repeat: 7.');
   expect(out).not.toMatch(/plugh|WARNING/);
   expect((await logIn()).status).toBe(200);
   const lookUp = async (token: string): Promise<number> =>
     (await west.call('GET', 'auth/token/lookup-self', { token })).status;
   expect([await lookUp(old.contained), await lookUp(old.lostContained)]).toEqual([403, 200]);
-  for (const count of [6, 0])
+  for (const count of [7, 0])
     expect(JSON.parse((await failBack('-format=json')).out)).toMatchObject({ repeated_facts: count, rejoins: true });
   expect((await logIn()).status).toBe(400);
   expect(await lookUp(old.lostContained)).toBe(403);
   expect((await west.call('POST', 'auth/token/lookup', { body: { token: old.token } })).status).toBe(403);
-  expect(getAt(await call(west, 'GET', `pki/cert/${old.serial}`), 'data.revocation_time')).toBeGreaterThan(0);
+  for (const serial of [old.serial, old.thiefSerial])
+    expect(getAt(await call(west, 'GET', `pki/cert/${serial}`), 'data.revocation_time')).toBeGreaterThan(0);
   await post(west, 'pki/revoke', { serial_number: old.lostSerial });
   await expect.poll(() => hasUser(old.revokedUser)).toBe(false);
 });

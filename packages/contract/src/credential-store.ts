@@ -19,6 +19,12 @@ export interface CredentialStore<Result = Decision<Uint8Array>> {
   ) => (StoredCredential & { readonly der: Uint8Array }) | undefined;
 }
 
+/** A credential that a lost fact stores, and the facts that revoke it in the same transaction. */
+export interface LostCredential<Fact> {
+  readonly credential: StoredCredential;
+  readonly revocation: readonly Fact[];
+}
+
 export interface StoredCredential {
   readonly kind: 'secret-id' | 'certificate' | 'acme-account' | 'oidc-grant';
   /** The storage key. */

@@ -1,4 +1,4 @@
-import type { CredentialStore, StoredCredential } from '@lockstep/contract/credential-store';
+import type { CredentialStore, LostCredential, StoredCredential } from '@lockstep/contract/credential-store';
 import type { Call, Decision, MountView } from '@lockstep/contract/engine';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import * as oids from '@lockstep/x509/oids';
@@ -45,6 +45,20 @@ export const certificateStore: CredentialStore<Decision<PkiFact>> = {
     return record && { ...toCredential(mount, serial, record), der: record.certificate };
   },
 };
+
+/** Returns the certificate that a failback imports with this fact, if any. */
+export function findLostCredential(fact: PkiFact, mount: MountView): LostCredential<PkiFact> | undefined {
+  if (fact.type !== 'certificateIssued') return undefined;
+  const { serial, issuerId, notAfterSeconds } = fact;
+  const record = { ...certificateCodec.initial, ...fact };
+  return {
+    credential: { ...toCredential(mount, serial, record), isCa: isCa(record) },
+    revocation: [
+      { type: 'certificateRevoked', serial, issuerId, notAfterSeconds, certificate: undefined },
+      { type: 'crlRotated' },
+    ],
+  };
+}
 
 function toCredential(mount: MountView, serial: string, record: Certificate): StoredCredential {
   const id = formatSerial(serial);

@@ -1,4 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
+import { findRetirement, isRetired } from '@lockstep/auth/token/containment/retirements';
 import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { integerField, isObject, objectListField, parseFields, textField } from '@lockstep/contract/fields';
@@ -7,14 +8,22 @@ import { type JsonObject, tryParseJson } from '@lockstep/contract/json';
 import type { EntryBody } from '@lockstep/contract/log.generated';
 import { ReadSet } from '@lockstep/contract/read-set';
 import { transactionBytesMax } from '@lockstep/core/limits';
-import { clusterMounts } from '@lockstep/storage/mounts';
+import { clusterMounts, getSiblingMounts } from '@lockstep/storage/mounts';
 import { readRecoveries } from '../../../apply/recoveries.ts';
 import type { SealController } from '../../../apply/seal-controller.ts';
-import { decodeTransaction, type Transaction, type TransactionExpectation } from '../../../apply/transaction.ts';
+import {
+  decodeTransaction,
+  type FactRecord,
+  type Transaction,
+  type TransactionExpectation,
+} from '../../../apply/transaction.ts';
 import { recordInBatches } from '../../../request/batches.ts';
 import type { ApiRequest } from '../../../request/api-request.ts';
 import type { EngineRunner } from '../../../request/runtime-interfaces.ts';
 import { createNodeRouteFactory, type NodeRoute } from '../../../request/node-route.ts';
+import { findMountedEngine } from '../../../request/resolve-mount.ts';
+import { hasRefusedLink } from '../../../request/service-links.ts';
+import { requestDeadlineMs } from '../../../limits.ts';
 import { failbackEntriesPerRequestMax, failbackRequestBytesMax } from './limits.ts';
 import { examineLostTransaction } from './lost-transaction.ts';
 
@@ -93,19 +102,40 @@ async function handleEntries(node: FailbackContext, request: ApiRequest, mustRep
 }
 
 /** Repeats lost facts in one transaction, unless their expectations make it too large or one of them fails. */
-async function repeatFacts(
+export async function repeatFacts(
   runtime: EngineRunner,
   transaction: Transaction,
   positions: readonly number[],
 ): Promise<void> {
+  if (positions.length === 0) return;
+  const nowMs = await runtime.confirmRead(performance.now() + requestDeadlineMs);
   await recordInBatches(runtime, positions, {
     bytesMax: transactionBytesMax,
     build: (part) => {
       const reads = new ReadSet();
-      const lost = runtime.trackReads(reads, () => examineLostTransaction(runtime, transaction));
-      return { facts: part.flatMap((at) => lost[at]?.repeat ?? []), expects: reads.take<TransactionExpectation>([]) };
+      const facts = runtime.trackReads(reads, () => {
+        const lost = examineLostTransaction(runtime, transaction);
+        return part
+          .flatMap((at) => lost[at]?.repeat ?? [])
+          .flatMap((record) => [record, ...buildRevocation(runtime, record, nowMs)]);
+      });
+      return { facts, expects: reads.take<TransactionExpectation>([]) };
     },
   });
+}
+
+/**
+ * Builds the facts that revoke the credential of a repeated fact, if a containment, a retirement or the end of an access
+ * grant requires that. Their scans may have finished. A block that is recorded meanwhile conflicts with the transaction.
+ */
+function buildRevocation(runtime: EngineRunner, { mount, fact }: FactRecord, nowMs: number): readonly FactRecord[] {
+  const found = findMountedEngine(runtime.state(getSiblingMounts(mount).system), mount);
+  const lost = found?.engine.findLostCredential?.(fact, found.view);
+  if (lost === undefined) return [];
+  const isRefused =
+    hasRefusedLink(runtime, lost.credential.links, nowMs) ||
+    isRetired(lost.credential, (principal) => findRetirement(runtime.state(clusterMounts.token), principal));
+  return isRefused ? lost.revocation.map((one) => ({ mount, factVersion: runtime.factVersion, fact: one })) : [];
 }
 
 /** Returns undefined if the entry is corrupt, or its key was generated after the fork. */
