@@ -43,6 +43,8 @@ export interface Credential {
 
 /** An acknowledged request after which `credentials` must never work. */
 export interface Revocation extends Interval {
+  /** Starts the name of a violation. The default is `revoked-works`. */
+  readonly invariant?: string;
   readonly kind: string;
   readonly survivesRestore: boolean;
   /** True if the response promised that no promotion loses the revocation. */

@@ -4,13 +4,14 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { openPromotionFiles } from '@lockstep/server/disk/promotion-files';
 import { readLostEntries } from '@lockstep/server/node/recovery/read-lost-entries';
+import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import type { Response } from '../client.ts';
 import { getContext, type Machine } from '../cluster.ts';
 import { invite, retry, waitForWrite, waitUntilJoined, writeLocally } from '../operator.ts';
 import { sleep } from '../platform/virtual-time.ts';
 import type { Operation, Workload } from '../workload.ts';
-import { inRoot, RequestFailure, type Rollback, type World } from '../world.ts';
+import { allow, inRoot, RequestFailure, type Rollback, type World } from '../world.ts';
 
 /** The time of a response, and the last entry that it can depend on. */
 type Observation = { readonly atMs: number; readonly index: number };
@@ -25,6 +26,10 @@ export const workload: Workload = {
     let [primary = '', standby = ''] = new Set(cluster.settings.regions);
     await write('sys/storage/raft/autopilot/configuration', { server_stabilization_time: '1s' }, inRoot);
     await waitForPrimary(world, primary);
+    await write('sys/mounts/region-ca', { type: 'pki' }, inRoot);
+    await write('region-ca/root/generate/internal', { common_name: 'Regions', key_type: 'ec', ttl: '700h' }, inRoot);
+    await write('region-ca/roles/web', { allow_any_name: true, key_type: 'ec', ttl: '24h' }, inRoot);
+    await write('sys/policies/acl/region-ca', allow('region-ca/issue/web'), inRoot);
     const observations: Observation[] = [];
     events.on('response', ({ machine }, { code, receivedMs }) => {
       if (code === 'unavailable' || code === 'outcome-unknown') return;
@@ -61,7 +66,10 @@ async function splitRegions(world: World, random: SeededRandom, onSplit?: () => 
   world.cluster.network.regionSplits--;
 }
 
-/** Invariant: a failback repeats the revocation of a token, which never reached the standby. */
+/**
+ * Invariants: a failback repeats the revocation of a token, which never reached the standby. It revokes an imported
+ * certificate whose requester was contained after the promotion.
+ */
 async function losePrimary(world: World, random: SeededRandom, promotion: Promotion): Promise<void> {
   const { cluster, rollbacks, call, write, fail } = world;
   const { auth, sentMs } = await retry(() => write('auth/token/create', { policies: ['default'], ttl: '24h' }, inRoot));
@@ -69,16 +77,47 @@ async function losePrimary(world: World, random: SeededRandom, promotion: Promot
   const revoke = (): Promise<Response> =>
     call('write', 'auth/token/revoke', { token }, { ...inRoot, machine: cluster.leader });
   const revoked = Promise.withResolvers<Response>();
+  const thief = await retry(() => write('auth/token/create', { policies: ['region-ca'], ttl: '24h' }, inRoot));
+  const asThief = { ...inRoot, token: thief.auth.client_token, machine: cluster.leader };
+  const issued = Promise.withResolvers<Response<{ serial_number: string }>>();
   await sleep(200);
-  await splitRegions(world, random, () => revoked.resolve(revoke()));
-  const { isFailedBack } = await promote(world, random, promotion);
+  await splitRegions(world, random, () => {
+    revoked.resolve(revoke());
+    issued.resolve(call('write', 'region-ca/issue/web', { common_name: 'a' }, asThief));
+  });
+  const isContained = random.chance(0.7);
+  const { isFailedBack } = await promote(world, random, promotion, async () => {
+    if (isContained) await containToken(world, asThief.token);
+  });
+  const { ok, data } = await issued.promise;
+  const stored =
+    ok && isContained
+      ? await call<{ revocation_time: number }>('read', `region-ca/cert/${data.serial_number}`, {}, inRoot)
+      : undefined;
   const works =
     (await revoked.promise).ok && (await call('read', 'auth/token/lookup-self', {}, { ...inRoot, token })).ok;
   const isRestored = rollbacks.some(({ kind, endMs }) => kind === 'restore' && endMs >= sentMs);
   if (works && isFailedBack === true && !isRestored) fail('revoked-works/failback', auth.accessor);
+  if (stored?.ok === true && stored.data.revocation_time === 0 && !isRestored)
+    fail('containment-revoke/failback', data.serial_number);
 }
 
-async function promote(world: World, random: SeededRandom, { region, observations }: Promotion): Promise<Rollback> {
+/** Contains a token of the root namespace, and waits for the end of the scans. */
+async function containToken({ write }: World, token: string): Promise<void> {
+  const principal = `token:${token}`;
+  await retry(() => write('sys/containment/contain', { principal, force: true }, inRoot));
+  await retry(async () => {
+    const { data } = await write<ContainmentStatus>('sys/containment/status', { principal }, inRoot);
+    if (data.containment.state === 'ending') throw new RequestFailure(data.waiting.join());
+  });
+}
+
+async function promote(
+  world: World,
+  random: SeededRandom,
+  { region, observations }: Promotion,
+  beforeFailback: () => Promise<void>,
+): Promise<Rollback> {
   const { cluster, rollbacks, write } = world;
   const standby = cluster.machines.filter(({ config }) => config.region === region);
   const old = cluster.machines.filter((machine) => !standby.includes(machine));
@@ -99,7 +138,7 @@ async function promote(world: World, random: SeededRandom, { region, observation
   rollback.endMs = performance.now();
   await retry(() => write('sys/leases/resume', {}, inRoot));
   for (const machine of standby) await waitUntilJoined(world, machine);
-  await sleep(random.pick([0, 2_000]));
+  await beforeFailback();
   const results: boolean[] = [];
   for (const machine of old) results.push(await retry(() => failBack(world, machine)));
   rollback.isFailedBack = results.every(Boolean);

@@ -3,7 +3,7 @@ import type { ServerMutant } from '../mutant.ts';
 export const mutants: readonly ServerMutant[] = [
   {
     name: 'containment-spares-handovers',
-    invariant: 'revoked-works/containment',
+    invariant: 'containment-block/containment',
     workloads: ['containment'],
     patches: [
       {
@@ -20,20 +20,8 @@ export const mutants: readonly ServerMutant[] = [
     patches: [{ module: '/containment/contain.ts', from: 'Math.max(0, blockedMs - 1000 * sinceSeconds)', to: '0' }],
   },
   {
-    name: 'status-omits-reads',
-    invariant: 'containment/omits-read',
-    workloads: ['containment'],
-    patches: [
-      {
-        module: '/containment/item-finder.ts',
-        from: 'await this.#addUses(caller, isCertain);',
-        to: 'if (isDirect) await this.#addUses(caller, isCertain);',
-      },
-    ],
-  },
-  {
     name: 'scan-skips-certificates',
-    invariant: 'containment/keeps-certificate',
+    invariant: 'containment-revoke/certificate',
     workloads: ['containment'],
     patches: [
       {
@@ -45,7 +33,7 @@ export const mutants: readonly ServerMutant[] = [
   },
   {
     name: 'scan-never-ends',
-    invariant: 'containment/never-ends',
+    invariant: 'containment-revoke/never-ends',
     workloads: ['containment'],
     patches: [
       {
@@ -56,17 +44,41 @@ export const mutants: readonly ServerMutant[] = [
     ],
   },
   {
-    name: 'resolved-with-open-items',
-    invariant: 'containment/resolved',
-    workloads: ['containment'],
-    patches: [
-      { module: '/containment/status.ts', from: 'Object.values(lists).every(', to: 'Object.values(lists).some(' },
-    ],
-  },
-  {
     name: 'release-keeps-block',
     invariant: 'containment/blocks-other',
     workloads: ['containment'],
-    patches: [{ module: '/containment/remedies.ts', from: 'logTimeMs: getLogTimeMs(call)', to: 'logTimeMs: 2 ** 46' }],
+    patches: [{ module: '/containment/release.ts', from: 'logTimeMs: getLogTimeMs(call)', to: 'logTimeMs: 2 ** 46' }],
+  },
+  {
+    name: 'restore-drops-containments',
+    invariant: 'containment-block',
+    workloads: ['containment'],
+    patches: [{ module: '/containment/carryover.ts', from: '(await listContainments(runtime))', to: '[]' }],
+  },
+  {
+    name: 'contained-before-leases-end',
+    invariant: 'containment-revoke/lease',
+    workloads: ['database'],
+    patches: [
+      { module: '/containment/scanner.ts', from: 'ending.total === 0', to: 'ending.total === ending.counts.leases' },
+    ],
+  },
+  {
+    name: 'failback-keeps-blocked-certificate',
+    invariant: 'containment-revoke/failback',
+    workloads: ['containment'],
+    patches: [
+      {
+        module: '/failback/failback-routes.ts',
+        from: '[record, ...buildRevocation(runtime, record, nowMs)]',
+        to: '[record]',
+      },
+    ],
+  },
+  {
+    name: 'status-omits-reads',
+    invariant: 'containment-report/replace',
+    workloads: ['containment'],
+    patches: [{ module: '/containment/exposures.ts', from: '!use.isMissing && ', to: "use.capability !== 'read' && " }],
   },
 ];

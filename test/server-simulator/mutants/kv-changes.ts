@@ -10,8 +10,6 @@ const rows = [
     'trimLoss(grown, remaining)', 'undefined'],
   ['move-ignores-conflicts', 'kv-change/lost-write', '/engine-kv/src/copy-secrets.ts',
     'events: events.flat(),', "events: events.flat(), ignoresConflicts: 'mutant',"],
-  ['late-copy-not-listed', 'kv-change/unlisted-copy', '/containment/copied-secrets.ts',
-    'return !isCovered', 'return false'],
 ] as const;
 
 export const mutants: readonly ServerMutant[] = rows.map(([name, invariant, module, from, to]) => ({

@@ -106,7 +106,7 @@ export const mutants: readonly ServerMutant[] = [
   },
   {
     name: 'repeated-containment-keeps-sparing-credentials',
-    invariant: 'revoked-works/containment',
+    invariant: 'containment-block/containment',
     workloads: ['containment'],
     patches: [
       {

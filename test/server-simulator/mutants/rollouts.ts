@@ -33,21 +33,6 @@ export const mutants: readonly ServerMutant[] = [
     from: ' && !isSilent',
     to: '',
   }),
-  mutate('reported-version-matched-by-number', 'dead-host-unlisted', {
-    module: '/rollouts/wanted-secrets.ts',
-    from: ' && writtenMs === held.writtenMs',
-    to: '',
-  }),
-  mutate('dropped-path-unlisted', 'dead-host-unlisted', {
-    module: '/rollouts/retained-secrets.ts',
-    from: '({ path }) => paths.has(path)',
-    to: '({ path }) => declared.includes(path)',
-  }),
-  mutate('omitted-service-unlisted', 'dead-host-unlisted', {
-    module: '/rollouts/unreported-secrets.ts',
-    from: '[...current, ...declarations]',
-    to: '[]',
-  }),
   mutate('group-removal-stops-all', 'wrongly-denied/remaining-group', {
     module: '/services/write-service.ts',
     from: 'removed.length === oldGroups.length',

@@ -7,10 +7,4 @@ export const mutants: readonly ServerMutant[] = [
     workloads: ['tenant-containment'],
     patches: [{ module: '/containment/contain.ts', from: ' && one.operatorLevel === operatorLevel', to: '' }],
   },
-  {
-    name: 'ended-trust-is-ignored',
-    invariant: 'containment/dismissed-from-outside',
-    workloads: ['tenant-containment'],
-    patches: [{ module: '/containment/outside-logins.ts', from: '(await mayHaveEndedTrust(search))', to: 'false' }],
-  },
 ];

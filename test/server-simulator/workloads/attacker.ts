@@ -93,7 +93,7 @@ export const workload: Workload = {
           ),
       },
       check: async () => {
-        for (const { suspect } of attackers) await suspect.checkStatus([]);
+        for (const { suspect } of attackers) await suspect.checkStatus();
       },
       finish: async () => {
         await releaseAll(world);
@@ -228,7 +228,7 @@ async function obtain(
   // A member does not read the team's secret, so that the status must find it among the reads of the others.
   for (const path of holder === 'member' ? secrets.slice(1) : secrets) {
     if (!(await world.call('read', path, {}, { token })).ok) continue;
-    suspect.reads.push({ path, sources: [source] });
+    suspect.recordRead(path, [source]);
     if (!readable[holder].includes(path)) world.fail(`escalation/${path}`, `a ${holder} token of ${source}`);
     else if (attacker.prediction.unreachable.includes(path) && isDurable(world, attacker.prediction))
       world.fail('who-can/missing', `${path}, which a ${holder} token of ${source} has read`);

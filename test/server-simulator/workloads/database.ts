@@ -4,7 +4,8 @@ import { createScripts, isDurable } from '../script.ts';
 import { SimulatedDatabase } from '../simulated-database.ts';
 import type { Operations, Workload } from '../workload.ts';
 import { allow, type Credential, minuteMs, pickRecent, type World } from '../world.ts';
-import type { ContainmentPreview } from '@lockstep/contract/containment-reports';
+import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
+import { sleep } from '../platform/virtual-time.ts';
 
 type Account = { username: string; password: string };
 
@@ -57,7 +58,7 @@ export const workload: Workload = {
     return {
       operations: {
         ...createLeaseOperations(world, database, leases),
-        abandon: () => abandonLease(world, database),
+        containHolder: () => containHolder(world, database),
         change: (random) => {
           const [path, data] = random.pick(changes);
           if (random.chance(0.15)) database.unreliableUntilMs = performance.now() + 1_000;
@@ -101,18 +102,20 @@ function createAccountsAfterRollbacks({ events, call }: World): readonly Promise
   return pending;
 }
 
-/** Deletes a lease whose account cannot be dropped. A containment of its token must list it. */
-async function abandonLease(world: World, database: SimulatedDatabase): Promise<void> {
+/** Contains a token whose account cannot be dropped. The state must be `ending` until the lease is deleted by force. */
+async function containHolder(world: World, database: SimulatedDatabase): Promise<void> {
   const { auth, sentMs } = await world.write('auth/token/create', { policies: ['db'], ttl: '1h' });
   const { data, lease_id } = await world.read<Account>('db/creds/86400', {}, { token: auth.client_token });
   database.undroppable.add(data.username);
   try {
+    const request = { principal: auth.client_token };
+    await world.write('sys/containment/contain', request);
+    await sleep(2_500);
+    const status = await world.write<ContainmentStatus>('sys/containment/status', request);
+    const isStored = (await world.call('write', 'sys/leases/lookup', { lease_id })).ok;
+    if (status.data.containment.state !== 'ending' && isStored && isDurable(world, { sentMs, receivedMs: Infinity }))
+      world.fail('containment-revoke/lease', lease_id);
     await world.write(`sys/leases/revoke-force/${lease_id}`);
-    const request = { principal: auth.client_token, dry_run: true };
-    const preview = await world.write<ContainmentPreview>('sys/containment/contain', request);
-    const isListed = preview.data.valid_elsewhere.items.some(({ path }) => path === lease_id);
-    if (!isListed && database.passwords.has(data.username) && isDurable(world, { ...preview, sentMs }))
-      world.fail('containment/omits-lease', lease_id);
   } finally {
     database.undroppable.delete(data.username);
     database.passwords.delete(data.username);

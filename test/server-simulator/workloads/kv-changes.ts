@@ -1,6 +1,5 @@
 // Invariants: a rollback needs only `update`, and restores its version. Only a forced write removes a required field. A move
-// loses no write, and a containment lists the copies of a stolen secret.
-import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
+// loses no write, and a containment lists the source of a copy.
 import type { ServiceCheck } from '@lockstep/contract/service-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { startSequence } from '../access-oracle.ts';
@@ -30,7 +29,7 @@ export const workload: Workload = {
         raceMove: (random, id) => raceMove(world, random, id),
       },
       finish: async () => {
-        await checkStolenCopies(world);
+        await checkStolenCopy(world);
         for (const path of [...services, 'sys/auth/edited-jobs', ...Object.keys(objects)]) await world.remove(path);
       },
     };
@@ -92,21 +91,14 @@ async function raceMove(world: World, random: SeededRandom, id: number): Promise
   check(found.sort().join() === keys.join(), 'lost-write');
 }
 
-async function checkStolenCopies(world: World): Promise<void> {
+async function checkStolenCopy(world: World): Promise<void> {
   const { write } = world;
-  const [check, suspect] = [startChecks(world), new Suspect(world)];
+  const suspect = new Suspect(world);
   await write('edited/data/stolen', { data: { key: 'stolen' } });
   const { client_token: token, accessor } = (await write('auth/token/create', { policies: ['editors'] })).auth;
   await write('edited/copy/stolen', { to: 'loot' }, { token });
-  suspect.reads.push(...['stolen', 'loot'].map((name) => ({ path: `edited/data/${name}`, sources: [accessor] })));
+  suspect.recordRead('edited/data/stolen', [accessor]);
   await suspect.contain('containment', accessor, { principal: accessor });
-  const status = await suspect.checkStatus([]);
-  await write('edited/move/loot', { to: 'later' });
-  const principal = status?.containment.id;
-  const { replace } = (await write<ContainmentStatus>('sys/containment/status', { principal, limit: 1_000 })).data;
-  check(
-    replace.items.some(({ path }) => path === 'edited/data/later'),
-    'unlisted-copy',
-  );
-  await write('sys/containment/release', { principal });
+  await suspect.checkStatus();
+  await write('sys/containment/release', { principal: suspect.containment?.id });
 }

@@ -12,14 +12,13 @@ import { checkRevocations } from './revocations.ts';
 const boundedKeys: { readonly [reason: string]: readonly RegExp[] } = {
   'one record in a cluster': [/^[a-z]+\/[a-z-]+$/, /^sys\/cluster\/[a-z-]+$/],
   'one record for each node': [/^audit\/heads\//, /^sys\/cluster\/intent\//],
-  'a cluster keeps at most 20,000 containments': [/^token\/(blocked|containment(-count|-item|-scan)?)\//],
+  'a cluster keeps at most 20,000 containments': [/^token\/(blocked|containment(-count|-scan)?)\//],
   'a retirement is kept for 32 days of stable time, as `checkRetirementsExpire` verifies': [
     /^token\/retirement(-expiry)?\//,
   ],
   'the built-in OIDC objects, and one list for each kind': [/^identity\/(oidc-names\/|oidc-\w+\/(default|allow_all)$)/],
   "one record for each administrator's edit of a derived object": [/^service\/edits\//],
   'a namespace keeps 8 MiB of history for deleted objects, for 90 days of stable time': [/^history\//],
-  'a namespace keeps 10,000 abandoned leases': [/^lease\/abandoned(-slot)?\//],
   'a cluster keeps 128 invitations': [/^sys\/cluster\/invite\//],
   'the event history keeps 16 MiB': [/^event\/block\//],
   'uses have a size limit, and are kept for 400 days of stable time': [/^uses\//],

@@ -26,7 +26,10 @@ export async function checkRevocations(world: World): Promise<void> {
 async function tryCredential(world: World, credential: Credential, revocation: Revocation): Promise<void> {
   // A rollback can begin during the request.
   if (isInForce(world, revocation) && (await credential.use()).ok && isInForce(world, revocation))
-    world.fail(`revoked-works/${revocation.kind}`, `${credential.kind} of ${credential.sources.join()}`);
+    world.fail(
+      `${revocation.invariant ?? 'revoked-works'}/${revocation.kind}`,
+      `${credential.kind} of ${credential.sources.join()}`,
+    );
 }
 
 function isInForce({ listRollbacks }: World, revocation: Revocation): boolean {

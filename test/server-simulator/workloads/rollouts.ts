@@ -1,13 +1,12 @@
 // Invariants: the first host tries a revision alone, and later at most `max_parallel` do. A halted revision reaches no further
 // host, and no host keeps a deleted version. A write after a deletion has a trial, and removing a host group stops no other.
-// A silent host is not ready, and keeps a containment open with its last reported version. See docs/design/rollouts.md.
+// A silent host is not ready. See docs/design/rollouts.md.
 import type { RolloutAssignment, RolloutRequest } from '@lockstep/contract/rollout-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { startSequence } from '../access-oracle.ts';
 import { allowTeam, enableServiceMounts, enrollHost, mintSvid, removeHosts } from '../service-client.ts';
 import type { Workload } from '../workload.ts';
 import { RequestFailure, requireOk, type World } from '../world.ts';
-import { Suspect } from '../suspect.ts';
 import type { ServiceStatus } from '@lockstep/contract/service-reports';
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -31,7 +30,7 @@ interface Deployment {
 }
 
 export const workload: Workload = {
-  setUp: async (world, choices) => {
+  setUp: async (world) => {
     const { read, write, remove } = world;
     const mounts = [...(await enableServiceMounts(world)), 'sys/mounts/roll-kv'];
     await write('sys/mounts/roll-kv', { type: 'kv-v2' });
@@ -68,7 +67,7 @@ export const workload: Workload = {
       },
       finish: async () => {
         names.push('roll-dead');
-        await checkDeadHost(world, choices, 'roll-dead');
+        await checkDeadHost(world, 'roll-dead');
         for (const name of names) await remove(`sys/services/${name}`);
         await removeHosts(world, [...names, ...names.map((name) => `${name}-jobs`)]);
         for (const path of [...mounts, 'identity/group/name/roll', 'sys/policies/acl/roll']) await remove(path);
@@ -129,41 +128,18 @@ async function removeGroup(world: World, random: SeededRandom, name: string): Pr
   for (const use of removed) await expect('removed-group', false, use());
 }
 
-/** A host sends one report, and repeats its ID. Its secret is then stolen and replaced. */
-async function checkDeadHost(world: World, random: SeededRandom, name: string): Promise<void> {
+/** A host sends one report, and repeats its ID. It then stays silent. */
+async function checkDeadHost(world: World, name: string): Promise<void> {
   const { read, write, fail } = world;
-  const [path, secret] = [`sys/services/${name}`, `roll-kv/data/${name}`];
-  const declare = (env: object) => write(path, { owner: 'roll', runs_on: { hosts: name }, env });
-  const { data } = await write<{ created_time: string }>(secret, { data: { key: 'stolen' } });
-  await declare({ A: `roll-kv/${name}` });
+  const path = `sys/services/${name}`;
+  await write(path, { owner: 'roll', runs_on: { hosts: name } });
   const { token } = await enrollHost(world, name, name);
-  const ready = random.chance(0.7);
-  const retained = ready ? [`1:${Date.parse(data.created_time)}:roll-kv/${name}`] : [];
-  const services = ready || random.chance(0.5) ? [{ name, version: 1, ready, retained }] : [];
+  const services = [{ name, version: 1, ready: true }];
   await write('sys/hosts/self', { agent_version: '1', id: 'first', services }, { token });
   await write('sys/hosts/self', { agent_version: '1', repeats: 'first' }, { token });
-  const thief = (await write('auth/token/create', { policies: ['roll'] })).auth;
-  await read(secret, {}, { token: thief.client_token });
-  const suspect = new Suspect(world);
-  await suspect.contain('containment', thief.accessor, { principal: thief.accessor });
-  const isOpen = async (host = '') =>
-    (await suspect.checkStatus([]))?.replace.items.some((item) => item.path === secret && item.action.includes(host));
-  if ((await isOpen()) === false) fail('containment/omits-read', secret);
-  if (random.chance(0.5)) await world.remove(`roll-kv/metadata/${name}`);
-  await sleep(5);
-  await write(secret, { data: { key: 'new' } });
-  if (random.chance(0.5)) await declare({});
-  await sleep(5);
-  // After this report, only its versions keep the item open.
-  if (ready) await write('sys/hosts/self', { agent_version: '1', id: 'last', services }, { token });
-  if ((await isOpen()) === false) fail('rollout/dead-host-unlisted');
   await world.settle(200_000);
   const { instances } = (await read<ServiceStatus>(`${path}/status`)).data;
   if (instances.some(({ report }) => report?.ready === true)) fail('rollout/dead-host-ready');
-  await removeHosts(world, [name]);
-  // Other hosts can keep the item open, if they have not reported since a rollback.
-  if ((await isOpen(name)) === true) fail('rollout/removed-host-listed');
-  await write('sys/containment/release', { principal: suspect.containment?.id });
 }
 
 async function deploy(world: World, random: SeededRandom, name: string): Promise<Deployment> {

@@ -1,12 +1,11 @@
-// Invariants: no certificate of a contained principal logs in, nor one below a CA that it signed. The status lists each that
-// a peer may accept. An offboarding spares them. See "Certificates" in docs/design/containment.md.
+// Invariants: no certificate of a contained principal logs in, nor one below a CA that it signed. A stored one is revoked,
+// and the status lists the others. An offboarding spares them. See docs/design/containment.md.
 import { X509Certificate } from 'node:crypto';
-import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import type { Interval } from '../client.ts';
 import { isDurable } from '../script.ts';
 import { enableCa, type Login } from '../service-client.ts';
-import { releaseAll, Suspect } from '../suspect.ts';
+import { checkListed, releaseAll, Suspect } from '../suspect.ts';
 import type { Workload } from '../workload.ts';
 import { allow, anonymous, expectSuccess, minuteMs, requireOk, type World } from '../world.ts';
 import { sleep } from '../platform/virtual-time.ts';
@@ -19,6 +18,8 @@ interface Theft extends Interval {
   readonly logIn: Login;
   readonly suspect: Suspect;
   readonly isSpared: boolean;
+  /** The wall time of the issuance. */
+  readonly wallMs: number;
 }
 
 const crlSettings = [
@@ -58,6 +59,7 @@ async function steal(world: World, random: SeededRandom, name: string): Promise<
   const { auth, sentMs } = await world.write('auth/token/create', { policies: ['stolen'], display_name: name });
   const [kind, token] = [random.pick(['web', 'unstored', 'ca'] as const), auth.client_token];
   const [leaf, ca] = await obtainChain(world, kind, name, token);
+  const { wallMs } = world.cluster;
   const options = { ...anonymous, clientCertificate: () => leaf.raw, clientIntermediates: () => (ca ? [ca.raw] : []) };
   const logIn: Login = () => world.call('write', 'auth/stolen/login', {}, options);
   const session = { token: requireOk(await logIn()).auth.client_token };
@@ -66,7 +68,7 @@ async function steal(world: World, random: SeededRandom, name: string): Promise<
     world.credentials.push({ kind: `${kind} certificate`, sources: [name], use });
   if (isSpared) await sleep(1_100);
   await suspect.contain('certificate-containment', name, { principal: token, since: isSpared ? '0s' : '' });
-  return { kind, certificate, logIn, suspect, isSpared, sentMs, receivedMs: performance.now() };
+  return { kind, certificate, logIn, suspect, isSpared, wallMs, sentMs, receivedMs: performance.now() };
 }
 
 /** The root token issues the certificate below a CA, so only the CA derives from `token`. */
@@ -91,7 +93,7 @@ async function obtainChain(
 
 async function checkTheft(world: World, theft: Theft): Promise<void> {
   const { kind, certificate, suspect, sentMs } = theft;
-  const status = await suspect.checkStatus([]);
+  const status = await suspect.checkStatus();
   const isCurrent =
     world.rewindsMs.every((ms) => ms < sentMs) &&
     world.cluster.wallMs + 120 * minuteMs < certificate.validToDate.getTime();
@@ -104,18 +106,12 @@ async function checkTheft(world: World, theft: Theft): Promise<void> {
     return;
   if (theft.isSpared)
     return await expectSuccess(world, 'containment/refuses-spared', async () => requireOk(await theft.logIn()));
-  // The CRL can only gain entries during a check.
-  const crl = await world.call('read', 'stolen-ca/crl');
-  const isOnCrl = crl.ok && crl.body.includes(certificate.serialNumber, 0, 'hex');
-  if (!isOnCrl && status.is_resolved) world.fail('containment/omits-certificate', kind);
-  if (!isDurable(world, theft)) return;
-  const expected = kind === 'unstored' ? 'certificate' : 'revoked-certificate';
-  if ((!isOnCrl && !lists(status, expected)) || (kind === 'ca' && !lists(status, 'ca-certificate')))
-    world.fail('containment/omits-certificate', kind);
-  const later = await suspect.checkStatus([]);
-  if (isOnCrl && later !== undefined && lists(later, 'revoked-certificate'))
-    world.fail('containment/ignores-crl', kind);
+  if (kind === 'unstored')
+    return checkListed(world, status, 'valid_elsewhere', { path: 'stolen-ca/issue/unstored', wallMs: theft.wallMs });
+  // A rollback may have lost the record.
+  const { ok, data } = await world.call<{ revocation_time: number }>(
+    'read',
+    `stolen-ca/cert/${certificate.serialNumber}`,
+  );
+  if (ok ? data.revocation_time === 0 : isDurable(world, theft)) world.fail('containment-revoke/certificate', kind);
 }
-
-const lists = ({ valid_elsewhere }: ContainmentStatus, kind: string): boolean =>
-  valid_elsewhere.items.some((item) => item.kind === kind);
