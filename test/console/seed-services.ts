@@ -3,6 +3,7 @@ import { asObject } from '@lockstep/console/api/fields';
 import { findHost, HostMachine } from '../integration/hosts/enrolled-host.fixture.ts';
 import type { JsonFields, TestNode } from '../support/cluster/test-node.ts';
 import { waitUntil } from '../support/wait.ts';
+import { anyPlace } from '../integration/services/team.fixture.ts';
 
 /** The login of a member of the group `shop`. */
 export const owner = { username: 'dana', password: 'made-up' } as const;
@@ -49,6 +50,7 @@ export async function seedServices(node: TestNode): Promise<void> {
     await write(`sys/policies/acl/${name}`, { policy });
     const members = name === 'shop' ? [asObject(body['auth'])['entity_id']] : [];
     await write(`identity/group/name/${name}`, { policies: [name], member_entity_ids: members });
+    await write(`sys/service-owners/${name}`, anyPlace);
   }
   for (const type of ['jwt', 'kubernetes']) await write(`sys/auth/${type}`, { type });
   const { publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });

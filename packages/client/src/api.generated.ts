@@ -502,8 +502,6 @@ export interface ServicesService {
   readonly listServices: (request?: ListServicesRequest, options?: CallOptions) => Promise<Outcome<ListServicesResponse>>;
   /** Deletes a service with its policy and roles, and revokes its tokens. */
   readonly deleteService: (request: ServicesDeleteServiceRequest, options?: CallOptions) => Promise<Outcome<ServicesDeleteServiceResponse>>;
-  /** Confirms a contained principal's changes to a service, and ends its suspension. */
-  readonly confirmService: (request: ServicesConfirmServiceRequest, options?: CallOptions) => Promise<Outcome<ServicesConfirmServiceResponse>>;
   /** Tests all that a service needs, without creating a credential. */
   readonly checkService: (request: ServicesCheckServiceRequest, options?: CallOptions) => Promise<Outcome<ServicesCheckServiceResponse>>;
   /** Reports where a service runs, what it received, and its recent denials. */
@@ -3670,16 +3668,6 @@ export interface ServicesDeleteServiceRequest {
 }
 
 export interface ServicesDeleteServiceResponse {
-  readonly warnings: readonly string[];
-}
-
-export interface ServicesConfirmServiceRequest {
-  readonly name: string;
-  /** The version that was reviewed. */
-  readonly version: number;
-}
-
-export interface ServicesConfirmServiceResponse {
   readonly warnings: readonly string[];
 }
 

@@ -24,24 +24,20 @@ const kindCodes = {
   token: 't',
   'secret-id': 's',
   certificate: 'c',
-  service: 'v',
   'access-grant': 'g',
 } as const;
 export type PrincipalKind = keyof typeof kindCodes;
 
 /**
- * Returns the `Link.principal` for a name. Every name except that of an entity, a service or an access grant is hashed, because the peers of a workload
+ * Returns the `Link.principal` for a name. Every name except that of an entity or an access grant is hashed, because the peers of a workload
  * can read the links of its SVID.
  */
 export function derivePrincipal(namespace: NamespaceId, kind: PrincipalKind, name: string): string {
-  const id =
-    kind === 'entity' || kind === 'service' || kind === 'access-grant'
-      ? name
-      : hash('sha256', name, 'base64url').slice(0, 16);
+  const id = kind === 'entity' || kind === 'access-grant' ? name : hash('sha256', name, 'base64url').slice(0, 16);
   return `${encodeNamespaceId(namespace)}:${kindCodes[kind]}:${id}`;
 }
 
-/** Returns the namespace and the entity ID, service name or hash of a principal, or undefined if it is of another kind. */
+/** Returns the namespace and the ID or hash of a principal, or undefined if it is of another kind. */
 export function parsePrincipal(
   principal: string,
   kind: PrincipalKind,

@@ -201,8 +201,6 @@ function signProvenance(
   const own = createLink(derivePrincipal(call.namespace.id, 'login', spiffeId), terms.logTimeMs);
   if (call.cluster.isContained([own])) throw new LockstepError('denied', `permission denied: ${spiffeId} is contained`);
   const placed = call.cluster.listServiceLinks(spiffeId, terms.role.name);
-  if (call.cluster.isContained(placed))
-    throw new LockstepError('denied', `permission denied: the service of ${spiffeId} is suspended`);
   return call.cluster.signProvenance(prependLinks(placed, appendLinks(terms.links, [own])), binding);
 }
 

@@ -30,11 +30,10 @@ const tokenDefaults = {
   token_strictly_bind_ip: false,
 };
 
-/** A write of these roles keeps the fields that it omits, so undoing an edit must send them all. */
+/** A write of these roles keeps the fields that it omits, so replacing one must send them all. */
 const defaults: { readonly [Kind in DerivedObject['kind']]: JsonObject } = {
   policy: {},
   'pki-role': {},
-  // Each other field can only restrict a host's login. Any team of the group writes this role, and must not lift that.
   approle: { bind_secret_id: true },
   'kubernetes-role': {
     ...tokenDefaults,
@@ -57,7 +56,7 @@ const defaults: { readonly [Kind in DerivedObject['kind']]: JsonObject } = {
   'spiffe-role': { use_jti_claim: false, dns_names: [], allowed_workloads: [] },
 };
 
-/** Returns the body of a write that creates the object, or undoes an edit of it. */
+/** Returns the body of a write that creates or replaces the object. */
 export const getCompleteData = ({ kind, data }: Pick<DerivedObject, 'kind' | 'data'>): JsonObject => ({
   ...defaults[kind],
   ...data,
@@ -65,15 +64,11 @@ export const getCompleteData = ({ kind, data }: Pick<DerivedObject, 'kind' | 'da
 
 /** Returns the names of the fields in which the response of a read differs from the object. */
 export function listEditedFields(object: Pick<DerivedObject, 'kind' | 'data'>, stored: JsonObject): readonly string[] {
-  return listDifferentFields(getCompleteData(object), stored);
-}
-
-export function listDifferentFields(data: JsonObject, stored: JsonObject): readonly string[] {
-  return Object.entries(data)
+  return Object.entries(getCompleteData(object))
     .filter(([name, value]) => !(isEmpty(value) && isEmpty(stored[name])) && !isDeepStrictEqual(value, stored[name]))
     .map(([name]) => name);
 }
 
 /** Like Vault, a read returns some empty lists as null, and omits some empty fields. */
-export const isEmpty = (value: Json | undefined): boolean =>
+const isEmpty = (value: Json | undefined): boolean =>
   typeof value === 'object' && value !== null ? Object.keys(value).length === 0 : !value;

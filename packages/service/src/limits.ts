@@ -18,8 +18,8 @@ export const peersMax = 256;
 export const ownerPlacesMax = 256;
 /** Maximum size of those entries in JSON, which bounds the time to parse them. */
 export const ownerPlacesBytesMax: number = 32 * 1024;
-/** Maximum groups with an owner record for a caller who names another owner. The write compiles the ACL of each. */
-export const recordedGroupsPerCallerMax = 16;
+/** Maximum `token_bound_cidrs` of an owner record. A login compares those of all inherited records with each other. */
+export const ownerCidrsMax = 64;
 /** Maximum services of a host group, which is the size of `allowed_workloads` in a SPIFFE role. */
 export const servicesPerHostGroupMax = 256;
 /** Maximum services on hosts in a namespace, which is the number of roles in a SPIFFE auth mount. */
@@ -31,16 +31,12 @@ export const servicesPerNamespaceMax = 5_000;
  * bytes and on words. Agents poll the secrets whose rules do not fit.
  */
 export const optionalHostRulesBytesMax: number = 256 * 1024;
-/** Maximum links of whoever places a service. Its credentials inherit them, and need the other half of their 40 links. */
-export const placeLinksMax = 20;
-/** Links that a service keeps of its latest authors. A containment lists an earlier author's write as an ordinary change. */
-export const authorLinksMax = 64;
 
 /** TTL of a service's tokens, and period of a host's. */
 export const tokenTtlSeconds = 3_600;
 /** Maximum lifetime of a service's tokens, and so of their leases. */
 export const tokenMaxTtlSeconds: number = 24 * 3_600;
-/** Time for which a deleted service's SPIFFE ID logs in to no other role, and a service of its name counts as its successor. */
+/** Time for which a deleted service's SPIFFE ID logs in to no other role. */
 export const nameReservationMs: number = 25 * 3_600_000;
 /** Maximum lifetime of a service's certificates if neither the definition nor the role has a TTL. It is a mount's default. */
 export const certificateTtlSecondsDefault: number = 768 * 3_600;

@@ -12,7 +12,6 @@ import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { shortWaitTimeoutMs, waitUntil } from '../../support/wait.ts';
-import { Client } from '../containment/fleet.fixture.ts';
 import { HostMachine } from '../hosts/enrolled-host.fixture.ts';
 import type { SecretsCluster } from './secrets-cluster.fixture.ts';
 import {
@@ -183,12 +182,12 @@ it('keeps the files of a service whose login is broken, but does not call it rea
   await declareService(node, 'broken', { env: { API: 'secret/shop/api' } });
   await using machine = await startHost(node, 'third', { refresh_interval: '1s', services: ['broken'] });
   await waitForService(machine, 'broken', isReady);
-  await node.data('DELETE', 'auth/spiffe/role/service-broken');
+  await cluster.write('sys/service-owners/shop', { runs_on: [{ hosts: '*' }], token_bound_cidrs: ['127.9.0.0/16'] });
   await cluster.write('auth/token/revoke', { token: machine.read('run/broken/token') });
   const status = await waitForService(machine, 'broken', (one) => getDefinitionError(one).includes('cannot log in'));
   expect(status.isReady).toBe(false);
   expect(machine.read('run/broken/env')).toContain('hunter2');
-  await declareService(node, 'broken', { env: { API: 'secret/shop/api' } });
+  await node.data('DELETE', 'sys/service-owners/shop');
   await waitForService(machine, 'broken', isReady);
 });
 
@@ -235,25 +234,4 @@ it('continues with the saved definition and credentials after a restart during a
   await waitForService(machine, 'lasting', ({ items }) => items.every(({ error }) => error === undefined));
   expect(readFiles()).toEqual(before);
   expect(await cluster.listLeases(env.DB)).toHaveLength(1);
-});
-
-it("replaces a suspended service's database account after the confirmation", async () => {
-  const root = new Client({ node });
-  const [DB, author] = [await cluster.createRole('suspended'), await root.obtain('auth/token/create')];
-  await author.ask('sys/services/suspended', { owner: 'shop', runs_on: { hosts: 'web' }, env: { DB } });
-  await using machine = await startHost(node, 'suspending', { refresh_interval: '1s', services: ['suspended'] });
-  await waitForService(machine, 'suspended', isReady);
-  const readAccount = () => {
-    const { DB_USERNAME: username, DB_PASSWORD: password } = readVariables(machine, 'suspended/db.env');
-    return { username, password };
-  };
-  const first = readAccount();
-  await root.contain(author.token);
-  await expect(cluster.query(first)).rejects.toThrow();
-  await waitUntil(() => machine.logged.some((line) => line.includes('is suspended')));
-  await root.ask('sys/services/suspended/confirm', { version: 1 });
-  await waitUntil(
-    () => listFiles(machine, 'suspended').includes('db.env') && readAccount().username !== first.username,
-  );
-  await cluster.query(readAccount());
 });

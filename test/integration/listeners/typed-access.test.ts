@@ -353,9 +353,10 @@ test('checks a service, and reports its denials', async () => {
     ok: false,
     steps: [{ result: 'failed', missing_secret: { mount: 'secret', path: 'orders', fields: ['key'] } }],
   });
-  expect(await call(`${service}/ConfirmService`, { name: 'orders', version: 1 }, options)).toMatchObject({
-    warnings: [expect.stringContaining('awaits no confirmation')],
-  });
+  for (const method of ['PutPolicy', 'DeletePolicy'])
+    await expect(
+      call(`lockstep.sys.v1.PolicyService/${method}`, { name: 'service/orders', policy: '# empty' }, options),
+    ).rejects.toThrow('only the server writes it');
   expect(await call(`${service}/GetServiceStatus`, { name: 'orders' }, options)).toMatchObject({
     credentials: { tokens: 1 },
     denials: [{ operation: 'read', path: 'secret/other' }],

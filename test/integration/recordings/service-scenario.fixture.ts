@@ -7,7 +7,6 @@ import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 
 const derived = [{ mount: 'recorded', path: 'roles/service-kept', copyJson: '{"ttl":60}' }];
-const links = [{ principal: ':e:recorded', timeMs: 2, isHandedOver: true, series: '' }];
 const service = {
   definitionJson: '{"owner":"shop","runs_on":{"hosts":"kept"}}',
   deliveryJson: '{"env":{},"files":{},"spiffe":null}',
@@ -19,9 +18,6 @@ const service = {
   loginMount: 'recorded',
   requirements: [{ path: 'secret/shop/orders', fields: ['key'], prefixes: ['', 'API'], requiresAll: true }],
   pkiMounts: ['pki/'],
-  placeLinks: [],
-  authorLinks: [],
-  movedMs: 0,
 };
 
 const revision = {
@@ -56,12 +52,17 @@ const facts: readonly ServiceFact[] = [
 
 const ownerFacts: readonly ServiceFact[] = [
   ...['kept', 'gone'].flatMap((name): readonly ServiceFact[] => [
-    { type: 'ownerWritten', name, groupId: name, placesJson: '[{"hosts":"web"}]', policies: [name] },
-    { type: 'editsRetained', key: name, editsJson: '{"restrictions":{"ttl":60},"otherFields":[]}' },
+    {
+      type: 'ownerWritten',
+      name,
+      groupId: name,
+      placesJson: '[{"hosts":"web"}]',
+      policies: [name],
+      tokenBoundCidrs: ['127.0.0.0/8'],
+      tokenMaxTtlSeconds: 600,
+    },
   ]),
-  { type: 'serviceWritten', name: 'kept', ...service, placeLinks: links, authorLinks: links, movedMs: 2 },
   { type: 'ownerDeleted', name: 'gone' },
-  { type: 'editsRetained', key: 'gone', editsJson: '' },
 ];
 
 export const serviceCertificateFacts: readonly PkiFact[] = [

@@ -122,41 +122,15 @@ test('only the declared branch of a repository logs in', async () => {
 });
 
 describe('a repeated write', () => {
-  test.each([{ hosts: 'web' }, job, { kubernetes: 'shop/orders' }])(
-    'records nothing, and undoes edits only with sudo, on %j',
-    async (place) => {
-      const { admin, team } = await createShop();
-      const definition = { ...orders, runs_on: place };
-      const first = getAt(await team.write(path, definition), 'data');
-      const lines = node.audited.length;
-      expect(getAt(await team.write(path, definition), 'data')).toEqual(first);
-      expect(node.audited.slice(lines)).not.toContain('autopilot');
-      expect([await listChanges(team, definition), await listDrift(admin)]).toEqual([[], []]);
-
-      const objects = (await listServiceObjects(admin)).filter((one) => !/^sys\/(services|host-groups)\//.test(one));
-      const readAll = (): Promise<unknown> => Promise.all(objects.map((one) => admin.read('data', one)));
-      const before = await readAll();
-      const edits = {
-        policy: rule('*', 'read'),
-        token_policies: ['admin'],
-        token_period: 7_200,
-        groups_claim: 'groups',
-        claim_mappings: { a: 'b' },
-        bound_claims_type: 'glob',
-        bound_service_account_namespace_selector: '{"matchLabels":{"a":"b"}}',
-        dns_names: ['a.example.com'],
-        allow_any_name: true,
-      };
-      for (const one of objects) await admin.write(one, edits);
-      await team.write(path, definition);
-      expect(await listDrift(admin)).toHaveLength(objects.length);
-      expect(getAt(await admin.write(path, definition), 'data')).toEqual(first);
-      expect(await readAll()).toEqual(before);
-      await admin.send('DELETE', 'sys/policies/acl/service/shop-orders');
-      expect(await listDrift(admin)).toContainEqual(expect.stringMatching(/^derived: .* is missing/));
-      expect(await listChanges(admin, definition)).toEqual(['sys/policies/acl/service/shop-orders']);
-    },
-  );
+  test.each([{ hosts: 'web' }, job, { kubernetes: 'shop/orders' }])('records nothing on %j', async (place) => {
+    const { admin, team } = await createShop();
+    const definition = { ...orders, runs_on: place };
+    const first = getAt(await team.write(path, definition), 'data');
+    const lines = node.audited.length;
+    expect(getAt(await team.write(path, definition), 'data')).toEqual(first);
+    expect(node.audited.slice(lines)).not.toContain('autopilot');
+    expect([await listChanges(team, definition), await listDrift(admin)]).toEqual([[], []]);
+  });
 
   test('is refused once the owner has lost a need, and copies a changed PKI role', async () => {
     const { admin, team } = await createShop();

@@ -123,9 +123,7 @@ describe('check', () => {
   test.each<[string, (shop: Shop) => Promise<unknown>, ...string[]]>([
     ['the owner group is deleted', ({ admin }) => admin.send('DELETE', 'identity/group/name/shop'), 'warning owner shop: .*does not exist'],
     ['the owner lost a need', ({ admin }) => admin.write('sys/policies/acl/shop', { policy: secretRules + rule('pki/issue/web', 'update') }), 'warning owner shop: .*database/creds/orders'],
-    ["the hosts' policy is edited", ({ admin }) => admin.write('sys/policies/acl/hosts-web', { policy: rule('a', 'read') }), 'failed derived sys/policies/acl/hosts-web: it differs'],
-    ['the login role is deleted', ({ admin }) => admin.send('DELETE', 'auth/spiffe/role/service-shop-orders'), 'failed derived auth/spiffe/role/service-shop-orders: it is missing', 'failed login .*does not exist'],
-    ['the SPIFFE role omits the service', ({ admin }) => admin.write('spiffe/role/hosts-web', { allowed_workloads: ['other'] }), 'failed derived spiffe/role/hosts-web', 'failed identity .*does not allow the service'],
+    ['the login mount is replaced', ({ admin }) => admin.send('DELETE', 'sys/auth/spiffe').then(() => admin.write('sys/auth/spiffe', { type: 'spiffe' })).then(() => admin.write('auth/spiffe/config', { trust_domain: 'example.org', profile: 'local', mount: 'spiffe', audience: 'lockstep' })), 'failed derived auth/spiffe/role/service-shop-orders: it is missing', 'failed login .*does not exist'],
     ['no host is enrolled', ({ admin }) => admin.write('sys/hosts/groups/web/remove', { name: 'web-1' }), 'failed place web: no host is enrolled'],
     ['no agent names the service', ({ host }) => report(host, []), 'failed place web: no agent in the group names'],
     ['the only host is contained', ({ admin }) => contain(admin, 'host:web-1'), 'failed place web: contained: web-1$'],

@@ -95,7 +95,7 @@ test('only a member of both owners, or a token with sudo, changes a service', as
 test("an ancestor's group is not the owner of the same name, and its constraints count", async () => {
   const admin = await root.createTenant('tenant');
   await prepareNamespace(admin);
-  await createTeam(admin, 'shop', rule('secret/data/shop/*', 'list'));
+  await createTeam(admin, 'shop', manageServices + rule('secret/data/shop/*', 'list'));
   await admin.write('identity/group/name/shop', { policies: ['shop', 'reader'] });
   await admin.write('sys/policies/acl/reader', { policy: readsShop });
   await setPolicy('shop', rule('tenant/sys/services/*', 'create') + rule('tenant/secret/data/*', 'read'));

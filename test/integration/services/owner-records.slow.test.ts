@@ -4,7 +4,17 @@ import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
 import { readCheck } from './diagnosis.fixture.ts';
-import { createShopTenant, createTeam, job, logInAsJob, manageServices, rule } from './team.fixture.ts';
+import {
+  anyPlace,
+  createShopTenant,
+  createTeam,
+  job,
+  logInAsHost,
+  logInAsJob,
+  logInOnHost,
+  manageServices,
+  rule,
+} from './team.fixture.ts';
 
 let node: TestNode;
 let tenants = 0;
@@ -34,6 +44,8 @@ test('a record needs sudo, an existing group and only known keys', async () => {
     [{ runs_on: [], policies: ['Root'] }, 'cannot include root'],
     [{ runs_on: [], run_on: [] }, 'is unknown'],
     [{}, 'runs_on'],
+    [{ runs_on: [], token_bound_cidrs: ['office'] }, 'not an IP address'],
+    [{ runs_on: [], token_max_ttl: '25h' }, 'token_max_ttl'],
     [{ runs_on: [job, { hosts: '*b' }] }, 'runs_on.1.hosts must be'],
   ] as const)
     expect(await admin.call('POST', record, body)).toMatchObject({
@@ -41,7 +53,12 @@ test('a record needs sudo, an existing group and only known keys', async () => {
       text: expect.stringContaining(message),
     });
   expect((await admin.call('POST', `${record}s`, { runs_on: [] })).text).toContain('create the group');
-  expect(await operator.read('data', record)).toEqual({ runs_on: [job], policies: [] });
+  expect(await operator.read('data', record)).toEqual({
+    runs_on: [job],
+    policies: [],
+    token_bound_cidrs: [],
+    token_max_ttl: 0,
+  });
   expect(await new Session(node, node.rootToken).status('GET', record)).toBe(404);
 });
 
@@ -55,8 +72,107 @@ test('narrowing a record refuses writes and fails the check, but stops no servic
   expect(await listOwnerResults(team)).toEqual(['failed']);
   await logInAsJob(admin, 'shop-orders');
   expect(await team.status('POST', path, inJob)).toBe(403);
+});
+
+test('only sudo writes a service whose owner has no record', async () => {
+  const { admin, team } = await createShop();
   await admin.send('DELETE', record);
-  await team.write(path, onHosts);
+  await expect(team.write(path, inJob)).rejects.toThrow('has no owner record');
+  for (const caller of [admin, admin.as(node.rootToken)]) await caller.write(path, inJob);
+  await logInAsJob(admin, 'shop-orders');
+  await expect(team.write(path, onHosts)).rejects.toThrow('has no owner record');
+  await expect(team.write(path, { runs_on: job })).rejects.toThrow('owner');
+  await team.send('DELETE', path);
+});
+
+describe('a member of shop and of a subgroup of billing', () => {
+  const api = 'sys/services/billing-api';
+  const billing = { owner: 'billing', runs_on: { github: { repository: 'acme/billing', branch: 'main' } } };
+
+  async function createBilling(): Promise<{ readonly admin: Session; readonly ann: Session }> {
+    const { admin, team: ann } = await createShop();
+    await admin.write('sys/policies/acl/billing', { policy: rule('sys/services/billing-*', 'create update delete') });
+    const subgroup = await admin.writeFor('data.id', 'identity/group', {
+      name: 'billing-developers',
+      policies: ['billing'],
+      member_entity_ids: [await ann.read('data.entity_id', 'auth/token/lookup-self')],
+    });
+    await admin.write('identity/group/name/billing', { member_group_ids: [subgroup] });
+    await admin.write('sys/service-owners/billing', { runs_on: [billing.runs_on] });
+    await admin.write(api, billing);
+    return { admin, ann };
+  }
+
+  test("cannot change a service's owner without sudo", async () => {
+    const { admin, ann } = await createBilling();
+    for (const isDryRun of [true, false])
+      await expect(ann.write(api, { ...inJob, dry_run: isDryRun })).rejects.toThrow('needs sudo');
+    expect(await ann.status('PATCH', api, inJob)).toBeGreaterThanOrEqual(400);
+    await expect(logInAsJob(admin, 'billing-api')).rejects.toThrow('claim');
+    await ann.write(api, { ...billing, owner: 'Billing' });
+    await admin.write(api, inJob);
+    await logInAsJob(admin, 'billing-api');
+    // A rollback writes an earlier definition.
+    await expect(ann.write(api, billing)).rejects.toThrow('needs sudo');
+  });
+
+  test("cannot create a service of billing's name with the owner shop", async () => {
+    const { ann } = await createBilling();
+    await ann.send('DELETE', api);
+    for (const one of [api, 'sys/services/billing-new'])
+      await expect(ann.write(one, inJob)).rejects.toThrow('whose policies do not allow');
+    await expect(ann.write(api, { ...inJob, owner: 'billing-developers' })).rejects.toThrow('is not among the places');
+    await ann.write(api, { ...billing, owner: 'billing-developers' });
+  });
+
+  test.each(['POST', 'DELETE'])("cannot take the service after a %s of its owner's group", async (method) => {
+    const { admin, ann } = await createBilling();
+    const id = String(await admin.read('data.id', 'identity/group/name/billing'));
+    await admin.send(method, `identity/group/id/${id}`, method === 'POST' ? { name: 'finance' } : undefined);
+    expect([await ann.status('POST', api, inJob), await ann.status('DELETE', api)]).toEqual([403, 403]);
+  });
+});
+
+describe('the token limits of a record', () => {
+  test.each([inJob, onHosts])('apply to the next login of an existing service in $runs_on', async (definition) => {
+    const { admin, team } = await createShop();
+    await team.write(path, definition);
+    const logIn = async () =>
+      definition === inJob
+        ? logInAsJob(admin, 'SHOP-orders')
+        : logInOnHost(await logInAsHost(admin, 'web'), 'web', 'shop-orders');
+    const limits = { token_bound_cidrs: ['127.0.0.0/24'], token_max_ttl: 600 };
+    await admin.write(record, { ...anyPlace, ...limits });
+    expect(await admin.read('data', record)).toMatchObject(limits);
+    const service = await logIn();
+    await service.write('auth/token/renew-self', { increment: '1h' });
+    expect(await service.read('data.bound_cidrs', 'auth/token/lookup-self')).toEqual(limits.token_bound_cidrs);
+    expect(await service.read('data.ttl', 'auth/token/lookup-self')).toBeLessThanOrEqual(600);
+    await admin.write(record, { ...anyPlace, token_bound_cidrs: ['127.9.0.0/16'] });
+    await expect(logIn()).rejects.toThrow('permission denied');
+    await admin.write(record, anyPlace);
+    expect(await (await logIn()).read('data.ttl', 'auth/token/lookup-self')).toBeGreaterThan(600);
+  });
+
+  test('all apply if a group inherits several records', async () => {
+    const { admin, team } = await createShop();
+    await team.write(path, inJob);
+    await admin.send('DELETE', record);
+    const members = { member_group_ids: [await admin.read('data.id', 'identity/group/name/shop')] };
+    const addParent = async (name: string, limits: object): Promise<void> => {
+      await admin.write(`identity/group/name/${name}`, members);
+      await admin.write(`sys/service-owners/${name}`, { ...anyPlace, ...limits });
+    };
+    await addParent('wide', { token_bound_cidrs: ['127.0.0.0/16'], token_max_ttl: 300 });
+    await addParent('narrow', { token_bound_cidrs: ['127.0.0.0/24', '127.9.0.0/16'], token_max_ttl: 600 });
+    await addParent('unlimited', {});
+    expect(await (await logInAsJob(admin, 'shop-orders')).read('data', 'auth/token/lookup-self')).toMatchObject({
+      bound_cidrs: ['127.0.0.0/24'],
+      explicit_max_ttl: 300,
+    });
+    await addParent('disjoint', { token_bound_cidrs: ['127.8.0.0/16'] });
+    await expect(logInAsJob(admin, 'shop-orders')).rejects.toThrow('permission denied');
+  });
 });
 
 test('a service whose auth method has moved is compared by its current path', async () => {
@@ -92,7 +208,9 @@ test('a member does not evade the record by naming another of her groups', async
   await admin.write(record, { runs_on: [job] });
   await admin.write('sys/service-owners/lab', { runs_on: [{ hosts: '*' }] });
   for (const owner of ['staff', 'twin', 'lab'])
-    expect((await team.call('POST', path, { ...onHosts, owner })).text).toContain(refusal);
+    await expect(team.write(path, { ...onHosts, owner })).rejects.toThrow(
+      owner === 'lab' ? 'whose policies do not allow' : 'has no owner record',
+    );
   await team.write('sys/services/lab-a', { ...onHosts, owner: 'lab' });
 });
 
@@ -120,29 +238,18 @@ describe('a record with policies', () => {
     expect((await team.call('POST', path, { ...production, ...onHosts })).text).toContain(refusal);
   });
 
-  test('lets a member add only plain templates for what she cannot read', async () => {
+  test('returns no value to a member whose template uses a secret that she cannot read', async () => {
     const { admin, team } = await delegate();
-    await admin.write('sys/policies/acl/production', { policy: rule('*', 'read') });
-    const [from, template] = ['secret/prod/orders', '{% if key > "m" %}{{ absent }}{% endif %}'];
-    const write = async (caller: Session, entries: object): Promise<string> => {
-      const { status, text } = await caller.call('POST', path, { ...inJob, ...entries });
-      return status === 200 ? 'ok' : text;
-    };
-    const rejection = 'so its template may only insert fields';
-    const sources = { own: 'flat/shop/orders', live: from };
-    for (const entries of [
-      { env: { A: { from, template } } },
-      { files: { a: { from, template } } },
-      { files: { a: { from: 'svid', template } } },
-      { files: { a: { sources, template: '{{ own[live.key] }}' } } },
-    ])
-      expect(await write(team, entries)).toContain(rejection);
-    expect(await write(team, { env: { A: { from, template: 'a:{{ key | url_encode }}' } } })).toBe('ok');
-    expect(await write(team, { env: { A: { from: sources.own, template } } })).toBe('ok');
-    expect(await write(team, { env: { A: { from, template } } })).toContain(rejection);
-    expect(await write(admin, { env: { A: { from, template } } })).toBe('ok');
-    expect(await write(team, { env: { A: { from, template }, B: { value: 'b' } } })).toBe('ok');
-    expect(await write(team, { env: { A: { from, template: template.replace('"m"', '"n"') } } })).toContain(rejection);
+    await admin.write(secret, { data: { key: 'hidden-value' } });
+    const template = '{% if key > "a" %}{{ [key] }}{% endif %}';
+    const definition = { ...inJob, env: { A: { from: 'secret/prod/orders', template } } };
+    const replies: unknown[] = [
+      await team.write(path, { ...definition, dry_run: true }),
+      await team.write(path, definition),
+    ];
+    for (const one of [path, `${path}/check`, `${path}/status`, 'sys/service-health'])
+      replies.push(await team.read('data', one));
+    expect(JSON.stringify(replies)).not.toContain('hidden-value');
   });
 
   test('fails the check once it is narrowed, but stops no service', async () => {
@@ -164,7 +271,8 @@ describe('a record with policies', () => {
   test('gives nothing to a later group of the same name', async () => {
     const { admin } = await delegate();
     await admin.send('DELETE', 'identity/group/name/shop');
-    const successor = await createTeam(admin, 'shop', manageServices);
+    const { session: successor, entityId } = await admin.logIn('successor');
+    await admin.write('identity/group/name/shop', { policies: ['shop'], member_entity_ids: [entityId] });
     expect((await successor.call('POST', path, production)).text).toContain('belongs to an earlier group');
   });
 

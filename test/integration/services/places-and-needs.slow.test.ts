@@ -5,16 +5,7 @@ import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { Client } from '../containment/fleet.fixture.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
 import { readCheck } from './diagnosis.fixture.ts';
-import {
-  createShopTenant,
-  job,
-  jobClaims,
-  logInAsHost,
-  logInAsJob,
-  logInOnHost,
-  manageServices,
-  rule,
-} from './team.fixture.ts';
+import { createShopTenant, job, logInAsHost, logInAsJob, logInOnHost, manageServices, rule } from './team.fixture.ts';
 
 const node = await startTestNode();
 afterAll(() => node.close());
@@ -65,33 +56,6 @@ describe('several host groups', () => {
     await team.write(path, on('web', 'jobs-1'));
     await expect(team.write(path, on('web', 'zone'))).rejects.toThrow('not among the places');
   });
-
-  test.for(['first', 'second'])('containing whoever chose the %s group suspends the service', async (order) => {
-    const { admin, team, start, operator } = await createShop();
-    const [first, second] = order === 'first' ? [team, admin] : [admin, team];
-    await first.write(path, on('web', 'old'));
-    await second.write(path, on('web', 'old', 'jobs'));
-    await admin.write(path, on('web', 'jobs'));
-    const jobs = await start('jobs');
-    expect((await operator.contain(team.token)).suspended_services).toEqual([name]);
-    expect(await canRead(jobs)).toBe(false);
-    await admin.write(`${path}/confirm`, { version: 3 });
-    expect(await canRead(await start('jobs'))).toBe(true);
-  });
-
-  test('a confirmation makes room after many principals have added groups', async () => {
-    const { admin } = await createShop();
-    let author = admin;
-    const addGroups = async (): Promise<void> => {
-      for (let count = 0; count < 25; count++) {
-        author = admin.as(await admin.writeFor('auth.client_token', 'auth/token/create'));
-        await author.write(path, on('web', `group-${count}`));
-      }
-    };
-    await expect(addGroups()).rejects.toThrow('lockstep service confirm');
-    await author.write(`${path}/confirm`, { version: await admin.read('data.version', path) });
-    await author.write(path, on('web', 'last'));
-  });
 });
 
 describe('jobs', () => {
@@ -115,21 +79,6 @@ describe('jobs', () => {
       await expect(logIn(change)).rejects.toThrow('claim');
     await team.write(path, base);
     expect(await canRead(await logInAsJob(team, name))).toBe(true);
-  });
-
-  test("a team cannot replace an administrator's environment", async () => {
-    const { admin, team } = await createShop();
-    await team.write(path, base);
-    await admin.write(`auth/jwt/role/service-${name}`, {
-      role_type: 'jwt',
-      bound_claims: { ...jobClaims, environment: 'live' },
-    });
-    for (const environment of ['live', 'own']) {
-      await expect(team.write(path, { ...base, runs_on: { github: { ...job.github, environment } } })).rejects.toThrow(
-        'bound_claims.environment',
-      );
-      await team.send('DELETE', path);
-    }
   });
 });
 
@@ -167,15 +116,6 @@ describe('allow', () => {
     await expect(service.write('transit/decrypt/shop', { ciphertext })).rejects.toThrow('permission denied');
     await service.write(secret, { key: 'two' });
     expect([await canRead(service), (await readCheck(team)).ok]).toEqual([true, true]);
-  });
-
-  test("adds no capability below an administrator's denial", async () => {
-    const { admin, team } = await createShop();
-    await admin.write('sys/policies/acl/shop', { policy: manageServices + rule('flat/*', 'read update') });
-    await team.write(path, base);
-    const policy = `sys/policies/acl/service/${name}`;
-    await admin.write(policy, { policy: String(await admin.read('data.policy', policy)) + rule('flat/*', 'deny') });
-    await expect(team.write(path, { ...base, allow: { [secret]: ['update'] } })).rejects.toThrow('has denied');
   });
 });
 

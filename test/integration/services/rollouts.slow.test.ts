@@ -1,13 +1,10 @@
 // The server's side of a rollout. The tests send the requests of the agents.
-import { readHost } from '@lockstep/auth/identity/hosts/records';
 import type { RolloutAssignment, RolloutRequest, RolloutStatus } from '@lockstep/contract/rollout-reports';
-import { withProofFile } from '@lockstep/server/features/seals/break-glass';
-import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { getAt } from '../../support/login-mfa.fixture.ts';
-import { Client, listPaths } from '../containment/fleet.fixture.ts';
+import { Client } from '../containment/fleet.fixture.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
 import { enrollHost, readCheck, readStatus, report } from './diagnosis.fixture.ts';
 import { createTeam, logInOnHost, manageServices, prepareNamespace, rule } from './team.fixture.ts';
@@ -23,11 +20,6 @@ beforeAll(async () => {
   team = await createTeam(root, 'shop', manageServices + rule('secret/data/shop/*', 'read'));
 });
 afterAll(() => node.close());
-
-/** Retries until the mount's previous move has finished. */
-async function remount(from: string, to: string): Promise<void> {
-  await expect.poll(() => root.status('POST', 'sys/remount', { from, to })).toBe(200);
-}
 
 const describeAssignment = ({ is_trial: isTrial, secrets }: RolloutAssignment): string =>
   `${isTrial ? 'try' : 'run'} ${secrets.map(({ version }) => version).join()}`;
@@ -201,280 +193,29 @@ test('only an owner skips the slots, and only a host of the service takes one', 
   expect([await b.isWoken(), await a.ask(), await b.ask()]).toEqual([true, 'run 2', 'run 2']);
 });
 
-test('a containment stays open while a host runs an exposed version, even after a dismissal', async () => {
-  const { name, secret, put, halt, a, b, c, d } = await startService();
-  const operator = new Client({ node });
-  await (await logInOnHost(d.session, 'web', name)).read('data', `secret/data/${secret}`);
-  await operator.contain(d.name);
-  await halt();
-  const readOpen = async () => (await operator.readStatus(d.name)).replace;
-  expect((await readOpen()).items).toMatchObject([{ action: expect.stringContaining(b.name) }]);
-  await operator.ask('sys/containment/dismiss', { principal: d.name, items: [`secret/${secret}`], reason: 'new' });
-  await put('three');
-  for (const host of [a, b, c]) {
-    expect(listPaths(await readOpen())).toEqual([`secret/data/${secret}`]);
-    await host.ask().then(host.pass);
-  }
-  expect(listPaths(await readOpen())).toEqual([]);
-});
-
-test('a containment lists a later copy of an exposed secret while a rollout retains it', async () => {
-  const { name, path, secret, put, declare, a, b, c, d } = await startService();
-  const operator = new Client({ node });
-  await (await logInOnHost(d.session, 'web', name)).read('data', `secret/data/${secret}`);
-  await operator.contain(d.name);
-  await root.write(`secret/copy/${secret}`, { to: 'shop/copy' });
-  await declare({ env: { A: 'secret/shop/copy' } });
-  await team.write(`${path}/rollout`, { now: true });
-  await put('two');
-  for (const host of [a, b, c]) await host.ask();
-  await root.write('secret/data/shop/copy', { data: { key: 'two' } });
-  expect(listPaths((await operator.readStatus(d.name)).replace)).toEqual(['secret/data/shop/copy']);
-  await root.write('secret/destroy/shop/copy', { versions: [1] });
-  expect(listPaths((await operator.readStatus(d.name)).replace)).toEqual(['secret/data/shop/copy']);
-  for (const host of [a, b, c]) await host.ask();
-  expect(listPaths((await operator.readStatus(d.name)).replace)).toEqual([]);
-});
-
-async function removeHosts(...hosts: readonly { readonly name: string }[]): Promise<void> {
-  for (const { name } of hosts) await root.write('sys/hosts/groups/web/remove', { name });
-}
-
-/** Contains a host that has read a service's secret. Only the host `a` remains, and it reports no service. */
-async function exposeSecret() {
-  const service = await startService();
-  const { name, path, secret, a, b, c, d } = service;
-  const operator = new Client({ node });
-  await (await logInOnHost(d.session, 'web', name)).read('data', `secret/data/${secret}`);
-  await operator.contain(d.name);
-  await removeHosts(b, c);
-  await report(a.session, []);
-  await root.write(`${path}/rollout`, { now: true });
-  return {
-    ...service,
-    isOpen: async () => (await operator.readStatus(d.name)).replace.total > 0,
-    dismiss: () =>
-      operator.ask('sys/containment/dismiss', { principal: d.name, items: [`secret/${secret}`], reason: 'new' }),
-  };
-}
-
-test('a reported version stays exposed if its number is unknown or reused', async () => {
-  const { name, secret, put, listLatest, isOpen, dismiss, a } = await exposeSecret();
-  const retained = await listLatest();
-  await dismiss();
+test('a check warns of a host whose report omits its versions', async () => {
+  const { name, a } = await startService();
   await report(a.session, [{ name, retained: ['*'] }]);
-  await root.send('DELETE', `secret/metadata/${secret}`);
-  expect.soft(await isOpen()).toBe(true);
-  await put('two');
-  await report(a.session, [{ name, retained }]);
-  expect.soft(await isOpen()).toBe(true);
   expect(JSON.stringify(await readCheck(team, name))).toContain('may keep earlier versions');
 });
 
-test("a dismissal overrides a reported version of a path that the host's service lacks", async () => {
-  const { secret, put, isOpen, dismiss, a } = await exposeSecret();
-  await put('two');
-  await report(a.session, [{ name: 'other', retained: ['*'] }]);
-  expect(await isOpen()).toBe(false);
-  await report(a.session, [{ name: 'other', retained: [`1:1:secret/${secret}`] }]);
-  expect(await isOpen()).toBe(true);
-  await dismiss();
-  expect(await isOpen()).toBe(false);
-});
-
-test('a host without a reported version may have received that of its last contact', async () => {
-  const { name, put, isOpen, a } = await exposeSecret();
-  await report(a.session, [{ name }]);
-  node.advance(1_000);
-  await put('two');
-  await startHost(name, `${name}-later`);
-  expect(await isOpen()).toBe(true);
-  await root.write('sys/hosts/groups/web/remove', { name: a.name });
-  expect(await isOpen()).toBe(false);
-});
-
-test('a containment lists the last confirmed version of a host at once, also after its path is dropped', async () => {
-  const { name, put, declare, listLatest, isOpen, a } = await exposeSecret();
-  await report(a.session, [{ name, retained: await listLatest() }]);
-  await put('two');
-  expect.soft(await isOpen()).toBe(true);
-  await declare({ env: {} });
-  expect.soft(await isOpen()).toBe(true);
-  await remount('secret', 'moved');
-  expect.soft(await isOpen()).toBe(true);
-  await remount('moved', 'secret');
-  await report(a.session, [{ name, version: 2, retained: [] }]);
-  expect(await isOpen()).toBe(false);
-});
-
-test.each([
-  ['fetching', 'dropped', []],
-  ['fetching', 'deleted', []],
-  ['full', 'dropped', ['*']],
-])('a containment lists an unreported path (report: %s, declaration: %s)', async (_, change, retained) => {
-  const { name, path, put, declare, isOpen, dismiss, a } = await exposeSecret();
-  await report(a.session, [{ name, ready: false, retained }]);
-  node.advance(1_000);
-  await put('two');
-  await (change === 'dropped' ? declare({ env: {} }) : team.call('DELETE', path));
-  expect(await isOpen()).toBe(true);
-  await dismiss();
-  expect(await isOpen()).toBe(false);
-});
-
-test('a host without a reported version may have that of a secret which was created again', async () => {
-  const { name, secret, put, isOpen, a } = await exposeSecret();
-  await report(a.session, [{ name, ready: false }]);
-  node.advance(1_000);
-  await root.send('DELETE', `secret/metadata/${secret}`);
-  await put('two');
-  expect(await isOpen()).toBe(true);
-});
-
-test.each(['nothing', 'group', 'service', 'history', 'mount', 'secret'])(
-  'a host whose report omits the service counts until its next report (changed: %s)',
-  async (change) => {
-    const { path, secret, put, declare, isOpen, a } = await exposeSecret();
-    node.advance(1_000);
-    await put('two');
-    if (change === 'group') await declare({ runs_on: { hosts: 'jobs' } });
-    if (['service', 'secret'].includes(change)) await team.call('DELETE', path);
-    if (change === 'history')
-      for (let count = 1; count <= 21; count++) await declare({ env: {}, rollout: { max_parallel: count } });
-    if (change === 'mount') await remount('secret', 'moved');
-    if (change === 'secret') await root.write(`secret/move/${secret}`, { to: `${secret}-moved` });
-    expect.soft(await isOpen()).toBe(true);
-    node.advance(60_000);
-    await report(a.session, []);
-    expect.soft(await isOpen()).toBe(false);
-    if (change === 'mount') await remount('moved', 'secret');
-  },
-);
-
-test('a host may have fetched an exposed value that was written again after its last report', async () => {
-  const { path, put, isOpen, a } = await exposeSecret();
-  await put('two');
-  node.advance(60_000);
-  await report(a.session, []);
-  node.advance(1_000);
-  for (const key of ['one', 'three']) await put(key);
-  await root.write(`${path}/rollout`, { now: true });
-  expect(await isOpen()).toBe(true);
-  node.advance(60_000);
-  await report(a.session, []);
-  expect(await isOpen()).toBe(false);
-});
-
-test('a host may have fetched an exposed value from KV version 1, until a dismissal', async () => {
-  const operator = new Client({ node });
-  const paths = ['plain/declared', 'plain/other'];
-  await root.write('sys/mounts/plain', { type: 'kv', options: { version: '1' } });
-  for (const path of paths) await root.write(path, { key: 'one' });
-  const owner = await createTeam(root, 'plain', manageServices + rule('plain/*', 'read'));
-  await owner.write('sys/services/shop-plain', { owner: 'plain', runs_on: { hosts: 'web' }, env: { A: paths[0] } });
-  await startHost('shop-plain', 'plain-a');
-  await root.write('sys/policy/plain-reader', { policy: rule('plain/*', 'read') });
-  const leaked = await operator.obtain('auth/token/create', { policies: ['plain-reader'] });
-  for (const path of paths) await leaked.ask(path);
-  const { id } = (await operator.contain(leaked.token)).containment;
-  for (const path of paths) await root.write(path, { key: 'two' });
-  expect(listPaths((await operator.readStatus(id)).replace)).toEqual(['plain/declared']);
-  await operator.ask('sys/containment/dismiss', { principal: id, items: ['plain/declared'] });
-  expect((await operator.readStatus(id)).replace.total).toBe(0);
-});
-
-test.each(['pass', 'now', 'deletion'])('a host may have started with an earlier revision (end: %s)', async (end) => {
-  const { name, path, put, isOpen, dismiss, a } = await exposeSecret();
-  const other = await startHost(name, `${name}-other`);
-  await put('two');
-  await report(a.session, [{ name: 'other' }]);
-  expect(getAt(await a.session.write(`${path}/rollout`, {}), 'data.secrets.0.version')).toBe(1);
-  if (end === 'now') await root.write(`${path}/rollout`, { now: true });
-  await other.ask().then(other.pass);
-  if (end === 'deletion') await team.call('DELETE', path);
-  expect(await isOpen()).toBe(true);
-  node.advance(3 * 60_000);
-  expect(await isOpen()).toBe(true);
-  await dismiss();
-  expect(await isOpen()).toBe(false);
-});
-
-test("a deleted service's versions count until its host no longer lists it", async () => {
-  const { name, path, put, listLatest, isOpen, a } = await exposeSecret();
-  await report(a.session, [{ name, retained: await listLatest() }]);
+test("a deleted service's versions stay in a host's report until the host no longer lists it", async () => {
+  const { name, path, listLatest, a } = await startService();
+  const retained = await listLatest();
+  const listServices = () => root.read('data.hosts.0.services', `sys/hosts?name=${a.name}`);
+  await report(a.session, [{ name, retained }]);
   await team.call('DELETE', path);
-  await put('two');
   await report(a.session, [{ name, version: 0, ready: false, error: 'it does not exist' }]);
-  expect(await isOpen()).toBe(true);
+  expect(await listServices()).toMatchObject([{ name, retained }]);
   await report(a.session, []);
-  expect(await isOpen()).toBe(false);
+  expect(await listServices()).toEqual([]);
 });
 
-async function destroySecretId(name: string): Promise<void> {
-  const accessor = readHost(node.runtime.state(rootNamespaceMounts.identity), name)?.secretIdAccessor;
-  await root.write('auth/approle/role/hosts-web/secret-id-accessor/destroy', { secret_id_accessor: accessor });
-}
-
-test('a containment lists the version of a revoked host until that host is removed', async () => {
-  const { name, put, listLatest, isOpen, a } = await exposeSecret();
-  await report(a.session, [{ name, retained: await listLatest() }]);
-  await destroySecretId(a.name);
-  await put('two');
-  expect(await isOpen()).toBe(true);
-  await root.write('sys/hosts/groups/web/remove', { name: a.name });
-  expect(await isOpen()).toBe(false);
-});
-
-test("a contained host's last report does not reopen its secret after the release", async () => {
-  const { put, a, d } = await exposeSecret();
-  await removeHosts(a);
+test('a contained host stays revoked after its release', async () => {
+  const { a } = await startService();
   const operator = new Client({ node });
-  await put('two');
-  const { id } = (await operator.readStatus(d.name)).containment;
-  await operator.ask('sys/containment/release', { principal: id });
-  expect.soft(await root.read('data.hosts.0.state', `sys/hosts?name=${d.name}`)).toBe('revoked');
-  expect((await operator.readStatus(id)).replace.total).toBe(0);
-});
-
-test.each(['secret', 'mount'])('a containment lists a version that a host read before its %s moved', async (kind) => {
-  const { name, path, secret, listLatest, a, b, c, d } = await startService();
-  await removeHosts(b, c, d);
-  const operator = new Client({ node });
-  await report(a.session, [{ name, ready: false, error: 'the agent has stopped', retained: await listLatest() }]);
-  await team.call('DELETE', path);
-  if (kind === 'secret') await root.write(`secret/move/${secret}`, { to: 'shop/moved' });
-  else await remount('secret', 'moved');
-  const moved = kind === 'secret' ? 'secret/data/shop/moved' : `moved/data/${secret}`;
-  await root.write(`sys/policies/acl/${name}`, { policy: rule(moved, 'read') });
-  const leaked = await root.createToken({ policies: [name] });
-  await leaked.read('data', moved);
-  const { id } = (await operator.contain(leaked.token)).containment;
-  await root.write(moved, { data: { key: 'two' } });
-  expect.soft((await operator.readStatus(id)).is_resolved).toBe(false);
-  await report(a.session, []);
-  expect.soft((await operator.readStatus(id)).is_resolved).toBe(true);
-  if (kind === 'mount') await remount('moved', 'secret');
-});
-
-test('a containment lists a removed version of a moved mount whose path is reused', async () => {
-  const { name, path, secret, listLatest, a, b, c, d } = await startService();
-  await removeHosts(b, c, d);
-  const operator = new Client({ node });
-  await report(a.session, [{ name, ready: false, error: 'the agent has stopped', retained: await listLatest() }]);
-  await team.call('DELETE', path);
-  await remount('secret', 'moved');
-  await expect.poll(() => root.status('POST', 'sys/mounts/secret', { type: 'kv-v2' })).toBe(204);
-  await root.write(`sys/policies/acl/${name}`, { policy: rule(`moved/data/${secret}`, 'read') });
-  const leaked = await root.createToken({ policies: [name] });
-  await leaked.read('data', `moved/data/${secret}`);
-  const { id } = (await operator.contain(leaked.token)).containment;
-  await root.write(`moved/metadata/${secret}`, { max_versions: 1 });
-  await root.write(`moved/data/${secret}`, { data: { key: 'two' } });
-  expect.soft((await operator.readStatus(id)).is_resolved).toBe(false);
-  await report(a.session, []);
-  expect.soft((await operator.readStatus(id)).is_resolved).toBe(true);
-  await root.call('DELETE', 'sys/mounts/secret');
-  await remount('moved', 'secret');
+  await operator.ask('sys/containment/release', { principal: (await operator.contain(a.name)).containment.id });
+  expect(await root.read('data.hosts.0.state', `sys/hosts?name=${a.name}`)).toBe('revoked');
 });
 
 test('a host stays ready by repeating the ID of its stored report, and of no other', async () => {
@@ -488,29 +229,6 @@ test('a host stays ready by repeating the ID of its stored report, and of no oth
   expect(await listServices()).toMatchObject([{ name, ready: false }]);
   expect(await send({ repeats: 'one' })).toBe(204);
   expect(await listServices()).toMatchObject([{ name, ready: true }]);
-});
-
-test('a dismissal covers a full report only if its host is ready after the replacement', async () => {
-  const { name, put, isOpen, dismiss, a } = await exposeSecret();
-  const send = (ready: boolean) => report(a.session, [{ name, ready, retained: ['*'] }]);
-  await put('two');
-  await send(true);
-  expect(await isOpen()).toBe(true);
-  await dismiss();
-  expect(await isOpen()).toBe(false);
-  await send(false);
-  expect(await isOpen()).toBe(true);
-});
-
-test('a stopped host with a later version does not reopen a dismissed item once that version is gone', async () => {
-  const { name, secret, put, listLatest, isOpen, dismiss, a } = await exposeSecret();
-  await dismiss();
-  await put('two');
-  await report(a.session, [{ name, ready: false, error: 'the agent has stopped', retained: await listLatest() }]);
-  await root.write(`secret/metadata/${secret}`, { max_versions: 1 });
-  await put('three');
-  node.advance(3 * 60_000);
-  expect(await isOpen()).toBe(false);
 });
 
 test('a host is not updated until its program has the versions of the revision', async () => {
@@ -578,33 +296,6 @@ test('removing a host group revokes only its own tokens and SVIDs, even if it is
   await expect(root.as('').write('auth/spiffe/login', { role: `service-${name}`, jwt })).rejects.toThrow('denied');
 });
 
-test('a containment names the stopped host that reopens it, and ignores an unrelated one', async () => {
-  const { name, path, secret, put, a, b, c, d } = await startService();
-  const operator = new Client({ node });
-  const stopped = { name, ready: false, error: 'the agent has stopped' };
-  await root.write('secret/data/shop/unrelated', { data: { key: 'one' } });
-  const other = [{ ...stopped, name: 'other', retained: ['1:1:secret/shop/unrelated'] }];
-  await enrollHost(root, 'unrelated', other, 'unrelated');
-  onTestFinished(async () => void (await root.write('sys/hosts/groups/unrelated/remove', { name: 'unrelated' })));
-  await root.write('secret/data/shop/unrelated', { data: { key: 'two' } });
-  await removeHosts(b, c, d);
-  await report(a.session, []);
-  await root.write(`${path}/rollout`, { now: true });
-  await root.write('sys/policy/reader', { policy: rule(`secret/data/${secret}`, 'read') });
-  const leaked = await operator.obtain('auth/token/create', { policies: ['reader'] });
-  await leaked.ask(`secret/data/${secret}`);
-  const { id } = (await operator.contain(leaked.token)).containment;
-  await put('two');
-  await report(a.session, other);
-  expect(await operator.readStatus(id)).toMatchObject({ is_resolved: true });
-  await report(a.session, [{ ...stopped, retained: [`1:1:secret/${secret}`] }]);
-  await team.call('DELETE', path);
-  const { replace } = await operator.readStatus(id);
-  expect.soft(replace.items).toMatchObject([{ action: expect.stringContaining(`on ${a.name}.`) }]);
-  await root.write('sys/hosts/groups/web/remove', { name: a.name });
-  expect(await operator.readStatus(id)).toMatchObject({ is_resolved: true });
-});
-
 test('the deletion of one secret does not deliver the halted change of another', async () => {
   const putSecond = (key: string) => root.write('secret/data/shop/z', { data: { key } });
   await putSecond('one');
@@ -644,26 +335,6 @@ test('hosts ask again if the slots are skipped before their first reports', asyn
   expect([await a.ask(), await b.ask()]).toEqual(['try 2', 'run 1']);
 });
 
-test('a confirmation does not deliver an untried or halted definition', async () => {
-  const { path, secret, put, halt, a, b } = await startService();
-  const { session, entityId } = await root.logIn('editor');
-  const members = (await root.read('data.member_entity_ids', 'identity/group/name/shop')) as string[];
-  await root.write('identity/group/name/shop', { member_entity_ids: [...members, entityId] });
-  await session.write(path, { owner: 'shop', runs_on: { hosts: 'web' }, env: { B: `secret/${secret}` } });
-  await new Client({ node }).block(entityId);
-  const confirm = () => team.write(`${path}/confirm`, { version: 2 });
-  await expect(confirm()).rejects.toThrow('no host has tried');
-  await halt();
-  await expect(confirm()).rejects.toThrow('halted rollout');
-  expect(await b.ask()).toBe('run 1');
-  await put('three');
-  await expect(confirm()).rejects.toThrow('halted rollout');
-  await a.ask();
-  await expect(confirm()).rejects.toThrow('no host has tried');
-  await team.write(`${path}/rollout`, { now: true });
-  await confirm();
-});
-
 test('a version whose number is reused after a restore is a new revision', async () => {
   const { put, a, b } = await startService();
   const operator = new Client({ node });
@@ -673,21 +344,4 @@ test('a version whose number is reused after a restore is a new revision', async
   await operator.ask('sys/storage/raft/snapshot', bytes);
   await put('two');
   expect([await a.ask(), await a.ask(), await b.ask()]).toEqual(['run 1', 'try 2', 'run 1']);
-});
-
-test('after a rewind, a host with a replacement does not reopen a containment', async () => {
-  node.advance(10 * 60_000);
-  await root.write('secret/data/shop/misdated', { data: { key: 'one' } });
-  node.clockErrorMs = -10 * 60_000;
-  await withProofFile(node.config.dataDirectory, (key) => root.write('sys/time/rewind', { key }));
-  const { name, secret, put, listLatest, a, d } = await exposeSecret();
-  // The status can also list other services' secrets, as possibly exposed.
-  const isOpen = async () =>
-    listPaths((await new Client({ node }).readStatus(d.name)).replace).some((path) => path.includes(secret));
-  await report(a.session, [{ name, retained: await listLatest() }]);
-  await put('two');
-  expect(await isOpen()).toBe(true);
-  await report(a.session, [{ name, retained: await listLatest() }]);
-  await put('three');
-  expect(await isOpen()).toBe(false);
 });

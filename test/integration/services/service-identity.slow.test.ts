@@ -201,9 +201,14 @@ test('a host of the former group cannot log in with an SVID that is newer than t
   for (const one of [path, 'sys/services/shop-cart']) await team.write(one, onHosts);
   const host = await logInAsHost(admin, 'web');
   await team.write(path, { owner: 'shop', runs_on: { hosts: 'other' } });
-  // A request sees this role until the move has committed.
-  await admin.write('spiffe/role/hosts-web', { allowed_workloads: ['shop-orders'] });
-  await expect(logInOnHost(host, 'web', 'shop-orders')).rejects.toThrow('permission denied');
+  // A request sees such a role until the move has committed.
+  await admin.write('spiffe/role/hosts-stale', {
+    template: '/service/{{workload.name}}',
+    allowed_workloads: ['shop-orders'],
+  });
+  await admin.write('sys/policies/acl/default', { policy: rule('spiffe/role/hosts-stale/mintjwt', 'update') });
+  const jwt = await host.writeFor('data.token', 'spiffe/role/hosts-stale/mintjwt', mint);
+  expect(await admin.as('').status('POST', 'auth/spiffe/login', { role: 'service-shop-orders', jwt })).toBe(403);
 });
 
 test('a wildcard rule does not reach a derived PKI or SPIFFE role', async () => {

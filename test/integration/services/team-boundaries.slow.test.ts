@@ -4,7 +4,7 @@ import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
 import { enrollHost, readCheck } from './diagnosis.fixture.ts';
-import { createTeam, job, logInAsJob, manageServices, prepareNamespace, rule } from './team.fixture.ts';
+import { createTeam, job, logInAsJob, manageServices, prepareNamespace } from './team.fixture.ts';
 
 let node: TestNode;
 let tenants = 0;
@@ -34,30 +34,6 @@ test('the branch "Main" does not obtain the entity of the branch "main"', async 
   await admin.write(`identity/entity/id/${await readEntityId(await logIn('main'))}`, { policies: ['admin'] });
   await expect(logIn('Main')).rejects.toThrow('would log in as the entity');
   await logIn('main');
-});
-
-test("neither a team nor an inviter lifts the restrictions of a group's AppRole", async () => {
-  const { admin, team } = await createShop();
-  const inviter = await admin.grant('inviter', rule('sys/hosts/groups/web/invite', 'update'));
-  const role = 'auth/approle/role/hosts-web';
-  const restrictions = {
-    secret_id_bound_cidrs: ['127.0.0.0/8'],
-    token_bound_cidrs: ['127.0.0.0/8'],
-    secret_id_ttl: 86_400,
-    token_explicit_max_ttl: 7_200,
-  };
-  await team.write(path, onHosts);
-  for (const change of [
-    () => team.write('sys/services/shop-cart', onHosts),
-    () => team.send('DELETE', 'sys/services/shop-cart'),
-    () => inviter.write('sys/hosts/groups/web/invite', { name: 'web-1' }),
-    () => admin.write(path, onHosts),
-  ]) {
-    await admin.write(role, { ...restrictions, token_policies: ['edited'] });
-    await change();
-    expect(await admin.read('data', role)).toMatchObject(restrictions);
-  }
-  expect((await readCheck(team)).steps.filter(({ kind }) => kind === 'derived')).toMatchObject([{ result: 'ok' }]);
 });
 
 test("the hosts lose a service's SPIFFE ID also while their AppRole mount is elsewhere", async () => {
@@ -106,7 +82,7 @@ test("no write deletes the hosts' login role after another mount has taken its p
   await expect(team.write(path, onHosts)).rejects.toThrow('auth/machines/role/hosts-web');
   await expect(admin.write('sys/hosts/groups/web/invite', { name: 'a' })).rejects.toThrow('move the mount back');
   await admin.send('GET', 'auth/machines/role/hosts-web');
-  await admin.send('DELETE', 'auth/machines/role/hosts-web');
+  await admin.send('DELETE', 'sys/auth/machines');
   await admin.write(path, onHosts);
   await admin.send('GET', 'auth/approle/role/hosts-web');
 });

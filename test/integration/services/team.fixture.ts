@@ -36,11 +36,23 @@ export async function prepareNamespace(admin: Session): Promise<void> {
   });
 }
 
-/** Creates a group with a policy of the same name, and returns the session of its only member. */
+/** The body of an owner record that allows every place of the default auth mounts. */
+export const anyPlace: { readonly runs_on: readonly object[] } = {
+  runs_on: [
+    { hosts: '*' },
+    { kubernetes: '*' },
+    ...['github', 'gitlab'].flatMap((system) =>
+      ['branch', 'tag', 'environment'].map((condition) => ({ [system]: { repository: '*', [condition]: '*' } })),
+    ),
+  ],
+};
+
+/** Creates a group with a policy of the same name and an owner record for any place, and returns the session of its only member. */
 export async function createTeam(admin: Session, name: string, policy: string): Promise<Session> {
   const { session, entityId } = await admin.logIn(`member-of-${name}`);
   await admin.write(`sys/policies/acl/${name}`, { policy });
   await admin.write(`identity/group/name/${name}`, { policies: [name], member_entity_ids: [entityId] });
+  await admin.write(`sys/service-owners/${name}`, anyPlace);
   return session;
 }
 

@@ -13,10 +13,4 @@ export const mutants: readonly ServerMutant[] = [
     workloads: ['owner-records'],
     patches: [{ module: '/inventory/grants.ts', from: 'yield* iterateOwnerGrants(runtime, scope);', to: '' }],
   },
-  {
-    name: 'template-tests-unreadable-value',
-    invariant: 'wrongly-allowed/value-test',
-    workloads: ['owner-records'],
-    patches: [{ module: '/services/template-access.ts', from: 'lacking.has(path)', to: 'false' }],
-  },
 ];

@@ -26,6 +26,42 @@ export const mutants: readonly ServerMutant[] = [
     patches: [{ module: '/services/write-service.ts', from: 'requireAllowedPlace(runtime, call, service);', to: '' }],
   },
   {
+    name: 'owner-record-optional',
+    invariant: 'service-exceeds/owner-record',
+    workloads: ['services'],
+    patches: [
+      { module: '/services/ownership.ts', from: 'listOwnerRecords(runtime, scope, owner).length === 0', to: 'false' },
+    ],
+  },
+  {
+    name: 'member-changes-owner',
+    invariant: 'service-exceeds/owner-change',
+    workloads: ['services'],
+    patches: [
+      { module: '/services/ownership.ts', from: 'currentOwner.toLowerCase() !== owner.toLowerCase()', to: 'false' },
+    ],
+  },
+  {
+    name: 'owner-takes-any-name',
+    invariant: 'service-exceeds/owner-name',
+    workloads: ['services'],
+    patches: [{ module: '/services/ownership.ts', from: "!acl.capabilities(path).includes('create')", to: 'false' }],
+  },
+  {
+    name: 'equivalent-path-changes-derived-object',
+    invariant: 'wrongly-allowed/derived-object',
+    workloads: ['services'],
+    patches: [{ module: '/3-admit/derived-roles.ts', from: 'target.equivalentPaths ?? []', to: '[]' }],
+  },
+  {
+    name: 'owner-token-limits-ignored',
+    invariant: 'service-exceeds/token-limits',
+    workloads: ['services'],
+    patches: [
+      { module: '/login/service-login.ts', from: '{ ...settings, boundCidrs, explicitMaxTtlSeconds }', to: 'settings' },
+    ],
+  },
+  {
     name: 'service-reads-whole-mount',
     invariant: 'service-exceeds/needs',
     workloads: ['services'],

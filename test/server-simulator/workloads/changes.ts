@@ -41,14 +41,9 @@ const reversibleChanges: readonly Change[] = [
 ];
 const finalChanges: readonly Change[] = [
   ...mounts.map((path): Change => ['delete', path.startsWith('auth/') ? `sys/${path}` : `sys/mounts/${path}`]),
-  ...['auth/approle/role', 'spiffe/role', 'sys/policies/acl'].map(
-    (folder): Change => ['delete', `${folder}/hosts-fleet`],
-  ),
-  ['delete', 'ca/roles/service-job'],
   ['write', 'sys/hosts/groups/fleet/remove', { name: 'one' }],
   ['delete', 'identity/group/name/team'],
   ['write', 'sys/mounts/kv/tune', { options: { version: '2' } }],
-  ['write', 'auth/spiffe/role/service-web', { token_policies: [] }],
 ];
 
 export const workload: Workload = {

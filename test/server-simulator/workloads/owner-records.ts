@@ -11,7 +11,6 @@ import { createLogin, type World } from '../world.ts';
 const places = ['acme/pay@main', 'acme/pay@next'];
 /** The group may read `own`, and is denied `denied`. Each secret has a policy that allows it. */
 const secrets = ['own', 'live', 'denied'];
-const valueTests = ['{% if name > "m" %}{{ absent }}{% endif %}', '{{ name | remove: "a" }}', '{{ [name] }}'];
 
 interface Site {
   readonly world: World;
@@ -79,10 +78,6 @@ async function declare({ world, signJob, logIn }: Site, random: SeededRandom, te
   const definition = { owner: team, runs_on: toRunsOn(place, 'pay-jobs'), env: { A: path } };
   await expect('owner-record', isAllowed, call('write', `sys/services/${team}`, definition, { token }));
   if (!isAllowed) return;
-  const declareTemplate = (template: string) =>
-    call('write', `sys/services/${team}`, { ...definition, env: { A: { from: path, template } } }, { token });
-  await expect('plain-template', true, declareTemplate('{{ name | url_encode }}'));
-  await expect('value-test', secret === 'own', declareTemplate(random.pick(valueTests)));
   await expect('member-read', secret === 'own', call('read', path, {}, { token }));
   const { auth } = await expect('job-login', true, signJob(place, `service-${team}`)());
   for (const name of secrets)

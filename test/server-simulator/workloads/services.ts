@@ -1,5 +1,6 @@
 // Invariants: a service logs in only from its place, and obtains its needs and nothing else. A move, a deletion and a
-// host's removal revoke its credentials, and leave no derived object. See docs/design/services.md.
+// host's removal revoke its credentials, and leave no derived object. Only the server writes derived objects, and a member
+// cannot take a service out of its owner's record. See docs/design/services.md.
 import { randomUUID, X509Certificate } from 'node:crypto';
 import type { SeededRandom } from '../../simulator/random.ts';
 import type { Interval, Response } from '../client.ts';
@@ -62,6 +63,7 @@ const forms: readonly Definition['form'][] = [
   (secret) => ({ allow: { [secret]: ['read'] } }),
 ];
 const recordPath = 'sys/service-owners/shop';
+const toRecord = (allowed: readonly string[]) => ({ runs_on: allowed.map((one) => toRunsOn(one, 'shop-jobs')) });
 
 export const workload: Workload = {
   setUp: async (world, choices) => {
@@ -79,6 +81,7 @@ export const workload: Workload = {
     const { entity_id } = await logInMember();
     await write('sys/policies/acl/shop', allowTeam('sys/services/shop-*', 'shop-kv/*', 'shop-ca/issue/web'));
     await write('identity/group/name/shop', { policies: ['shop'], member_entity_ids: [entity_id] });
+    await write(recordPath, toRecord(places));
     const services = ['shop-cart', 'shop-mail'].map(
       (name): Service => ({ name, place: '', definition: new Register<Definition | undefined>(world, undefined) }),
     );
@@ -92,9 +95,10 @@ export const workload: Workload = {
         for (const service of services) await checkDelivery(site, service);
       },
       finish: async () => {
+        await checkOwnerRules(site);
+        await checkTokenLimits(site);
         await remove(recordPath);
         await checkConcurrentCreation(world);
-        await checkRestriction(site);
         await checkAddedGroup(site);
         if (world.cluster.machines.length === 1 && choices.chance(0.5)) await checkExpiry(world);
         await Promise.all(services.map(({ name }) => remove(`sys/services/${name}`)));
@@ -131,11 +135,9 @@ function manageServices(site: Site): Operations {
         await declare(site, service, { place: service.place, secret: random.pick(secrets), form: random.pick(forms) });
     },
     limitPlaces: (random) => {
-      if (random.chance(0.4)) return allowed.write(places, () => call('delete', recordPath));
-      const chosen = places.toSpliced(random.below(places.length), 1);
-      return allowed.write(chosen, () =>
-        call('write', recordPath, { runs_on: chosen.map((one) => toRunsOn(one, 'shop-jobs')) }),
-      );
+      if (random.chance(0.1)) return allowed.write([], () => call('delete', recordPath));
+      const chosen = random.chance(0.4) ? places : places.toSpliced(random.below(places.length), 1);
+      return allowed.write(chosen, () => call('write', recordPath, toRecord(chosen)));
     },
     diagnose: (random) => read(`sys/services/${random.pick(services).name}/${random.pick(['check', 'status'])}`),
     enroll: (random, id) => {
@@ -291,17 +293,42 @@ async function checkConcurrentCreation({ call, remove, fail }: World): Promise<v
   await remove(path);
 }
 
-/** An administrator's restriction outlasts a team's writes, moves and deletion. */
-async function checkRestriction({ world: { read, write, remove, fail }, logInMember }: Site): Promise<void> {
-  const [path, role] = ['sys/services/shop-bound', 'auth/spiffe/role/service-shop-bound'];
-  const member = { token: (await logInMember()).client_token };
-  const place = (hosts: string): Promise<Response> => write(path, { owner: 'shop', runs_on: { hosts } }, member);
-  await place('shop-web');
-  await write(role, { token_bound_cidrs: ['127.0.0.0/8'] });
-  for (const group of groups) await place(group);
-  await remove(path, {}, member);
-  await place('shop-web');
-  if (!(await read(role)).body.includes('127.0.0.0/8')) fail('service-exceeds/restriction');
+/** A member needs a record, and cannot give a service to her other team. Not even root changes a derived object. */
+async function checkOwnerRules({ world: { call, write, remove, fail }, logInMember }: Site): Promise<void> {
+  const [path, otherGroup, otherRecord] = [
+    'sys/services/shop-bound',
+    'identity/group/name/outlet',
+    'sys/service-owners/outlet',
+  ];
+  const { client_token: token, entity_id: member } = await logInMember();
+  const declareFor = (owner: string): Promise<Response> =>
+    call('write', path, { owner, runs_on: { hosts: 'shop-web' } }, { token });
+  await remove(recordPath);
+  if ((await declareFor('shop')).ok) fail('service-exceeds/owner-record', 'without a record');
+  await write(otherGroup, { member_entity_ids: [member] });
+  for (const record of [recordPath, otherRecord]) await write(record, toRecord(places));
+  requireOk(await declareFor('shop'), 'service write');
+  if ((await declareFor('outlet')).ok) fail('service-exceeds/owner-change');
+  for (const object of [
+    'sys/policy/service/shop-bound',
+    'auth/spiffe/role/service-shop-bound',
+    'auth/approle/role/Hosts-shop-web/period',
+  ])
+    if ((await call('delete', object)).ok) fail('wrongly-allowed/derived-object', object);
+  await remove(path, {}, { token });
+  if ((await declareFor('outlet')).ok) fail('service-exceeds/owner-name');
+  for (const one of [path, otherRecord, otherGroup]) await remove(one);
+}
+
+/** The token limits of a record apply to a service that already exists. */
+async function checkTokenLimits({ world: { write, remove, fail }, signJob }: Site): Promise<void> {
+  const [path, place] = ['sys/services/shop-limited', 'acme/shop@main'];
+  const logIn = signJob(place, 'service-shop-limited');
+  await write(path, { owner: 'shop', runs_on: toRunsOn(place, 'shop-jobs') });
+  await write(recordPath, { ...toRecord(places), token_max_ttl: 600 });
+  if (requireOk(await logIn(), 'service login').auth.lease_duration > 600) fail('service-exceeds/token-limits', 'TTL');
+  await write(recordPath, { ...toRecord(places), token_bound_cidrs: ['127.9.9.9/32'] });
+  if ((await logIn()).ok) fail('service-exceeds/token-limits', 'address');
   await remove(path);
 }
 

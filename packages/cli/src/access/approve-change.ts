@@ -5,7 +5,6 @@ import type { CommandSession } from '../command.ts';
 import { requireConfirmation } from '../confirm.ts';
 import { type CheckResult, createLocalError, runCheck } from '../failure.ts';
 import { formatJson } from '../output.ts';
-import { createDerivationFinder } from '../services/derivation.ts';
 import { type Change, listImpactConfirmations, formatImpact, type Impact, readImpact } from './impact.ts';
 import { tableRowsDefault } from './read-report.ts';
 import { resolveLimit } from './report-command.ts';
@@ -42,11 +41,8 @@ export async function approveChange(session: CommandSession, change: Change, opt
   const quietResults = options.isRoutine === true ? ['none', 'unknown'] : ['none'];
   const isQuiet = impact.kind === 'unsupported' || (mode === 'warn' && quietResults.includes(classifyImpact(impact)));
   if (!isQuiet) terminal.printError(formatImpact(impact, changes));
-  // A refused token may have a use limit, and the lookup would spend a use.
-  const skipsLookup = impact.kind === 'unsupported' || (impact.kind === 'refused' && options.isRoutine === true);
-  const undone = skipsLookup ? [] : await warnIfDerived(session, change);
   if (mode === 'confirm' && options.yes !== true)
-    for (const action of [...undone, ...listImpactConfirmations(impact)]) await requireConfirmation(terminal, action);
+    for (const action of listImpactConfirmations(impact)) await requireConfirmation(terminal, action);
   return true;
 }
 
@@ -79,18 +75,6 @@ const settingsPath =
 const objectPath = /\/(?:config|(?:static-)?roles?|users|groups|certs|map|keys|delete|destroy)(?:\/|$)/;
 const consumerPath =
   /(?:^|\/)(?:sys|data|acme|login|issue|sign)\/|\/(?:(?:custom-)?secret-id|mintjwt|mintx509|lookup|csr)$/;
-
-/** Warns if a service or host group derives the object. Returns the actions that the user must confirm. */
-async function warnIfDerived({ api, terminal }: CommandSession, change: Change): Promise<readonly string[]> {
-  const path = normalizeApiPath(change.path);
-  const derivation = await createDerivationFinder(api.forLookup())(path);
-  if (derivation.kind !== 'derived') return [];
-  terminal.printError(
-    `Warning: ${path} is derived from the ${derivation.from}. lockstep apply will undo this change, unless it is a restriction. ` +
-      'Change or delete the service instead.\n',
-  );
-  return [`${change.operation} a derived object`];
-}
 
 /** Adds the options of {@link approveChange} to a command. */
 export function addImpactOptions(cmd: Command): Command {

@@ -35,7 +35,6 @@ export function buildServiceCommand(connect: SessionFactory): Command {
     .addCommand(rollback(connect))
     .addCommand(compare(connect))
     .addCommand(suggest(connect))
-    .addCommand(confirm(connect))
     .addCommand(remove(connect));
 }
 
@@ -238,22 +237,6 @@ function suggest(connect: SessionFactory): Command {
       const { formatSuggestion, suggestService } = await import('../services/suggest.ts');
       const suggestion = await suggestService(session.api.forLookup(), path, options);
       printReport(session, suggestion, formatSuggestion(suggestion));
-    });
-}
-
-function confirm(connect: SessionFactory): Command {
-  return command('confirm', "confirm a contained principal's changes to a service, and end its suspension", [
-    'lockstep service confirm shop-orders',
-  ])
-    .argument('<service>')
-    .option('--yes', 'do not ask')
-    .action(async (name: string, { yes }: { readonly yes?: boolean }, self: Command) => {
-      const { api, format, terminal } = connect(self);
-      const service = await readService(api.forLookup(), name);
-      terminal.printError(`${formatService(service)}\n`);
-      if (yes !== true) await requireConfirmation(terminal, `approve this definition of ${name}, and trust its place`);
-      const response = await api.call('write', `${getServicePath(name)}/confirm`, { version: service.version });
-      printResponse(terminal, response, { format, done: `Success! Confirmed service: ${name}` });
     });
 }
 

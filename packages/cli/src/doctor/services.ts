@@ -38,7 +38,7 @@ export async function checkServices(api: ApiClient): Promise<readonly HealthFind
 function checkOwners(services: readonly ServiceSummary[]): readonly HealthFinding[] {
   const owners = [...new Set(services.filter((one) => one.has_owner_record === false).map(({ owner }) => owner))];
   if (owners[0] === undefined) return [];
-  const message = `${formatCount(owners.length, 'owner')} can place services anywhere, such as ${owners[0]}`;
+  const message = `only sudo can change the services of ${formatCount(owners.length, 'owner')} without a record, such as ${owners[0]}`;
   const nextStep = `list the allowed places in ${getOwnerRecordPath(owners[0])}; see docs/services/prepare.md`;
   return [createWarningFinding(formatPrintable(message), formatPrintable(nextStep))];
 }

@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { Session } from '@lockstep/test/integration/namespaces/tenants.fixture';
 import { enrollHost, report } from '@lockstep/test/integration/services/diagnosis.fixture';
 import {
+  anyPlace,
   createTeam,
   job,
   jobClaims,
@@ -205,10 +206,12 @@ test("check, doctor and history show a tenant's broken service, and rollback rep
 });
 
 test('doctor warns until an owner has a record', async () => {
-  expect((await lockstep('doctor', root)).out).toMatch(/^warning +1 owner can place services anywhere, such as shop/m);
-  await root.write('sys/service-owners/shop', { runs_on: [job] });
-  expect((await lockstep('doctor', root)).out).not.toContain('anywhere');
   await root.send('DELETE', 'sys/service-owners/shop');
+  expect((await lockstep('doctor', root)).out).toMatch(
+    /^warning +only sudo .* 1 owner without a record, such as shop/m,
+  );
+  await root.write('sys/service-owners/shop', anyPlace);
+  expect((await lockstep('doctor', root)).out).not.toContain('without a record');
 });
 
 test('doctor checks everything with its documented policy, and says if it cannot read the hosts', async () => {
@@ -330,46 +333,21 @@ test('status, host list and doctor show a host that has stopped reporting', asyn
   expect((await lockstep('doctor', root)).out).toMatch(/warning +2 hosts stopped reporting, such as web-1/);
 });
 
-test('contain names the services that it suspends first, and confirm resumes them', async () => {
-  const admin = await root.createTenant('contained');
-  await createShop(admin);
-  const run = (command: string, rest: string) => lockstep(`${command} -namespace=contained ${rest}`, admin);
-  expect((await run('contain', 'member-of-shop')).err).toMatch(
-    /^This would suspend these services: shop-orders\n.*suspend 1 service, and was not confirmed/s,
-  );
-  expect((await run('contain', '-yes member-of-shop')).out).toMatch(
-    /Suspended services: shop-orders.*before you replace secrets/s,
-  );
-  expect((await run('service confirm', 'shop-orders')).err).toMatch(/github acme\/shop.*was not confirmed/s);
-  await expect(logInAsJob(admin, 'shop-orders')).rejects.toThrow('permission denied');
-  expect(await run('service confirm', '-yes shop-orders')).toMatchObject({ code: 0 });
-  await logInAsJob(admin, 'shop-orders');
-});
-
-test('status and doctor show a suspended service', async () => {
-  await lockstep('contain -yes member-of-shop', root);
-  const [status, doctor] = [await lockstep('service status shop-orders', root), await lockstep('doctor', root)];
-  expect.soft(status.out).toContain('is suspended');
-  expect(doctor.out).toMatch(/service shop-orders.* is suspended/);
-});
-
 test('write, patch, tune and move name a service that has not run yet, and do not stop a script', async () => {
   const admin = await root.createTenant('changes');
   await createShop(admin);
   const run = (line: string, session = admin) => lockstep(`${line} -ns=changes`, session);
-  const edit = 'write auth/jwt/role/service-shop-orders role_type=jwt token_policies=none';
-  const role = 'pki/roles/service-shop-orders';
+  const edit = 'write pki/roles/web ttl=1h';
   const named = expect.stringMatching(/service +changes\/shop-orders/);
   for (const line of [
     edit,
-    `write ${role} ttl=1h`,
-    `patch ${role} key_type=rsa`,
+    'patch pki/roles/web key_type=rsa',
     'secrets tune -max-lease-ttl=1m pki',
     'secrets move secret other',
   ])
     expect(await run(`${line} -dry-run`), line).toMatchObject({ code: 2, out: named });
   expect(await run(edit)).toMatchObject({ code: 0, err: named });
-  await admin.write('sys/policies/acl/roles', { policy: rule('auth/jwt/role/*', 'update') });
+  await admin.write('sys/policies/acl/roles', { policy: rule('pki/roles/*', 'update') });
   for (const uses of [0, 1])
     expect(await run(edit, await admin.createToken({ policies: ['roles'], num_uses: uses }))).toMatchObject({
       code: 0,

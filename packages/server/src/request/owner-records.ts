@@ -19,7 +19,7 @@ export function isWithinOwnerRecord(
 ): boolean {
   const records = listOwnerRecords(runtime, scope, definition.owner);
   // The definition keeps the old path of a mount that has moved.
-  const mountPath = readMountTable(runtime.state(scope.mounts.system)).byId.get(loginMount)?.path ?? '';
+  const mountPath = readMountTable(runtime.state(scope.mounts.system)).byId.get(loginMount)?.path;
   return records.length > 0 && records.every((record) => allowsPlace(record, definition.runs_on, mountPath));
 }
 
@@ -50,7 +50,7 @@ export function listDelegatingRecords(runtime: Reader, scope: Scope, owner: stri
 }
 
 /** The ID finds the record of a renamed group, and the name finds that of a group that was created again. */
-export function findOwnerRecord(
+function findOwnerRecord(
   runtime: Reader,
   scope: Scope,
   { id, name }: { readonly id: string; readonly name: string },

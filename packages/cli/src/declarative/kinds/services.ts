@@ -1,7 +1,7 @@
 import { definitionKeys } from '@lockstep/service/parse-definition';
 import { readIfExists, type ResourceHandler } from './resource-handler.ts';
 
-/** Manages services. A write also resets the service's derived objects. */
+/** Manages services. A write also updates the service's derived objects. */
 export const serviceHandler: ResourceHandler = {
   read: async (api, { path }) => {
     const current = await readIfExists(api, path);

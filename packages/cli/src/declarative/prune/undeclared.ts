@@ -51,7 +51,10 @@ const builtInCollections: ReadonlyMap<string, Loss> = new Map([
   ['sys/policies/password', noLoss],
   ['sys/quotas/lease-count', noLoss],
   ['sys/quotas/rate-limit', noLoss],
-  ['sys/service-owners', { loses: "the limit on the places of its group's services", isIrreplaceable: false }],
+  [
+    'sys/service-owners',
+    { loses: "its group's right to write services, and the limits on their tokens", isIrreplaceable: false },
+  ],
   ['sys/services', { loses: 'its policy, roles and tokens', isIrreplaceable: false }],
 ]);
 

@@ -36,7 +36,7 @@ export async function planServices(
   });
   const steps: PlanStep[] = [];
   const warnings: Plan['warnings'][number][] = [];
-  // Every service of a host group reports an edit of the group's objects, and the first write resets it.
+  // Every service of a host group reports a missing or outdated object of the group, and the first write repairs it.
   const reported = new Set<string>();
   for (const { declared, current, findings } of states) {
     const { namespace = '', path, data, service } = declared;

@@ -58,6 +58,7 @@ async function openNamespace(file?: object | string) {
     await write('auth/userpass/users/mia', { password: 'password' });
     const { client_token: token, entity_id: id } = await write('auth/userpass/login/mia', { password: 'password' });
     await write('identity/group/name/shop', { member_entity_ids: [id ?? ''] });
+    await write('sys/service-owners/shop', { runs_on: [{ hosts: '*' }] });
     return formatValue(token);
   };
   if (file !== undefined) await succeed('apply', file);
@@ -96,7 +97,12 @@ test('an owner record is applied between its group and its services, and is expo
 
 test("one file can declare an owner record's policies and a service that needs them", async () => {
   const [file, path] = [parse(example), 'sys/service-owners/shop'];
-  file.objects[path] = { runs_on: [{ hosts: 'web' }], policies: ['production'] };
+  file.objects[path] = {
+    runs_on: [{ hosts: 'web' }],
+    policies: ['production'],
+    token_bound_cidrs: ['127.0.0.0/8'],
+    token_max_ttl: '10m',
+  };
   file.policies.production = 'path "secret/data/prod/*" { capabilities = ["read"] }';
   file.services = { 'shop-orders': { owner: 'shop', runs_on: { hosts: 'web' }, env: { A: 'secret/prod/a' } } };
   const { lockstep, succeed } = await openNamespace(file);
@@ -262,6 +268,7 @@ describe('a team member', () => {
   test.each([
     ['shop-bank', { ...orders, env: { API: 'secret/bank/key' } }, 'env.API needs "read" on "secret/data/bank/key"'],
     ['shop-bank', { ...orders, owner: 'bank' }, 'you are not a member'],
+    ['shop-orders', { ...orders, owner: 'bank' }, 'changing it needs sudo'],
     ['bank', orders, 'do not allow this request on sys/services/bank'],
   ])('changes nothing if %s is refused', async (name, definition, reason) => {
     const { lockstep, exists, logInMember } = await openNamespace(example);
@@ -281,16 +288,17 @@ describe('a team member', () => {
 });
 
 describe('drift', () => {
-  test('reports edited and deleted derived objects, and apply resets them', async () => {
+  test('reports the derived objects that were lost with their mount, and apply creates them', async () => {
     const { lockstep, succeed, write } = await openNamespace(example);
-    await write(policyPath, { policy: 'path "*" { capabilities = ["read"] }' });
-    await write('auth/approle/role/hosts-web', { token_policies: ['shop'] });
-    const deleted = await succeed('delete auth/spiffe/role/service-shop-orders');
-    expect(deleted.err).toContain('is derived from the service "shop-orders"');
+    expect(await lockstep(`delete ${policyPath}`)).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('is derived from the service "shop-orders"'),
+    });
+    await succeed('auth disable approle');
+    await write('sys/auth/approle', { type: 'approle' });
     const { code, out } = await lockstep('drift', example);
     expect(code).toBe(2);
-    for (const path of [policyPath, 'auth/approle/role/hosts-web', 'auth/spiffe/role/service-shop-orders'])
-      expect(out).toContain(`    ${path}: `);
+    expect(out).toContain('    auth/approle/role/hosts-web: it is missing');
     await succeed('apply', example);
     expect(await lockstep('drift', example)).toEqual(unchanged);
   });

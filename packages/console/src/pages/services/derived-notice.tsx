@@ -15,8 +15,8 @@ export function DerivedNotice({ path }: { readonly path: string }): JSX.Element 
   );
   return query.kind === 'loaded' && query.value ? (
     <p class="verdict late" role="note">
-      This belongs to the service <a href={buildLink('services', [name])}>{name}</a>. Change the service instead,
-      because an administrator who applies it resets every edit except restrictions.
+      This belongs to the service <a href={buildLink('services', [name])}>{name}</a>. Only the server can write or
+      delete it. Change the service or its owner record instead.
     </p>
   ) : null;
 }

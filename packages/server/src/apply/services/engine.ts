@@ -19,7 +19,6 @@ import {
   ownerPrefix,
   readOwnerRecord,
   readServiceRecord,
-  retainedEditsPrefix,
   revisionsPrefix,
   rolloutPrefix,
   serviceCountKey,
@@ -62,10 +61,6 @@ function applyServiceFact(state: WritableState, fact: ServiceFact): void {
       return state.put(ownerPrefix + fact.name, ownerRecordCodec.encode(fact));
     case 'ownerDeleted':
       return deleteOwner(state, fact.name);
-    case 'editsRetained':
-      return fact.editsJson === ''
-        ? state.delete(retainedEditsPrefix + fact.key)
-        : state.put(retainedEditsPrefix + fact.key, Buffer.from(fact.editsJson));
     default:
       return fact satisfies never;
   }

@@ -26,8 +26,6 @@ export const rolloutPrefix = 'rollout/';
 export const ownerPrefix = 'owner/';
 /** Prefix of the index that maps a group's ID to the name of its latest owner record. */
 export const ownerByGroupPrefix = 'owner-by-group/';
-/** Prefix of the edits of deleted derived objects, in JSON. */
-export const retainedEditsPrefix = 'edits/';
 
 const decodeService = memoizeParser(serviceRecordCodec.decode);
 const decodeNames = memoizeParser((bytes) => Buffer.from(bytes).toString().split(' '));

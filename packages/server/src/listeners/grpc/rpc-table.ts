@@ -86,7 +86,6 @@ export const rpcTable: { readonly [service: string]: { readonly [method: string]
     GetService: { operation: 'read', path: 'sys/services/{name}' },
     ListServices: { operation: 'list', path: 'sys/services' },
     DeleteService: { operation: 'delete', path: 'sys/services/{name}' },
-    ConfirmService: { operation: 'write', path: 'sys/services/{name}/confirm' },
     CheckService: { operation: 'read', path: 'sys/services/{name}/check' },
     GetServiceStatus: { operation: 'read', path: 'sys/services/{name}/status' },
   },

@@ -47,8 +47,7 @@ export async function resolveLogin(context: ServiceContext): Promise<ServiceLogi
   const role = await context.readRole(rolePath);
   const entityId = findServiceAlias(runtime, scope, service)?.ownerId ?? '';
   if (role === undefined) return { rolePath, role, entityId, acl: undefined };
-  const added = role['token_no_default_policy'] === true ? [] : [defaultPolicyName];
-  const policies = [...getStringArrayField(role, 'token_policies'), ...added];
+  const policies = [...getStringArrayField(role, 'token_policies'), defaultPolicyName];
   const token = { policies, entityId, namespace: encodeNamespaceId(scope.id) };
   return { rolePath, role, entityId, acl: resolvePermissions(runtime, token, scope)?.acl };
 }

@@ -78,6 +78,6 @@ export function findDenial(
     return undefined;
   return fail(
     `the service's token may not ${capability} ${path}`,
-    `${restoreDerived}; if this remains, an operator must remove a deny rule from the service's policy, the default policy or the service's entity`,
+    `${restoreDerived}; if this remains, an operator must remove a deny rule from the default policy or the service's entity`,
   );
 }

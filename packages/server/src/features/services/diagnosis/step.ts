@@ -29,5 +29,4 @@ export async function failOnError(nextStep: string, test: () => Finding | Promis
 }
 
 /** Returns the next step that restores a service's derived objects. */
-export const restoreDerived =
-  'apply the definition again with lockstep apply, which restores its derived objects; undoing an edit or a deletion needs sudo';
+export const restoreDerived = 'apply the definition again with lockstep apply, which restores its derived objects';
