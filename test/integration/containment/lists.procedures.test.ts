@@ -2,6 +2,10 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { storedUseCodec, useCallerCodec, usesFacts } from '@lockstep/server/apply/inventory/facts.generated';
+import { useLimits } from '@lockstep/server/apply/inventory/limits';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import { waitTimeoutMs } from '../../support/wait.ts';
 import { UseSweeper } from '@lockstep/server/features/inventory/uses/use-sweeper';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
@@ -129,4 +133,22 @@ test('lists what a certificate login read as an entity that was deleted since', 
   const { replace } = await root.contain(await (await logIn('app')).lookUp('entity_id'));
   expect(listPaths(replace)).toEqual(['secret/data/earlier']);
   expect((await root.contain(await (await logIn('other')).lookUp('entity_id'))).replace.total).toBe(0);
+});
+
+test('reports a gap if the uses exceed the size of the lists', async () => {
+  const entityId = await root.ask('identity/entity', {}, 'data.id');
+  const use = { ...storedUseCodec.initial, namespace: 'root', capability: 'update', lastMs: 2 ** 41 };
+  for (let batch = 0; batch < 51; batch++) {
+    const caller = { ...useCallerCodec.initial, id: `caller${batch}`, namespace: 'root', entityId };
+    const uses = Array.from({ length: 200 }, (_, at) => ({ ...use, path: `sys/policies/acl/${batch}-${at}` }));
+    const fact = usesFacts.encode({
+      type: 'usesRecorded',
+      callers: [{ caller, tenant: 'root', uses }],
+      limits: useLimits,
+    });
+    const facts = [{ mount: clusterMounts.uses, factVersion: runtime.factVersion, fact }];
+    await runtime.recordFacts({ facts, expects: [] }, performance.now() + waitTimeoutMs);
+  }
+  const { review, gaps } = await root.contain(entityId);
+  expect([review.total, review.items.length, gaps[0]]).toEqual([10_000, 100, 'The lists stop at 10000 entries.']);
 });

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { defaultLockout } from '@lockstep/contract/lockout';
 import { tryEngine } from '@lockstep/contract/try-engine';
-import { hashSync } from 'bcryptjs';
+import { getSalt, hashSync } from 'bcryptjs';
 import { describe, expect, it } from 'vitest';
 import { userpass } from './engine.ts';
 import { passwordBytesMax } from './limits.ts';
@@ -63,6 +63,16 @@ describe('a stored password', () => {
     }
     await tried.request('delete', 'users/ann');
     expect(await dump(tried)).toBe('');
+  });
+
+  it('survives the repeated import of the password that it replaced, of which only the salt is kept', async () => {
+    const tried = await createMountWithUser();
+    const password_hash = hashSync('former', 4);
+    await tried.request('write', 'import/passwords/ann', { password_hash, replace: true });
+    await tried.request('write', 'users/ann', { password: 'right' });
+    expect(users.require(tried.state.readable, 'ann').importedSalt).toBe(getSalt(password_hash).split('$').at(-1));
+    await tried.request('write', 'import/passwords/ann', { password_hash });
+    expect((await tried.logIn('login/ann', { password: 'right' })).displayName).toBe('ann');
   });
 });
 
