@@ -70,5 +70,5 @@ export function listEditedFields(object: Pick<DerivedObject, 'kind' | 'data'>, s
 }
 
 /** Like Vault, a read returns some empty lists as null, and omits some empty fields. */
-const isEmpty = (value: Json | undefined): boolean =>
+export const isEmpty = (value: Json | undefined): boolean =>
   typeof value === 'object' && value !== null ? Object.keys(value).length === 0 : !value;
