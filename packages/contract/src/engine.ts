@@ -462,8 +462,15 @@ export interface Route<Fact> extends RouteDeclaration {
   readonly needsMainThread: boolean;
   /** Also requires the `sudo` capability. */
   readonly needsSudo: boolean;
-  /** Requires no token. */
+  /** Requires no token, and spends no use of one. A route that needs a token but no capability sets `policyCheck` instead. */
   readonly isPublic: boolean;
+  /**
+   * How policies apply, unless the route is public. The token must be valid and spends a use in each case.
+   * - `capability`, the default: a policy must allow the request.
+   * - `deny-only`: the token must reach the namespace, and no rule may deny the path. The handler authorizes each object.
+   * - `none`: no rule applies to the path.
+   */
+  readonly policyCheck: 'capability' | 'deny-only' | 'none';
   /** How to handle a retry with the same idempotency key: return the first reply again, or replace the first secret. */
   readonly onRepeat: 'replay' | 'supersede';
   /** Receives the raw body (`call.body`) if the content type is not JSON. */
@@ -544,6 +551,7 @@ export function createRouteFactory<Fact>(): RouteFactory<DefineRoute<Fact>> {
     needsMainThread: definition.needsMainThread ?? false,
     needsSudo: definition.needsSudo ?? false,
     isPublic: definition.isPublic ?? false,
+    policyCheck: definition.policyCheck ?? 'capability',
     onRepeat: definition.onRepeat ?? 'replay',
     takesBody: definition.takesBody ?? false,
     allowedWhenDiskFull: definition.allowedWhenDiskFull ?? definition.operation === 'delete',

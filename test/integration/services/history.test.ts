@@ -34,9 +34,10 @@ test('authorizes like a read of the object', async () => {
 });
 
 test.for([toRoute('sys/policy/shop'), 'sys/service-health'])(
-  '%s refuses a token with a use limit, and one of another tenant',
+  '%s refuses a token without remaining uses, and one of another tenant',
   async (path) => {
     const limited = await admin.createToken({ num_uses: 1 });
+    expect(await limited.status('GET', path)).toBe(200);
     const outsider = (await root.createTenant(`other-${path.length}`)).in(admin.namespace);
     const statuses = await Promise.all([admin, limited, outsider].map((one) => one.status('GET', path)));
     expect(statuses).toEqual([200, 403, 403]);

@@ -25,6 +25,7 @@ const rows: readonly Row[] = [
   ['oidc-code-works-twice', 'oidc-provider', 'wrongly-allowed/oidc-code/used-up', '/token-route.ts', 'if (isRedeemed(grant))', 'if (false)'],
   ['refresh-has-no-grace', 'oidc-provider', 'wrongly-denied/oidc/repeat', '/token-route.ts', 'call.now < graceEndMs', 'false'],
   ['refresh-grace-never-ends', 'oidc-provider', 'wrongly-allowed/oidc/late-repeat', '/token-route.ts', 'call.now < graceEndMs', 'true'],
+  ['use-needs-capability', 'tokens', 'wrongly-allowed/token', '/decide-and-commit.ts', 'route.isPublic ? undefined', "route.isPublic || route.policyCheck !== 'capability' ? undefined"],
   ['repeated-refresh-issues-tokens', 'oidc-provider', 'oidc/repeat-differs', '/token-route.ts', 'if (!isUsed)', 'if (true)'],
   ['pkce-ignored', 'oidc-provider', 'wrongly-allowed/oidc/code_verifier', '/token-route.ts', 'hashCredential(verifier) !== grant.verifierHash', 'false'],
   ['setting-not-reset', 'auth-settings', 'lost-write/auth-settings', '/role-settings.ts', '[names[0]]: getDefaultValue(names[0]),', ''],

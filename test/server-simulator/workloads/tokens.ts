@@ -144,6 +144,15 @@ function useTokens({ call, fail, secrets }: World, pick: PickToken): Operations 
         call('write', `auth/token/renew${way}`, { token, accessor, increment }, options),
       );
     },
+    useWithoutCapability: async (random) => {
+      const { token, model } = await pick(random);
+      const [operation, path] = random.pick([
+        ['list', 'sys/services'],
+        ['list', 'sys/access-requests'],
+        ['read', 'sys/service-health'],
+      ] as const);
+      for (let count = 0; count < 3; count++) await model.use(() => call(operation, path, {}, { token }));
+    },
     escalate: async (random) => {
       const [{ token, model }, never] = [await pick(random), () => [false]];
       await model.use(() => call('read', 'auth/token/lookup-self', {}, { token, remoteAddress: '127.0.0.2' }), never);

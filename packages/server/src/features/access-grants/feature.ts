@@ -18,6 +18,8 @@ export const accessGrantsFeature: Feature = {
       description: 'temporary access',
       facts: identityFacts,
       plainAuditFields: ['id', 'group', 'reason', 'state'],
+      // A promotion ends every request, so the standby region need not confirm an end.
+      standby: { ordinaryWrites: ['access-requests*'] },
       routes: [...createRuleRoutes(runtime), ...createRequestRoutes(runtime)],
     });
     return [{ mount: 'identity', engine, isNamespaced: true }];

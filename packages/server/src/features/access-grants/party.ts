@@ -29,20 +29,16 @@ export interface Party {
   readonly loginMount: string;
 }
 
-export const requestsPath = 'sys/access-requests';
+const requestsPath = 'sys/access-requests';
 
-/** @throws {LockstepError} `denied` without a suitable token, or if a policy denies `requestsPath` followed by `suffix`. */
-export function requireParty(runtime: TokenVerifier, call: Call, suffix: string): Party {
-  const token = call.caller && call.presentedToken && findValidToken(runtime, call.presentedToken, call.now);
+/** @throws {LockstepError} `denied` if the token is a source Vault's, or derives from temporary access. */
+export function requireParty(runtime: TokenVerifier, call: Call): Party {
+  const token = call.presentedToken && findValidToken(runtime, call.presentedToken, call.now);
   const permissions = token && resolvePermissions(runtime, token, getCallScope(call));
-  if (token === undefined || permissions === undefined || permissions.grants.length === 0)
-    throw new LockstepError('denied', 'permission denied');
+  if (token === undefined || permissions === undefined) throw new LockstepError('denied', 'permission denied');
   const { acl, identity } = permissions;
-  if (acl.findEffectiveRule(requestsPath + suffix)?.isDeny === true)
-    throw new LockstepError('denied', 'permission denied', { subcode: 'policy' });
-  // A public route counts no use.
-  if (token.numUses > 0 || token.links.some(isAccessGrantLink))
-    throw createDenial('the token has a use limit or derives from temporary access; use the token of your own login');
+  if (token.links.some(isAccessGrantLink))
+    throw createDenial('the token derives from temporary access; use the token of your own login');
   const login = getTokenLineage(runtime.state(clusterMounts.token), token).at(-1) ?? token;
   const entityName = identity?.entity.name;
   return {

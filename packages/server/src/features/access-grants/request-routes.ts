@@ -1,4 +1,4 @@
-// The routes under `sys/access-requests`. They are public to the pipeline, and `party.ts` authorizes them.
+// The routes under `sys/access-requests`. They need no capability, and `party.ts` authorizes them.
 import { readAccessRule } from '@lockstep/auth/identity/access-grants/records';
 import type { AccessRequest, IdentityFact } from '@lockstep/auth/identity/facts.generated';
 import { getTokenLinks } from '@lockstep/auth/token/links';
@@ -11,10 +11,8 @@ import type { TokenVerifier } from '../../request/runtime-interfaces.ts';
 import { buildChange, toEnded } from './changes.ts';
 import { createRequest, requestFields } from './create-request.ts';
 import { requestsPerPageMax } from './limits.ts';
-import { createDenial, findReviewObstacle, mayEnd, type Party, requestsPath, requireParty } from './party.ts';
+import { createDenial, findReviewObstacle, mayEnd, type Party, requireParty } from './party.ts';
 import { awaitsDecision, formatRequest, listRequests, requireRequest, toCurrent } from './read-requests.ts';
-import type { UseObserver } from '../../request/inventory/use-recorder.ts';
-import { getCallScope } from '../../request/scope.ts';
 
 const route = createRouteFactory<IdentityFact>();
 const idFields = { id: textField({ description: 'ID of the access request', required: true, max: 64 }) };
@@ -25,18 +23,18 @@ const actions = [
   ['end', end, 'Withdraw an access request, or end its access and revoke what derives from it'],
 ] as const;
 
-export function createRequestRoutes(runtime: TokenVerifier & UseObserver): readonly Route<IdentityFact>[] {
+export function createRequestRoutes(runtime: TokenVerifier): readonly Route<IdentityFact>[] {
   return [
     route.harmless({
       operation: 'write',
       path: 'access-requests',
       summary: "Request temporary membership of a group. The group's access rule authorizes the token",
       fields: requestFields,
-      isPublic: true,
+      policyCheck: 'deny-only',
       // The remedy for a full disk may need emergency access.
       allowedWhenDiskFull: true,
       handle: async (call, fields) => ({
-        ...(await createRequest(requireParty(runtime, call, ''), fields)),
+        ...(await createRequest(requireParty(runtime, call), fields)),
         addsData: true,
       }),
     }),
@@ -53,17 +51,17 @@ export function createRequestRoutes(runtime: TokenVerifier & UseObserver): reado
           max: requestsPerPageMax,
         }),
       },
-      isPublic: true,
-      handle: async (call, page) => ({ reply: { data: await listRequests(requireParty(runtime, call, '/'), page) } }),
+      policyCheck: 'deny-only',
+      handle: async (call, page) => ({ reply: { data: await listRequests(requireParty(runtime, call), page) } }),
     }),
     route.harmless({
       operation: 'read',
       path: 'access-requests/:id',
       summary: 'Read an access request that the token may see',
       fields: idFields,
-      isPublic: true,
+      policyCheck: 'deny-only',
       handle: (call, { id }) => {
-        const party = requireParty(runtime, call, `/${id}`);
+        const party = requireParty(runtime, call);
         return { reply: { data: formatRequest(party, toCurrent(party, requireRequest(party, id))) } };
       },
     }),
@@ -71,7 +69,7 @@ export function createRequestRoutes(runtime: TokenVerifier & UseObserver): reado
   ];
 }
 
-function createActionRoutes(runtime: TokenVerifier & UseObserver): readonly Route<IdentityFact>[] {
+function createActionRoutes(runtime: TokenVerifier): readonly Route<IdentityFact>[] {
   return actions.map(([action, decide, summary]) =>
     route({
       operation: 'write',
@@ -79,26 +77,18 @@ function createActionRoutes(runtime: TokenVerifier & UseObserver): readonly Rout
       summary,
       exposes: action === 'end' ? 'nothing' : 'review',
       fields: idFields,
-      isPublic: true,
+      policyCheck: 'deny-only',
       isPriority: action !== 'approve',
       allowedWhenDiskFull: true,
       handle: (call, { id }): Decision<IdentityFact> => {
-        const party = requireParty(runtime, call, `/${id}/${action}`);
+        const party = requireParty(runtime, call);
         const stored = requireRequest(party, id);
         const changed = decide(party, toCurrent(party, stored));
         const reply = { data: formatRequest(party, changed) };
-        if (action === 'approve' || (action === 'deny' && stored.isEmergency))
-          recordReview(runtime, party, `${requestsPath}/${id}/${action}`);
         return changed === stored ? { reply } : { ...buildChange(call, action, changed), reply };
       },
     }),
   );
-}
-
-/** The pipeline records no use of a public route, but a containment of the approver must list her approvals and reviews. */
-function recordReview({ uses }: UseObserver, { call, token }: Party, path: string): void {
-  const [target, address] = [{ path }, call.from?.address ?? ''];
-  uses.record({ token, scope: getCallScope(call), target, capability: 'update', nowMs: call.now, address });
 }
 
 function approve(party: Party, request: AccessRequest): AccessRequest {

@@ -17,7 +17,7 @@ import { canonicalizeRequestTarget } from '../../request/pipeline/1-resolve/cano
 import { resolveMount } from '../../request/resolve-mount.ts';
 import type { Authorizer } from '../../request/runtime-interfaces.ts';
 import { getCallScope } from '../../request/scope.ts';
-import { requireCallerAcl } from '../namespaces/visible-namespaces.ts';
+import { requireCallerPermissions } from '../namespaces/visible-namespaces.ts';
 import { formatOwnerRecord } from '../services/owner-routes.ts';
 
 type Format = (content: Uint8Array) => JsonObject;
@@ -40,7 +40,7 @@ export function createHistoryRoutes(runtime: Authorizer): Engine {
     path: 'history',
     summary: 'Read the versions of a service, policy, group, owner record or access rule that the token can read',
     fields: { path: textField({ description: 'API path of the object', required: true, max: 600 }) },
-    isPublic: true,
+    policyCheck: 'deny-only',
     handle: (call, { path }) => ({ reply: { data: readHistory(call, requireReadable(runtime, call, path)) } }),
   });
   return defineRoutes<HistoryFact>({
@@ -62,7 +62,7 @@ function requireReadable(
   path: string,
 ): { readonly path: string; readonly format: Format } {
   const scope = getCallScope(call);
-  const acl = requireCallerAcl(runtime, call, ['sys/history']);
+  const { acl } = requireCallerPermissions(runtime, call);
   const mount = resolveMount(runtime, scope, 'read', path);
   const found = mount?.routes.find('read', mount.relativePath);
   const match = found?.kind === 'found' ? found.match : undefined;

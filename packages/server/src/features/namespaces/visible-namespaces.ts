@@ -63,19 +63,14 @@ export function resolveCallerPermissions(runtime: TokenVerifier, call: Call, sco
 }
 
 /**
- * Returns the caller's ACL for a public route that serves data.
+ * Returns the caller's permissions in the namespace of its request.
  *
- * @throws {LockstepError} `denied` if the token cannot reach the namespace, a rule denies one of `paths`, or the token has a
- * use limit. A public route counts no use.
+ * @throws {LockstepError} `denied` if the token is a source Vault's, or has been revoked since its admission.
  */
-export function requireCallerAcl(runtime: TokenVerifier, call: Call, paths: readonly string[]): Permissions['acl'] {
-  const token = call.caller && findCallerToken(runtime, call);
-  const { acl, grants = [] } = (token && resolveCurrentPermissions(runtime, token, getCallScope(call), call.now)) ?? {};
-  if (acl === undefined || grants.length === 0 || paths.some((path) => acl.findEffectiveRule(path)?.isDeny === true))
-    throw new LockstepError('denied', 'permission denied');
-  if (token?.numUses !== 0)
-    throw new LockstepError('denied', 'permission denied', { hint: 'use a token without a use limit' });
-  return acl;
+export function requireCallerPermissions(runtime: TokenVerifier, call: Call): Permissions {
+  const permissions = resolveCallerPermissions(runtime, call, getCallScope(call));
+  if (permissions === undefined) throw new LockstepError('denied', 'permission denied');
+  return permissions;
 }
 
 function findCallerToken(runtime: TokenVerifier, { presentedToken, now }: Call): Token | undefined {

@@ -27,7 +27,6 @@ import type { Runtime } from '../../request/runtime.ts';
 import { getCallScope } from '../../request/scope.ts';
 import { requireLease } from '../leases/read-routes.ts';
 import { resolveForwardingDestination } from '../migration/destination.ts';
-import { resolveCallerPermissions } from '../namespaces/visible-namespaces.ts';
 
 /** Estimated CPU time of one item, apart from its policy check. */
 const itemNanoseconds = 50_000;
@@ -45,7 +44,8 @@ export function createRevalidationRoutes(runtime: Runtime): Engine {
     operation: 'write',
     path: 'revalidate',
     summary: 'Check whether tokens, leases and earlier reads have changed. Any valid token may ask',
-    isPublic: true,
+    // The holders' policies decide each item.
+    policyCheck: 'deny-only',
     allowedWhenDiskFull: true,
     fields: {
       holders: refuseNull(
@@ -57,7 +57,6 @@ export function createRevalidationRoutes(runtime: Runtime): Engine {
       ),
     },
     handle: async (call, { holders }) => {
-      requireAllowed(runtime, call);
       const count = holders.reduce((sum, { reads, leases }) => sum + 1 + Object.keys(reads).length + leases.length, 0);
       if (count > revalidatedItemsMax)
         throw fieldError('holders', `must have at most ${revalidatedItemsMax} tokens, reads and leases together`);
@@ -73,14 +72,6 @@ export function createRevalidationRoutes(runtime: Runtime): Engine {
     standby: { ordinaryWrites: ['*'] },
     routes: [route],
   });
-}
-
-/** The holders' policies decide each item, so the caller needs no capability. A `deny` rule still applies. */
-function requireAllowed(runtime: Runtime, call: Call): void {
-  const permissions = call.caller && resolveCallerPermissions(runtime, call, getCallScope(call));
-  if (permissions === undefined) throw new LockstepError('denied', 'permission denied');
-  if (permissions.acl.findEffectiveRule('sys/revalidate')?.isDeny === true)
-    throw new LockstepError('denied', 'permission denied', { subcode: 'policy' });
 }
 
 async function revalidateHolder(runtime: Runtime, call: Call, holder: Holder): Promise<Revalidation> {

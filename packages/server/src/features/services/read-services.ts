@@ -15,7 +15,7 @@ import type { ServiceRecord } from '../../apply/services/facts.generated.ts';
 import { hostGroupPrefix, readHostGroup, readServiceRecord, servicePrefix } from '../../apply/services/records.ts';
 import type { StateReader, TokenVerifier } from '../../request/runtime-interfaces.ts';
 import { getCallScope, type Scope } from '../../request/scope.ts';
-import { resolveCallerPermissions } from '../namespaces/visible-namespaces.ts';
+import { requireCallerPermissions } from '../namespaces/visible-namespaces.ts';
 import { listDerivedPaths } from './derived-objects.ts';
 import { listOwnerRecords } from '../../request/owner-records.ts';
 import { isMemberOf } from './ownership.ts';
@@ -84,9 +84,7 @@ export async function listServices(
   { after, limit }: PageRequest,
 ): Promise<ServiceList> {
   const scope = getCallScope(call);
-  const permissions = call.caller && resolveCallerPermissions(runtime, call, scope);
-  if (permissions === undefined || permissions.acl.findEffectiveRule(getServicePath(''))?.isDeny === true)
-    throw new LockstepError('denied', 'permission denied');
+  const permissions = requireCallerPermissions(runtime, call);
   const seesAll = permissions.acl.allowsSudo(getServicePath(''));
   const given = { parameters: {}, wrapSeconds: undefined };
   const isVisible = (name: string): boolean => seesAll || permissions.acl.allows(getServicePath(name), 'read', given);

@@ -63,13 +63,11 @@ export function apiDescriptionRoutes(runtime: MountRouter): readonly Route<never
       operation: 'read',
       path: 'internal/help/:path*',
       summary: 'Read the help for a path; also available as ?help=1 on that path',
-      isPublic: true,
+      policyCheck: 'none',
       fields: { path: textField({ description: 'The path, with its mount', default: '' }) },
       handle: async (call, { path }) => {
-        if (call.caller === undefined)
-          throw new LockstepError('denied', 'missing client token', { subcode: 'missing-token' });
         const mount = findMountByPath(runtime.state(getCallScope(call).mounts.system), path);
-        if (mount?.plugin !== undefined && call.caller.hasAccessUnder(mount.view.path)) {
+        if (mount?.plugin !== undefined && call.caller?.hasAccessUnder(mount.view.path) === true) {
           const relativePath = path.slice(mount.view.path.length);
           return { reply: toRawJsonReply(await readPluginHelp(runtime, mount.view, relativePath)) };
         }

@@ -10,13 +10,14 @@ import type { UseObserver } from './use-recorder.ts';
 import { formatSubject } from '../../apply/inventory/keys.ts';
 import { findEngine } from '../../apply/mount-engines.ts';
 
-/** Records the use of an engine's route, unless the route is public and so needs no policy. */
+/** Records the use of an engine's route, unless the request needs no capability and leaves nothing to review. */
 export function recordRequestUse(
   { uses }: UseObserver,
   { token, caller, scope, route, target, capability, call, fields, mountsUnchanged, implied }: AdmittedRequest,
   { revision, isMissing = false }: { readonly revision?: SecretRevision | undefined; readonly isMissing?: boolean },
 ): void {
   if (route.isPublic || token === undefined) return;
+  if (route.policyCheck !== 'capability' && (route.exposes === 'nothing' || isMissing)) return;
   const usedSudo = route.needsSudo || caller?.hasUsedSudo === true;
   const address = call.from?.address ?? '';
   if (implied !== undefined) {

@@ -11,7 +11,6 @@ import { TenantQueryQueues } from '../../../background/query-queue.ts';
 import type { Runtime } from '../../../request/runtime.ts';
 import { getCallScope, getTenantId, isWithin, type Scope } from '../../../request/scope.ts';
 import { Visibility } from '../../inventory/reports/visibility.ts';
-import { requireCallerAcl } from '../../namespaces/visible-namespaces.ts';
 import { listServiceNames } from '../read-services.ts';
 import { examinedServicesMax, requestCheckMsMax, requestDutyCycle, resultAgeMsMax } from './limits.ts';
 import { scanServiceScopes, startScan, type Verdict } from './scan.ts';
@@ -72,10 +71,10 @@ export function createServiceHealthRoute(runtime: Runtime): Route<never> {
     path: 'service-health',
     summary: 'Check the services that the token can read, without connecting to databases, and list the worst first',
     fields,
-    isPublic: true,
+    restrictedBy: ['services/'],
+    policyCheck: 'deny-only',
     handle: (call, input) =>
       runtime.withoutTracking(async () => {
-        requireCallerAcl(runtime, call, [routePath, getServicePath('')]);
         const endMs = performance.now() + requestCheckMsMax;
         return { reply: { data: await queues.run(getTenantId(call.namespace), () => report(call, input, endMs)) } };
       }),

@@ -7,6 +7,7 @@ import type { Acl } from '@lockstep/policy/acl';
 import { findConstraintViolation, type AclRequestInput } from '@lockstep/policy/constraints';
 import { findEquivalentPathRefusal, listRequiredAclChecks } from '@lockstep/policy/policy-path';
 import type { ApiRequest } from '../../api-request.ts';
+import type { Permissions } from '../../authenticate.ts';
 import type { Authorizer } from '../../runtime-interfaces.ts';
 import { getUnnormalizedRequestTarget } from '../1-resolve/canonicalize.ts';
 import type { CanonicalRequestTarget } from '../../resolution.ts';
@@ -38,6 +39,23 @@ export function requireAllowedByPolicy(runtime: Authorizer, request: ApiRequest,
   } finally {
     runtime.audit.updateCaller(request, { isAllowed, isCreate: access.anyOf.every((name) => name === 'create') });
   }
+}
+
+/** Throws `denied` if the caller cannot reach the namespace, or a rule denies the request's path or an equivalent one. */
+export function requireNotDenied(
+  runtime: Authorizer,
+  request: ApiRequest,
+  { grants }: Permissions,
+  { acl, now, anyOf, target }: AccessCheck & { readonly target: CanonicalRequestTarget },
+): void {
+  const denied = [target, ...(target.equivalentPaths ?? [])]
+    .flatMap((one) => listRequiredAclChecks(acl, one))
+    .find((check) => check.acl.findEffectiveRule(check.path)?.isDeny === true);
+  const isAllowed = grants.length > 0 && denied === undefined;
+  runtime.audit.updateCaller(request, { isAllowed });
+  if (isAllowed) return;
+  const denial = { atMs: now, path: (denied ?? target).path, anyOf, needsSudo: false, broken: '', equivalentPath: '' };
+  throw createPolicyDenial(runtime, request, denial);
 }
 
 function checkPolicies(runtime: Authorizer, request: ApiRequest, access: AccessCheck): void {

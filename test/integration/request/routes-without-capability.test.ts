@@ -1,0 +1,58 @@
+import { afterAll, describe, expect, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import { Session } from '../namespaces/tenants.fixture.ts';
+import { rule } from '../services/team.fixture.ts';
+
+const node = await startTestNode();
+afterAll(() => node.close());
+const root = new Session(node, node.rootToken);
+const outsider = (await root.createTenant('other')).in('');
+await root.write('sys/policy/reader', { policy: rule('sys/policy/default', 'read') });
+const createToken = (fields: object = {}): Promise<Session> => root.createToken({ policies: ['reader'], ...fields });
+
+describe.each([
+  ['LIST', 'sys/services', 'sys/services/'],
+  ['GET', 'sys/service-health', 'sys/service-health'],
+  ['GET', 'sys/service-health/', 'sys/services/*'],
+  ['GET', 'sys/history/?path=sys/policy/default', 'sys/history'],
+  ['LIST', 'sys/access-requests', 'sys/access-requests/'],
+  ['GET', 'sys/access-requests/a', 'sys/access-requests/*'],
+  ['POST', 'sys/access-requests/a/end', 'sys/access-requests/+/end'],
+  ['POST', 'sys/revalidate', 'sys/revalidate'],
+])('%s %s', (method, path, deniedPath) => {
+  const send = (session: Session): Promise<number> =>
+    session.status(method, path, method === 'POST' ? { holders: [] } : undefined);
+
+  test('serves one of three concurrent requests of a token with one use', async () => {
+    const expected = await send(await createToken());
+    expect([200, 404]).toContain(expected);
+    const once = await createToken({ num_uses: 1 });
+    expect((await Promise.all([once, once, once].map(send))).filter((status) => status !== 403)).toEqual([expected]);
+  });
+
+  test(`refuses another address, another tenant, and a token that is denied ${deniedPath}`, async () => {
+    const bound = await createToken({ bound_cidrs: '127.0.0.2/32' });
+    const denied = await root.grant('denied', rule('sys/policy/default', 'read') + rule(deniedPath, 'deny'));
+    expect(await Promise.all([bound, outsider, denied].map(send))).toEqual([403, 403, 403]);
+  });
+});
+
+// OpenBao has the same results, except that it lacks the console's session.
+test.each([
+  ['GET', 'cubbyhole/a?help=1', 1],
+  ['GET', 'sys/internal/ui/mounts', 0],
+  ['GET', 'sys/internal/ui/mounts/cubbyhole/a', 0],
+  ['GET', 'sys/internal/ui/namespaces', 0],
+  ['GET', 'sys/internal/specs/openapi', 0],
+  ['POST', 'sys/wrapping/lookup', 0],
+  ['POST', 'sys/console/session', 0],
+])('%s %s spends %i uses', async (method, path, uses) => {
+  const once = await createToken({ num_uses: 1 });
+  await once.status(method, path);
+  expect(await once.status('GET', 'sys/policy/default')).toBe(uses === 0 ? 200 : 403);
+});
+
+test('a rule that denies sys/ does not deny the help of another path', async () => {
+  const denied = await root.grant('no-system', rule('sys/*', 'deny'));
+  expect(await denied.status('GET', 'cubbyhole/a?help=1')).toBe(200);
+});
