@@ -8,6 +8,8 @@ const rows = [
     'objection.isBlocking && !isForced', 'false'],
   ['lost-field-forgotten', 'kv-change/check', '/engine-kv/src/required-fields.ts',
     'trimLoss(grown, remaining)', 'undefined'],
+  ['refused-move-audited-as-success', 'audited-as-success', '/audit/deferred-responses.ts',
+    'isCommitted: false', 'isCommitted: true'],
   ['move-ignores-conflicts', 'kv-change/lost-write', '/engine-kv/src/copy-secrets.ts',
     'events: events.flat(),', "events: events.flat(), ignoresConflicts: 'mutant',"],
 ] as const;

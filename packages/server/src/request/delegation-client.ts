@@ -15,7 +15,7 @@ import type { ApiRequest, ApiResponse } from './api-request.ts';
 import type { Authorizer, EngineRunner } from './runtime-interfaces.ts';
 import type { Scope } from './scope.ts';
 
-type DelegationRuntime = Pick<EngineRunner, 'state' | 'createInternalCall'> &
+type DelegationRuntime = Pick<EngineRunner, 'state' | 'createInternalCall' | 'deferredResponses'> &
   Pick<Authorizer, 'audit'> & {
     readonly toErrorResponse: (
       error: unknown,
@@ -87,7 +87,6 @@ async function sendToParent(
     await lines.refusal(runtime.toErrorResponse(error, { requestId }));
     throw error;
   });
-  // The line precedes the commit, so that no recorded fact lacks one.
-  await lines.response({ data: response.data });
+  await runtime.deferredResponses.add({ requestId, lines, reply: { data: response.data } });
   return response;
 }

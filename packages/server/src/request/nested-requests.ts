@@ -171,21 +171,22 @@ export class NestedRequests {
   }
 
   /**
-   * Audits the changes, and returns the facts for `Decision.parentFacts`. Call it once, when nothing can refuse the request
-   * any more. The lines precede the commit, so that no recorded fact lacks one.
+   * Audits the changes, and returns the facts for `Decision.parentFacts`. Call it once. The response lines follow
+   * the commit, and have its outcome.
    */
   async finish(): Promise<readonly ParentFact[]> {
     const { caller: { accessor = '', displayName = '', policies = [], entityId = '' } = {} } = this.call;
     const audit = async ({ mount, reply, ...request }: Change): Promise<void> => {
+      const origin = describeOrigin(this.call);
       const lines = this.runtime.audit.begin({
         ...request,
         scope: this.scope,
         token: undefined,
         transport: 'autopilot',
-        ...describeOrigin(this.call),
+        ...origin,
       });
       await lines.request({ caller: { accessor, displayName, policies, entityId }, mount });
-      await lines.response({ data: reply });
+      await this.runtime.deferredResponses.add({ requestId: origin.requestId, lines, reply: { data: reply } });
     };
     await Promise.all(this.#changes.map(audit));
     return this.#facts;

@@ -12,6 +12,7 @@ import type { AclCache } from './caller-acl.ts';
 import type { ClientHeldValueEncryptor } from './client-held-value-encryptor.ts';
 import type { RuntimeFeatures } from './runtime-features.ts';
 import type { TimeRewinds } from '@lockstep/contract/log.generated';
+import type { DeferredResponses } from './audit/deferred-responses.ts';
 import type { ConflictQueues } from './conflicts/conflict-queues.ts';
 import type { RequestTime } from '@lockstep/contract/clock-step';
 
@@ -45,6 +46,7 @@ export interface StateReader {
 /** Confirms reads and records transactions through the Raft log. */
 export interface LogWriter extends StateReader {
   readonly conflicts: ConflictQueues;
+  readonly deferredResponses: DeferredResponses;
   /**
    * Waits until the local state includes every write acknowledged before this call (Raft ReadIndex).
    *

@@ -20,6 +20,7 @@ import { ClientHeldValueEncryptor, type KeyringSource } from './client-held-valu
 import type { ReplicatedLog, ReadTime } from './replicated-log.ts';
 import { createTokenEngineRuntime } from './token-runtime.ts';
 import { revokeUndeliveredLease } from './pipeline/4-commit/revoke-undelivered-lease.ts';
+import { DeferredResponses } from './audit/deferred-responses.ts';
 import type { RequestAuditor } from './audit/request-auditor.ts';
 import { AclCache } from './caller-acl.ts';
 import type { ApiResponse, ApiRequest } from './api-request.ts';
@@ -89,6 +90,10 @@ export interface RuntimeOptions {
  */
 export class Runtime implements Authorizer, EngineRunner {
   readonly audit: RequestAuditor;
+  readonly deferredResponses: DeferredResponses = new DeferredResponses(
+    () => this.#tracking.getStore()?.reads,
+    (error, requestId) => this.toErrorResponse(error, { requestId }),
+  );
   readonly loginFailures: RuntimeOptions['loginFailures'];
   readonly serviceDenials: Pick<ServiceDenialLog, 'record' | 'read'>;
   readonly uses: UseRecorder;

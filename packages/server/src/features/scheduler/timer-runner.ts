@@ -69,11 +69,17 @@ export class TimerRunner {
     const condition = parseStandbyCheckKey(due.key);
     if (condition !== undefined) return await this.#checkStandby(run, condition);
     if (mount.engine.isSelfContained !== true && !runtime.areExternalCallsAllowed()) return undefined;
+    const reads = new ReadSet();
     let needsCompletion: boolean;
     try {
-      needsCompletion = await this.#callEngine(run, handle);
+      needsCompletion = await this.#callEngine(run, handle, reads);
+      await runtime.deferredResponses.write(reads);
     } catch (error) {
-      if (!this.#closing.aborted) await this.#deferFailed(run, error);
+      try {
+        await runtime.deferredResponses.write(reads, error);
+      } finally {
+        if (!this.#closing.aborted) await this.#deferFailed(run, error);
+      }
       if (isCausedByStandby(error)) return undefined;
       throw error;
     }
@@ -82,11 +88,10 @@ export class TimerRunner {
   }
 
   /** Runs the handler and its effect. Returns true if the job's completion is not recorded yet. */
-  async #callEngine(run: TimerRun, handle: NonNullable<Engine['due']>): Promise<boolean> {
+  async #callEngine(run: TimerRun, handle: NonNullable<Engine['due']>, reads: ReadSet): Promise<boolean> {
     const runtime = this.#runtime;
-    const { factVersion } = runtime;
+    const { factVersion, deferredResponses } = runtime;
     const { due, view, deadline } = run;
-    const reads = new ReadSet();
     const call = runtime.trackReads(reads, () => runtime.createInternalCall(view, run.now, run.signal));
     const decision = await runtime.trackReadsAsync(reads, () => handle(call, due.key));
     const rule = findTimerRule(run.engine.timers, due.key);
@@ -112,7 +117,8 @@ export class TimerRunner {
     const { recordFacts, timerUnchanged } = run.recorder;
     const all = staysScheduled || isEarly ? [...expects, timerUnchanged] : expects;
     await recordFacts({ facts: [first, ...facts], expects: all, decidedMs: run.now }, deadline);
-    const writer = { recordFacts, trackReadsAsync: runtime.trackReadsAsync.bind(runtime) };
+    deferredResponses.markCommitted(reads);
+    const writer = { recordFacts, deferredResponses, trackReadsAsync: runtime.trackReadsAsync.bind(runtime) };
     await runEffectSteps(writer, { call, reads, decision, deadline });
     return staysScheduled;
   }

@@ -5,6 +5,7 @@ import { admitPluginRequest, admitRequest } from './3-admit/admit-request.ts';
 import type { ApiResponse, ApiRequest } from '../api-request.ts';
 import type { Runtime } from '../runtime.ts';
 import type { RuntimeFeatures } from '../runtime-features.ts';
+import { ConflictError } from '../conflicts/conflict-error.ts';
 import { ConflictRetrier } from '../conflicts/conflict-retrier.ts';
 import { chargeRateLimitQuota, createRoleQuotaCharger } from './2-limit/charge-quota.ts';
 import { requireWrappable } from '../wrapping/wrapping-token.ts';
@@ -92,7 +93,8 @@ export async function handleRequest(
     const refusal = runtime.toErrorResponse(failure, request);
     const login = admitted === undefined ? undefined : describeLoginFailure(request, admitted, subject, error);
     // Fail closed: if the error can't be audited, return only the audit failure.
-    const response = await audited.refusal(refusal, login).then(
+    const deferred = admitted && runtime.deferredResponses.write(admitted.reads, error);
+    const response = await Promise.all([deferred, audited.refusal(refusal, login)]).then(
       () => refusal,
       (cause: unknown) => runtime.toErrorResponse(cause, request),
     );
@@ -131,6 +133,7 @@ async function commit(runtime: Runtime, attempt: Attempt): Promise<Outcome> {
     ? runtime.features.plugins.decideAndCommit(attempt)
     : decideAndCommit(runtime, attempt));
   if (outcome.kind === 'retry') {
+    await runtime.deferredResponses.write(admitted.reads, new ConflictError(outcome.conflict));
     const { operation, path, isPriority, lockExemption } = admitted.route;
     const isRevocation = operation === 'delete' || lockExemption === 'revocation';
     const queue = { tenant: getTenantId(admitted.scope), route: `${operation} ${path}` };

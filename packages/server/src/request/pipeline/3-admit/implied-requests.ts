@@ -1,11 +1,12 @@
 import type { Call } from '@lockstep/contract/engine';
 import type { ImpliedRequest } from '@lockstep/contract/implied-request';
+import type { ReadSet } from '@lockstep/contract/read-set';
 import { generateUuid } from '@lockstep/contract/uuid';
 import type { Acl } from '@lockstep/policy/acl';
 import { findEquivalentPathRefusal } from '@lockstep/policy/policy-path';
 import { normalizeRequestPath } from '../../normalize-path.ts';
 import type { ResolvedRoute } from '../../resolution.ts';
-import type { Authorizer } from '../../runtime-interfaces.ts';
+import type { Authorizer, LogWriter } from '../../runtime-interfaces.ts';
 import type { ScopedRequest } from '../../scope.ts';
 import { createPolicyDenial, getPolicyInput, requireAllowedByPolicy } from './require-allowed.ts';
 
@@ -14,16 +15,17 @@ interface Context {
   readonly resolution: ResolvedRoute;
   readonly acl: Acl;
   readonly call: Call;
+  readonly reads: ReadSet;
 }
 
 /** Authorizes and audits the requests that one attempt of a route with `authorizedAs` implies. */
 export class ImpliedRequests {
-  readonly #runtime: Authorizer;
+  readonly #runtime: Authorizer & LogWriter;
   readonly #context: Context;
   readonly #allowed = new Map<string, ImpliedRequest>();
 
   /** @throws {LockstepError} `denied` unless the policies allow `first`, and no rule of the route's own path refuses. */
-  constructor(runtime: Authorizer, context: Context, first: ImpliedRequest) {
+  constructor(runtime: Authorizer & LogWriter, context: Context, first: ImpliedRequest) {
     this.#runtime = runtime;
     this.#context = context;
     this.authorize(first);
@@ -67,10 +69,10 @@ export class ImpliedRequests {
     this.#allowed.set(`${capability} ${path}`, { ...implied, path });
   };
 
-  /** Writes the lines of each request, with the client's request ID as `x-correlation-id`. Call it before the commit. */
+  /** Writes each request line, with the client's request ID as `x-correlation-id`. Call it before the commit. */
   async audit(): Promise<void> {
-    const { request, resolution, call } = this.#context;
-    const { audit } = this.#runtime;
+    const { request, resolution, call, reads } = this.#context;
+    const { audit, deferredResponses } = this.#runtime;
     const headerValues = (name: string): readonly string[] => (name === 'x-correlation-id' ? [request.requestId] : []);
     await Promise.all(
       this.allowed.map(async (one) => {
@@ -79,7 +81,7 @@ export class ImpliedRequests {
         audit.copyCaller(request, implied, one.capability === 'create');
         const lines = audit.begin(implied, { mount: resolution.mount });
         await lines.request();
-        await lines.response({});
+        await deferredResponses.add({ requestId, lines, reply: {} }, reads);
       }),
     );
   }

@@ -86,6 +86,7 @@ export async function decideAndCommit(runtime: Runtime, attempt: Attempt): Promi
   if (outcome.kind === 'over-quota') return await refuse(outcome.error, grants.bookkeeping);
   if (outcome.kind === 'retry') return outcome;
   attempt.retrier.endTurn();
+  runtime.deferredResponses.markCommitted(reads);
   if (use.facts.length > 0) runtime.chargedRequests.add(request);
   if (refusal !== undefined) throw refusal;
   if (grants.login?.issued !== undefined) recordLoginUse(runtime, admitted, decision, grants.login.issued);

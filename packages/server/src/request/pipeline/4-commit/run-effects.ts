@@ -49,7 +49,7 @@ export async function runEffects(
  * depends only on the keys that it reads itself. Returns the last reply.
  */
 export async function runEffectSteps(
-  runtime: Pick<LogWriter, 'recordFacts' | 'trackReadsAsync'>,
+  runtime: Pick<LogWriter, 'recordFacts' | 'trackReadsAsync' | 'deferredResponses'>,
   context: {
     readonly call: Call;
     readonly reads: ReadSet;
@@ -85,6 +85,7 @@ export async function runEffectSteps(
       throw decision.refusal ?? new Error(`an effect of ${mount} cancelled its lease without a refusal`);
     }
     const results = await runtime.recordFacts({ facts, expects, decidedMs: context.call.now }, context.deadline);
+    runtime.deferredResponses.markCommitted(context.reads);
     if (decision.refusal !== undefined) throw decision.refusal;
     reply = typeof decision.reply === 'function' ? decision.reply(results) : decision.reply;
   }

@@ -31,6 +31,7 @@ export async function finalizeResponse(
   { reply, leased, revision, wrapTtlSeconds }: Outcome & { readonly kind: 'completed' },
 ): Promise<Reply> {
   try {
+    await runtime.deferredResponses.write(context.admitted.reads);
     let response = await runtime.features.wrap(withWrapTtl(context, wrapTtlSeconds), reply);
     // The warning is added after wrapping, so that the requester sees it. ACME returns its errors as replies.
     if (context.admitted.route.waitsForStandby === true && (reply.http?.status ?? 200) < 400)
