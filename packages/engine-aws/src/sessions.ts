@@ -11,7 +11,7 @@ import { type AwssecretsFact, type LeasedCredential, leasedCredentialCodec, type
 import { arnLengthMax, federationToken, policyDocumentLengthMax, sessionSeconds, usernameLengthMax } from './limits.ts';
 import { nameField } from './names.ts';
 import { findRole, getRootConfig } from './records.ts';
-import { generateName, markSessionName, normalizeName } from './usernames.ts';
+import { generateName, normalizeName } from './usernames.ts';
 import { capTtlByAccessGrants } from '@lockstep/contract/access-grant-links';
 
 export const credentialFields = {
@@ -45,12 +45,10 @@ export function issueSession(
   const seconds = selectSeconds(call, role, fields.ttl);
   const sourceIdentity = role.setsSourceIdentity ? getSourceIdentity(call, role, fields.role_session_name) : undefined;
   const template = getRootConfig(call.state).usernameTemplate;
-  const sessionName = markSessionName(
-    call,
+  const sessionName =
     sourceIdentity ??
-      (normalizeName(fields.role_session_name ?? '') ||
-        generateName(call, { template, role: role.name, kind: 'session' })),
-  );
+    (normalizeName(fields.role_session_name ?? '') ||
+      generateName(call, { template, role: role.name, kind: 'session' }));
   const request = {
     RoleArn: selectRoleArn(role, fields.role_arn ?? ''),
     RoleSessionName: sessionName,

@@ -1,5 +1,3 @@
-import { temporaryNameSuffix } from '@lockstep/aws-api/temporary-names';
-import { isAccessGrantLink } from '@lockstep/contract/access-grant-links';
 import type { Call } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
@@ -16,17 +14,7 @@ export const defaultUsernameTemplate =
   '{{ if (eq .Type "STS") }}{{ printf "vault-%s-%s"  (unix_time) (random 20) | truncate 32 }}{{ else }}{{ printf "vault-%s-%s-%s" (printf "%s-%s" (.DisplayName) (.PolicyName) | truncate 42) (unix_time) (random 20) | truncate 64 }}{{ end }}';
 
 /** Has the same result, except that a long name loses part of the display name instead of its tag. */
-const getTaggedTemplate = (suffix: string): string =>
-  defaultUsernameTemplate.replace('truncate 42', `truncate ${26 - suffix.length}`);
-
-const getNameSuffix = ({ caller }: Call): string =>
-  caller?.provenance.some(isAccessGrantLink) === true ? temporaryNameSuffix : '';
-
-/** Adds the suffix of temporary access to the name of a role session, if it applies. Such a name need not be unique. */
-export function markSessionName(call: Call, name: string): string {
-  const suffix = getNameSuffix(call);
-  return name.slice(0, usernameLengthMax - suffix.length) + suffix;
-}
+const taggedTemplate = defaultUsernameTemplate.replace('truncate 42', 'truncate 26');
 
 /** Replaces the characters that IAM does not allow in a name. */
 export const normalizeName = (text: string): string => text.replaceAll(/[^\w+=,.@-]/g, '_');
@@ -48,12 +36,9 @@ export function generateName(
   }: { readonly template: string; readonly role: string; readonly kind: 'user' | 'session' | 'federation' },
 ): string {
   const isUser = kind === 'user';
-  const suffix = isUser ? getNameSuffix(call) : '';
-  const lengthMax = kind === 'federation' ? federationToken.nameLengthMax : usernameLengthMax - suffix.length;
-  // An imported mount stores the default, which leaves no room for a suffix.
-  const custom = suffix !== '' && template === defaultUsernameTemplate ? '' : template;
+  const lengthMax = kind === 'federation' ? federationToken.nameLengthMax : usernameLengthMax;
   const key = isUser ? listUsernameKeys(call).at(-1) : undefined;
-  const name = renderTemplate(custom || (isUser ? getTaggedTemplate(suffix) : defaultUsernameTemplate), {
+  const name = renderTemplate(template || (isUser ? taggedTemplate : defaultUsernameTemplate), {
     fields: {
       Type: kind === 'federation' ? 'STS' : 'IAM',
       DisplayName: normalizeName(call.caller?.displayName ?? ''),
@@ -66,7 +51,7 @@ export function generateName(
   if (name === '' || name.length > lengthMax || name !== normalizeName(name))
     throw new LockstepError(
       'failed-precondition',
-      `username_template produced "${name}"; IAM allows 1 to ${lengthMax} letters, digits and _+=,.@-${suffix && ` before "${suffix}"`}`,
+      `username_template produced "${name}"; IAM allows 1 to ${lengthMax} letters, digits and _+=,.@-`,
     );
   // The revocation of a lease deletes the user of that name, even if the request did not get as far as creating it.
   // A name must therefore differ from that of the adjacent second in the same minute.
@@ -76,7 +61,7 @@ export function generateName(
       'failed-precondition',
       `username_template repeatedly produces "${name}", which may be another user's name; add {{random 20}} where it is not truncated`,
     );
-  return name + suffix;
+  return name;
 }
 
 /**

@@ -102,7 +102,7 @@ async function listWorking(probes: Probes): Promise<readonly string[]> {
 }
 
 test.each(['end', 'restore of an active grant', 'restore of an earlier state', 'expiry and rewind'])(
-  'each kind of credential fails after the %s',
+  'each listed kind of credential fails after the %s',
   async (cause) => {
     const team = await createTeam(root, '*');
     const pending = await team.request();

@@ -14,8 +14,6 @@ import {
 } from '../../support/aws-accounts.fixture.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { createTeam } from '../access-grants/team.fixture.ts';
-import { Client } from '../containment/fleet.fixture.ts';
 
 // Logs in to a node with requests that the AWS SDK signs and moto verifies.
 const motoCommand = findMotoServerCommand();
@@ -69,46 +67,6 @@ describe('AWS login', () => {
       client.close();
     });
     expect(requireApplied(await session.request('read', 'auth/token/lookup-self'))['policies']).toContain('web');
-  });
-
-  test('refuses the users and sessions of an access grant, also at a later mount of another namespace', async () => {
-    const root = new Client({ node });
-    await root.ask('sys/auth/approle', { type: 'approle' });
-    await root.ask('sys/mounts/secret', { type: 'kv-v2' });
-    await root.ask('sys/mounts/aws', { type: 'aws', options: { allow_temporary_access: 'true' } });
-    await root.ask('aws/config/root', aws.clientConfig);
-    const session = { credential_type: 'assumed_role', role_arns: `${homeAccount}:role/repair` };
-    const policy = { Version: '2012-10-17', Statement: [{ Effect: 'Allow', Action: 's3:*', Resource: '*' }] };
-    const user = 'user'.repeat(10);
-    await root.ask('aws/roles/session', session);
-    await root.ask(`aws/roles/${user}`, { credential_type: 'iam_user', policy_document: JSON.stringify(policy) });
-    const { mia, grant } = await createTeam(root, 'aws/*');
-    await grant({ ttl: '1h' });
-    const issue = (client: Client): Promise<AwsCredentials[]> =>
-      Promise.all(
-        [user, 'session', `session?role_session_name=${'a'.repeat(64)}`].map(async (role) => {
-          const data = await client.ask<{ access_key: string; secret_key: string; session_token: string | null }>(
-            `aws/creds/${role}`,
-          );
-          return {
-            accessKeyId: data.access_key,
-            secretAccessKey: data.secret_key,
-            sessionToken: data.session_token ?? '',
-          };
-        }),
-      );
-    const [standing, temporary] = [await issue(root), await issue(mia)];
-    await root.ask('sys/namespaces/lab', {});
-    await root.ask('sys/config/namespace-access/lab', { allowed_addresses: '127.0.0.1' });
-    await root.ask('lab/sys/auth/aws', { type: 'aws' });
-    await root.ask('lab/auth/aws/config/client', aws.clientConfig);
-    await root.ask('lab/auth/aws/role/any', {
-      bound_iam_principal_arn: [session.role_arns, `${homeAccount}:user/*`],
-      resolve_aws_unique_ids: false,
-    });
-    const logInToLab = async (key: AwsCredentials) => root.obtain('lab/auth/aws/login', await sign(key, 'any'));
-    for (const key of standing) await logInToLab(key);
-    for (const key of temporary) await expect(logInToLab(key)).rejects.toThrow('temporary access');
   });
 
   test('rejects a wrong signature, and another principal', async () => {

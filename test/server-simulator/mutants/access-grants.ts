@@ -47,15 +47,15 @@ export const mutants: readonly ServerMutant[] = [
   },
   {
     name: 'access-grant-aws-credentials',
-    invariant: 'wrongly-allowed/access-grant/aws-credentials',
+    invariant: 'wrongly-allowed/access-grant/unlisted-credential',
     workloads: ['access-grants'],
-    patches: [{ module: '/3-admit/standing-access.ts', from: "exposes.kind === 'aws-session'", to: 'false' }],
+    patches: [{ module: '/3-admit/standing-access.ts', from: "isExempt ? undefined : 'aws'", to: 'undefined' }],
   },
   {
-    name: 'access-grant-aws-login',
-    invariant: 'wrongly-allowed/access-grant/aws-login',
+    name: 'access-grant-unlisted-credential',
+    invariant: 'wrongly-allowed/access-grant/unlisted-credential',
     workloads: ['access-grants'],
-    patches: [{ module: '/aws/log-in.ts', from: 'caller.arn.endsWith(temporaryNameSuffix)', to: 'false' }],
+    patches: [{ module: '/3-admit/standing-access.ts', from: 'allowedKinds.has(kind)', to: 'true' }],
   },
   {
     name: 'access-grant-equivalent-path-unlinked',

@@ -9,6 +9,7 @@ import { roleArn, signLogin, stsEndpoint } from '../platform/sts.ts';
 
 const requests = 'sys/access-requests';
 const job = 'auth/crew/role/job';
+const unlistedPaths = ['standing/sts/a', 'identity/mfa/method/totp/admin-generate'];
 const ttlSeconds = 1_200;
 
 interface Person {
@@ -42,7 +43,7 @@ export const workload: Workload = {
           await issueCredentials(world, grant, random.pick(['service', 'batch']));
         },
         issue: (random) => issueCredentials(world, pickRecent(random, grants), random.pick(['service', 'batch'])),
-        logInWithAws: (random) => logInWithAws(world, pickRecent(random, grants)),
+        issueUnlisted: (random) => issueUnlisted(world, pickRecent(random, grants)),
         liftDenial: (_random, id) => liftDenial(world, `lifted-${id}`),
         enforceMfa: (_random, id) => enforceMfa(world, `enforced-${id}`),
         end: async (random) => {
@@ -82,7 +83,7 @@ async function configure({ write }: World): Promise<void> {
   await write(job, { role_id: 'job' });
   await write(
     'sys/policies/acl/granted',
-    allow(job, `${job}/secret-id`, 'auth/token/create-orphan', 'cloud/sts/a', 'standing/sts/a'),
+    allow(job, `${job}/secret-id`, 'auth/token/create-orphan', 'cloud/sts/a', ...unlistedPaths),
   );
   await write('sys/policies/acl/no-secret-ids', {
     policy: `${allow('auth/crew/*').policy}\npath "auth/crew/role/+/secret-id" { capabilities = ["deny"] }`,
@@ -101,16 +102,16 @@ async function configure({ write }: World): Promise<void> {
   await write('auth/cloud/role/a', { bound_iam_principal_arn: roleArn, resolve_aws_unique_ids: false });
 }
 
-async function logInWithAws(world: World, { requester }: AccessGrant): Promise<void> {
-  const expect = startSequence(world);
-  // The mount has no role, so a request that reaches the engine is invalid.
-  const { code } = await world.call('write', 'standing/sts/a', {}, requester);
-  if (code === 'invalid-input') world.fail('wrongly-allowed/access-grant/aws-credentials');
-  for (const caller of [{}, requester]) {
-    const { data } = await world.write<{ session_token: string }>('cloud/sts/a', { role_session_name: 'own' }, caller);
-    const login = world.call('write', 'auth/cloud/login', signLogin(data.session_token), anonymous);
-    await expect('access-grant/aws-login', caller !== requester, login);
+/** Temporary access obtains an unlisted kind of credential only from a mount that an operator has exempted. */
+async function issueUnlisted(world: World, { requester }: AccessGrant): Promise<void> {
+  // Neither the role nor the MFA method exists, so a request that reaches its handler is invalid.
+  for (const path of unlistedPaths) {
+    const { code } = await world.call('write', path, {}, requester);
+    if (code === 'invalid-input') world.fail('wrongly-allowed/access-grant/unlisted-credential', path);
   }
+  const session = await world.write<{ session_token: string }>('cloud/sts/a', { role_session_name: 'own' }, requester);
+  if (session.lease_duration > ttlSeconds) world.fail('access-grant/outlasted', 'an AWS session');
+  await world.write('auth/cloud/login', signLogin(session.data.session_token), anonymous);
 }
 
 /** The access grant has no rule for the request's path, and only overrides the denial of an equivalent one. */

@@ -1,4 +1,3 @@
-import { temporaryNameSuffix } from '@lockstep/aws-api/temporary-names';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
 import type { Call, Decision, IssuedLeaseOrToken } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
@@ -55,11 +54,6 @@ export async function logIn(call: Call, fields: LoginRequest): Promise<Decision<
     const name = fields.role || caller.name;
     const role = awsRoles.find(call.state, name);
     call.noteLogin({ role: role?.name, user: formatCanonicalArn(caller) });
-    if (caller.arn.endsWith(temporaryNameSuffix))
-      throw new LockstepError(
-        'invalid-input',
-        `IAM Principal "${caller.arn}" was issued under temporary access, which a login would outlast; log in with other credentials`,
-      );
     if (role === undefined) throw new LockstepError('invalid-input', `entry for role ${name} not found`);
     if (!(await isCallerBound(call, role, caller)))
       throw new LockstepError('invalid-input', `IAM Principal "${caller.arn}" does not belong to the role "${name}"`);

@@ -53,6 +53,7 @@ export function createSecretRoutes(runtime: MfaEngineRuntime): readonly Route<Id
     route.reviewed({
       operation: 'write',
       path: 'mfa/method/totp/generate',
+      issues: 'mfa-secret',
       summary: "Generate a TOTP secret for the caller's entity",
       fields: { method_id: methodField },
       handle: (call, input) => {
@@ -65,6 +66,7 @@ export function createSecretRoutes(runtime: MfaEngineRuntime): readonly Route<Id
     route.reviewed({
       operation: 'write',
       path: 'mfa/method/totp/admin-generate',
+      issues: 'mfa-secret',
       summary: 'Generate a TOTP secret for an entity',
       fields: enrollmentFields,
       handle: (call, input) => generateSecret(call, readEnrollment(runtime, call, input)),

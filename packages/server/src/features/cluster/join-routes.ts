@@ -52,6 +52,7 @@ function inviteRoutes(options: JoinRouteDependencies): readonly Route<SystemFact
     route.reviewed({
       operation: 'write',
       path: 'cluster/invite',
+      issues: 'join-token',
       summary: 'Create a single-use join token, which is returned only once',
       needsSudo: true,
       fields: refuseNulls({

@@ -1,9 +1,10 @@
-// AWS, plugins and the source Vault issue credentials without links. See "Credentials without links" in docs/design/access-grants.md.
+// Temporary access obtains only the listed kinds of credential. See "Other credentials" in docs/design/access-grants.md.
 import { getTokenLinks } from '@lockstep/auth/token/links';
 import { isAccessGrantLink } from '@lockstep/contract/access-grant-links';
 import { temporaryAccessOption } from '@lockstep/contract/access-requests';
-import type { MountView, Route } from '@lockstep/contract/engine';
+import type { MountView } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import type { Exposure, RouteDeclaration } from '@lockstep/contract/inventory';
 import type { Acl } from '@lockstep/policy/acl';
 import type { ApiRequest } from '../../api-request.ts';
 import { type Principal, resolvePermissions } from '../../authenticate.ts';
@@ -12,20 +13,31 @@ import type { Scope } from '../../scope.ts';
 import { type AccessCheck, requireAllowedByPolicy } from './require-allowed.ts';
 
 const reasons = {
-  aws: `AWS credentials, because a login through a second IAM role, an auth plugin or another Vault would outlast the access grant; if none is possible, an operator can tune the mount with the option ${temporaryAccessOption}=true`,
+  aws: `AWS credentials, because a login with them would outlast the access grant; if no auth method accepts them, an operator can tune the mount with the option ${temporaryAccessOption}=true`,
   plugin: `a plugin, because a login with its credentials would outlast the access grant; if no auth method accepts them, an operator can tune the mount with the option ${temporaryAccessOption}=true`,
   forwarded:
     'a forwarded mount, because its credentials would outlast the access grant; ask for standing access, or migrate the mount',
+  other: 'this path, because its credential would outlast the access grant; ask for standing access',
 } as const;
+
+/** The credentials that end with an access grant, as SECURITY.md lists them, and the stored secrets that it may read. */
+const allowedKinds: ReadonlySet<RouteDeclaration['issues'] | Exposure['kind']> = new Set([
+  ...(['token', 'secret-id', 'certificate', 'svid', 'x509-svid', 'jwt-svid'] as const),
+  ...(['ssh-certificate', 'identity-token', 'id-token'] as const),
+  ...(['secret', 'static-account', 'key'] as const),
+]);
 
 /** Returns why a route of a local mount needs standing access, or undefined if it does not. */
 export function findUnlinkedKind(
-  { pluginName, view }: { readonly pluginName?: string | undefined; readonly view: MountView },
-  { exposes }: Pick<Route<unknown>, 'exposes'>,
-): 'plugin' | 'aws' | undefined {
-  if (view.options[temporaryAccessOption] === 'true') return undefined;
-  if (pluginName !== undefined) return 'plugin';
-  return typeof exposes === 'object' && exposes.kind === 'aws-session' ? 'aws' : undefined;
+  { pluginName, view }: { readonly pluginName?: string | undefined; readonly view: Pick<MountView, 'options'> },
+  { exposes, issues }: RouteDeclaration,
+): keyof typeof reasons | undefined {
+  const isExempt = view.options[temporaryAccessOption] === 'true';
+  const exposed = typeof exposes === 'object' ? exposes.kind : undefined;
+  if (pluginName !== undefined) return isExempt ? undefined : 'plugin';
+  if (exposed === 'aws-session') return isExempt ? undefined : 'aws';
+  const isAllowed = [issues, exposed].every((kind) => kind === undefined || allowedKinds.has(kind));
+  return exposes !== undefined && isAllowed ? undefined : 'other';
 }
 
 /** @throws {LockstepError} `denied` if the token derives from an access grant, or needs one to pass `access`. */
