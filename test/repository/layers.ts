@@ -149,6 +149,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/diff-fields',
     'contract/duration',
     'contract/errors',
+    'contract/fact-version',
     'contract/fields',
     'contract/json',
     'contract/lockout',

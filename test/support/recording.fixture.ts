@@ -21,7 +21,7 @@ import { SnapshotReader } from '@lockstep/storage/snapshot-file';
 import { decryptStateValue } from '@lockstep/storage/stored-value';
 import { decodeTransaction, type Transaction } from '@lockstep/server/apply/transaction';
 import type { RecordedRequest } from './recorded-node.fixture.ts';
-import { oldestFactVersion } from '@lockstep/contract/fact-version';
+import { rc1FactVersion } from '@lockstep/contract/fact-version';
 
 // Files in a recording's directory:
 // - recording.json: keys and expected results
@@ -45,8 +45,8 @@ export interface Recording {
 }
 
 export const recordingsFolder: string = join(import.meta.dirname, '../integration/recordings/testdata');
-/** The recording that the oldest supported build wrote, at `oldestFactVersion`. */
-export const oldestRecording: string = join(recordingsFolder, `v${oldestFactVersion}`);
+/** The oldest recording. This build cannot apply the log of 0.1.0-rc.1. */
+export const oldestRecording: string = join(recordingsFolder, `v${rc1FactVersion + 1}`);
 export const getRecordedSnapshotPath = (folder: string): string => join(folder, 'snapshot.snap');
 
 /** Writes a recording, and replaces the one in `folder`. */

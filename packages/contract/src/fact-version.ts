@@ -5,10 +5,13 @@ import { LockstepError } from './errors.ts';
  * it only after every member runs this build and an operator runs `lockstep upgrade finish`.
  * See docs/design/change-a-format.md for when to raise it.
  */
-export const newestFactVersion = 12;
+export const newestFactVersion = 13;
 
 /** The oldest fact version that this build reads. A node refuses a data directory, a state or a saved snapshot below it. */
 export const oldestFactVersion = 12;
+
+/** The fact version of 0.1.0-rc.1. This build restores its snapshots, but cannot apply its log. */
+export const rc1FactVersion = 12;
 
 /**
  * Throws `failed-precondition` if the cluster has not yet been upgraded to support `feature`. `since` is the fact

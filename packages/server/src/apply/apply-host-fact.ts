@@ -30,6 +30,9 @@ export function applyHostFact(writer: LogEntryWriteBuffer, fact: HostFact, at: E
       for (const key of fact.keys) mount.delete(key);
       return undefined;
     }
+    case 'obsoleteKeysDeleted':
+      for (const key of fact.keys) writer.mount(MountId(fact.mount)).delete(key);
+      return undefined;
     case 'mountPurged':
       writer.mount(getSiblingMounts(fact.mount).system).delete(mountPendingDeletionStorageKey(fact.mount));
       clearMountConditions(writer.mount(internalMountId), fact.mount);

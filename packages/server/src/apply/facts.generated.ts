@@ -207,6 +207,16 @@ export const keysReservedCodec: wire.MessageCodec<KeysReserved> = wire.message({
   keyHashes: wire.repeatedText(3),
 });
 
+/** Deletes storage keys that only an earlier release reads. */
+export interface ObsoleteKeysDeleted {
+  readonly mount: string;
+  readonly keys: readonly string[];
+}
+export const obsoleteKeysDeletedCodec: wire.MessageCodec<ObsoleteKeysDeleted> = wire.message({
+  mount: wire.text(1),
+  keys: wire.repeatedText(2),
+});
+
 export type HostFact =
   | ({ readonly type: 'idempotencyRecordsExpired' } & IdempotencyRecordsExpired)
   | ({ readonly type: 'keysDropped' } & KeysDropped)
@@ -221,7 +231,8 @@ export type HostFact =
   | ({ readonly type: 'timeCheckpointed' } & TimeCheckpointed)
   | ({ readonly type: 'timeRewound' } & TimeRewound)
   | ({ readonly type: 'calendarTimersWoken' } & CalendarTimersWoken)
-  | ({ readonly type: 'keysReserved' } & KeysReserved);
+  | ({ readonly type: 'keysReserved' } & KeysReserved)
+  | ({ readonly type: 'obsoleteKeysDeleted' } & ObsoleteKeysDeleted);
 export const hostFacts: wire.Codec<HostFact> = wire.createFactCodec({
   idempotencyRecordsExpired: [1, idempotencyRecordsExpiredCodec],
   keysDropped: [2, keysDroppedCodec],
@@ -237,6 +248,7 @@ export const hostFacts: wire.Codec<HostFact> = wire.createFactCodec({
   timeRewound: [21, timeRewoundCodec],
   calendarTimersWoken: [22, calendarTimersWokenCodec],
   keysReserved: [30, keysReservedCodec],
+  obsoleteKeysDeleted: [31, obsoleteKeysDeletedCodec],
 });
 
 /** A claim to change some keys before later requests do. */

@@ -1,0 +1,83 @@
+// Restores snapshots that 0.1.0-rc.1 has saved. testdata/rc.1/README.md describes their contents.
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { rc1FactVersion } from '@lockstep/contract/fact-version';
+import { SnapshotReader } from '@lockstep/storage/snapshot-file';
+import { expect, onTestFinished, test } from 'vitest';
+import { TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { writeSnapshotFile } from '../../support/snapshot-files.fixture.ts';
+import { Session } from '../namespaces/tenants.fixture.ts';
+import { enrollHost } from '../services/diagnosis.fixture.ts';
+import { logInOnHost } from '../services/team.fixture.ts';
+
+const folder = join(import.meta.dirname, 'testdata/rc.1');
+const keys = JSON.parse(readFileSync(join(folder, 'keys.json'), 'utf8'));
+
+/** Starts a new cluster at the time of the snapshots, so that their CAs are still valid. */
+async function startCluster(): Promise<TestCluster> {
+  const cluster = await TestCluster.create({ isInProcess: true });
+  onTestFinished(() => cluster.close());
+  writeFileSync(join(cluster.directory, 'seal.key'), Buffer.from(keys.staticKey, 'hex'));
+  cluster.advance(keys.savedMs + 60_000 - Date.now());
+  await cluster.start();
+  return cluster;
+}
+
+async function restore(node: TestNode, name: string): Promise<void> {
+  const response = await fetch(`${node.http}/v1/sys/storage/raft/snapshot-force`, {
+    method: 'POST',
+    headers: { 'X-Vault-Token': node.rootToken },
+    body: readFileSync(join(folder, name)),
+  });
+  if (!response.ok) throw new Error(await response.text());
+}
+
+async function listStorageKeys({ first, directory }: TestCluster): Promise<readonly string[]> {
+  const { path, id } = await writeSnapshotFile(first.server.context.state, directory);
+  const batches = await Array.fromAsync((await SnapshotReader.open(path, id)).records());
+  return batches.flat().map(({ key }) => key.toString());
+}
+
+test('restores the blocks and services, and deletes the hashes of passwords and values', async () => {
+  const cluster = await startCluster();
+  const node = cluster.first;
+  await restore(node, 'plain-static.snap');
+  node.rootToken = keys.rootToken;
+  await node.waitUntilServing();
+  const admin = new Session(node, node.rootToken, 'acme');
+  const logIn = (user: string) =>
+    admin.as('').writeFor('auth.client_token', `auth/userpass/login/${user}`, { password: 'correct horse' });
+  await expect(logIn('ann')).rejects.toThrow();
+  const bob = admin.as(await logIn('bob'));
+  expect(await admin.write('sys/containment/status', { principal: 'ann' })).toMatchObject({
+    data: { containment: { state: 'contained' }, replace: { items: [{ path: 'secret/data/shop/orders' }] } },
+  });
+  const service = await logInOnHost(await enrollHost(admin, 'web-2', []), 'web', 'shop-orders');
+  expect(await service.read('data.data.key', 'secret/data/shop/orders')).toBe('one');
+  const env = { API: 'secret/shop/copy' };
+  await bob.write('sys/services/shop-orders', { owner: 'shop-web', runs_on: { hosts: 'web' }, env });
+  expect(await service.read('data.data.key', 'secret/data/shop/copy')).toBe('one');
+  expect(await admin.status('DELETE', 'sys/policies/acl/service/shop-job')).toBe(400);
+
+  await expect.poll(() => node.runtime.factVersion).toBe(rc1FactVersion + 1);
+  const stored = await listStorageKeys(cluster);
+  expect(stored).toContainEqual(expect.stringContaining('/role/ann'));
+  expect(stored.filter((key) => /\/(password-history|containment-item)\//.test(key))).toEqual([]);
+});
+
+test('refuses a snapshot with a suspended service or an edited object, names them, and changes nothing', async () => {
+  const node = (await startCluster()).first;
+  const problems = [
+    'acme/auth/approle/role/hosts-web was edited in secret_id_bound_cidrs',
+    'acme/auth/spiffe/role/service-shop-orders was edited in token_bound_cidrs',
+    'acme/pki/roles/service-shop-pod was deleted',
+    'acme/policies/acl/service/shop-gone has a retained edit',
+    'acme/sys/policies/acl/service/shop-job was edited',
+    'acme/sys/services/shop-free is suspended',
+  ];
+  await expect(restore(node, 'edited-static.snap')).rejects.toThrow(`0.1.0-rc.1: ${problems.join('; ')}. Nothing`);
+  // The leader cannot check this file, because only key shares decrypt it.
+  await expect(restore(node, 'edited-shares.snap')).rejects.toThrow('--force --verify');
+  expect(node.runtime.restoredIndex).toBe(0);
+});
