@@ -40,8 +40,7 @@ import { TurnScheduler } from '@lockstep/server/request/overload/turn-scheduler'
 import type { FlushMembers } from '@lockstep/server/features/inventory/uses/evidence';
 import { defineMemberFlush } from '@lockstep/server/features/inventory/uses/flush-members';
 import { UseWriter } from '@lockstep/server/features/inventory/uses/use-writer';
-import { NodeFeatures } from '@lockstep/server/node/open-features';
-import type { NodeComponents } from '@lockstep/server/features/feature';
+import { type NodeComponents, NodeFeatures } from '@lockstep/server/node/open-features';
 import { Metrics } from '@lockstep/server/telemetry/metrics/metrics';
 import { CeremonyRequestHandler } from '@lockstep/server/features/seals/ceremony-rpc';
 import { nodeRoutes } from '@lockstep/server/node/node-routes';

@@ -79,3 +79,8 @@ function findLastRecovery(internal: Pick<ReadableState, 'get'>): LastRecovery | 
   const stored = internal.get(lastRecoveryKey);
   return stored === undefined ? undefined : parseLastRecovery(stored);
 }
+
+/** Returns a text that identifies the last rollback, or an empty string if there was none. */
+export function getRollbackId(runtime: { readonly rollback: StateRollback; readonly restoredMs: number }): string {
+  return runtime.rollback.index === 0 ? '' : `${runtime.rollback.index}/${runtime.restoredMs}`;
+}

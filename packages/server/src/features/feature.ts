@@ -1,33 +1,34 @@
-import type { AuditChainHeadPublisherOptions } from './audit/head-publisher.ts';
-import type { AuditRouteOptions } from './audit/device-routes.ts';
+import type { ConsensusNode } from '@lockstep/core/node';
+import type { StateDb } from '@lockstep/storage/state-db';
+import type { PendingWrites } from '../apply/pending-writes.ts';
+import type { SealController } from '../apply/seal-controller.ts';
+import type { NodeStateMachine } from '../apply/state-machine.ts';
+import type { Logger } from '../telemetry/log.ts';
 import type { Carryover, RecordRules } from '../request/record-rules.ts';
-import type { CeremonyRequestHandler } from './seals/ceremony-rpc.ts';
 import type { EdgeSupplier } from '../request/access-edges.ts';
-import type { ExternalSignerOptions } from './external-keys/external-signer.ts';
 import type { FixedPathEngineMount } from '../request/runtime-features.ts';
 import type { LeaderTask } from '../background/leader-tasks.ts';
 import type { MemberQueries } from '../background/member-queries.ts';
-import type { MemberRouteDependencies } from './cluster/member-routes.ts';
 import type { Metrics } from '../telemetry/metrics/metrics.ts';
 import type { NodeRoute } from '../request/node-route.ts';
-import type { Pkcs11Libraries } from '@lockstep/pkcs11/libraries';
-import type { PluginSettings } from './plugins/plugin-catalog.ts';
-import type { RegionPromoter } from './regions/promotion/region-promoter.ts';
-import type { RegionRouteDependencies } from './regions/region-routes.ts';
 import type { Runtime } from '../request/runtime.ts';
-import type { SnapshotDependencies } from './snapshots/open-snapshots.ts';
 
 /**
  * Everything that a folder of `features` adds to a node. See docs/design/extend-the-server.md.
  *
  * `Parts` are the objects that `create` builds, once for each node. The other members receive them with the context.
+ * `Dependencies` are the components and settings that the feature needs beyond `SharedComponents`. The node must supply them.
  */
-export type Feature<Parts = unknown> = FeatureMembers<FeatureContext & Parts> &
-  (unknown extends Parts ? unknown : FeatureFactory<Parts>);
+export type Feature<Parts = unknown, Dependencies = unknown> = FeatureMembers<FeatureContext & Dependencies & Parts> &
+  Requires<Dependencies> &
+  (unknown extends Parts ? unknown : FeatureFactory<Parts, FeatureContext & Dependencies>);
+
+/** Lets the compiler collect the dependencies of all features. No feature sets this member. */
+export type Requires<Dependencies> = { readonly dependencies?: (supplied: Dependencies) => void };
 
 export type AnyFeature = FeatureMembers<never> & Partial<FeatureFactory<object>>;
 
-export type FeatureFactory<Parts> = { readonly create: (node: FeatureContext) => Parts };
+export type FeatureFactory<Parts, Node = never> = { readonly create: (node: Node) => Parts };
 
 interface FeatureMembers<Node> {
   /** A node does not start unless these cover the mounts of `routes`. */
@@ -50,28 +51,31 @@ export interface RouteSet extends Pick<FixedPathEngineMount, 'engine' | 'isNames
   readonly mount?: Exclude<RecordRules['mount'], 'internal'>;
 }
 
-/** The components that a node opens before its features. */
-export interface NodeComponents extends Omit<SnapshotDependencies, 'runtime'> {
-  readonly config: SnapshotDependencies['config'] &
-    ExternalSignerOptions['config'] &
-    PluginSettings &
-    Pick<MemberRouteDependencies, 'autoJoin' | 'raftTimings'> &
-    Pick<RegionRouteDependencies, 'initialPrimaryRegion'>;
+/** The components that a node opens before its features, and that any of them may use. */
+export interface SharedComponents {
+  readonly config: {
+    readonly clusterId: string;
+    readonly dataDirectory: string;
+    readonly node: { readonly name: string };
+  };
   readonly clusterName: string;
-  readonly metrics: Metrics;
-  readonly pkcs11: Pkcs11Libraries;
+  readonly state: StateDb;
+  readonly machine: NodeStateMachine;
+  readonly pendingWrites: PendingWrites;
+  readonly sealController: SealController;
+  readonly consensus: ConsensusNode;
   readonly memberQueries: MemberQueries;
-  readonly ceremonyHandler: CeremonyRequestHandler;
-  readonly promoter: Pick<RegionPromoter, 'survey' | 'promote'>;
-  readonly auditDevices: Omit<AuditRouteOptions, 'resolvePath' | 'newId'> &
-    Pick<AuditChainHeadPublisherOptions, 'devices'>;
-  readonly readBootstrapCa: MemberRouteDependencies['readBootstrapCa'];
+  readonly log: Logger;
+  readonly metrics: Metrics;
+  readonly opened: AsyncDisposableStack;
+  readonly wallMs: () => number;
+  readonly setTimer: (ms: number, run: () => void) => () => void;
   readonly isCaughtUp: () => boolean;
   /** Throws if the node is sealed, corrupt, quarantined or removed. */
   readonly requireState: () => void;
 }
 
-export interface FeatureContext extends NodeComponents {
+export interface FeatureContext extends SharedComponents {
   readonly runtime: Runtime;
   /** Returns false while the node is sealed or its state is corrupt. */
   readonly canReadState: () => boolean;

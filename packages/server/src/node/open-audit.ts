@@ -18,7 +18,7 @@ import { AuditSpaceMonitor } from '../features/audit/space-monitor.ts';
 import type { WorkerPool } from '../offload/worker-pool.ts';
 import { LockstepError } from '@lockstep/contract/errors';
 import { listTimeGaps, sumTimeGaps } from '../apply/cluster-time.ts';
-import type { NodeComponents } from '../features/feature.ts';
+import type { NodeComponents } from './open-features.ts';
 
 /** Measurements of this node's audit files. */
 export interface AuditFileStatus {

@@ -1,12 +1,17 @@
 import { randomUUID } from 'node:crypto';
-import { AuditChainHeadPublisher } from './head-publisher.ts';
+import { type AuditChainHeadPublisherOptions, AuditChainHeadPublisher } from './head-publisher.ts';
 import type { Feature } from '../feature.ts';
 import { auditEngine } from '@lockstep/engine-system/audit/engine';
-import { createAuditDeviceRoutes } from './device-routes.ts';
+import { type AuditRouteOptions, createAuditDeviceRoutes } from './device-routes.ts';
 import { createAuditPathResolver } from './query-route.ts';
 import { logTaskFailure } from '../../telemetry/log.ts';
 
-export const auditFeature: Feature = {
+interface Dependencies {
+  readonly auditDevices: Omit<AuditRouteOptions, 'resolvePath' | 'newId'> &
+    Pick<AuditChainHeadPublisherOptions, 'devices'>;
+}
+
+export const auditFeature: Feature<unknown, Dependencies> = {
   records: [{ mount: 'audit', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'kept' }],
   routes: ({ runtime, auditDevices }) => {
     const resolvePath = createAuditPathResolver(runtime);

@@ -4,11 +4,16 @@ import { MembershipPreserver } from './membership-carryover.ts';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { listMemberIds } from '@lockstep/core/raft/membership';
 import { logTaskFailure } from '../../telemetry/log.ts';
-import { memberRoutes } from './member-routes.ts';
+import { type MemberRouteDependencies, memberRoutes } from './member-routes.ts';
 import { registerMemberGauges } from './member-gauges.ts';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
 
-export const clusterFeature: Feature<{ readonly carryover: Carryover }> = {
+interface Dependencies {
+  readonly config: Pick<MemberRouteDependencies, 'autoJoin' | 'raftTimings'>;
+  readonly readBootstrapCa: MemberRouteDependencies['readBootstrapCa'];
+}
+
+export const clusterFeature: Feature<{ readonly carryover: Carryover }, Dependencies> = {
   records: [
     { mount: 'system', afterRestore: (node) => node.carryover, afterPromotion: 'lost', afterNamespaceDeletion: 'kept' },
   ],

@@ -1,8 +1,10 @@
-import { ExternalSigner } from './external-signer.ts';
+import { type ExternalSignerOptions, ExternalSigner } from './external-signer.ts';
 import type { Feature } from '../feature.ts';
 import { createExternalKeyRoutes } from './routes.ts';
 
-export const externalKeysFeature: Feature<{ readonly signer: ExternalSigner }> = {
+type Dependencies = Pick<ExternalSignerOptions, 'config' | 'pkcs11'>;
+
+export const externalKeysFeature: Feature<{ readonly signer: ExternalSigner }, Dependencies> = {
   records: [{ mount: 'system', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'deleted' }],
   create: (node) => ({ signer: new ExternalSigner(node.runtime, node) }),
   routes: (node) => [

@@ -15,7 +15,7 @@ import { renewPluginLease, revokePluginLease } from './leases.ts';
 import { renewPluginLogin } from './logins.ts';
 import { awaitInstances, createMountPlugins, listPluginMounts } from './mount-plugins.ts';
 import { pinRoutes } from './pin-routes.ts';
-import { PluginCatalog } from './plugin-catalog.ts';
+import { type PluginSettings, PluginCatalog } from './plugin-catalog.ts';
 import { PluginInstances } from './plugin-instances.ts';
 import { PluginRequests } from './plugin-requests.ts';
 import { pluginRoutes } from './plugin-routes.ts';
@@ -25,7 +25,9 @@ import type { Feature, FeatureContext } from '../feature.ts';
 import { isUnsealedLeader } from '../../background/leader-tasks.ts';
 import { registerPluginGauge } from './plugin-gauge.ts';
 
-export const pluginsFeature: Feature<Plugins> = {
+type Dependencies = { readonly config: PluginSettings };
+
+export const pluginsFeature: Feature<Plugins, Dependencies> = {
   records: [{ mount: 'system', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'kept' }],
   create: createPlugins,
   routes: ({ routes }) => [{ mount: 'system', engine: routes }],
@@ -57,7 +59,7 @@ interface Plugins {
   readonly awaitInstances: (ids: readonly MountId[]) => Promise<Reply>;
 }
 
-function createPlugins(node: FeatureContext): Plugins {
+function createPlugins(node: FeatureContext & Dependencies): Plugins {
   const { runtime, consensus, memberQueries, log } = node;
   const catalog = new PluginCatalog(node.config, () => runtime.state(clusterMounts.system));
   const isFencingRuledOut = createFencingWait(consensus, () => performance.now());

@@ -1,4 +1,5 @@
 import type { Feature } from '../feature.ts';
+import type { CeremonyRequestHandler } from './ceremony-rpc.ts';
 import { KeyCeremonies } from './ceremonies.ts';
 import { SealHealthMonitor } from './seal-health-monitor.ts';
 import { breakGlassRoute } from './break-glass.ts';
@@ -9,7 +10,9 @@ import { rotateKeyringIfDue } from './key-rotator.ts';
 import { sealManagementRoutes } from './seal-management-routes.ts';
 import { tokenRecords } from '../cleanup/token-records.ts';
 
-export const sealsFeature: Feature = {
+type Dependencies = { readonly ceremonyHandler: CeremonyRequestHandler };
+
+export const sealsFeature: Feature<unknown, Dependencies> = {
   records: [
     tokenRecords,
     { mount: 'system', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'kept' },

@@ -2,10 +2,12 @@ import type { Feature } from '../feature.ts';
 import { type SnapshotContext, snapshotRoutes } from './snapshot-routes.ts';
 import { expirySweepIntervalMs } from '../../limits.ts';
 import { finishMoveFromRc1 } from './rc1/finish-move.ts';
-import { createSnapshotServices } from './open-snapshots.ts';
+import { type SnapshotDependencies, createSnapshotServices } from './open-snapshots.ts';
 import { timeFeature } from '../time/feature.ts';
 
-export const snapshotsFeature: Feature<Pick<SnapshotContext, 'saver' | 'restorer' | 'surveyClocks'>> = {
+type Dependencies = Pick<SnapshotDependencies, 'folder' | 'pull' | 'restores'>;
+
+export const snapshotsFeature: Feature<Pick<SnapshotContext, 'saver' | 'restorer' | 'surveyClocks'>, Dependencies> = {
   records: [],
   create: (node) => ({
     ...createSnapshotServices(node, node.listCarryovers()),

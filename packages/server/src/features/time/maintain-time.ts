@@ -8,7 +8,7 @@ import { toHostFactRecord } from '../cleanup/sweep-mounts.ts';
 import { ignoredTimeGapMsMax } from '@lockstep/contract/cluster-time';
 import { findTimerRule } from '@lockstep/contract/scheduled-job';
 import type { Logger } from '../../telemetry/log.ts';
-import { describeHistory } from '../inventory/uses/evidence.ts';
+import { getRollbackId } from '../../apply/last-rollback.ts';
 
 /**
  * Records a checkpoint of the cluster time if one is due, and wakes one batch of timers after a rewind or rollback.
@@ -41,7 +41,7 @@ interface TimerSearch {
 function findTimerSearch(runtime: EngineRunner): TimerSearch {
   const read = (key: string): string => Buffer.from(runtime.state(internalMountId).get(key) ?? []).toString();
   const rewind = { key: timerSearchStorageKey, from: read(timerSearchStorageKey) };
-  const { rollbackId } = describeHistory(runtime);
+  const rollbackId = getRollbackId(runtime);
   if (rewind.from !== '' || rollbackId === '') return { ...rewind, flag: 'isCalendar', rollbackId: '' };
   const stored = read(rollbackSearchStorageKey);
   const from = stored.startsWith(`${rollbackId} `) ? stored.slice(rollbackId.length + 1) : jobRunTimeStoragePrefix;

@@ -3,6 +3,7 @@ import { advanceCoverage, createGap, mergeGaps, readTenantGaps } from '../../../
 import type { CoverageReported, Gap } from '../../../apply/inventory/facts.generated.ts';
 import { allTenants } from '../../../apply/inventory/keys.ts';
 import { useRetentionMs } from '../../../apply/inventory/limits.ts';
+import { getRollbackId } from '../../../apply/last-rollback.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { getTenantId, type Scope } from '../../../request/scope.ts';
 import type { UnsavedGap } from '../../../request/inventory/use-queue.ts';
@@ -75,10 +76,9 @@ export function readEvidence(
 
 /** Returns the last rollback and the last rewind, which apply cannot read. */
 export function describeHistory(runtime: Runtime): Pick<CoverageReported, 'rollbackId' | 'rollbackMs' | 'rewoundToMs'> {
-  const { index, timeMs } = runtime.rollback;
   return {
-    rollbackId: index === 0 ? '' : `${index}/${runtime.restoredMs}`,
-    rollbackMs: timeMs,
+    rollbackId: getRollbackId(runtime),
+    rollbackMs: runtime.rollback.timeMs,
     rewoundToMs: getRewoundToMs(runtime),
   };
 }
