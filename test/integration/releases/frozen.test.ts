@@ -12,6 +12,14 @@ import { describeBuild, findIncompatibleOperations, hashRecording } from './desc
 const releases = readFrozenReleases();
 /** This version's format may still change; see "Exceptions" in docs/operations/releases.md. Delete it here when you freeze it. */
 const unfrozenVersion = '0.1.0-rc.2';
+/** The changes that the second exception in docs/operations/releases.md allows, by release. The changelog lists each. */
+const announcedChanges: { readonly [version: string]: readonly string[] } = {
+  '0.1.0-rc.1': [
+    'post sys/containment/dismiss was removed',
+    'post sys/containment/rotate was removed',
+    'post sys/services/{name}/confirm was removed',
+  ],
+};
 let build: FrozenRelease;
 beforeAll(async () => {
   build = await describeBuild();
@@ -35,14 +43,14 @@ it("describes an operation's access, and its fields' allowed and default values"
   expect(build.operations['post sys/services/{name}']).toContain(' dry_run?=false');
 });
 
-describe.each(releases)('release $version', ({ factVersion, recordingHash, operations }) => {
+describe.each(releases)('release $version', ({ version, factVersion, recordingHash, operations }) => {
   it('has a supported fact version, and its original recording', () => {
     expect(oldestFactVersion).toBeLessThanOrEqual(factVersion);
     expect(hashRecording(factVersion)).toBe(recordingHash);
   });
 
   it('has no operation or request field that this build lacks', () => {
-    expect(findIncompatibleOperations(operations, build.operations)).toEqual([]);
+    expect(findIncompatibleOperations(operations, build.operations)).toEqual(announcedChanges[version] ?? []);
   });
 
   it('has a snapshot whose token, secret and CA work in a new cluster 20 years later', async () => {

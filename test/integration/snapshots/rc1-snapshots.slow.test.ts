@@ -63,13 +63,13 @@ test('restores the blocks and services, and deletes the hashes of passwords and 
   await expect.poll(() => node.runtime.factVersion).toBe(rc1FactVersion + 1);
   const stored = await listStorageKeys(cluster);
   expect(stored).toContainEqual(expect.stringContaining('/role/ann'));
-  expect(stored.filter((key) => /\/(password-history|containment-item)\//.test(key))).toEqual([]);
+  expect(stored.filter((key) => /\/(password-history|containment-item|copies)\//.test(key))).toEqual([]);
 });
 
 test('refuses a snapshot with a suspended service or an edited object, names them, and changes nothing', async () => {
   const node = (await startCluster()).first;
+  // The edit of the host group's role stays in force, because the server never writes that field.
   const problems = [
-    'acme/auth/approle/role/hosts-web was edited in secret_id_bound_cidrs',
     'acme/auth/spiffe/role/service-shop-orders was edited in token_bound_cidrs',
     'acme/pki/roles/service-shop-pod was deleted',
     'acme/policies/acl/service/shop-gone has a retained edit',

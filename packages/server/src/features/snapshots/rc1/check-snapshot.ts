@@ -7,7 +7,6 @@ import { getMountNamespace, MountId, NamespaceId, qualifyMountId } from '@lockst
 import type { JsonObject } from '@lockstep/contract/json';
 import { MemoryState } from '@lockstep/contract/memory-state';
 import { linkCodec } from '@lockstep/contract/provenance.generated';
-import type { ServiceDefinition } from '@lockstep/contract/service-reports';
 import type { ReadableState } from '@lockstep/contract/state';
 import { tryEngine } from '@lockstep/contract/try-engine';
 import * as wire from '@lockstep/contract/wire';
@@ -16,12 +15,12 @@ import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { policyStorageKey } from '@lockstep/policy/keys';
 import { decodeStoredPolicy } from '@lockstep/policy/stored-policy';
 import type { Barrier } from '@lockstep/seal/barrier';
-import { listDifferentFields } from '@lockstep/service/derived-object';
+import { listEditedFields } from '@lockstep/service/derived-object';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { SnapshotParser } from '@lockstep/storage/snapshot-file';
 import { decryptStateValue } from '@lockstep/storage/stored-value';
 import { findEngine } from '../../../apply/mount-engines.ts';
-import { allowsPlace, listOwnerRecords } from '../../../request/owner-records.ts';
+import { isWithinOwnerRecord } from '../../../request/owner-records.ts';
 import { findScope, isNamespaceLive, type Scope } from '../../../request/scope.ts';
 import { namedProblemsMax } from '../restore/limits.ts';
 
@@ -96,16 +95,17 @@ export class Rc1SnapshotCheck {
 
   /** Reports whether a contained principal chose the service's place, and no owner record allows that place. */
   #isSuspended(scope: Scope, { definitionJson, loginMount, placeLinks }: typeof serviceCodec.initial): boolean {
-    if (!isBlocked(this.state(clusterMounts.token), () => placeLinks)) return false;
-    const { owner, runs_on: place }: ServiceDefinition = JSON.parse(definitionJson);
-    const records = listOwnerRecords(this, scope, owner);
-    const mountPath = readMountTable(this.state(scope.mounts.system)).byId.get(loginMount)?.path ?? '';
-    return records.length === 0 || !records.every((record) => allowsPlace(record, place, mountPath));
+    return (
+      isBlocked(this.state(clusterMounts.token), () => placeLinks) &&
+      !isWithinOwnerRecord(this, scope, { definition: JSON.parse(definitionJson), loginMount })
+    );
   }
 
   /** Compares an object with its baseline: the fields of a role, or the digest of a policy, when it was derived. */
   async #describeEdit(scope: Scope, reference: typeof referenceCodec.initial): Promise<readonly string[]> {
     const { mount, path } = reference;
+    // This version wrote the service, between a restore and the raise of the fact version.
+    if (reference.baselineJson === '') return [];
     const baseline: JsonObject = JSON.parse(reference.baselineJson);
     const [state, name] = [this.state(MountId(mount)), path.slice(path.lastIndexOf('/') + 1)];
     if (mount === scope.mounts.policy) {
@@ -123,7 +123,9 @@ export class Rc1SnapshotCheck {
     // The baseline has the fields of the API, so the engine must read the role. No node has this state yet.
     const harness = tryEngine(engine, { random: randomBytes });
     harness.state.transact(1, (writable) => writable.put(`role/${name}`, stored));
-    const fields = listDifferentFields(baseline, (await harness.request('read', path)).data ?? {});
+    const { data = {} } = await harness.request('read', path);
+    // The baseline already has the defaults of its kind, and this kind adds none.
+    const fields = listEditedFields({ kind: 'pki-role', data: baseline }, data);
     return fields.length === 0 ? [] : [`${record.path}${path} was edited in ${fields.join(', ')}`];
   }
 }

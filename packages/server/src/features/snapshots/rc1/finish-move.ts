@@ -14,6 +14,10 @@ import { obsoleteKeysPerBatchMax } from '../restore/limits.ts';
 const obsoletePrefixes: ReadonlyMap<string, readonly string[]> = new Map([
   ['token', ['containment-item/', 'containment-count/items/']],
   ['userpass', ['password-history/']],
+  ['identity', ['oidc-id-token-expiry/']],
+  ['lease', ['abandoned']],
+  ['kv', ['copies/', 'former-sources/']],
+  ['pki', ['last-import']],
 ]);
 
 /**
@@ -23,9 +27,11 @@ const obsoletePrefixes: ReadonlyMap<string, readonly string[]> = new Map([
 export async function finishMoveFromRc1(runtime: LogWriter): Promise<void> {
   if (runtime.factVersion !== rc1FactVersion) return;
   await deleteObsoleteKeys(runtime, clusterMounts.token, 'token');
-  for await (const scope of scanScopes(runtime, rootScope))
+  for await (const scope of scanScopes(runtime, rootScope)) {
+    for (const kind of ['identity', 'lease'] as const) await deleteObsoleteKeys(runtime, scope.mounts[kind], kind);
     for (const { id, kind } of readMountTable(runtime.state(scope.mounts.system)).mounts)
       await deleteObsoleteKeys(runtime, MountId(id), kind);
+  }
   const fact = encodeFactVersionUpgrade(rc1FactVersion + 1);
   await runtime.recordFacts({
     facts: [{ mount: clusterMounts.system, factVersion: rc1FactVersion, fact }],
