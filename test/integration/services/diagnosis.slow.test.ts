@@ -8,6 +8,7 @@ import { HostMachine, prepareForServices } from '../hosts/enrolled-host.fixture.
 import { Session } from '../namespaces/tenants.fixture.ts';
 import { enrollHost, listDenials, readCheck, readStatus, report } from './diagnosis.fixture.ts';
 import {
+  anyPlace,
   createTeam,
   job,
   jobClaims,
@@ -164,7 +165,9 @@ describe('check', () => {
   test('reports an auth method without a configuration, and the containment of a job', async () => {
     const { admin, team } = await createShop();
     await admin.write('sys/auth/gitlab', { type: 'jwt' });
-    await team.write('sys/services/shop-ci', { owner: 'shop', runs_on: { gitlab: job.github, mount: 'gitlab' } });
+    const onGitlab = { gitlab: job.github, mount: 'gitlab' };
+    await admin.write('sys/service-owners/shop', { runs_on: [...anyPlace.runs_on, onGitlab] });
+    await team.write('sys/services/shop-ci', { owner: 'shop', runs_on: onGitlab });
     await team.write('sys/services/shop-pod', { owner: 'shop', runs_on: { kubernetes: 'shop/web' } });
     expect(await listProblems(team, 'shop-ci')).toEqual([
       'failed place auth/gitlab: the auth method is not configured',

@@ -76,7 +76,7 @@ test.each([
   await root.send('DELETE', path);
 });
 
-test('only a member of both owners, or a token with sudo, changes a service', async () => {
+test('only a member of its owner, or a token with sudo, changes a service', async () => {
   await setPolicy('shop', manageServices + readsShop);
   const other = await createTeam(root, 'other', manageServices + readsShop);
   const refusal = { status: 403, text: expect.stringContaining('you are not a member') };
@@ -84,7 +84,7 @@ test('only a member of both owners, or a token with sudo, changes a service', as
   expect(await other.call('POST', path, { ...orders, owner: 'other' })).toMatchObject(refusal);
   expect(await other.call('DELETE', path)).toMatchObject(refusal);
   expect(await other.call('POST', 'sys/services/shop-new', orders)).toMatchObject(refusal);
-  expect(await team.call('POST', path, { ...orders, owner: 'other' })).toMatchObject(refusal);
+  await expect(team.write(path, { ...orders, owner: 'other' })).rejects.toThrow('changing it needs sudo');
   const sudo = await root.grant('sudo', rule('sys/services/*', 'create update delete sudo'));
   expect((await sudo.call('POST', path, { ...orders, owner: 'other' })).text).toContain('your token does not have');
   expect((await root.call('POST', path, { ...orders, owner: 'none' })).text).toContain('which does not exist');

@@ -70,7 +70,7 @@ test('gives a service and its history the same numbers, also after a deletion', 
   expect((await read(path, team)).versions).toMatchObject([3, 2, 1].map((version) => ({ version, author })));
   expect((await readVersions('sys/policies/acl/service/shop-orders'))[0]).toMatchObject({ version: 3, author });
   await admin.write('sys/service-owners/Shop', { runs_on: [job] });
-  expect(await readVersions('sys/service-owners/SHOP')).toMatchObject([{ data: { runs_on: [job] } }]);
+  expect(await readVersions('sys/service-owners/SHOP')).toMatchObject([{ data: { runs_on: [job] } }, { version: 1 }]);
 });
 
 test('follows a group through a rename and the deletion of a member', async () => {

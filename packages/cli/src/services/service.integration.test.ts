@@ -149,7 +149,7 @@ test('delete asks on a terminal, also if the token cannot check the impact', asy
   expect(await team.status('GET', 'sys/services/shop-old')).toBe(404);
 });
 
-test('doctor reports an edited object, a lost need and a narrowed PKI role', async () => {
+test('doctor reports a missing object, a lost need and a narrowed PKI role', async () => {
   const listFindings = async (): Promise<readonly string[]> =>
     (await lockstep('doctor', root)).out.split('\n').filter((line) => /^\w+ +(the )?service/.test(line));
   const [failed, warned] = [
@@ -161,11 +161,16 @@ test('doctor reports an edited object, a lost need and a narrowed PKI role', asy
     code: 2,
     out: expect.stringMatching(/^problem +service shop-host/),
   });
-  await root.write('auth/jwt/role/service-other', { role_type: 'jwt', token_policies: ['shop'] });
+  const place = { ...job, mount: 'replaced' };
+  await root.write('sys/auth/replaced', { type: 'jwt' });
+  await root.write('sys/service-owners/shop', { runs_on: [...anyPlace.runs_on, place] });
+  await root.write('sys/services/other', { owner: 'shop', runs_on: place });
+  await root.send('DELETE', 'sys/auth/replaced');
+  await root.write('sys/auth/replaced', { type: 'jwt' });
   await root.write('sys/policies/acl/shop', { policy: policy + rule('secret/data/shop/mail', 'deny') });
   await root.send('PATCH', 'pki/roles/web', { allowed_domains: ['example.net'] });
   expect(await listFindings()).toEqual([
-    expect.stringMatching(/^problem +service other, derived auth.jwt.role.service-other: .*token_policies/),
+    expect.stringMatching(/^problem +service other, derived auth.replaced.role.service-other: it is missing/),
     failed,
     warned,
     expect.stringMatching(/^warning +service shop-mail, owner shop: .*secret.*shop.mail/),
@@ -337,19 +342,21 @@ test('write, patch, tune and move name a service that has not run yet, and do no
   const admin = await root.createTenant('changes');
   await createShop(admin);
   const run = (line: string, session = admin) => lockstep(`${line} -ns=changes`, session);
-  const edit = 'write pki/roles/web ttl=1h';
+  const edit = 'write sys/mounts/pki/tune max_lease_ttl=1m';
+  const role = 'pki/roles/service-shop-orders';
   const named = expect.stringMatching(/service +changes\/shop-orders/);
   for (const line of [
     edit,
-    'patch pki/roles/web key_type=rsa',
+    `write ${role} ttl=1h`,
+    `patch ${role} key_type=rsa`,
     'secrets tune -max-lease-ttl=1m pki',
     'secrets move secret other',
   ])
     expect(await run(`${line} -dry-run`), line).toMatchObject({ code: 2, out: named });
   expect(await run(edit)).toMatchObject({ code: 0, err: named });
-  await admin.write('sys/policies/acl/roles', { policy: rule('pki/roles/*', 'update') });
+  await admin.write('sys/policies/acl/tuner', { policy: rule('sys/mounts/pki/tune', 'update') });
   for (const uses of [0, 1])
-    expect(await run(edit, await admin.createToken({ policies: ['roles'], num_uses: uses }))).toMatchObject({
+    expect(await run(edit, await admin.createToken({ policies: ['tuner'], num_uses: uses }))).toMatchObject({
       code: 0,
       err: '',
     });

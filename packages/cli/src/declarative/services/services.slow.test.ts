@@ -107,7 +107,7 @@ test("one file can declare an owner record's policies and a service that needs t
   file.services = { 'shop-orders': { owner: 'shop', runs_on: { hosts: 'web' }, env: { A: 'secret/prod/a' } } };
   const { lockstep, succeed } = await openNamespace(file);
   expect(await lockstep('plan', file)).toMatchObject(unchanged);
-  expect(parse((await succeed('export')).out).objects[path]).toEqual(file.objects[path]);
+  expect(parse((await succeed('export')).out).objects[path]).toEqual({ ...file.objects[path], token_max_ttl: 600 });
 });
 
 describe('plan and apply', () => {
