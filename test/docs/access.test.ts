@@ -120,9 +120,7 @@ test('rotate-a-key.md waits until every reader has the new key', async () => {
   const read = 'LOCKSTEP_TOKEN=$token lockstep kv get secret/shop/orders > /dev/null';
   const prelude = `sleep() { for token in $ordersOnWeb1 $ordersOnWeb2; do ${read}; done; command sleep "$1"; }`;
   const output = await runGuide('rotate-a-key.md', prelude);
-  expect(output).toMatch(
-    /^2 callers may still lack version 2 [^]*^Every recorded reader has read version 2/m,
-  );
+  expect(output).toMatch(/^2 callers may still lack version 2 [^]*^Every recorded reader has read version 2/m);
   expect(output).not.toContain('would be denied');
   expect(output).toContain('next_rotation_time');
 });

@@ -1,6 +1,6 @@
 // The health checks that `lockstep doctor` and the console share. Each client sends the requests itself.
 import type { Containment } from '../containment-reports.ts';
-import { isJsonObject, type JsonObject } from '../json.ts';
+import { isJsonObject } from '../json.ts';
 import {
   createOkFinding,
   createProblemFinding,
@@ -72,7 +72,7 @@ export function diagnoseSecretRotations(data: ResponseData): readonly HealthFind
   ].filter((finding) => finding !== undefined);
 }
 
-function nameSecrets(secrets: readonly JsonObject[]): string {
+function nameSecrets(secrets: readonly ResponseData[]): string {
   const names = secrets.slice(0, namedSecretsMax).map(({ namespace, mount, name, next_rotation_time: time }) => {
     const fullPath = [namespace, mount, name].map(String).join('');
     return `${fullPath} (${String(time).slice(0, 10)})`;
