@@ -2,10 +2,12 @@
 import { rootNamespace } from '@lockstep/contract/ids';
 import { createGap } from '@lockstep/server/apply/inventory/coverage';
 import { useRetentionMs } from '@lockstep/server/apply/inventory/limits';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { withProofFile } from '@lockstep/server/features/seals/break-glass';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
 import { stabilizeTime } from '../../support/stable-time.fixture.ts';
+import { waitTimeoutMs } from '../../support/wait.ts';
 import { Client, listPaths, setUpFleet } from './fleet.fixture.ts';
 
 const hourMs = 3_600_000;
@@ -29,6 +31,29 @@ test('keeps a replaced secret ID listed, and says that the block does not stop a
   expect(await second.works()).toBe(true);
   expect(listPaths(replace)).toEqual(['secret/data/login']);
   expect(limits).toEqual([expect.stringContaining('does not stop a login with a listed secret')]);
+});
+
+test('finds the containment of an unknown token by the name that started it', async () => {
+  const principal = `token:hvs.${'a'.repeat(44)}`;
+  const id = await root.block(principal, { force: true });
+  expect((await root.readStatus(principal)).containment.id).toBe(id);
+});
+
+test('a rewind does not make an earlier write follow the block', async () => {
+  const own = await startTestNode();
+  onTestFinished(() => own.close());
+  const operator = new Client({ node: own });
+  await setUpFleet(operator);
+  await operator.ask('secret/data/stripe', { data: { key: 'stolen' } });
+  await (await operator.enroll('reader')).ask('secret/data/stripe');
+  await operator.contain('reader');
+  own.advance(48 * hourMs);
+  await expect
+    .poll(() => own.runtime.confirmRead(performance.now() + waitTimeoutMs))
+    .toBeGreaterThan(Date.now() + hourMs);
+  own.clockErrorMs = -48 * hourMs;
+  await withProofFile(own.config.dataDirectory, (key) => operator.ask('sys/time/rewind', { key }));
+  expect((await operator.readStatus('reader')).replace.items).toMatchObject([{ is_written_after_block: false }]);
 });
 
 test('contains a host whose SVIDs are valid, and shows a write that keeps some values', async () => {

@@ -4,7 +4,7 @@ import type { Containment } from '@lockstep/auth/token/facts.generated';
 import { deriveAccessor } from '@lockstep/auth/token/generate-token';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { Secret } from '@lockstep/contract/secret';
+import { Secret } from '@lockstep/contract/secret';
 import type { Runtime } from '../../request/runtime.ts';
 import { findPrincipals } from '../inventory/resolve-principal.ts';
 import { findOperatorLevel } from './authority.ts';
@@ -57,7 +57,7 @@ export async function findByStoredName(runtime: Runtime, call: Call, input: Secr
   const byId = findById(runtime, call, input);
   if (byId !== undefined) return byId;
   const text = input.revealText();
-  const tokenName = `accessor:${deriveAccessor(input)}`;
+  const tokenName = `accessor:${deriveAccessor(Secret.fromText(text.replace(/^token:/, '')))}`;
   const matches: Containment[] = [];
   for await (const containment of scanContainments(runtime, call.namespace.id)) {
     const { kind, name, entityId, foundAs } = containment;
