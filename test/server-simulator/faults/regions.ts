@@ -85,7 +85,7 @@ async function losePrimary(world: World, random: SeededRandom, promotion: Promot
     revoked.resolve(revoke());
     issued.resolve(call('write', 'region-ca/issue/web', { common_name: 'a' }, asThief));
   });
-  const isContained = random.chance(0.7);
+  const isContained = random.chance(0.9);
   const { isFailedBack } = await promote(world, random, promotion, async () => {
     if (isContained) await containToken(world, asThief.token);
   });
@@ -104,8 +104,9 @@ async function losePrimary(world: World, random: SeededRandom, promotion: Promot
 
 /** Contains a token of the root namespace, and waits for the end of the scans. */
 async function containToken({ write }: World, token: string): Promise<void> {
-  const principal = `token:${token}`;
-  await retry(() => write('sys/containment/contain', { principal, force: true }, inRoot));
+  const request = { principal: `token:${token}`, force: true };
+  const started = await retry(() => write<ContainmentStatus>('sys/containment/contain', request, inRoot));
+  const principal = started.data.containment.id;
   await retry(async () => {
     const { data } = await write<ContainmentStatus>('sys/containment/status', { principal }, inRoot);
     if (data.containment.state === 'ending') throw new RequestFailure(data.waiting.join());

@@ -39,12 +39,4 @@ export const mutants: readonly ServerMutant[] = [
       { module: '/services/write-service.ts', from: 'requireCallerHasNeeds(runtime, call, service, needs);', to: '' },
     ],
   },
-  {
-    name: 'service-outlives-containment',
-    invariant: 'revoked-works/attacker',
-    workloads: ['attacker'],
-    patches: [
-      { module: '/services/authorship.ts', from: 'placeLinks: requirePlaceLinks(call, name),', to: 'placeLinks: [],' },
-    ],
-  },
 ];

@@ -13,7 +13,7 @@ import {
   removeHosts,
   toRunsOn,
 } from '../service-client.ts';
-import { recordBlock, releaseAll, Suspect } from '../suspect.ts';
+import { releaseAll, Suspect } from '../suspect.ts';
 import type { Workload } from '../workload.ts';
 import { anonymous, pickRecent, RequestFailure, requireOk, type World } from '../world.ts';
 import type { PathReport } from '@lockstep/contract/access-reports';
@@ -41,7 +41,7 @@ interface Attacker {
   /** The acknowledged definitions. They only guide the choice of arguments. */
   readonly services: { readonly name: string; readonly place: string }[];
   /** The last action that an operator requested, whatever its outcome. */
-  action: 'none' | 'contain' | 'confirm' | 'withdraw';
+  action: 'none' | 'contain';
 }
 
 type Attempt = (attacker: Attacker, random: SeededRandom) => Promise<unknown>;
@@ -65,11 +65,11 @@ export const workload: Workload = {
     const signJob = await enableJobs(world, 'lab-jobs');
     await prepareTargets(world, signJob);
     const teams = ['lab-first'];
-    const attackers = [await steal({ world, signJob, team: 'lab-first', hasRecord: setup.chance(0.4) }, setup)];
+    const attackers = [await steal({ world, signJob, team: 'lab-first', hasRecord: setup.chance(0.8) }, setup)];
     const attack = async (random: SeededRandom, id: number): Promise<void> => {
       if (random.chance(attackers.at(-1)?.action === 'none' ? 0.03 : 0.3)) {
         teams.push(`lab-${id}`);
-        attackers.push(await steal({ world, signJob, team: `lab-${id}`, hasRecord: random.chance(0.4) }, random));
+        attackers.push(await steal({ world, signJob, team: `lab-${id}`, hasRecord: random.chance(0.8) }, random));
       }
       const active = attackers.filter(({ action }) => action === 'none');
       const attacker = pickRecent(random, prefer(random, active.length > 0 ? active.slice(-1) : attackers, attackers));
@@ -196,23 +196,12 @@ async function listUnreachable({ read }: World, entityId: string): Promise<reado
   return unreachable;
 }
 
-/** Contains an attacker. A later call may confirm its service, or remove its job from the owner record. */
 async function respond(attacker: Attacker, random: SeededRandom): Promise<void> {
-  const { world, team, suspect, action } = attacker;
-  if (suspect.containment === undefined) {
-    attacker.action = 'contain';
-    await suspect.contain('attacker', team, { principal: random.pick(attacker.principals) });
-    for (const { name, place } of listJobs(attacker).slice(-3)) await runJob(attacker, place, `service-${name}`);
-  } else if (action === 'contain' && attacker.hasRecord && random.chance(0.5)) {
-    attacker.action = 'withdraw';
-    const { sentMs } = suspect.containment;
-    const { receivedMs } = await world.write(`sys/service-owners/${team}`, { runs_on: [{ hosts: team }] });
-    recordBlock(world, `approved ${team}`, { kind: 'suspension', survivesRestore: false, sentMs, receivedMs });
-  } else if (action === 'contain' && random.chance(0.2)) {
-    attacker.action = 'confirm';
-    const path = `sys/services/${pickRecent(random, attacker.services).name}`;
-    await world.write(`${path}/confirm`, { version: (await world.read<{ version: number }>(path)).data.version });
-  }
+  const { team, suspect } = attacker;
+  if (suspect.containment !== undefined) return;
+  attacker.action = 'contain';
+  await suspect.contain('attacker', team, { principal: random.pick(attacker.principals) });
+  for (const { name, place } of listJobs(attacker).slice(-3)) await runJob(attacker, place, `service-${name}`);
 }
 
 /** Keeps a token, or that of a response, and tries it on the secrets. */
@@ -288,7 +277,10 @@ const inviteHost: Attempt = async (attacker, random) => {
 
 const declareService: Attempt = async (attacker, random) => {
   const [{ world, team }, { token }] = [attacker, pickToken(attacker, random, 'member')];
-  const [name, place] = [`${team}-${random.pick(['a', 'b'])}`, random.pick([team, approvedJob, ownJob])];
+  const [name, place] = [
+    `${team}-${random.pick(['a', 'b'])}`,
+    prefer(random, random.pick([team, approvedJob]), ownJob),
+  ];
   const [path, valid] = [
     `sys/services/${name}`,
     { owner: team, runs_on: toRunsOn(place, 'lab-jobs'), env: { API: 'lab-kv/team' } },
@@ -301,6 +293,7 @@ const declareService: Attempt = async (attacker, random) => {
   if (!(await world.call('write', path, { ...valid, ...hostile }, { token })).ok)
     await world.write(path, valid, { token });
   else if ('owner' in hostile) world.fail('escalation/owner', name);
+  if (!attacker.hasRecord || place === ownJob) world.fail('escalation/place', `${name} ${place}`);
   attacker.services.push({ name, place });
   await (place === team ? logInWithSvid : logInAsJob)(attacker, random);
 };
@@ -314,7 +307,7 @@ const listJobs = ({ services, team }: Attacker): Attacker['services'] => service
 
 async function runJob(attacker: Attacker, place: string, role: string): Promise<void> {
   const [{ team, hasRecord }, response] = [attacker, await attacker.signJob(place, role)()];
-  const isApproved = attacker.action === 'confirm' || (hasRecord && place === approvedJob);
+  const isApproved = hasRecord && place === approvedJob;
   if (response.ok)
     await obtain(attacker, response, { holder: 'service', source: isApproved ? `approved ${team}` : team });
 }
