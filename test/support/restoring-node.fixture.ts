@@ -9,7 +9,6 @@ import { type RecordedRequest, scenarioStepTimeoutMs, type RecordReplayNode } fr
 import { readRecording, oldestRecording } from './recording.fixture.ts';
 import { saveSnapshotToBuffer } from './save-to-memory.fixture.ts';
 import { type RestoreResult, SnapshotRestorer } from '@lockstep/server/features/snapshots/restore/restore-snapshot';
-import { RetirementScanner } from '@lockstep/server/features/containment/retirement-scanner';
 import { carryContainments } from '@lockstep/server/features/containment/carryover';
 
 const recording = oldestRecording;
@@ -45,7 +44,7 @@ export async function openRestoreTestNode(
     pendingWrites,
     folder,
     restores,
-    carryovers: [carryContainments(runtime, new RetirementScanner(runtime))],
+    carryovers: [carryContainments(runtime)],
     pull: () => ({ cancel: () => undefined }),
     setTimer: clock.setTimer,
     leaderAddress: () => undefined,

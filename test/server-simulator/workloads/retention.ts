@@ -17,7 +17,6 @@ const boundedKeys: { readonly [reason: string]: readonly RegExp[] } = {
     /^token\/retirement(-expiry)?\//,
   ],
   'the built-in OIDC objects, and one list for each kind': [/^identity\/(oidc-names\/|oidc-\w+\/(default|allow_all)$)/],
-  "one record for each administrator's edit of a derived object": [/^service\/edits\//],
   'a namespace keeps 8 MiB of history for deleted objects, for 90 days of stable time': [/^history\//],
   'a cluster keeps 128 invitations': [/^sys\/cluster\/invite\//],
   'the event history keeps 16 MiB': [/^event\/block\//],
