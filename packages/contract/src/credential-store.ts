@@ -1,4 +1,4 @@
-import type { Call, Decision } from './engine.ts';
+import type { Call, Decision, MountView } from './engine.ts';
 import type { Link } from './provenance.generated.ts';
 
 /** The credentials that an engine stores without a lease. The access inventory lists them, and containment revokes them. */
@@ -12,6 +12,8 @@ export interface CredentialStore<Result = Decision<Uint8Array>> {
   ) => AsyncIterable<{ readonly accessor: string; readonly createdMs: number }>;
   /** Revokes credentials by their `key`, and skips those that are gone. The facts are recorded unconditionally. */
   readonly revoke: (call: Call, keys: readonly string[]) => Promise<Result>;
+  /** Required if the engine's `repeatsLostFact` selects a fact that stores a credential, which may be blocked by now. */
+  readonly findLostCredential?: (fact: Uint8Array, mount: MountView) => LostCredential | undefined;
   /** Returns the certificate with a serial number in lower-case hex, even if it is expired or revoked. */
   readonly findCertificate?: (
     call: Pick<Call, 'state' | 'mount'>,
@@ -19,10 +21,10 @@ export interface CredentialStore<Result = Decision<Uint8Array>> {
   ) => (StoredCredential & { readonly der: Uint8Array }) | undefined;
 }
 
-/** A credential that a lost fact stores, and the facts that revoke it in the same transaction. */
-export interface LostCredential<Fact> {
+/** A credential that a lost fact stores, and the encoded facts that revoke it in the same transaction. */
+export interface LostCredential {
   readonly credential: StoredCredential;
-  readonly revocation: readonly Fact[];
+  readonly revocation: readonly Uint8Array[];
 }
 
 export interface StoredCredential {

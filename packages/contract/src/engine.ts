@@ -29,7 +29,7 @@ import type { MainThreadTask } from './main-thread-task.ts';
 import type { NamespaceView } from './namespace-view.ts';
 import { hasKeyFact, isRestrictingWrite, type StandbyRules } from './standby-rules.ts';
 import type { BuiltInAction, BuiltInRouteMembers } from './built-in.ts';
-import type { CredentialStore, LostCredential } from './credential-store.ts';
+import type { CredentialStore } from './credential-store.ts';
 import type { Link } from './provenance.generated.ts';
 import { type EngineInventory, type RouteDeclaration, type RouteFactory, withShorthands } from './inventory.ts';
 import type { SecretRevision } from './secret-revision.ts';
@@ -666,8 +666,6 @@ export interface EngineSpec<Fact> extends SecretDeclarations {
    * undo a later change.
    */
   readonly repeatsLostFact?: ((fact: Fact, state: ReadableState) => boolean) | undefined;
-  /** Required if `repeatsLostFact` selects a fact that stores a credential, whose requester may have been blocked since. */
-  readonly findLostCredential?: ((fact: Fact, mount: MountView) => LostCredential<Fact> | undefined) | undefined;
   /** Returns the SPIFFE bundle that a mount holds for a trust domain, as JSON. See `ClusterView.findTrustBundle`. */
   readonly findTrustBundle?: ((call: Call, trustDomain: string) => Promise<string | undefined>) | undefined;
   /**
@@ -782,10 +780,6 @@ export function defineEngine<Fact>(spec: EngineSpec<Fact>): Engine {
     })),
     decodeFact: spec.facts.decode,
     repeatsLostFact: (bytes, state) => spec.repeatsLostFact?.(spec.facts.decode(bytes), state) ?? false,
-    findLostCredential: (bytes, mount) => {
-      const lost = spec.findLostCredential?.(spec.facts.decode(bytes), mount);
-      return lost && { ...lost, revocation: lost.revocation.map((fact) => spec.facts.encode(fact)) };
-    },
     apply: (state, bytes, at) => spec.apply(state, spec.facts.decode(bytes), at),
     ...(buildUnlockFact === undefined ? {} : { buildUnlockFact: (name) => spec.facts.encode(buildUnlockFact(name)) }),
     ...(renew === undefined ? {} : { renew: async (call, credential) => encode(call, await renew(call, credential)) }),

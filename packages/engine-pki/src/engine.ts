@@ -83,7 +83,7 @@ import { expiryEventConfigFields, readExpiryEventConfig, writeExpiryEventConfig 
 import { scanExpiringCertificates } from './events/scan-expiry.ts';
 import { expectedIssuerRefFields, withIssuerRefMismatchCheck } from './issuers/expected-issuer.ts';
 import { vaultFields } from './vault-fields.ts';
-import { certificateStore, findLostCredential } from './certificates/credential-store.ts';
+import { certificateStore } from './certificates/credential-store.ts';
 import { issuesWithRole } from './inventory.ts';
 import { listMountReferences } from './settings/mount-references.ts';
 
@@ -273,7 +273,6 @@ export const pki: Engine = defineEngine<PkiFact>({
   ].map((row) => ({ ...row, handle: withRevocationEvents(withCrlRotation(row.handle)) })),
   apply: applyPkiFact,
   repeatsLostFact,
-  findLostCredential,
   gauges: [...certificateGauges, rotationGauge, outageBudgetGauge],
   revoke: withRevocationEvents(revokeLeasedCertificate),
   findLeasedName: (payload) => formatSerial(Buffer.from(payload).toString('hex')),

@@ -12,6 +12,7 @@ import {
   type Certificate,
   certificateCodec,
   type PkiFact,
+  pkiFacts,
 } from '../facts.generated.ts';
 import { findIssuerById } from '../issuers/load-issuer.ts';
 import { certificatePrefix, certificateStorageKey } from '../keys.ts';
@@ -39,6 +40,7 @@ export const certificateStore: CredentialStore<Decision<PkiFact>> = {
     // With `auto_rebuild`, the revocations would otherwise be missing from the CRL until its next rebuild.
     return { facts: [...facts, { type: 'crlRotated' }], reply: {} };
   }),
+  findLostCredential,
   findCertificate: ({ state, mount }, serial) => {
     const stored = state.get(certificateStorageKey(serial));
     const record = stored && certificateCodec.decode(stored);
@@ -47,15 +49,16 @@ export const certificateStore: CredentialStore<Decision<PkiFact>> = {
 };
 
 /** Returns the certificate that a failback imports with this fact, if any. */
-export function findLostCredential(fact: PkiFact, mount: MountView): LostCredential<PkiFact> | undefined {
+function findLostCredential(bytes: Uint8Array, mount: MountView): LostCredential | undefined {
+  const fact = pkiFacts.decode(bytes);
   if (fact.type !== 'certificateIssued') return undefined;
   const { serial, issuerId, notAfterSeconds } = fact;
   const record = { ...certificateCodec.initial, ...fact };
   return {
     credential: { ...toCredential(mount, serial, record), isCa: isCa(record) },
     revocation: [
-      { type: 'certificateRevoked', serial, issuerId, notAfterSeconds, certificate: undefined },
-      { type: 'crlRotated' },
+      pkiFacts.encode({ type: 'certificateRevoked', serial, issuerId, notAfterSeconds, certificate: undefined }),
+      pkiFacts.encode({ type: 'crlRotated' }),
     ],
   };
 }

@@ -130,7 +130,7 @@ export async function repeatFacts(
  */
 function buildRevocation(runtime: EngineRunner, { mount, fact }: FactRecord, nowMs: number): readonly FactRecord[] {
   const found = findMountedEngine(runtime.state(getSiblingMounts(mount).system), mount);
-  const lost = found?.engine.findLostCredential?.(fact, found.view);
+  const lost = found?.engine.credentials?.findLostCredential?.(fact, found.view);
   if (lost === undefined) return [];
   const isRefused =
     hasRefusedLink(runtime, lost.credential.links, nowMs) ||
