@@ -4,10 +4,9 @@ import { assert } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
 import { applyAcmeFact } from './acme/apply.ts';
-import { applyCertificateIssued, applyRevocation } from './apply-certificates.ts';
-import { applyTidy, scheduleTidy } from './apply-tidy.ts';
+import { applyCertificateIssued, applyRevocation, removeCertificate } from './apply-certificates.ts';
 import { applyCrlSigningFact, deleteSignedCrls, noteCrlChange, noteExternalKey } from './external-keys/apply.ts';
-import type { CaFact, PkiSettingsFact, RoleFact } from './facts.ts';
+import type { CaFact, PkiSettingsFact, RoleFact, TidyFact } from './facts.ts';
 import * as key from './keys.ts';
 import { crlExpirySecondsDefault } from './limits.ts';
 import { applyRotationFact, wakeRotation } from './rotation/apply.ts';
@@ -25,7 +24,9 @@ import {
   type PkiFact,
   roleCodec,
   storedUrlsCodec,
+  tidyRunCodec,
 } from './facts.generated.ts';
+import { autoTidyKey, certificateStorageKey, tidyStatusKey } from './keys.ts';
 
 const textDecoder = new TextDecoder();
 const textEncoder = new TextEncoder();
@@ -237,3 +238,28 @@ export function decodeCrlConfig(value: Uint8Array | undefined): CrlConfig {
 
 /** Decodes the ID stored as the value of an index entry. */
 export const decodeStoredId = (value: Uint8Array): string => textDecoder.decode(value);
+
+function applyTidy(state: WritableState, fact: TidyFact, at: FactApplyContext): undefined {
+  if (fact.type === 'certificateRetained') {
+    state.wake(certificateStorageKey(fact.serial), fact.untilMs);
+    return undefined;
+  }
+  if (fact.type === 'certificateDeleted') return void removeCertificate(state, fact.serial);
+  const { run, serials } = fact;
+  assert(run !== undefined, 'the tidy run must be present');
+  for (const serial of serials) removeCertificate(state, serial);
+  state.put(tidyStatusKey, tidyRunCodec.encode(run));
+  if (run.state !== 'running') return scheduleTidy(state, at);
+  state.wake(tidyStatusKey, at.timeMs + (run.options?.pauseSeconds ?? 0) * 1000);
+  return undefined;
+}
+
+/** Schedules the next automatic tidy one interval from now. Does nothing while a tidy is running. */
+function scheduleTidy(state: WritableState, at: FactApplyContext): undefined {
+  const last = state.get(tidyStatusKey);
+  if (last !== undefined && tidyRunCodec.decode(last).state === 'running') return undefined;
+  const stored = state.get(autoTidyKey);
+  const settings = stored === undefined ? undefined : autoTidyCodec.decode(stored);
+  state.wake(tidyStatusKey, settings?.isEnabled === true ? at.timeMs + settings.intervalSeconds * 1000 : undefined);
+  return undefined;
+}

@@ -2,6 +2,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import { getObjectField } from '@lockstep/contract/json';
 import { isBuiltInMountType } from '@lockstep/contract/mount-type';
 import { awaitsTakeOverOption } from '@lockstep/contract/take-over';
+import { isSecretField } from '@lockstep/contract/secret-fields';
 import { importIssuers, importTransitKeys } from './keys.ts';
 import { importableObjectsByAuthType, importableObjectsByEngineType, normalizeAuthType } from './kinds.ts';
 import { importKvSecrets } from './kv-secrets.ts';
@@ -13,7 +14,7 @@ import { openRawMountCopier } from './raw/mount-copier.ts';
 import { readBackendUuid } from './raw/backend-uuid.ts';
 import { getStringField } from './migration-client.ts';
 import { advanceMountState, type MountState, readMountState } from './records.ts';
-import { selectAuditNonHmacKeys } from './audit-keys.ts';
+import { loadEngines } from './load-engines.ts';
 
 export async function listSourceMounts(
   { from, report }: MigrationContext,
@@ -170,4 +171,29 @@ async function importMountContent(migration: MigrationContext, mount: Mount): Pr
     await runImportStepAndReportFailure(migration.report, `${path}${kind.path}`, () =>
       importObjects(migration, path, kind),
     );
+}
+
+/**
+ * Returns the mount's `audit_non_hmac_*` settings with the names of secret fields removed. Lists the removed names in
+ * the import report.
+ */
+async function selectAuditNonHmacKeys(
+  report: MigrationContext['report'],
+  mount: { readonly path: string; readonly type: string },
+  config: JsonObject,
+): Promise<JsonObject> {
+  const names = ['audit_non_hmac_request_keys', 'audit_non_hmac_response_keys'].filter((name) => name in config);
+  if (names.length === 0) return {};
+  const engines = await loadEngines();
+  const engineClass = mount.path.startsWith('auth/') ? 'auth' : 'secret';
+  const engine = engines.find((one) => one.class === engineClass && one.kind === mount.type) ?? {};
+  const settings = names.flatMap((name) => {
+    const keys = config[name];
+    if (!Array.isArray(keys)) return [];
+    const secret = keys.map(String).filter((key) => isSecretField(engine, key));
+    if (secret.length > 0)
+      report.addFinding(mount.path, 'incomplete', `${name} omits these secret fields: ${secret.join(', ')}`);
+    return [[name, keys.filter((key) => !secret.includes(key))]];
+  });
+  return Object.fromEntries(settings);
 }

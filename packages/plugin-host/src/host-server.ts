@@ -1,7 +1,8 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { Server, type sendUnaryData, type ServerUnaryCall, status } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
+import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
 import type { BackendOptions, BackendStorage, SystemView } from './backend.ts';
-import { CallQueue } from './call-queue.ts';
 import { reportedVaultVersion } from './go-plugin/handshake.ts';
 import { empty, type GrpcMethod } from './go-plugin/messages.ts';
 import {
@@ -12,6 +13,7 @@ import {
   storageListPageKeys,
   storageValueBytesMax,
   waitingStorageCallsMax,
+  storageCallsPerSecondMax,
 } from './limits.ts';
 import { encodeAlias, encodeMap, toNanoseconds } from './wire/encode-request.ts';
 import {
@@ -142,4 +144,26 @@ function checkLength(key: string): string {
   if (Buffer.byteLength(key) > storageKeyBytesMax)
     throw new LockstepError('invalid-input', `a key may have at most ${storageKeyBytesMax} bytes`);
   return key;
+}
+
+/** Runs one backend's calls to the node in order of arrival, within the limits on concurrency and rate. */
+class CallQueue {
+  readonly #limiter = new ConcurrencyLimiter(
+    { inFlightMax: concurrentStorageCallsMax, queuedMax: waitingStorageCallsMax },
+    () => new LockstepError('rate-limited', `the plugin has ${waitingStorageCallsMax} storage calls waiting`),
+  );
+  /** The time at which the calls so far would have ended at the maximum rate. */
+  #busyUntilMs = 0;
+
+  /** Rejects with `rate-limited` if too many calls are waiting. */
+  async run<T>(work: () => Promise<T>): Promise<T> {
+    return await this.#limiter.run(() => this.#limitRate().then(work));
+  }
+
+  /** Allows a burst of one second's calls. */
+  async #limitRate(): Promise<void> {
+    const nowMs = performance.now();
+    this.#busyUntilMs = Math.max(this.#busyUntilMs, nowMs - 1_000) + 1_000 / storageCallsPerSecondMax;
+    if (this.#busyUntilMs > nowMs) await pause(this.#busyUntilMs - nowMs);
+  }
 }

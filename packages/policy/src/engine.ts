@@ -1,20 +1,28 @@
 // Routes of the policy engine, which serves Vault's policy endpoints under sys/.
-import { type Call, defineEngine, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
+import {
+  type Call,
+  defineEngine,
+  type Engine,
+  type Route,
+  createRouteFactory,
+  type Decision,
+} from '@lockstep/contract/engine';
+import { buildDeletion } from '@lockstep/contract/read-set';
+import { rootNamespace } from '@lockstep/contract/ids';
+import { scanKeys } from '@lockstep/contract/scan-keys';
 import { decodeStoredPolicy, type PolicySource } from './stored-policy.ts';
 import { rejectVaultFields } from '@lockstep/contract/vault-fields';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField, booleanField, refuseNull } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { parsePolicyName } from '@lockstep/contract/policy-name';
+import { parsePolicyName, isPolicyName } from '@lockstep/contract/policy-name';
 import { unsupportedField } from '@lockstep/contract/unsupported-field';
 import { aliasField, lowerCaseField } from '@lockstep/contract/canonical';
 import { applyPolicyFact } from './apply.ts';
 import { defaultPolicyName, defaultPolicyText, rootPolicyName } from './built-in.ts';
-import { deletePolicy } from './delete-policy.ts';
 import { type PolicyFact, policyFacts } from './facts.generated.ts';
-import { policyStorageKey } from './keys.ts';
+import { policyStorageKey, policyPrefix } from './keys.ts';
 import { policyTextPerListResponseLengthMax, policyBytesMax } from './limits.ts';
-import { listPolicies } from './list-policies.ts';
 import { passwordRoutes } from './passwords/routes.ts';
 import { writePolicy } from './write-policy.ts';
 
@@ -183,3 +191,20 @@ export const policyEngine: Engine = defineEngine<PolicyFact>({
   routes,
   apply: applyPolicyFact,
 });
+
+/** Deletes a policy other than `root` or `default`. Succeeds if it does not exist, as in Vault. */
+function deletePolicy(call: Call, request: { readonly name: string }): Decision<PolicyFact> {
+  if (!isPolicyName(request.name)) return { reply: {} };
+  const name = parsePolicyName('name', request.name);
+  if (name === rootPolicyName || name === defaultPolicyName)
+    throw new LockstepError('invalid-input', `cannot delete "${name}" policy`);
+  if (call.state.get(policyStorageKey(name)) === undefined) return { reply: {} };
+  return buildDeletion([{ type: 'policyDeleted', name }]);
+}
+
+/** Returns all policy names in byte order, including `default` and, in the root namespace, `root`. */
+async function listPolicies(call: Call): Promise<readonly string[]> {
+  const names = new Set([defaultPolicyName, ...(call.namespace.id === rootNamespace ? [rootPolicyName] : [])]);
+  for await (const key of scanKeys(call.state, policyPrefix)) names.add(key.slice(policyPrefix.length));
+  return [...names].sort();
+}

@@ -29,6 +29,6 @@ export const mutants: readonly ServerMutant[] = [
     name: 'service-certificate-stays',
     invariant: 'left-behind/service-certificate',
     workloads: ['services'],
-    patches: [{ module: '/certificates/service-retention.ts', from: "!fact.role.startsWith('service-')", to: 'true' }],
+    patches: [{ module: '/certificates/issue-certificate.ts', from: "!fact.role.startsWith('service-')", to: 'true' }],
   },
 ];

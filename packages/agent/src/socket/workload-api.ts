@@ -1,11 +1,37 @@
 import { type MethodDefinition, type ServerWritableStream, status } from '@grpc/grpc-js';
 import { listJwtKeys, listRoots, type SpiffeBundle } from '@lockstep/client/rotation/trust-bundle';
+import {
+  message,
+  optionalBool,
+  optionalBytes,
+  optionalText,
+  optionalUint,
+  repeatedBytes,
+  repeatedEmbed,
+  bytes,
+  text,
+} from '@lockstep/contract/wire';
 import { type AddMethod, StatusError, serveUnary } from '../grpc-methods.ts';
-import { encodeStruct } from './encode-struct.ts';
 import { getTrustDomain, type SpiffeIdentity } from './identity.ts';
 import type { IdentityFeed } from './identity-feed.ts';
 import { type JwtSvidCache, validateJwtSvid } from './jwt-svids.ts';
 import { workloadApi } from './messages.ts';
+
+const struct = message({ fields: repeatedEmbed(1, message({ key: text(1), value: bytes(2) })) });
+const list = message({ values: repeatedBytes(1) });
+const value = message({
+  null: optionalUint(1),
+  string: optionalText(3),
+  bool: optionalBool(4),
+  struct: optionalBytes(5),
+  list: optionalBytes(6),
+});
+/** The tag of `number_value`: field 2, with a 64-bit value. */
+const numberTag = 0x11;
+
+/** Encodes a JSON object as a google.protobuf.Struct. */
+const encodeStruct = (object: object): Buffer =>
+  struct.encode({ fields: Object.entries(object).map(([key, member]) => ({ key, value: encodeValue(member) })) });
 
 /** Serves the X.509 and JWT profiles of the SPIFFE Workload API (§5 and §6). */
 export function serveWorkloadApi(add: AddMethod, feed: IdentityFeed, jwtSvids: JwtSvidCache): void {
@@ -58,3 +84,16 @@ function formatJwtKeys(bundle: SpiffeBundle): Buffer {
 /** Returns the concatenated contents of all PEM blocks. */
 const decodePem = (pem: string): Buffer =>
   Buffer.concat([...pem.matchAll(/-----BEGIN [^-]+-----([^-]+)/g)].map(([, body = '']) => Buffer.from(body, 'base64')));
+
+function encodeValue(json: unknown): Buffer {
+  if (typeof json === 'number') {
+    const encoded = Buffer.alloc(9, numberTag);
+    encoded.writeDoubleLE(json, 1);
+    return encoded;
+  }
+  if (typeof json === 'string') return value.encode({ ...value.initial, string: json });
+  if (typeof json === 'boolean') return value.encode({ ...value.initial, bool: json });
+  if (typeof json !== 'object' || json === null) return value.encode({ ...value.initial, null: 0 });
+  if (!Array.isArray(json)) return value.encode({ ...value.initial, struct: encodeStruct(json) });
+  return value.encode({ ...value.initial, list: list.encode({ values: json.map(encodeValue) }) });
+}

@@ -1,5 +1,5 @@
 import type { CredentialStore } from '@lockstep/contract/credential-store';
-import type { Decision, MountView } from '@lockstep/contract/engine';
+import type { Decision, MountView, Call } from '@lockstep/contract/engine';
 import { appendOwnLink, createLink } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import { scanKeys } from '@lockstep/contract/scan-keys';
@@ -9,10 +9,9 @@ import { destroySecretId } from './destroy-secret-ids.ts';
 import type { AppRole, AppRoleFact, IssuedSecretId } from './facts.generated.ts';
 import { appRoles } from './find-role.ts';
 import { isSecretIdLive } from './find-secret-id.ts';
-import { allSecretIdsPrefix } from './keys.ts';
+import { allSecretIdsPrefix, secretIdPrefix } from './keys.ts';
 import { readSecretId } from './secret-id-record.ts';
 import { deriveSecretIdPrincipal } from '../token/links.ts';
-import { iterateSecretIds } from './list-secret-ids.ts';
 
 export const secretIdStore: CredentialStore<Decision<AppRoleFact>> = {
   async *scan(call) {
@@ -44,4 +43,14 @@ export function getSecretIdLinks(
   { links, accessor, uid }: Pick<IssuedSecretId, 'links' | 'accessor' | 'uid'>,
 ): readonly Link[] {
   return appendOwnLink(links, createLink(deriveSecretIdPrincipal(mount, accessor), links.at(-1)?.timeMs ?? 0, [uid]));
+}
+
+/** Yields the unexpired secret IDs of a role of the call's mount, or nothing if the role does not exist. */
+async function* iterateSecretIds(call: Call, roleName: string): AsyncGenerator<IssuedSecretId> {
+  const role = appRoles.find(call.state, roleName);
+  if (role === undefined) return;
+  for await (const key of scanKeys(call.state, secretIdPrefix(role.uid))) {
+    const record = readSecretId(call.state, key);
+    if (record !== undefined && isSecretIdLive(call, record)) yield record;
+  }
 }

@@ -3,7 +3,7 @@ import { trimmedField } from '@lockstep/contract/canonical';
 import { type Call, type Decision, defineEngine, type Engine, type Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { durationField, textField } from '@lockstep/contract/fields';
-import { createPageLimitField } from '@lockstep/contract/list-page';
+import { createPageLimitField, listPage, type PageRequest } from '@lockstep/contract/list-page';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { ignoreVaultFields } from '@lockstep/contract/vault-fields';
@@ -13,7 +13,6 @@ import { createTokenFields } from './create-fields.ts';
 import { createToken } from './create-token.ts';
 import { type TokenFact, tokenFacts } from './facts.generated.ts';
 import { batchTokenLengthMax, listedAccessorsMax, tokenLengthMax } from './limits.ts';
-import { listAccessors } from './list-accessors.ts';
 import { type Token, getTokenNamespace, keepIfAlive } from './lookup.ts';
 import { renewToken } from './renew-token.ts';
 import { formatTokenLookup } from './replies.ts';
@@ -28,6 +27,7 @@ import {
 import { roleRoutes } from './roles.ts';
 import { revokeToken } from './revoke-token.ts';
 import type { TokenEngineRuntime } from './token-runtime.ts';
+import { accessorPrefix } from './keys.ts';
 
 const token = secretField(trimmedField(textField({ description: 'The token', default: '', max: batchTokenLengthMax })));
 const accessor = textField({ description: "The token's accessor", default: '', max: tokenLengthMax });
@@ -297,3 +297,13 @@ export const tokenFactApplier: Pick<Engine, 'apply' | 'decodeFact'> = {
   decodeFact: tokenFacts.decode,
   apply: (state, fact, at) => applyTokenFact(state, tokenFacts.decode(fact), at),
 };
+
+/**
+ * Lists accessors in byte order, including those of expired tokens that are not yet deleted. Throws if the list is
+ * empty or exceeds the limit.
+ */
+async function listAccessors(call: Call, page: PageRequest): Promise<readonly string[]> {
+  const accessors = await listPage(call.state, accessorPrefix(call.namespace.id), page, listedAccessorsMax);
+  if (accessors.length === 0) throw new LockstepError('not-found', '');
+  return accessors;
+}

@@ -1,5 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { diffFields, type FieldDifference, isEquivalent } from '@lockstep/contract/diff-fields';
+import { temporaryAccessOption } from '@lockstep/contract/access-requests';
 import type { ApiClient } from '../api.ts';
 import { createLocalError } from '../failure.ts';
 import { diffFieldsIncludingExtraMapKeys, diffFieldsWithoutNormalizing } from './compare.ts';
@@ -11,10 +12,9 @@ import { mfaEnforcementHandler, mfaMethodHandler } from './kinds/mfa.ts';
 import { auditDeviceHandler, mountResourceHandler } from './kinds/mounts.ts';
 import { namespaceAccessHandler, namespaceHandler, namespaceQuotaHandler } from './kinds/namespaces.ts';
 import { genericResourceHandler, kvSecretResourceHandler } from './kinds/objects.ts';
-import { pluginHandler } from './kinds/plugins.ts';
+import { pluginHandler, isPluginMount } from './kinds/plugins.ts';
 import { serviceHandler } from './kinds/services.ts';
 import type { DeclaredResource } from './declared-resource.ts';
-import { listImpossibleChanges } from './impossible-changes.ts';
 import { type GrantContext, listMissingGrants, warnOfUngrantedCa } from './key-grants.ts';
 import { type KeptResource, planPruning, type PruneOptions } from './prune/plan-pruning.ts';
 import { addDefaultPolicy, requireReplaceableMount } from './prune/undeclared.ts';
@@ -22,6 +22,7 @@ import { isDeclaredService } from './services/declared-service.ts';
 import { requireUnderivedResources } from './services/derived-paths.ts';
 import { planServices } from './services/plan-services.ts';
 import { withSourceLocation } from './source-location.ts';
+import { getNestedObject, readRouteSchema } from './writable-paths.ts';
 
 /** A planned change to one resource. */
 export interface PlanStep {
@@ -264,5 +265,34 @@ export async function applyPlanStep(base: ApiClient, step: PlanStep): Promise<vo
   await withSourceLocation(declared, async () => {
     const current = await read(api, declared);
     await write(api, current === undefined ? declared : await resolveDesiredState(api, declared, current), current);
+  });
+}
+
+/** Describes each difference that the cluster cannot apply to an existing resource. The texts contain no values. */
+async function listImpossibleChanges(
+  api: ApiClient,
+  { kind, path, data }: DeclaredResource,
+  differences: readonly FieldDifference[],
+  current: JsonObject,
+): Promise<readonly string[]> {
+  const names = differences.map(({ field }) => field);
+  if (kind === 'audit') return [`${names.join(', ')} cannot be changed: disable the device first`];
+  if (kind === 'mount') {
+    if (names.includes('type')) return ['type cannot be changed: unmount it first, which deletes its data'];
+    if (!names.includes('options') || isPluginMount(current)) return [];
+    if (current['type'] !== 'aws')
+      return ['options cannot be changed: to upgrade to version 2, run lockstep kv enable-versioning'];
+    const changed = diffFields(getNestedObject(current, 'options'), getNestedObject(data, 'options'));
+    return changed.some(({ field }) => field !== temporaryAccessOption)
+      ? [`options cannot be changed, except ${temporaryAccessOption}`]
+      : [];
+  }
+  const schema = kind === 'object' || kind === 'identity' ? await readRouteSchema(api, path) : undefined;
+  if (schema === undefined) return [];
+  if (!schema.isEditable) return [`${names.join(', ')} cannot be changed, because a write would replace the resource`];
+  return differences.flatMap(({ field, now }) => {
+    const rule = getNestedObject(schema.fields, field)['x-lockstep-immutable'];
+    if (rule === 'always') return [`${field} cannot be changed after creation`];
+    return rule === 'once-true' && now === true ? [`${field} cannot be turned off`] : [];
   });
 }

@@ -5,7 +5,6 @@ import { type ChannelCredentials, experimental, type ServerCredentials, type Ver
 import type { CertificateRequest, Client } from '../client.ts';
 import { requireApplied } from '../request-error.ts';
 import { CertificateRenewer, type Identity } from './certificate-renewer.ts';
-import { createGrpcCertificateProvider } from './grpc-provider.ts';
 import { caRefreshesPerCertLifetimeMin, refreshIntervalMsDefault, renewalDelayMsMin } from './limits.ts';
 import {
   type BackgroundOptions,
@@ -232,4 +231,29 @@ export class ManagedCertificate {
     this.#listeners.clear();
     await Promise.all([this.#renewal.stop(), this.#polled.stop()]);
   }
+}
+
+/** Adapts a managed certificate to the interface through which grpc-js reloads certificates. */
+function createGrpcCertificateProvider(
+  certificate: Pick<ManagedCertificate, 'tlsOptions' | 'onChange'>,
+): experimental.CertificateProvider {
+  const subscriptions = new Map<object, () => void>();
+  const add = <Update>(listener: (update: Update) => void, convert: (options: TlsOptions) => Update): void => {
+    const send = (): void => listener(convert(certificate.tlsOptions()));
+    subscriptions.set(listener, certificate.onChange(send));
+    // Defer the first update, because a grpc-js server misses updates that arrive while it is still adding its
+    // listeners.
+    queueMicrotask(send);
+  };
+  const remove = (listener: object): void => {
+    subscriptions.get(listener)?.();
+    subscriptions.delete(listener);
+  };
+  return {
+    addCaCertificateListener: (listener) => add(listener, ({ ca }) => ({ caCertificate: Buffer.from(ca) })),
+    addIdentityCertificateListener: (listener) =>
+      add(listener, ({ cert, key }) => ({ certificate: Buffer.from(cert), privateKey: Buffer.from(key) })),
+    removeCaCertificateListener: remove,
+    removeIdentityCertificateListener: remove,
+  };
 }

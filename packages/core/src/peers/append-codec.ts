@@ -2,8 +2,7 @@ import type { LogIndex } from '@lockstep/contract/ids';
 import type { Entry, Message } from '../raft/types.ts';
 import type { FrameReader } from './frame-reader.ts';
 import type { FrameWriter } from './frame-writer.ts';
-import { entriesPerAppendMax } from './limits.ts';
-import { copySmallEntriesFromFrame } from './detach-small-entries.ts';
+import { entriesPerAppendMax, smallEntryCopyThresholdRatio } from './limits.ts';
 
 /* Codec for append messages. See peer-codec.ts for the format. */
 
@@ -45,4 +44,19 @@ export function readAppend(reader: FrameReader, head: Pick<Message, 'from' | 'to
 function readEntry(reader: FrameReader, index: LogIndex): Entry {
   const type = reader.oneOf('entry type', entryTypes, 0);
   return { index, term: reader.term('entry term'), type, data: reader.blob('entry data') };
+}
+
+/**
+ * Copies the entries into one new buffer if they fill only a small part of the frame, so that the frame can be garbage
+ * collected.
+ */
+function copySmallEntriesFromFrame(reader: FrameReader, start: number, entries: readonly Entry[]): readonly Entry[] {
+  const { frame, offset } = reader;
+  if (entries.length === 0 || offset - start >= frame.buffer.byteLength * smallEntryCopyThresholdRatio) return entries;
+  const copy = frame.slice(start, offset);
+  const base = frame.byteOffset + start;
+  return entries.map((entry) => {
+    const from = entry.data.byteOffset - base;
+    return { ...entry, data: copy.subarray(from, from + entry.data.length) };
+  });
 }

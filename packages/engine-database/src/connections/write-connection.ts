@@ -4,6 +4,7 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
+import type { DatabaseKind } from '@lockstep/database-plugin/database';
 import { requireDatabaseKind, getDefaultPluginVersion } from '../databases.ts';
 import type { Connection, DatabaseFact } from '../facts.generated.ts';
 import { usernameHmacSecretStorageKey, leaseCountStorageKey } from '../keys.ts';
@@ -13,7 +14,6 @@ import { type connectionFields, commonConnectionFieldNames } from './connection-
 import { readStringSetting } from './detail-fields.ts';
 import { findConnection, findDeletedConnection } from './find-connection.ts';
 import { findPasswordInUrl } from './password-in-url.ts';
-import { rejectUnsupportedSettings } from './unsupported-settings.ts';
 import { requireRotatableRootPassword, hasEscapedLogin } from './rotate-root.ts';
 import {
   updateRotationPlan,
@@ -23,6 +23,28 @@ import {
   emptyRotationPlan,
 } from '../rotations/rotation-plan.ts';
 import { openDatabase, prefixErrorMessage, verifyLogin } from './open-databases.ts';
+import { legacyMysql, mysql } from '../mysql/mysql.ts';
+import { postgresql } from '../postgresql/postgresql.ts';
+import { redis } from '../redis/redis.ts';
+
+const zeroValues: ReadonlySet<unknown> = new Set([undefined, null, '', false, 'false', 0, '0']);
+
+const unsupportedSettings: readonly {
+  readonly names: readonly string[];
+  /** Defaults to every database type, including plugins. */
+  readonly kinds?: readonly DatabaseKind[];
+  readonly advice: string;
+}[] = [
+  { names: ['self_managed'], advice: "set an administrator's username and password" },
+  { names: ['rotation_policy'], advice: 'remove it, because failed rotations are always retried' },
+  {
+    names: ['auth_type', 'service_account_json', 'use_private_ip', 'use_psc'],
+    kinds: [postgresql, mysql, legacyMysql],
+    advice: 'log in with a password or a client certificate, or connect through the Cloud SQL Auth Proxy',
+  },
+  { names: ['persistence_mode'], kinds: [redis], advice: 'give the server an ACL file, which is saved automatically' },
+  { names: ['tls_cert', 'tls_key'], kinds: [redis], advice: 'put both in tls_certificate_key' },
+];
 
 /**
  * Creates a connection or updates the provided fields. Verifies the login first, unless `verify_connection` is false.
@@ -139,4 +161,15 @@ function buildWarnings(
       );
   }
   return warnings.length === 0 ? {} : { warnings };
+}
+
+/**
+ * Throws `invalid-input` if a connection enables a Vault feature that Lockstep lacks. Zero values are accepted, because
+ * clients such as Terraform send every field.
+ */
+function rejectUnsupportedSettings(kind: DatabaseKind, settings: JsonObject): void {
+  for (const { names, kinds, advice } of unsupportedSettings) {
+    const name = names.find((candidate) => !zeroValues.has(settings[candidate]));
+    if (name !== undefined && (kinds?.includes(kind) ?? true)) throw fieldError(name, `is not supported; ${advice}`);
+  }
 }

@@ -1,4 +1,5 @@
-import { randomBytes } from 'node:crypto';
+import { promisify } from 'node:util';
+import { randomBytes, createHash, createHmac, pbkdf2 } from 'node:crypto';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { unrestrictedNetwork } from '@lockstep/contract/outbound-network';
 import type {
@@ -21,9 +22,11 @@ import { disableRole } from './disable-role.ts';
 import { dropRole, anyRoleNameContainsUsername } from './drop-role.ts';
 import { queryCatalog } from './query-catalog.ts';
 import { runTransaction } from './run-transaction.ts';
-import { computeScramVerifier } from './scram-verifier.ts';
 import { parseConnectionUrl } from './server-address.ts';
 import { PostgresqlSessionPool } from './sessions.ts';
+
+const iterations = 4096;
+const derive = promisify(pbkdf2);
 
 export const postgresql: DatabaseKind = {
   names: ['postgresql-database-plugin'],
@@ -181,4 +184,15 @@ function buildUsernameValues(username: string): StatementPlaceholderValues {
 
 function formatTimestamp(ms: number): string {
   return `${new Date(ms).toISOString().slice(0, 19).replace('T', ' ')}+0000`;
+}
+
+/**
+ * Computes the SCRAM-SHA-256 verifier that PostgreSQL stores (RFC 5803). Sending it keeps the password out of server
+ * logs. The password must be printable ASCII, because SASLprep (RFC 4013) is not applied.
+ */
+async function computeScramVerifier(password: string, salt: Buffer): Promise<string> {
+  const salted = await derive(password, salt, iterations, 32, 'sha256');
+  const hmac = (text: string): Buffer => createHmac('sha256', salted).update(text).digest();
+  const storedKey = createHash('sha256').update(hmac('Client Key')).digest('base64');
+  return `SCRAM-SHA-256$${iterations}:${salt.toString('base64')}$${storedKey}:${hmac('Server Key').toString('base64')}`;
 }

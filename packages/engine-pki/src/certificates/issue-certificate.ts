@@ -28,12 +28,12 @@ import { type RequestedNames, type ValidatedNames, checkNames } from '../roles/n
 import type { PkiFact, Role } from '../facts.generated.ts';
 import { formatIssuance } from './reply-format.ts';
 import { buildRevocationFact } from '../revocation/revoke-certificate.ts';
-import { withServiceRetention } from './service-retention.ts';
 import { type ResolvedRole, requireRole } from '../roles/role-profile.ts';
 import { resolveNameRules } from '../roles/templates.ts';
 import { computeLeafValidity, type Validity } from './validity.ts';
 import { getWarningsForDroppedCsrFields } from './csr-contents.ts';
 import { buildLinkExtensions } from './links.ts';
+import { defaultTidyOptions } from '../tidy/tidy-fields.ts';
 
 /**
  * Generates a key and issues a certificate for it. The private key appears only in the reply. A retry with the same
@@ -250,4 +250,14 @@ function withRoleInErrors<T>(role: string, check: () => T): T {
     const field = cause.field === undefined ? {} : { field: cause.field };
     throw new LockstepError(cause.code, `${cause.message} (role "${role}")`, { cause, ...field });
   }
+}
+
+/** Adds the timer to an issuance if a service uses its derived role. An ordinary role may have a similar name. */
+function withServiceRetention({ caller }: Call, issuance: Decision<PkiFact>): Decision<PkiFact> {
+  const { facts = [] } = issuance;
+  const [fact] = facts;
+  if (fact?.type !== 'certificateIssued' || !fact.role.startsWith('service-')) return issuance;
+  if (caller?.policies.includes(fact.role.replace('service-', 'service/')) !== true) return issuance;
+  const untilMs = 1_000 * (fact.notAfterSeconds + defaultTidyOptions.safetySeconds + 1);
+  return { ...issuance, facts: [...facts, { type: 'certificateRetained', serial: fact.serial, untilMs }] };
 }

@@ -27,7 +27,6 @@ import {
 import { getAiaWarnings, buildReplyWithWarnings } from './ca-certificate.ts';
 import { checkKeyName } from './ca-key.ts';
 import { buildSetDefaultIssuerFacts, createIssuerRecord } from './generate-root.ts';
-import { selectImportTrust } from './import-trust.ts';
 import { isRoot, resolveTrust } from './trust-anchors.ts';
 
 export type PemBundleParams = FieldValues<typeof pemBundleFields>;
@@ -291,4 +290,12 @@ export async function buildKeyLinkFacts(
   // Without a linked issuer the key cannot affect trust. An import from Vault sends the key first, and its issuer afterwards.
   const isLinked = updated.some(({ issuer }) => issuer.record.keyId === key.id);
   return updated.filter((entry) => isLinked && !issuers.includes(entry)).map(buildUpdateFact);
+}
+
+/** Returns the trust that an import gives its roots. `isRequested` is the field `trust_roots`. */
+function selectImportTrust({ caller }: Call, isRequested: boolean | undefined): 'operator' | 'none' {
+  const hasSudo = caller?.hasSudo === true;
+  if (isRequested === true && !hasSudo)
+    throw new LockstepError('denied', 'trust_roots requires the sudo capability', { subcode: 'policy' });
+  return (isRequested ?? hasSudo) ? 'operator' : 'none';
 }

@@ -6,9 +6,8 @@ import type { AuditLineFormat } from '@lockstep/audit/line-format';
 import { type AuditLineType, AuditTrail, type AuditChainHead } from '@lockstep/audit/trail';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { DeviceRecord } from '@lockstep/engine-system/audit/facts.generated';
-import { auditDeviceOpenTimeoutMs, auditDeviceOpenRetryMs } from '../../limits.ts';
+import { auditDeviceOpenTimeoutMs, auditDeviceOpenRetryMs, auditFailureLogIntervalMs } from '../../limits.ts';
 import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
-import { AuditDeviceFailureLogger } from './device-failure-log.ts';
 import type { AuditApiRestrictions } from './audit-config.ts';
 import { requireAllowedAuditDevice } from './device-restrictions.ts';
 import { prepareAuditDevice, type AuditDeviceConfig } from './prepare-device.ts';
@@ -264,5 +263,32 @@ async function withTimeout<T>(work: Promise<T>, ms: number): Promise<T> {
     return await Promise.race([work, late]);
   } finally {
     clearTimeout(timer);
+  }
+}
+
+/** Logs audit device failures: the first one immediately, and later ones as a periodic count. */
+class AuditDeviceFailureLogger {
+  readonly #log: Logger;
+  readonly #nowMs: () => number;
+  readonly #lastLogged = new Map<string, { readonly atMs: number; failuresSince: number }>();
+
+  constructor(log: Logger, nowMs: () => number) {
+    this.#log = log;
+    this.#nowMs = nowMs;
+  }
+
+  report(device: string, error: unknown): void {
+    const last = this.#lastLogged.get(device);
+    const nowMs = this.#nowMs();
+    if (last !== undefined && nowMs - last.atMs < auditFailureLogIntervalMs) {
+      last.failuresSince += 1;
+      return;
+    }
+    this.#lastLogged.set(device, { atMs: nowMs, failuresSince: 0 });
+    this.#log.error('audit-sink-failed', {
+      sink: device,
+      lines: (last?.failuresSince ?? 0) + 1,
+      ...toErrorLogFields(error),
+    });
   }
 }

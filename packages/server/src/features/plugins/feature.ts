@@ -5,6 +5,7 @@ import type { MountId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { MountPlugins } from '@lockstep/engine-system/mount-plugin';
 import { clusterMounts } from '@lockstep/storage/mounts';
+import { Gauge, type Registry } from 'prom-client';
 import type { MountOwner } from '../../apply/plugins/facts.generated.ts';
 import type { PluginRunner } from '../../request/runtime-features.ts';
 import { toErrorLogFields } from '../../telemetry/log.ts';
@@ -23,7 +24,6 @@ import { createReloadRoutes } from './reload-route.ts';
 import { createStatusRoute } from './status-route.ts';
 import type { Feature, FeatureContext } from '../feature.ts';
 import { isUnsealedLeader } from '../../background/leader-tasks.ts';
-import { registerPluginGauge } from './plugin-gauge.ts';
 
 type Dependencies = { readonly config: PluginSettings };
 
@@ -106,4 +106,18 @@ async function readHelp(
   if (answer.kind !== 'response' || answer.data === undefined)
     throw new LockstepError('not-found', 'the plugin has no help');
   return answer.data;
+}
+
+/** @param listStates - Returns the state of each mount's instance, or nothing if this node does not run the plugins. */
+function registerPluginGauge(registry: Registry, listStates: () => readonly string[]): void {
+  const gauge: Gauge = new Gauge({
+    name: 'lockstep_plugin_mounts',
+    help: 'Mounts of secret and auth plugins that are running, starting, stopped or failed; 0 except on the leader',
+    labelNames: ['state'],
+    registers: [registry],
+    collect: () => {
+      for (const state of ['running', 'starting', 'stopped', 'failed']) gauge.set({ state }, 0);
+      for (const state of listStates()) gauge.inc({ state });
+    },
+  });
 }

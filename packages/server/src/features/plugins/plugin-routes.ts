@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { basename } from 'node:path';
 import { rejectVaultFields } from '@lockstep/contract/vault-fields';
 import { type Call, type Decision, type Engine, type Route, createRouteFactory } from '@lockstep/contract/engine';
@@ -10,12 +11,14 @@ import { pluginArgOrEnvVarLengthMax, pluginArgsOrEnvVarsMax, pluginsMax } from '
 import { verifyPluginFile } from '@lockstep/plugin-host/pinned-file';
 import { findPinnedVersion, isSamePlugin, readPlugins } from '@lockstep/engine-system/plugin-catalog';
 import { aliasField } from '@lockstep/contract/canonical';
+import type { PluginFile } from '@lockstep/contract/plugin-file';
+import type { SystemView } from '@lockstep/plugin-host/backend';
+import { pluginStartTimeoutMs } from '@lockstep/plugin-host/limits';
 import * as engines from '../../engines.ts';
 import type { StateReader } from '../../request/runtime-interfaces.ts';
 import { version as ownVersion } from '../../version.ts';
 import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
 import { getCallScope } from '../../request/scope.ts';
-import { detectBackendType } from './detect-type.ts';
 import { typeDetectionLimits } from './limits.ts';
 import { createSystemView } from './system-view.ts';
 import { listPluginMounts } from './mount-plugins.ts';
@@ -23,6 +26,7 @@ import { canonicalizeVersion, findUnsafeField, type PluginCatalog } from './plug
 import { getFullPath } from './plugin-mount.ts';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
 import { warnOfLeases } from './remaining-leases.ts';
+import { emptyStorage } from './open-backend.ts';
 
 type CatalogRuntime = StateReader & Parameters<typeof createSystemView>[0];
 
@@ -299,4 +303,35 @@ function formatDetails({ type, name, version, builtin, sha256, deprecation_statu
 
 function listNames(entries: readonly Entry[]): readonly string[] {
   return [...new Set(entries.map(({ name }) => name))].toSorted();
+}
+
+/**
+ * Starts a secret or auth plugin on this node to learn its type. It gets an empty storage and is not initialized, so it has nothing to act on.
+ *
+ * @throws {LockstepError} `failed-precondition` if it does not start.
+ */
+async function detectBackendType(
+  file: PluginFile,
+  system: SystemView,
+  stopping: AbortSignal,
+): Promise<'auth' | 'secret'> {
+  const { openBackendPlugin } = await import('@lockstep/plugin-host/open-backend-plugin');
+  const plugin = openBackendPlugin(file);
+  try {
+    const signal = AbortSignal.any([stopping, AbortSignal.timeout(pluginStartTimeoutMs)]);
+    const backend = await plugin.openBackend(
+      { backendUuid: randomUUID(), config: {}, storage: emptyStorage, system },
+      signal,
+    );
+    await backend.close();
+    return backend.type;
+  } catch (cause) {
+    if (!(cause instanceof LockstepError)) throw cause;
+    const advice = `register it at sys/plugins/catalog/TYPE/${file.name}`;
+    throw new LockstepError('failed-precondition', `cannot detect the type, because ${cause.message}; ${advice}`, {
+      cause,
+    });
+  } finally {
+    await plugin.close();
+  }
 }

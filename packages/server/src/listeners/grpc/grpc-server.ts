@@ -12,6 +12,9 @@ import {
   setLogVerbosity,
   status,
   type UntypedServiceImplementation,
+  Metadata,
+  ServerInterceptingCall,
+  type ServerInterceptingCallInterface,
 } from '@grpc/grpc-js';
 import type { ServiceDefinition } from '@grpc/proto-loader';
 import { withErrorHandler } from '@lockstep/core/peers/with-error-handler';
@@ -28,8 +31,7 @@ import {
 } from '../limits.ts';
 import { rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
 import type { Listener, ListenerOptions } from '../listener.ts';
-import type { ClusterEpoch } from '../epoch-header.ts';
-import { withEpochMetadata } from './epoch-metadata.ts';
+import { type ClusterEpoch, epochHeader, formatEpochHeader } from '../epoch-header.ts';
 import { type BatchableMethod, type GrpcBatchListener, serveGrpcBatch } from './grpc-batch.ts';
 import { serveGrpcEventStream } from './grpc-events.ts';
 import { startGrpcAcceptor } from './grpc-acceptor.ts';
@@ -247,4 +249,26 @@ async function serve(
   } finally {
     listener.unansweredCalls.delete(callback);
   }
+}
+
+/**
+ * Returns a call that adds the node's epoch to the response headers, or to the trailers of an error without headers.
+ * Sending headers with such an error would prevent the client from retrying it (gRFC A6).
+ */
+function withEpochMetadata(
+  call: ServerInterceptingCallInterface,
+  clusterEpoch: ClusterEpoch | undefined,
+): ServerInterceptingCallInterface {
+  if (clusterEpoch === undefined) return call;
+  let isSent = false;
+  const addEpoch = (metadata: Metadata): Metadata => {
+    isSent = true;
+    metadata.set(epochHeader, formatEpochHeader(clusterEpoch));
+    return metadata;
+  };
+  return new ServerInterceptingCall(call, {
+    sendMetadata: (metadata, next) => next(addEpoch(metadata)),
+    sendStatus: (status, next) =>
+      next(isSent ? status : { ...status, metadata: addEpoch(status.metadata ?? new Metadata()) }),
+  });
 }

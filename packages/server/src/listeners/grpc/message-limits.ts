@@ -1,3 +1,4 @@
+import { TLSSocket } from 'node:tls';
 import { Duplex } from 'node:stream';
 import {
   ResponderBuilder,
@@ -14,8 +15,11 @@ import { RequestBodyChunkCounter } from '../chunk-counter.ts';
 import type { MemoryReservation, ConnectionTracker } from '../connection-tracker.ts';
 import { toGrpcError } from './grpc-error.ts';
 import { tryParseToken } from './grpc-request.ts';
-import { GrpcLengthPrefixScanner } from './message-prefixes.ts';
-import { getPeerAuthContext } from './peer-certificate.ts';
+
+type AuthContext = ReturnType<ServerInterceptingCallInterface['getAuthContext']>;
+
+/** Size of the prefix of each gRPC message: a one-byte compression flag and a four-byte big-endian length. */
+const prefixBytes = 5;
 
 /**
  * Creates an interceptor that counts incoming bytes against the connection's memory limit, rejects large
@@ -165,5 +169,50 @@ class IncomingMessage {
   #reject(error: unknown): void {
     this.#isRejected = true;
     this.#call.sendStatus(toGrpcError(toErrorReply(error), ''));
+  }
+}
+
+/**
+ * Tracks the boundaries of gRPC messages in a request body that arrives in chunks. Each message has a length prefix, as
+ * defined in "gRPC over HTTP2".
+ */
+class GrpcLengthPrefixScanner {
+  #prefixBytesRead = 0;
+  #length = 0;
+  #remainingBytes = 0;
+  #messageCount = 0;
+  #hasCompressedMessage = false;
+
+  /** Scans the next chunk, and returns a summary of all messages that have begun so far. */
+  scan(chunk: Buffer): { readonly messageCount: number; readonly hasCompressedMessage: boolean } {
+    let offset = this.#remainingBytes;
+    while (offset < chunk.length) {
+      const byte = chunk.readUInt8(offset++);
+      if (this.#prefixBytesRead === 0) {
+        this.#messageCount++;
+        this.#hasCompressedMessage ||= byte !== 0;
+        this.#length = 0;
+      } else this.#length = this.#length * 256 + byte;
+      this.#prefixBytesRead = (this.#prefixBytesRead + 1) % prefixBytes;
+      if (this.#prefixBytesRead === 0) offset += this.#length;
+    }
+    this.#remainingBytes = offset - chunk.length;
+    return { messageCount: this.#messageCount, hasCompressedMessage: this.#hasCompressedMessage };
+  }
+}
+
+/**
+ * Returns the certificate that the client presented, regardless of its issuer; the auth method verifies it. grpc-js
+ * itself exposes only certificates signed by the system's CAs.
+ */
+function getPeerAuthContext(stream: Duplex | undefined): AuthContext {
+  try {
+    const session = stream !== undefined && 'session' in stream ? stream.session : undefined;
+    const socket = session instanceof Object && 'socket' in session ? session.socket : undefined;
+    if (!(socket instanceof TLSSocket)) return {};
+    return { transportSecurityType: 'ssl', sslPeerCertificate: socket.getPeerCertificate() };
+  } catch {
+    // HTTP/2 throws on socket access after the client has disconnected.
+    return {};
   }
 }

@@ -1,3 +1,5 @@
+import { type DetailedPeerCertificate, TLSSocket } from 'node:tls';
+import type { Socket } from 'node:net';
 import type { IncomingMessage } from 'node:http';
 import type { Operation } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -10,14 +12,17 @@ import {
   headerValueBytesMax,
   idempotencyKeyBytesMax,
   requestTargetBytesMax,
+  clientIntermediateCertificatesMax,
 } from '../limits.ts';
 import type { RequestOrigin } from '../proxy/forwarded-headers.ts';
 import { parseQuery } from '../query.ts';
 import { decodeRequestPath, parseRequestPath } from '../request-path.ts';
-import { getClientCertificateChain } from './client-chain.ts';
 import { parseConsoleSession } from './console-session.ts';
 import { getRequestMethod, getNetworkSocket } from '@lockstep/net/list-verb';
 import { requestPathBytesMax } from '../../limits.ts';
+
+/** Client certificate chains, cached by socket. Reading a long chain is as slow as the TLS handshake. */
+const chains = new WeakMap<Socket, readonly Uint8Array[]>();
 
 /** The parsed request line and headers. */
 export interface RequestHead {
@@ -276,4 +281,26 @@ function parseTimeoutMs(value: string | readonly string[] | undefined): number |
   const ms = found === null ? 0 : Number(found[1]) * (found[2] === 's' ? 1000 : 1);
   if (ms <= 0) throw new LockstepError('invalid-input', 'header x-lockstep-timeout must be like 1500ms or 5s');
   return Math.min(ms, clientRequestedTimeoutMsMax);
+}
+
+/**
+ * Returns the client's unverified DER certificate chain, leaf first. Empty without a certificate or after a disconnect.
+ */
+function getClientCertificateChain(socket: Socket): readonly Uint8Array[] {
+  if (!(socket instanceof TLSSocket) || socket.destroyed) return [];
+  const chain = chains.get(socket) ?? readChain(socket);
+  chains.set(socket, chain);
+  return chain;
+}
+
+function readChain(socket: TLSSocket): readonly Uint8Array[] {
+  const chain: Uint8Array[] = [];
+  // Do not use `getPeerX509Certificate`. In Node 24, it removes the CA certificates from the connection and leaks them.
+  let next: Partial<DetailedPeerCertificate> | undefined = socket.getPeerCertificate(true);
+  // Stop at a self-signed certificate, which Node reports as its own issuer.
+  while (next?.raw !== undefined && next.raw !== chain.at(-1) && chain.length <= clientIntermediateCertificatesMax) {
+    chain.push(next.raw);
+    next = next.issuerCertificate;
+  }
+  return chain;
 }

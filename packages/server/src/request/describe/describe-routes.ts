@@ -1,19 +1,25 @@
-import { type Call, type Reply, type Route, createRouteFactory } from '@lockstep/contract/engine';
+import { type Call, type Reply, type Route, createRouteFactory, type MountView } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, listField, textField } from '@lockstep/contract/fields';
-import type { JsonObject } from '@lockstep/contract/json';
+import { type JsonObject, getObjectField } from '@lockstep/contract/json';
 import { RouteTable } from '@lockstep/contract/route-table';
 import { filterYielding } from '@lockstep/contract/work-budget';
-import { findMountByPath } from '@lockstep/engine-system/mount-table';
+import { findMountByPath, getMountView, readMountTable } from '@lockstep/engine-system/mount-table';
 import { version } from '../../version.ts';
 import type { MountRouter } from '../runtime-interfaces.ts';
 import { listMountedEngines } from '../resolve-mount.ts';
-import { type DocumentedMount, buildOpenApiDocument, serializeOpenApi } from './openapi.ts';
-import { formatMountHelp, formatPathHelp } from './path-help.ts';
-import { describePlugins, readPluginHelp } from './plugin-help.ts';
+import {
+  type DocumentedMount,
+  buildOpenApiDocument,
+  serializeOpenApi,
+  type DocumentedRoute,
+  toPathTemplate,
+} from './openapi.ts';
 import { findUnsupportedRequests } from './unsupported-requests.ts';
 import { describeNodeLocalRoutes } from './node-paths.ts';
 import { getCallScope } from '../scope.ts';
+import { pluginDescriptionTimeoutMs, requestDeadlineMs } from '../../limits.ts';
+import { convertPluginPaths } from './plugin-openapi.ts';
 
 const route = createRouteFactory<never>();
 const operations = ['read', 'list', 'scan', 'write', 'patch', 'delete'] as const;
@@ -115,4 +121,71 @@ function buildHelpReply(mounts: readonly DocumentedMount[], path: string): Reply
 /** Returns JSON without the `data` envelope, as Vault does for these routes. */
 function toRawJsonReply(body: JsonObject): Reply {
   return { raw: { contentType: 'application/json', body: Buffer.from(JSON.stringify(body)) } };
+}
+
+/** Formats a path's operations and fields for `bao path-help`. */
+function formatPathHelp(mountPath: string, routes: readonly DocumentedRoute[]): string {
+  const [first] = routes;
+  if (first === undefined) return '';
+  const fields = new Map(routes.flatMap((route) => Object.entries(route.fields)));
+  const parameters = [...fields]
+    .toSorted(([a], [b]) => (a < b ? -1 : 1))
+    .map(
+      ([name, field]) =>
+        `    ${name} (${field.type})${field.isRequired ? ', required' : ''}\n        ${field.description}`,
+    );
+  return [
+    `Path:  ${toPathTemplate(mountPath, first).slice(1)}`,
+    '',
+    ...routes.map((route) => `${route.operation.padEnd(8)}${route.summary}${route.needsSudo ? ' (needs sudo)' : ''}`),
+    ...(parameters.length > 0 ? ['', '## PARAMETERS', '', parameters.join('\n\n')] : []),
+  ].join('\n');
+}
+
+/** Formats a mount's description and paths for `bao path-help`. */
+function formatMountHelp({ path, engine }: DocumentedMount): string {
+  const paths = Map.groupBy(engine.routes, (route) => route.path);
+  return [
+    '## DESCRIPTION',
+    '',
+    engine.description,
+    '',
+    '## PATHS',
+    '',
+    ...[...paths]
+      .toSorted(([a], [b]) => (a < b ? -1 : 1))
+      .map(([route, operations]) => {
+        const lines = operations.map(({ operation, summary }) => `        ${operation.padEnd(8)}${summary}\n`);
+        return `    ${toPathTemplate(path, { path: route }).slice(1)}\n${lines.join('')}`;
+      }),
+  ].join('\n');
+}
+
+/** Returns a plugin's own help for a path, which is relative to the mount. */
+async function readPluginHelp(runtime: MountRouter, mount: MountView, path: string): Promise<JsonObject> {
+  const answer = await runtime.features.plugins.readHelp(mount.id, path, performance.now() + requestDeadlineMs);
+  const openapi = { ...buildOpenApiDocument([], version), paths: getPaths(answer, mount) };
+  return { help: answer['help'] ?? '', see_also: null, openapi };
+}
+
+/** Returns the OpenAPI paths of each plugin mount that the caller may see. Omits a plugin that does not answer. */
+function describePlugins(runtime: MountRouter, call: Call): Promise<readonly JsonObject[]> {
+  const deadline = performance.now() + pluginDescriptionTimeoutMs;
+  const describe = async (mount: MountView): Promise<JsonObject> => {
+    try {
+      return getPaths(await runtime.features.plugins.readHelp(mount.id, '', deadline), mount);
+    } catch (error) {
+      if (error instanceof LockstepError) return {};
+      throw error;
+    }
+  };
+  return Promise.all(
+    readMountTable(runtime.state(getCallScope(call).mounts.system))
+      .mounts.filter(({ plugin, path }) => plugin !== undefined && call.caller?.hasAccessUnder(path) === true)
+      .map((mount) => describe(getMountView(mount))),
+  );
+}
+
+function getPaths(answer: JsonObject, mount: MountView): JsonObject {
+  return convertPluginPaths(getObjectField(answer, 'openapi') ?? {}, mount.path);
 }
