@@ -294,10 +294,10 @@ export const browserBundledPackages: ReadonlySet<string> = new Set(['console']);
 
 /** The server's files that import a mountable engine's modules, apart from `engines.ts`. Never add one: extend `EngineSpec`. */
 export const serverFilesThatImportEngines: readonly string[] = [
-  'features/hosts/secret-ids.ts',
-  'features/migration/staged-entries.ts',
-  'features/plugins/plugin-routes.ts',
-  'features/services/certificate-names.ts',
-  'features/services/diagnosis/check-login.ts',
-  'features/services/diagnosis/check-needs.ts',
+  'features/workloads/hosts/secret-ids.ts',
+  'features/api/migration/staged-entries.ts',
+  'features/api/plugins/plugin-routes.ts',
+  'features/workloads/services/certificate-names.ts',
+  'features/workloads/services/diagnosis/check-login.ts',
+  'features/workloads/services/diagnosis/check-needs.ts',
 ];

@@ -17,7 +17,7 @@ const matchedMessages: { readonly [path: string]: string } = {
   'database-plugin/src/vault/vault-database.ts': "a Vault plugin's",
   'engine-database/src/redis/redis.ts': "Redis's",
   'engine-database/src/redis/sessions.ts': "Redis's",
-  'server/src/features/migration/forward-request.ts': "Node's",
+  'server/src/features/api/migration/forward-request.ts': "Node's",
   'server/src/listeners/json-body.ts': "V8's",
   'server/src/node/config/config-file.ts': "V8's",
   'server/src/node/start-failure.ts': "grpc-js's",

@@ -1,6 +1,6 @@
 // What the faults share: their timing, and the requests of an operator who does not give up.
 import { rmSync, writeFileSync } from 'node:fs';
-import { withProofFile } from '@lockstep/server/features/seals/break-glass';
+import { withProofFile } from '@lockstep/server/features/cluster/seals/break-glass';
 import type { SeededRandom } from '../simulator/random.ts';
 import type { Request, Response } from './client.ts';
 import { getJoinTokenFile, type Machine } from './cluster.ts';

@@ -8,8 +8,11 @@ import { playRecording } from './play-recording.fixture.ts';
 import { type RecordedRequest, scenarioStepTimeoutMs, type RecordReplayNode } from './recorded-node.fixture.ts';
 import { readRecording, oldestRecording } from './recording.fixture.ts';
 import { saveSnapshotToBuffer } from './save-to-memory.fixture.ts';
-import { type RestoreResult, SnapshotRestorer } from '@lockstep/server/features/snapshots/restore/restore-snapshot';
-import { carryContainments } from '@lockstep/server/features/containment/carryover';
+import {
+  type RestoreResult,
+  SnapshotRestorer,
+} from '@lockstep/server/features/cluster/snapshots/restore/restore-snapshot';
+import { carryContainments } from '@lockstep/server/features/access/containment/carryover';
 
 const recording = oldestRecording;
 export const recordedClusterId: string = readRecording(recording).clusterId;

@@ -1,5 +1,5 @@
 import type { RecordReplayNode } from './recorded-node.fixture.ts';
-import { SnapshotSaver } from '@lockstep/server/features/snapshots/save-snapshot';
+import { SnapshotSaver } from '@lockstep/server/features/cluster/snapshots/save-snapshot';
 
 /** Creates a snapshot saver for a test node. */
 export function createTestSnapshotSaver(node: RecordReplayNode): SnapshotSaver {

@@ -1,4 +1,4 @@
-import { toHostFactRecord } from '@lockstep/server/features/cleanup/sweep-mounts';
+import { toHostFactRecord } from '@lockstep/server/features/api/cleanup/sweep-mounts';
 import type { Runtime } from '@lockstep/server/request/runtime';
 import type { TestNode } from './cluster/test-node.ts';
 import { waitTimeoutMs } from './wait.ts';

@@ -8,7 +8,7 @@ import { shutdownTimeoutMs } from './limits.ts';
 import { exitCodeDiskFailure, exitCodeOutdatedBuild } from './node/exit-codes.ts';
 import { toErrorLogFields, type Logger, type RootLogger } from './telemetry/log.ts';
 import { resolveNodeConfig } from './node/bootstrap/resolve-node-config.ts';
-import { deriveInitialRootToken } from './features/cluster/auto-join/initial-root-token.ts';
+import { deriveInitialRootToken } from './features/cluster/members/auto-join/initial-root-token.ts';
 import { openNode } from './node/open-node.ts';
 import type { RunningNode } from './node/running-node.ts';
 import { finishPromotion } from './node/recovery/finish-promotion.ts';

@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { withProofFile } from '@lockstep/server/features/seals/break-glass';
+import { withProofFile } from '@lockstep/server/features/cluster/seals/break-glass';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { Client, createCsr, setUpFleet } from '../containment/fleet.fixture.ts';

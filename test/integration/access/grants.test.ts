@@ -1,6 +1,6 @@
 import { TimeMs } from '@lockstep/contract/ids';
 import * as engines from '@lockstep/server/engines';
-import { type Grant, iterateGrants, listGrantSources } from '@lockstep/server/features/inventory/grants';
+import { type Grant, iterateGrants, listGrantSources } from '@lockstep/server/features/access/inventory/grants';
 import type { Runtime } from '@lockstep/server/request/runtime';
 import { resolveKvPath } from '@lockstep/server/request/kv-path';
 import { rootScope } from '@lockstep/server/request/scope';

@@ -7,7 +7,7 @@ import { Secret } from '@lockstep/contract/secret';
 import { createEmptyMemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import { useLimits } from '@lockstep/server/apply/inventory/limits';
-import { type FlushMembers, readEvidence } from '@lockstep/server/features/inventory/uses/evidence';
+import { type FlushMembers, readEvidence } from '@lockstep/server/features/access/inventory/uses/evidence';
 import {
   getUsesState,
   iterateCallers,
@@ -15,11 +15,11 @@ import {
   iterateUsesOfCaller,
   iterateUsesOfPath,
   type Use,
-} from '@lockstep/server/features/inventory/uses/read-uses';
-import { storeUseBatch } from '@lockstep/server/features/inventory/uses/store-batch';
-import { UseSweeper } from '@lockstep/server/features/inventory/uses/use-sweeper';
-import { sweepExpiredRecords } from '@lockstep/server/features/cleanup/sweep';
-import { toHostFactRecord } from '@lockstep/server/features/cleanup/sweep-mounts';
+} from '@lockstep/server/features/access/inventory/uses/read-uses';
+import { storeUseBatch } from '@lockstep/server/features/access/inventory/uses/store-batch';
+import { UseSweeper } from '@lockstep/server/features/access/inventory/uses/use-sweeper';
+import { sweepExpiredRecords } from '@lockstep/server/features/api/cleanup/sweep';
+import { toHostFactRecord } from '@lockstep/server/features/api/cleanup/sweep-mounts';
 import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
 import { findScope, readScope, rootScope, type Scope } from '@lockstep/server/request/scope';
 import type { ObservedUse } from '@lockstep/server/request/inventory/observed-use';
@@ -34,7 +34,7 @@ import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { waitTimeoutMs, waitUntil } from '../../support/wait.ts';
 import { usesScenarioFacts } from '../recordings/uses-scenario.fixture.ts';
-import { examineLostTransaction } from '@lockstep/server/features/regions/failback/lost-transaction';
+import { examineLostTransaction } from '@lockstep/server/features/cluster/regions/failback/lost-transaction';
 
 // The node's clock moves only when a test advances it, and the node writes nothing in the background.
 const folder = createTemporaryFolder('lockstep-uses-');

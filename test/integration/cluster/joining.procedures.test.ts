@@ -1,8 +1,8 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { decodeJoinToken, encodeJoinToken } from '@lockstep/server/features/cluster/join-token';
-import { failedJoinsPerAddressMax, unusedInvitesMax } from '@lockstep/server/features/cluster/limits';
+import { decodeJoinToken, encodeJoinToken } from '@lockstep/server/features/cluster/members/join-token';
+import { failedJoinsPerAddressMax, unusedInvitesMax } from '@lockstep/server/features/cluster/members/limits';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { callClusterRpc } from '../../support/cluster/cluster-rpc.ts';

@@ -1,6 +1,6 @@
 // Nodes store records under a clock that is four years ahead. The tests run after the rewind, and only advance the time.
 import { readFileSync } from 'node:fs';
-import { withProofFile } from '@lockstep/server/features/seals/break-glass';
+import { withProofFile } from '@lockstep/server/features/cluster/seals/break-glass';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { computePasscode, createMfaUser, getAt, type MfaUser } from '../../support/login-mfa.fixture.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';

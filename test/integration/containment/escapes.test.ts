@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
 import { Client, keyPair, listPaths, setUpFleet } from './fleet.fixture.ts';
-import { UseSweeper } from '@lockstep/server/features/inventory/uses/use-sweeper';
+import { UseSweeper } from '@lockstep/server/features/access/inventory/uses/use-sweeper';
 import { Session } from '../namespaces/tenants.fixture.ts';
 import { waitUntil } from '../../support/wait.ts';
 

@@ -6,8 +6,8 @@ import { leaseCodec, leaseFacts } from '@lockstep/engine-system/leases/facts.gen
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { FactRecord } from '@lockstep/server/apply/transaction';
-import { newSweepCursor, sweepExpiredRecords } from '@lockstep/server/features/cleanup/sweep';
-import { ContainmentScanner } from '@lockstep/server/features/containment/scanner';
+import { newSweepCursor, sweepExpiredRecords } from '@lockstep/server/features/api/cleanup/sweep';
+import { ContainmentScanner } from '@lockstep/server/features/access/containment/scanner';
 import { clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { buildCsrPem } from '@lockstep/x509/csr.fixture';
 import { tryRecordInBatches } from '@lockstep/server/request/batches';

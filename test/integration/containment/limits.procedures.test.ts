@@ -4,7 +4,7 @@ import { containmentCodec } from '@lockstep/auth/token/facts.generated';
 import { readRetirement } from '@lockstep/auth/token/containment/retirements';
 import { NamespaceId } from '@lockstep/contract/ids';
 import { derivePrincipal } from '@lockstep/contract/provenance';
-import { getStore, toFactRecord } from '@lockstep/server/features/containment/store';
+import { getStore, toFactRecord } from '@lockstep/server/features/access/containment/store';
 import { expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';

@@ -6,7 +6,7 @@ import { storedUseCodec, useCallerCodec, usesFacts } from '@lockstep/server/appl
 import { useLimits } from '@lockstep/server/apply/inventory/limits';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { waitTimeoutMs } from '../../support/wait.ts';
-import { UseSweeper } from '@lockstep/server/features/inventory/uses/use-sweeper';
+import { UseSweeper } from '@lockstep/server/features/access/inventory/uses/use-sweeper';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';

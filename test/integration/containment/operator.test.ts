@@ -1,7 +1,7 @@
 import { readContainment } from '@lockstep/auth/token/containment/records';
 import { containmentCodec } from '@lockstep/auth/token/facts.generated';
-import { archiveContainments } from '@lockstep/server/features/containment/room';
-import { countRoom, getStore, toFactRecord } from '@lockstep/server/features/containment/store';
+import { archiveContainments } from '@lockstep/server/features/access/containment/room';
+import { countRoom, getStore, toFactRecord } from '@lockstep/server/features/access/containment/store';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';

@@ -7,15 +7,15 @@ import {
   principalRetiredCodec,
   tokenFacts,
 } from '@lockstep/auth/token/facts.generated';
-import { examineLostTransaction } from '@lockstep/server/features/regions/failback/lost-transaction';
+import { examineLostTransaction } from '@lockstep/server/features/cluster/regions/failback/lost-transaction';
 import { derivePrincipal } from '@lockstep/contract/provenance';
 import { rootNamespace } from '@lockstep/contract/ids';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { RetirementScanner } from '@lockstep/server/features/containment/retirement-scanner';
+import { RetirementScanner } from '@lockstep/server/features/access/containment/retirement-scanner';
 import { decodeCarried } from '@lockstep/auth/token/containment/carried-blocks';
 import type { Runtime } from '@lockstep/server/request/runtime';
-import { getStore, toFactRecord } from '@lockstep/server/features/containment/store';
-import { withProofFile } from '@lockstep/server/features/seals/break-glass';
+import { getStore, toFactRecord } from '@lockstep/server/features/access/containment/store';
+import { withProofFile } from '@lockstep/server/features/cluster/seals/break-glass';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { getAt } from '../../support/login-mfa.fixture.ts';

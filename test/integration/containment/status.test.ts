@@ -2,7 +2,7 @@
 import { rootNamespace } from '@lockstep/contract/ids';
 import { createGap } from '@lockstep/server/apply/inventory/coverage';
 import { useRetentionMs } from '@lockstep/server/apply/inventory/limits';
-import { withProofFile } from '@lockstep/server/features/seals/break-glass';
+import { withProofFile } from '@lockstep/server/features/cluster/seals/break-glass';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';

@@ -4,7 +4,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { subscribeToEvents } from '../../support/subscriber.fixture.ts';
-import { webhookResponseBytesMax, webhooksMax } from '@lockstep/server/features/events/webhooks/limits';
+import { webhookResponseBytesMax, webhooksMax } from '@lockstep/server/features/api/events/webhooks/limits';
 import { eventHistoryBytesMax } from '@lockstep/server/limits';
 import { webhookSigningKey, startWebhookReceiver } from './receiver.fixture.ts';
 

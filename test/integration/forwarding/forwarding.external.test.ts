@@ -3,7 +3,7 @@ import type { AddressInfo } from 'node:net';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { ForwardingLimiter } from '@lockstep/server/features/migration/forwarding-limiter';
+import { ForwardingLimiter } from '@lockstep/server/features/api/migration/forwarding-limiter';
 import { type ReferenceServer, startOpenBaoIfInstalled } from '../../support/reference-server.ts';
 import { shortWaitTimeoutMs } from '../../support/wait.ts';
 

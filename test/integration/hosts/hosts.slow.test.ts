@@ -4,7 +4,7 @@ import { findRetirement } from '@lockstep/auth/token/containment/retirements';
 import { openClient, requireApplied } from '@lockstep/client';
 import { principalRetiredCodec, tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { readHost } from '@lockstep/auth/identity/hosts/records';
-import { examineLostTransaction } from '@lockstep/server/features/regions/failback/lost-transaction';
+import { examineLostTransaction } from '@lockstep/server/features/cluster/regions/failback/lost-transaction';
 import { clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';

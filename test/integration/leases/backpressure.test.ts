@@ -5,10 +5,10 @@ import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import { hostFacts } from '@lockstep/server/apply/facts.generated';
-import { ExpiryBackpressure, listLimitedGroups } from '@lockstep/server/features/cleanup/backpressure';
-import { newSweepCursor, sweepExpiredRecords } from '@lockstep/server/features/cleanup/sweep';
-import { ScheduledJobWorker } from '@lockstep/server/features/scheduler/scheduled-job-worker';
-import { registerOverdueWorkGauges } from '@lockstep/server/features/usage/backlog-gauges';
+import { ExpiryBackpressure, listLimitedGroups } from '@lockstep/server/features/api/cleanup/backpressure';
+import { newSweepCursor, sweepExpiredRecords } from '@lockstep/server/features/api/cleanup/sweep';
+import { ScheduledJobWorker } from '@lockstep/server/features/api/scheduler/scheduled-job-worker';
+import { registerOverdueWorkGauges } from '@lockstep/server/features/api/usage/backlog-gauges';
 import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { Metrics } from '@lockstep/server/telemetry/metrics/metrics';
@@ -22,7 +22,7 @@ import {
   startLeaderTasks,
 } from '../../support/recorded-node.fixture.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
-import { maintainClusterTime } from '@lockstep/server/features/time/maintain-time';
+import { maintainClusterTime } from '@lockstep/server/features/cluster/time/maintain-time';
 import { waitTimeoutMs, waitUntil } from '../../support/wait.ts';
 import { jobScanIntervalMs } from '@lockstep/server/limits';
 

@@ -1,4 +1,4 @@
-import { newSweepCursor, sweepExpiredRecords } from '@lockstep/server/features/cleanup/sweep';
+import { newSweepCursor, sweepExpiredRecords } from '@lockstep/server/features/api/cleanup/sweep';
 import { expect, onTestFinished, test } from 'vitest';
 import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
 import { waitTimeoutMs } from '../../support/wait.ts';

@@ -10,7 +10,11 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { generateClusterCa, generateNodeKey, issueNodeCertificate } from '@lockstep/server/features/cluster/cluster-ca';
+import {
+  generateClusterCa,
+  generateNodeKey,
+  issueNodeCertificate,
+} from '@lockstep/server/features/cluster/members/cluster-ca';
 import { readTestConfig } from '@lockstep/server/node/config/config.fixture';
 import { parseCertificate } from '@lockstep/x509/parse-certificate';
 import { encodePem, parsePemBlocks } from '@lockstep/x509/pem';

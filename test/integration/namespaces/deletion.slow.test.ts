@@ -7,14 +7,14 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import { StateDatabase } from '@lockstep/storage/state-database';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { ScheduledJobWorker } from '@lockstep/server/features/scheduler/scheduled-job-worker';
+import { ScheduledJobWorker } from '@lockstep/server/features/api/scheduler/scheduled-job-worker';
 import { clusterMounts, internalMountId } from '@lockstep/storage/mounts';
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { disabledMountPurgeDelayMs } from '@lockstep/server/limits';
 import { encodeFactVersionUpgrade } from '@lockstep/engine-system/fact-version';
 import { listDueJobs } from '@lockstep/storage/schedule-index';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
-import { sweepExpiredRecords } from '@lockstep/server/features/cleanup/sweep';
+import { sweepExpiredRecords } from '@lockstep/server/features/api/cleanup/sweep';
 import { getAt } from '../../support/login-mfa.fixture.ts';
 import { playRecording } from '../../support/play-recording.fixture.ts';
 import {

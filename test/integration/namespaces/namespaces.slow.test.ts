@@ -7,7 +7,7 @@ import { getNamespaceMounts, clusterMounts } from '@lockstep/storage/mounts';
 import { parseLeaseIdSuffix } from '@lockstep/engine-system/leases/keys';
 import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { namespaceSweepPrefix } from '@lockstep/engine-system/namespaces/keys';
-import { subscriptionsPerTenantMax, subscriptionsPerTokenMax } from '@lockstep/server/features/events/limits';
+import { subscriptionsPerTenantMax, subscriptionsPerTokenMax } from '@lockstep/server/features/api/events/limits';
 import { getAt } from '../../support/login-mfa.fixture.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';

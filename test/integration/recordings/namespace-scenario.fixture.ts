@@ -1,4 +1,4 @@
-import { sweepExpiredRecords, newSweepCursor } from '@lockstep/server/features/cleanup/sweep';
+import { sweepExpiredRecords, newSweepCursor } from '@lockstep/server/features/api/cleanup/sweep';
 import {
   type RecordedRequest,
   type RecordReplayNode,

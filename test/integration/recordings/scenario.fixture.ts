@@ -9,7 +9,7 @@ import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { encodeControlEntry } from '@lockstep/server/apply/control-entry';
 import { idempotencyTtlMs } from '@lockstep/server/limits';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
-import { sweepExpiredRecords } from '@lockstep/server/features/cleanup/sweep';
+import { sweepExpiredRecords } from '@lockstep/server/features/api/cleanup/sweep';
 import { encodeTransaction, type FactRecord, type TransactionExpectation } from '@lockstep/server/apply/transaction';
 import { saveSnapshotToBuffer } from '../../support/save-to-memory.fixture.ts';
 import { ldapScenarioVerificationRequests, runLdapScenario } from './ldap-scenario.fixture.ts';

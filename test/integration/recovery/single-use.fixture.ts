@@ -2,8 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { isObject } from '@lockstep/contract/fields';
 import { type AdminResponse, type AdminRequest, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
-import { generateNodeKey, createNodeCsr } from '@lockstep/server/features/cluster/cluster-ca';
-import { decodeJoinToken, deriveJoinKey, computeJoinProof } from '@lockstep/server/features/cluster/join-token';
+import { generateNodeKey, createNodeCsr } from '@lockstep/server/features/cluster/members/cluster-ca';
+import { decodeJoinToken, deriveJoinKey, computeJoinProof } from '@lockstep/server/features/cluster/members/join-token';
 
 type Admin = Pick<AdminRequest, 'address' | 'caFile' | 'token' | 'headers'>;
 

@@ -3,13 +3,13 @@ import type { Engine, Operation } from '@lockstep/contract/engine';
 import { createSystemEngine } from '@lockstep/engine-system/engine';
 import { policyEngine } from '@lockstep/policy/engine';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { leaseRoutes } from '@lockstep/server/features/leases/lease-routes';
-import { memberRoutes } from '@lockstep/server/features/cluster/member-routes';
+import { leaseRoutes } from '@lockstep/server/features/api/leases/lease-routes';
+import { memberRoutes } from '@lockstep/server/features/cluster/members/member-routes';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { pluginRoutes } from '@lockstep/server/features/plugins/plugin-routes';
-import { createReloadRoutes } from '@lockstep/server/features/plugins/reload-route';
-import { capabilityRoutes } from '@lockstep/server/features/capabilities/capability-routes';
+import { pluginRoutes } from '@lockstep/server/features/api/plugins/plugin-routes';
+import { createReloadRoutes } from '@lockstep/server/features/api/plugins/reload-route';
+import { capabilityRoutes } from '@lockstep/server/features/api/capabilities/capability-routes';
 import { nodeRoutes } from '@lockstep/server/node/node-routes';
 import { needsSudo as isSudoRoute } from '@lockstep/server/request/node-route';
 

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { requestBreakGlassToken } from '@lockstep/server/features/seals/break-glass';
+import { requestBreakGlassToken } from '@lockstep/server/features/cluster/seals/break-glass';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { readTestConfig } from '@lockstep/server/node/config/config.fixture';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';

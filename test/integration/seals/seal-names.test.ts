@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Secret } from '@lockstep/contract/secret';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
-import { createSealsSchema } from '@lockstep/server/features/seals/seal-config';
+import { createSealsSchema } from '@lockstep/server/features/cluster/seals/seal-config';
 import { expect, test } from 'vitest';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 

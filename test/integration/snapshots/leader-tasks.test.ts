@@ -1,9 +1,9 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { LeaderTask, Round } from '@lockstep/server/background/leader-tasks';
-import { toHostFactRecord } from '@lockstep/server/features/cleanup/sweep-mounts';
+import { toHostFactRecord } from '@lockstep/server/features/api/cleanup/sweep-mounts';
 import { usePrefix } from '@lockstep/server/apply/inventory/keys';
-import { getUsesState } from '@lockstep/server/features/inventory/uses/read-uses';
-import { UseSweeper } from '@lockstep/server/features/inventory/uses/use-sweeper';
+import { getUsesState } from '@lockstep/server/features/access/inventory/uses/read-uses';
+import { UseSweeper } from '@lockstep/server/features/access/inventory/uses/use-sweeper';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { createUseFlush, startLeaderTasks } from '../../support/recorded-node.fixture.ts';
 import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';

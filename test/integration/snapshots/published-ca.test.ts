@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
-import { generateClusterCa } from '@lockstep/server/features/cluster/cluster-ca';
+import { generateClusterCa } from '@lockstep/server/features/cluster/members/cluster-ca';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';

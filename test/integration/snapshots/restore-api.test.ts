@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
-import { snapshotsFeature } from '@lockstep/server/features/snapshots/feature';
+import { snapshotsFeature } from '@lockstep/server/features/cluster/snapshots/feature';
 import { extractSnapshotArchive } from '@lockstep/storage/snapshot-archive/archive';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';

@@ -8,7 +8,7 @@ import { playRecording } from '../../support/play-recording.fixture.ts';
 import type { RecordReplayNode } from '../../support/recorded-node.fixture.ts';
 import { oldestRecording, readRecording } from '../../support/recording.fixture.ts';
 import { concurrentSnapshotSavesMax } from '@lockstep/storage/snapshot-archive/limits';
-import type { SnapshotSaver } from '@lockstep/server/features/snapshots/save-snapshot';
+import type { SnapshotSaver } from '@lockstep/server/features/cluster/snapshots/save-snapshot';
 import { createTestSnapshotSaver } from '../../support/save-to-memory.fixture.ts';
 
 let node: RecordReplayNode;

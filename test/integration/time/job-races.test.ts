@@ -8,17 +8,17 @@ import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { leasePrefix } from '@lockstep/engine-system/leases/keys';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import type { WriteOutcome } from '@lockstep/server/apply/pending-writes';
-import { buildMountCleanupBatches, hasMountCleanupWork } from '@lockstep/server/features/cleanup/sweep-mounts';
-import { buildHostFact, readFailures, buildDoneFact } from '@lockstep/server/features/scheduler/job-facts';
-import { ScheduledJobWorker } from '@lockstep/server/features/scheduler/scheduled-job-worker';
-import { TimerRunner } from '@lockstep/server/features/scheduler/timer-runner';
+import { buildMountCleanupBatches, hasMountCleanupWork } from '@lockstep/server/features/api/cleanup/sweep-mounts';
+import { buildHostFact, readFailures, buildDoneFact } from '@lockstep/server/features/api/scheduler/job-facts';
+import { ScheduledJobWorker } from '@lockstep/server/features/api/scheduler/scheduled-job-worker';
+import { TimerRunner } from '@lockstep/server/features/api/scheduler/timer-runner';
 import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
 import { rootScope } from '@lockstep/server/request/scope';
 import { createLogger } from '@lockstep/server/telemetry/log';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { type DueJob, getJobRunTime, jobScheduleStoragePrefix } from '@lockstep/storage/schedule-index';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { listOverdueRotations } from '@lockstep/server/features/scheduler/overdue-rotations';
+import { listOverdueRotations } from '@lockstep/server/features/api/scheduler/overdue-rotations';
 import type { ReplicatedLog } from '@lockstep/server/request/replicated-log';
 import {
   openRecordReplayNode,

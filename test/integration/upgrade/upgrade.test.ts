@@ -3,7 +3,7 @@ import { newestFactVersion } from '@lockstep/contract/fact-version';
 import type { MemberStatusReport } from '@lockstep/core/members/member-reports';
 import type { BuildInfo } from '@lockstep/core/peers/node-report';
 import { expect, test } from 'vitest';
-import { getUpgradeStatus, buildUpgradeReply } from '@lockstep/server/features/cluster/upgrade';
+import { getUpgradeStatus, buildUpgradeReply } from '@lockstep/server/features/cluster/members/upgrade';
 
 const next = newestFactVersion;
 const currentBuild: BuildInfo = { supportedVersion: next, program: '2.0.0' };

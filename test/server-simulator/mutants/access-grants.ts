@@ -25,13 +25,15 @@ export const mutants: readonly ServerMutant[] = [
     name: 'access-grant-revived-by-membership',
     invariant: 'access-grant/works-after/membership',
     workloads: ['access-grants'],
-    patches: [{ module: '/request/access-grants.ts', from: 'member) > version', to: 'member) < 0' }],
+    patches: [{ module: '/request/access-grants/access-grants.ts', from: 'member) > version', to: 'member) < 0' }],
   },
   {
     name: 'access-grant-survives-rollback',
     invariant: 'access-grant/works-after',
     workloads: ['access-grants'],
-    patches: [{ module: '/request/access-grants.ts', from: 'version <= runtime.rollback.version', to: 'false' }],
+    patches: [
+      { module: '/request/access-grants/access-grants.ts', from: 'version <= runtime.rollback.version', to: 'false' },
+    ],
   },
   {
     name: 'access-grant-ttl-uncapped',
@@ -67,6 +69,6 @@ export const mutants: readonly ServerMutant[] = [
     name: 'access-grant-without-mfa',
     invariant: 'wrongly-allowed/access-grant/without-mfa',
     workloads: ['access-grants'],
-    patches: [{ module: '/request/access-grants.ts', from: 'unsatisfied.length === 0', to: 'true' }],
+    patches: [{ module: '/request/access-grants/access-grants.ts', from: 'unsatisfied.length === 0', to: 'true' }],
   },
 ];

@@ -39,7 +39,7 @@ export const mutants: readonly ServerMutant[] = [
     to: 'true',
   }),
   mutate('svid-lacks-group-link', 'wrongly-allowed/removed-group', {
-    module: '/request/service-links.ts',
+    module: '/request/services/service-links.ts',
     from: ', ...grouped]',
     to: ']',
   }),

@@ -1,6 +1,6 @@
 // Restores with more retirements than the log entry can list. The invariants about revocations must still hold.
 import { principalRetiredCodec } from '@lockstep/auth/token/facts.generated';
-import { toFactRecord } from '@lockstep/server/features/containment/store';
+import { toFactRecord } from '@lockstep/server/features/access/containment/store';
 import type { Response } from '../client.ts';
 import { getContext } from '../cluster.ts';
 import { restoreSnapshot, snapshotPath } from '../faults/rollbacks.ts';

@@ -3,7 +3,7 @@ import { randomBytes, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
-import { generateClusterCa } from '@lockstep/server/features/cluster/cluster-ca';
+import { generateClusterCa } from '@lockstep/server/features/cluster/members/cluster-ca';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { encodePem } from '@lockstep/x509/pem';
 import { getContext, type Machine } from '../cluster.ts';

@@ -42,7 +42,7 @@ export function localNodeCommand(...definition: Parameters<typeof command>): Com
 }
 
 async function requestToken(options: LocalNodeOptions, terminal: Terminal): Promise<string> {
-  const { requestBreakGlassToken } = await import('@lockstep/server/features/seals/break-glass');
+  const { requestBreakGlassToken } = await import('@lockstep/server/features/cluster/seals/break-glass');
   const { api, config } = await connectToLocalNode(options, terminal);
   const token = await requestBreakGlassToken(config, Date.now, async (fields) =>
     formatValue((await api.call('write', 'sys/break-glass', fields)).data?.['encrypted_token']),

@@ -51,7 +51,7 @@ async function promote(options: PromoteOptions, terminal: Terminal): Promise<voi
   const isJson = resolveOutputFormat(options, terminal) === 'json';
   const isConfirmed = options.dryRun !== true && options.yesPrimaryIsStopped === true;
   const { api, config } = await connectToLocalNode(options, terminal);
-  const { withProofFile } = await import('@lockstep/server/features/seals/break-glass');
+  const { withProofFile } = await import('@lockstep/server/features/cluster/seals/break-glass');
   const send = (isDryRun: boolean): Promise<JsonObject> =>
     withProofFile(config.dataDirectory, async (key) => {
       const fields = { key, by: describeOperator(), dry_run: isDryRun };

@@ -269,7 +269,7 @@ async function restoreFull(
 async function verifyFile(terminal: Terminal, file: string, isRc1: boolean): Promise<string> {
   const { verifySnapshotWithShares } = await import('@lockstep/storage/snapshot-archive/verify-with-shares');
   // The leader cannot decrypt this file, so the CLI checks the services of 0.1.0-rc.1 in its place.
-  const rc1 = isRc1 ? await import('@lockstep/server/features/snapshots/rc1/check-snapshot') : undefined;
+  const rc1 = isRc1 ? await import('@lockstep/server/features/cluster/snapshots/rc1/check-snapshot') : undefined;
   const check = rc1 && new rc1.Rc1SnapshotCheck();
   try {
     const id = await verifySnapshotWithShares(

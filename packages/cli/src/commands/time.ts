@@ -77,7 +77,7 @@ export async function requestCorrection(
   terminal: Terminal,
 ): Promise<JsonObject> {
   const { api, config } = await connectToLocalNode(options, terminal);
-  const { withProofFile } = await import('@lockstep/server/features/seals/break-glass');
+  const { withProofFile } = await import('@lockstep/server/features/cluster/seals/break-glass');
   const { data = {} } = await withProofFile(config.dataDirectory, (key) =>
     api.call('write', `sys/time/${name}`, { key, dry_run: options.dryRun ?? false }),
   );

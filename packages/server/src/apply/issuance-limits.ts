@@ -1,5 +1,5 @@
 // While expiry lags, the leader stores a limit on new credentials of the same group. The count is replicated, so the
-// limit holds for the cluster as a whole. `features/cleanup/backpressure.ts` sets the limits.
+// limit holds for the cluster as a whole. `features/api/cleanup/backpressure.ts` sets the limits.
 import { encodeCounter, readCounter } from '@lockstep/contract/counter';
 import type { Engine } from '@lockstep/contract/engine';
 import { type MountId, type NamespaceId, rootNamespace } from '@lockstep/contract/ids';

@@ -1,5 +1,5 @@
 import { consoleAssetsDirectory } from '@lockstep/console/built';
-import { createJoinTlsResolver, type TlsCredentials } from '../features/cluster/join-context.ts';
+import { createJoinTlsResolver, type TlsCredentials } from '../features/cluster/members/join-context.ts';
 import type { TokenChecker } from '../listeners/connection-tracker.ts';
 import { refuseLaterEpochs } from '../listeners/epoch-header.ts';
 import { startGrpcListener } from '../listeners/grpc/grpc-server.ts';

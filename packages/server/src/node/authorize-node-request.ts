@@ -4,7 +4,7 @@ import { parseFields } from '@lockstep/contract/fields';
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { RouteMatch } from '@lockstep/contract/route-table';
 import { getRequestDeadline } from '../apply/wait.ts';
-import { breakGlassFields, consumeBreakGlassProof } from '../features/seals/break-glass.ts';
+import { breakGlassFields, consumeBreakGlassProof } from '../features/cluster/seals/break-glass.ts';
 import { generateRootRequestsPerMinute } from '../limits.ts';
 import type { ApiRequest } from '../request/api-request.ts';
 import { authenticateRequest } from '../request/authenticate.ts';

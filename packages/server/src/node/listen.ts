@@ -5,7 +5,7 @@ import { startCaConfigMapPublisher } from './publish-ca.ts';
 import { startCertificateRenewal } from './certificate-renewal.ts';
 import { registerCertificateGauges } from '../telemetry/metrics/certificate-gauges.ts';
 import type { ApiListenerHooks, ApiListeners, startApiListeners } from './api-listeners.ts';
-import { readLastSnapshotSave } from '../features/snapshots/last-save.ts';
+import { readLastSnapshotSave } from '../features/cluster/snapshots/last-save.ts';
 import { listInterfaceAddresses } from '../request/outbound/cluster-addresses.ts';
 import { toErrorLogFields } from '../telemetry/log.ts';
 import {

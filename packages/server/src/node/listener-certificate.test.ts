@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { encodePem } from '@lockstep/x509/pem';
 import { expect, test } from 'vitest';
 import { testCertificate } from '../listeners/test-certificate.fixture.ts';
-import { generateNodeKey, createSelfSignedCertificate } from '../features/cluster/cluster-ca.ts';
+import { generateNodeKey, createSelfSignedCertificate } from '../features/cluster/members/cluster-ca.ts';
 import { findCertificateProblem } from './listener-certificate.ts';
 import { createLogger } from '../telemetry/log.ts';
 import { CertificateReloader } from './certificate-reloader.ts';

@@ -7,7 +7,7 @@ import type { StateDb } from '@lockstep/storage/state-db';
 import type { StateScrubber } from '@lockstep/storage/state-scrubber';
 import type { PendingWrites } from '../apply/pending-writes.ts';
 import type { SealController } from '../apply/seal-controller.ts';
-import type { AuditedAutopilotHost } from '../features/cluster/audited-autopilot-host.ts';
+import type { AuditedAutopilotHost } from '../features/cluster/members/audited-autopilot-host.ts';
 import type { WorkerPool } from '../offload/worker-pool.ts';
 import type { RequestAuditor } from '../request/audit/request-auditor.ts';
 import type { MetricsSource } from '../telemetry/metrics/metric-rows.ts';

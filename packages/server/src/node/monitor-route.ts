@@ -2,7 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, textField } from '@lockstep/contract/fields';
-import { SubscriptionAuthorizer } from '../features/events/subscription-authorizer.ts';
+import { SubscriptionAuthorizer } from '../features/api/events/subscription-authorizer.ts';
 import { createNodeRouteFactory, type NodeRoute, type NodeCall, type NodeReply } from '../request/node-route.ts';
 import {
   logMonitorTokenRecheckIntervalMs,

@@ -1,9 +1,9 @@
 import { textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { type RouteMatch, RouteTable } from '@lockstep/contract/route-table';
-import { isExcludedFromCluster } from '../features/cluster/excluded-node.ts';
-import { requestLeadershipTransfer } from '../features/cluster/leader-requests.ts';
-import { getDrMode } from '../features/regions/vault-replication.ts';
+import { isExcludedFromCluster } from '../features/cluster/members/excluded-node.ts';
+import { requestLeadershipTransfer } from '../features/cluster/members/leader-requests.ts';
+import { getDrMode } from '../features/cluster/regions/vault-replication.ts';
 import type { ApiRequest } from '../request/api-request.ts';
 import { createNodeRouteFactory, type NodeRoute, findNodeRoute, type NodeReply } from '../request/node-route.ts';
 import { formatMetricsJson } from '../telemetry/metrics/metrics-json.ts';

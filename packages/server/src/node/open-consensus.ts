@@ -18,12 +18,12 @@ import { openEpochProofFile } from '../disk/epoch-proof-file.ts';
 import { type Logger, toErrorLogFields } from '../telemetry/log.ts';
 import type { NodeStateMachine } from '../apply/state-machine.ts';
 import type { Metrics } from '../telemetry/metrics/metrics.ts';
-import { createRestorePeerTransport, createSnapshotSource } from '../features/snapshots/open-snapshots.ts';
-import type { RestoreInstaller } from '../features/snapshots/restore/restore-installer.ts';
+import { createRestorePeerTransport, createSnapshotSource } from '../features/cluster/snapshots/open-snapshots.ts';
+import type { RestoreInstaller } from '../features/cluster/snapshots/restore/restore-installer.ts';
 import { logConsensusEvent, logPeerEvent } from '../telemetry/consensus-log.ts';
 import { quorumCheckIntervalMs } from '../telemetry/limits.ts';
 import { QuorumStatusLogger } from '../telemetry/quorum-log.ts';
-import type { ClusterLoginGuard } from '../features/hsm-logins/cluster-login-guard.ts';
+import type { ClusterLoginGuard } from '../features/cluster/hsm-logins/cluster-login-guard.ts';
 
 interface ConsensusDependencies extends PeerRequestHandlers {
   readonly config: NodeConfig;

@@ -6,7 +6,7 @@ import type { NodeConfig } from './config/config.ts';
 import { toErrorLogFields } from '../telemetry/log.ts';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import type { NodeContext } from './node-context.ts';
-import { JoinCertificate, type TlsCredentials } from '../features/cluster/join-context.ts';
+import { JoinCertificate, type TlsCredentials } from '../features/cluster/members/join-context.ts';
 import { NodeIdentityStore } from './bootstrap/node-identity.ts';
 
 /**

@@ -15,8 +15,8 @@ import { getFreeDiskBytes, startDiskMonitoring } from '../disk/node-disk.ts';
 import { Runtime } from '../request/runtime.ts';
 import { logTaskFailure, toErrorLogFields, type Logger, type RootLogger } from '../telemetry/log.ts';
 import { NodeStateMachine } from '../apply/state-machine.ts';
-import { AuditedAutopilotHost, createSystemStateGetter } from '../features/cluster/audited-autopilot-host.ts';
-import { postWithPinnedCa } from '../features/cluster/pinned-request.ts';
+import { AuditedAutopilotHost, createSystemStateGetter } from '../features/cluster/members/audited-autopilot-host.ts';
+import { postWithPinnedCa } from '../features/cluster/members/pinned-request.ts';
 import { createBootstrapCaReader } from './open-members.ts';
 import { createMetricsSource } from './metrics-source.ts';
 import { Metrics } from '../telemetry/metrics/metrics.ts';
@@ -38,16 +38,16 @@ import {
 import {
   type RestoreInstallerAndFileStore,
   openRestoreInstallerAndFileStore,
-} from '../features/snapshots/open-snapshots.ts';
+} from '../features/cluster/snapshots/open-snapshots.ts';
 import { MountResourceCache } from '../request/mount-resource-cache.ts';
 import { WorkerPool } from '../offload/worker-pool.ts';
 import { PendingWrites } from '../apply/pending-writes.ts';
-import { createAutoSeals } from '../features/seals/open-seals.ts';
+import { createAutoSeals } from '../features/cluster/seals/open-seals.ts';
 import { SealController } from '../apply/seal-controller.ts';
-import { AutoUnsealer } from '../features/seals/auto-unsealer.ts';
+import { AutoUnsealer } from '../features/cluster/seals/auto-unsealer.ts';
 import { createScrubber } from './open-scrubber.ts';
 import { openTraces } from './open-traces.ts';
-import { recordRootToken } from '../features/seals/record-root-token.ts';
+import { recordRootToken } from '../features/cluster/seals/record-root-token.ts';
 import { markMissingStateAsCorrupt } from '@lockstep/storage/corruption-marker';
 import { DiskBudget } from '@lockstep/storage/disk-budget';
 import { openStateDb, type StateDb } from '@lockstep/storage/state-db';
@@ -57,10 +57,10 @@ import { LoginFailureLog } from '../request/login/login-failures.ts';
 import { createReplicatedLog } from '../request/replicated-log.ts';
 import { compactLog, startStateSync } from './state-sync.ts';
 import { TurnScheduler } from '../request/overload/turn-scheduler.ts';
-import { ClusterLoginGuard } from '../features/hsm-logins/cluster-login-guard.ts';
+import { ClusterLoginGuard } from '../features/cluster/hsm-logins/cluster-login-guard.ts';
 import type { RunningNode } from './running-node.ts';
 import { NodeFeatures } from './open-features.ts';
-import type { RegionPromoter } from '../features/regions/promotion/region-promoter.ts';
+import type { RegionPromoter } from '../features/cluster/regions/promotion/region-promoter.ts';
 import { nodeRoutes } from './node-routes.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { MemberQueries } from '../background/member-queries.ts';
-import { CeremonyRequestHandler } from '../features/seals/ceremony-rpc.ts';
+import { CeremonyRequestHandler } from '../features/cluster/seals/ceremony-rpc.ts';
 import { type RootLogger, toErrorLogFields } from '../telemetry/log.ts';
 
 export interface PeerRequestHandlers {

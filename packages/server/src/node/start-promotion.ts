@@ -4,12 +4,12 @@ import { isStandbyMember, listRegionMembers } from '@lockstep/core/regions/regio
 import type { NodeStateMachine } from '../apply/state-machine.ts';
 import { openPromotionFiles } from '../disk/promotion-files.ts';
 import { requireMovableNodeData } from '../disk/set-aside.ts';
-import { encodeJoinToken } from '../features/cluster/join-token.ts';
-import type { postWithPinnedCa } from '../features/cluster/pinned-request.ts';
+import { encodeJoinToken } from '../features/cluster/members/join-token.ts';
+import type { postWithPinnedCa } from '../features/cluster/members/pinned-request.ts';
 import type { MemberQueries } from '../background/member-queries.ts';
-import { promotionPollIntervalMs, rejoinRetryDelayMsMax } from '../features/regions/promotion/limits.ts';
-import { RegionPromoter } from '../features/regions/promotion/region-promoter.ts';
-import { deriveRejoinKeys } from '../features/cluster/auto-join/rejoin-keys.ts';
+import { promotionPollIntervalMs, rejoinRetryDelayMsMax } from '../features/cluster/regions/promotion/limits.ts';
+import { RegionPromoter } from '../features/cluster/regions/promotion/region-promoter.ts';
+import { deriveRejoinKeys } from '../features/cluster/members/auto-join/rejoin-keys.ts';
 import { logTaskFailure } from '../telemetry/log.ts';
 import { requestRejoinToken } from './bootstrap/auto-join.ts';
 import type { NodeContext } from './node-context.ts';

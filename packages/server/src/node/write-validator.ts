@@ -10,9 +10,9 @@ import { tryEngine } from '@lockstep/contract/try-engine';
 import { createSystemEngine } from '@lockstep/engine-system/engine';
 import { policyEngine } from '@lockstep/policy/engine';
 import { findEngine, registeredEngines } from '../apply/mount-engines.ts';
-import { webhookFields } from '../features/events/webhooks/write-webhook.ts';
-import { createConfigRoutes, createRegionRoutes } from '../features/external-keys/config-routes.ts';
-import { createKeyRoutes } from '../features/external-keys/key-routes.ts';
+import { webhookFields } from '../features/api/events/webhooks/write-webhook.ts';
+import { createConfigRoutes, createRegionRoutes } from '../features/api/external-keys/config-routes.ts';
+import { createKeyRoutes } from '../features/api/external-keys/key-routes.ts';
 
 type Data = { readonly [name: string]: unknown };
 type WriteRoute = Pick<Route<unknown>, 'operation' | 'path' | 'fields'>;

@@ -1,4 +1,4 @@
-// The nodes and edges of the access graph, which `features/inventory/graph` searches. See docs/design/access-inventory.md.
+// The nodes and edges of the access graph, which `features/access/inventory/graph` searches. See docs/design/access-inventory.md.
 import type { Capability } from '@lockstep/contract/engine';
 import type { Requester } from './nested-requests.ts';
 import type { EngineRunner } from './runtime-interfaces.ts';

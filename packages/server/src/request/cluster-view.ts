@@ -19,8 +19,8 @@ import type { ReplicatedLog } from './replicated-log.ts';
 import { listRateQuotas, type Scope } from './scope.ts';
 import { requireStandby, type StandbyWaiter } from './standby/await-standby.ts';
 import { listTimeGaps, sumTimeGaps } from '../apply/cluster-time.ts';
-import { listSpiffeIdLinks, hasRefusedLink } from './service-links.ts';
-import { type ConsumerSource, findSecretConsumers } from './secret-consumers.ts';
+import { listSpiffeIdLinks, hasRefusedLink } from './services/service-links.ts';
+import { type ConsumerSource, findSecretConsumers } from './services/secret-consumers.ts';
 
 /** Returns the read-only cluster information that engines may access. */
 export function createClusterView(

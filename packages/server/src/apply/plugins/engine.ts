@@ -1,4 +1,4 @@
-// The engines of plugin mounts. They apply facts and describe routes. `features/plugins` runs the plugins.
+// The engines of plugin mounts. They apply facts and describe routes. `features/api/plugins` runs the plugins.
 import { failedLoginsPrefix } from '@lockstep/auth/lockout/failures';
 import { createRouteFactory, defineEngine, type Engine, type EngineClass } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';

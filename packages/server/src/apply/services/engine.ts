@@ -25,7 +25,7 @@ import {
   servicePrefix,
 } from './records.ts';
 
-/** Applies the facts of a service mount. `features/services` has the routes. */
+/** Applies the facts of a service mount. `features/workloads/services` has the routes. */
 export const serviceEngine: Engine = defineEngine<ServiceFact>({
   kind: 'service',
   description: 'services and host groups',

@@ -2,7 +2,7 @@ import { defineEngine, type Engine, type EngineSpec } from '@lockstep/contract/e
 import { applyWebhookFact } from './apply.ts';
 import { type WebhookFact, webhookFacts } from './facts.generated.ts';
 
-/** The webhook engine's definition, without routes. The routes are defined in `features/events`. */
+/** The webhook engine's definition, without routes. The routes are defined in `features/api/events`. */
 export const webhookEngineSpec: EngineSpec<WebhookFact> = {
   kind: 'webhooks',
   description: 'signed webhooks',

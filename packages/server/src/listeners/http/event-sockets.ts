@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type ClusterEpoch, epochHeader, formatEpochHeader } from '../epoch-header.ts';
-import { toCloudEvent } from '../../features/events/published-event.ts';
+import { toCloudEvent } from '../../features/api/events/published-event.ts';
 import type { ApiResponse } from '../../request/api-request.ts';
 import {
   webSocketCloseReasonBytesMax,

@@ -6,18 +6,18 @@ import { setAsideFolderName } from '../../disk/set-aside.ts';
 import type { Logger } from '../../telemetry/log.ts';
 import { createBootstrapIdentity, generateClusterId } from './bootstrap-cluster.ts';
 import { loadOrCreatePendingIdentity, joinCluster } from './join-cluster.ts';
-import type { JoinToken } from '../../features/cluster/join-token.ts';
-import { autoJoinPollIntervalMs } from '../../features/cluster/limits.ts';
+import type { JoinToken } from '../../features/cluster/members/join-token.ts';
+import { autoJoinPollIntervalMs } from '../../features/cluster/members/limits.ts';
 import { NodeIdentityStore, type NodeIdentity } from './node-identity.ts';
-import { pause } from '../../features/cluster/pause.ts';
-import { postWithPinnedCa } from '../../features/cluster/pinned-request.ts';
+import { pause } from '../../features/cluster/members/pause.ts';
+import { postWithPinnedCa } from '../../features/cluster/members/pinned-request.ts';
 import {
   type AutoJoinResponse,
   type AutoJoinConfig,
   deriveAutoJoinInvitation,
   openAutoJoinResponse,
   sealAutoJoinRequest,
-} from '../../features/cluster/auto-join/protocol.ts';
+} from '../../features/cluster/members/auto-join/protocol.ts';
 
 interface AutoJoinOptions {
   readonly config: DynamicMembershipConfig;

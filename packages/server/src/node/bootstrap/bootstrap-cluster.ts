@@ -6,10 +6,10 @@ import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
 import { encodePem } from '@lockstep/x509/pem';
 import type { DynamicMembershipConfig, ConfigSource } from '../config/config.ts';
 import { readStartConfig } from '../config/read-config.ts';
-import { issueNodeCertificate, generateClusterCa, generateNodeKey } from '../../features/cluster/cluster-ca.ts';
-import { listAdvertisedHosts } from '../../features/cluster/hosts.ts';
+import { issueNodeCertificate, generateClusterCa, generateNodeKey } from '../../features/cluster/members/cluster-ca.ts';
+import { listAdvertisedHosts } from '../../features/cluster/members/hosts.ts';
 import { NodeIdentityStore, type NodeIdentity } from './node-identity.ts';
-import { generateNodeId } from '../../features/cluster/node-id.ts';
+import { generateNodeId } from '../../features/cluster/members/node-id.ts';
 
 export interface BootstrapResult {
   readonly clusterId: string;

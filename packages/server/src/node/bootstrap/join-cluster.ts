@@ -7,19 +7,19 @@ import { NodeId } from '@lockstep/contract/ids';
 import { encodePem } from '@lockstep/x509/pem';
 import type { DynamicMembershipConfig, MemberConfig } from '../config/config.ts';
 import type { Logger } from '../../telemetry/log.ts';
-import { generateNodeKey, createNodeCsr } from '../../features/cluster/cluster-ca.ts';
+import { generateNodeKey, createNodeCsr } from '../../features/cluster/members/cluster-ca.ts';
 import { generateIncarnation } from './bootstrap-cluster.ts';
 import {
   type JoiningNodeIdentity,
   deriveJoinKey,
   computeJoinProof,
   type JoinToken,
-} from '../../features/cluster/join-token.ts';
-import { joinRetryDelayMsMax, joinRetryDelayMsMin } from '../../features/cluster/limits.ts';
+} from '../../features/cluster/members/join-token.ts';
+import { joinRetryDelayMsMax, joinRetryDelayMsMin } from '../../features/cluster/members/limits.ts';
 import { NodeIdentityStore, type NodeIdentity } from './node-identity.ts';
-import { pause } from '../../features/cluster/pause.ts';
-import { type JoinHttpResponse, postWithPinnedCa } from '../../features/cluster/pinned-request.ts';
-import { generateNodeId } from '../../features/cluster/node-id.ts';
+import { pause } from '../../features/cluster/members/pause.ts';
+import { type JoinHttpResponse, postWithPinnedCa } from '../../features/cluster/members/pinned-request.ts';
+import { generateNodeId } from '../../features/cluster/members/node-id.ts';
 
 /**
  * Joins a cluster with a join token. Generates the node key, tries each member until one admits this node, and durably

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { openPromotionFiles } from '../../disk/promotion-files.ts';
 import { setAsideFolderName, setAsideNodeData } from '../../disk/set-aside.ts';
-import { decodeJoinToken } from '../../features/cluster/join-token.ts';
+import { decodeJoinToken } from '../../features/cluster/members/join-token.ts';
 import type { DynamicMembershipConfig, StartConfig } from '../config/config.ts';
 import { joinCluster } from './join-cluster.ts';
 import { NodeIdentityStore } from './node-identity.ts';

@@ -9,11 +9,11 @@ import type {
 } from '../config/config.ts';
 import type { Logger } from '../../telemetry/log.ts';
 import { runAutoJoin } from './auto-join.ts';
-import type { AutoJoinConfig } from '../../features/cluster/auto-join/protocol.ts';
+import type { AutoJoinConfig } from '../../features/cluster/members/auto-join/protocol.ts';
 import { joinCluster } from './join-cluster.ts';
-import { decodeJoinToken } from '../../features/cluster/join-token.ts';
+import { decodeJoinToken } from '../../features/cluster/members/join-token.ts';
 import { NodeIdentityStore, type NodeIdentity } from './node-identity.ts';
-import { listAdvertisedHosts } from '../../features/cluster/hosts.ts';
+import { listAdvertisedHosts } from '../../features/cluster/members/hosts.ts';
 import { dropReplacedIdentity, rejoinIfRequested } from './rejoin-cluster.ts';
 import { waitForJoinToken } from './waiting-node.ts';
 import { DataDirectory } from '../../disk/data-directory.ts';

@@ -16,17 +16,17 @@ import { startHttpListener } from '../../listeners/http/http-server.ts';
 import { toErrorReply } from '../../request/pipeline/5-respond/response-format.ts';
 import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
 import { vaultApiVersion, version } from '../../version.ts';
-import { generateNodeKey, createSelfSignedCertificate } from '../../features/cluster/cluster-ca.ts';
-import { autoJoinRequestField } from '../../features/cluster/auto-join/handle-auto-join.ts';
-import { openAutoJoinRequest, sealAutoJoinResponse } from '../../features/cluster/auto-join/protocol.ts';
-import { listAdvertisedHosts } from '../../features/cluster/hosts.ts';
+import { generateNodeKey, createSelfSignedCertificate } from '../../features/cluster/members/cluster-ca.ts';
+import { autoJoinRequestField } from '../../features/cluster/members/auto-join/handle-auto-join.ts';
+import { openAutoJoinRequest, sealAutoJoinResponse } from '../../features/cluster/members/auto-join/protocol.ts';
+import { listAdvertisedHosts } from '../../features/cluster/members/hosts.ts';
 import { startCertificateReloaders } from '../certificate-reloader.ts';
 import { getHealthStatusCode, healthFields } from '../health-status.ts';
 import { streamedUploadPaths } from '../node-routes.ts';
 import { joinCluster } from './join-cluster.ts';
-import { decodeJoinToken, type JoinToken } from '../../features/cluster/join-token.ts';
+import { decodeJoinToken, type JoinToken } from '../../features/cluster/members/join-token.ts';
 import type { NodeIdentity } from './node-identity.ts';
-import { findPinnedTlsConnectionError } from '../../features/cluster/pinned-request.ts';
+import { findPinnedTlsConnectionError } from '../../features/cluster/members/pinned-request.ts';
 
 interface WaitingNode {
   readonly config: DynamicMembershipConfig;

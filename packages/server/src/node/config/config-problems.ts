@@ -2,7 +2,7 @@ import { isMissingFileError, LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { readStaticKey } from '@lockstep/seal/static/static-seal';
 import { type ConfigProblem, listSchemaProblems } from '../../config-reader.ts';
-import { type ConfigParseOptions, createSealsSchema } from '../../features/seals/seal-config.ts';
+import { type ConfigParseOptions, createSealsSchema } from '../../features/cluster/seals/seal-config.ts';
 import {
   createDevModeAndDataDirSchema,
   createDynamicMembershipSchema,

@@ -2,7 +2,10 @@ import { isIP } from 'node:net';
 import { NodeId } from '@lockstep/contract/ids';
 import { regionNamePattern } from '@lockstep/core/regions/regions';
 import { z } from 'zod';
-import { createAuditApiRestrictionsSchema, createAuditDevicesSchema } from '../../features/audit/audit-config.ts';
+import {
+  createAuditApiRestrictionsSchema,
+  createAuditDevicesSchema,
+} from '../../features/cluster/audit/audit-config.ts';
 import {
   defaultBallastFileBytes,
   ballastFileBytesMax,
@@ -10,12 +13,12 @@ import {
   diskFullThresholdBytesMin,
   defaultLowDiskWarningBytes,
 } from '../../disk/limits.ts';
-import { createAutoJoinSchema } from '../../features/cluster/auto-join/read-config.ts';
+import { createAutoJoinSchema } from '../../features/cluster/members/auto-join/read-config.ts';
 import {
   type ConfigParseOptions,
   type EnvironmentVariables,
   createSealsSchema,
-} from '../../features/seals/seal-config.ts';
+} from '../../features/cluster/seals/seal-config.ts';
 import { nodeCertificateNamesMax, defaultWorkersMax, requestWorkersMax } from '../../limits.ts';
 import { createTracesSchema } from '../../telemetry/tracing/traces-config.ts';
 import type { CaConfigMap, DynamicMembershipConfig, MemberConfig, NodeConfig } from './config.ts';

@@ -3,13 +3,13 @@ import type { PluginFile } from '@lockstep/contract/plugin-file';
 import type { Secret } from '@lockstep/contract/secret';
 import type { NodeId } from '@lockstep/contract/ids';
 import type { ConfiguredSeal } from '@lockstep/seal/seal-kind';
-import type { AuditApiRestrictions } from '../../features/audit/audit-config.ts';
-import type { AutoJoinConfig } from '../../features/cluster/auto-join/protocol.ts';
+import type { AuditApiRestrictions } from '../../features/cluster/audit/audit-config.ts';
+import type { AutoJoinConfig } from '../../features/cluster/members/auto-join/protocol.ts';
 import type { TracesConfig } from '../../telemetry/tracing/traces.ts';
 import type { DiskConfig } from '../../disk/node-disk.ts';
 import type { ProxyConfig } from '../../listeners/connection-tracker.ts';
 import type { LogConfig } from '../../telemetry/log-config.ts';
-import type { AuditDeviceConfig } from '../../features/audit/prepare-device.ts';
+import type { AuditDeviceConfig } from '../../features/cluster/audit/prepare-device.ts';
 import type { Pkcs11Config } from './pkcs11-config.ts';
 
 /** Absolute paths of PEM files. The files of `chain` are concatenated, leaf first. */

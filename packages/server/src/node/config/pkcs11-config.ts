@@ -1,7 +1,7 @@
 import { isAbsolute } from 'node:path';
 import { z } from 'zod';
 import { nonEmptyStringSchema } from '../../config-reader.ts';
-import type { EnvironmentVariables } from '../../features/seals/seal-config.ts';
+import type { EnvironmentVariables } from '../../features/cluster/seals/seal-config.ts';
 
 type StringMap = { readonly [name: string]: string };
 

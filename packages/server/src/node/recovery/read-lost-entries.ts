@@ -5,7 +5,7 @@ import { iterateLogEntriesAfter } from '@lockstep/core/log/log-recovery';
 import type { StoredLog } from '@lockstep/core/log/log-store';
 import type { Entry } from '@lockstep/core/raft/types';
 import { DataDirectory } from '../../disk/data-directory.ts';
-import { failbackBatchBytes, failbackEntriesPerRequestMax } from '../../features/regions/failback/limits.ts';
+import { failbackBatchBytes, failbackEntriesPerRequestMax } from '../../features/cluster/regions/failback/limits.ts';
 import { requireOwner } from './recover-node.ts';
 
 /** A forced recovery, as `sys/cluster/members` reports it. */

@@ -14,7 +14,7 @@ import { openPromotionFiles } from '../../disk/promotion-files.ts';
 import { readQuarantineReason } from '../../disk/quarantine-file.ts';
 import { NodeIdentityStore } from '../bootstrap/node-identity.ts';
 import { dropReplacedIdentity } from '../bootstrap/rejoin-cluster.ts';
-import { RestoreFileStore } from '../../features/snapshots/restore/restore-file-store.ts';
+import { RestoreFileStore } from '../../features/cluster/snapshots/restore/restore-file-store.ts';
 import { CorruptionMarker } from '@lockstep/storage/corruption-marker';
 import { inspectCurrentDatabase } from '@lockstep/storage/state-directory';
 import { version } from '../../version.ts';

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import type { StateDb } from '@lockstep/storage/state-db';
-import type { TlsCredentials } from '../../features/cluster/join-context.ts';
+import type { TlsCredentials } from '../../features/cluster/members/join-context.ts';
 import { bindServer } from '../../listeners/port-sharing.ts';
 import type { RequestHandler } from '../../request/api-request.ts';
 import type { ApiListeners, ApiListenerSettings } from '../api-listeners.ts';
@@ -11,7 +11,7 @@ import { workerCheckIntervalMs, workerRestartDelayMs } from './limits.ts';
 import type { MainThreadComponents } from './main-thread-methods.ts';
 import { getClockOriginMs } from './thread-channel.ts';
 import { WorkerThread } from './worker-thread.ts';
-import { inventoryFeature } from '../../features/inventory/feature.ts';
+import { inventoryFeature } from '../../features/access/inventory/feature.ts';
 
 export interface RequestWorkersOptions extends Omit<MainThreadComponents, 'onCorruption'> {
   readonly state: StateDb;

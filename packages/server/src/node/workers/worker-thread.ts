@@ -10,7 +10,7 @@ import { createMainThreadMethods, type MainThreadComponents } from './main-threa
 import type { MainThreadMethods, NodeStatus, WorkerMethods, WorkerSettings } from './protocol.ts';
 import { RelayServer } from './relay-server.ts';
 import { ThreadChannel } from './thread-channel.ts';
-import { inventoryFeature } from '../../features/inventory/feature.ts';
+import { inventoryFeature } from '../../features/access/inventory/feature.ts';
 
 /** The main thread's handle on one request worker. It sends the worker keys and state, and terminates it if it stalls. */
 export class WorkerThread {

@@ -37,7 +37,7 @@ import {
 } from './login-mfa.ts';
 import { confineServiceLogin } from './service-login.ts';
 import { getCallScope, type Scope } from '../scope.ts';
-import { hasEndedAccessGrant } from '../access-grants.ts';
+import { hasEndedAccessGrant } from '../access-grants/access-grants.ts';
 
 /** The result of a login, with the facts and preconditions that store it. */
 export interface LoginFacts {

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Acl } from '@lockstep/policy/acl';
 import { combineNamespaceAcls } from '@lockstep/policy/namespace-acl';
 import { type AclRequestPath, listEquivalentPathRules, listRequiredAclChecks } from '@lockstep/policy/policy-path';
-import type { AccessGrant } from '../../access-grants.ts';
+import type { AccessGrant } from '../../access-grants/access-grants.ts';
 import { type Permissions, type PermissionSource, type Principal, resolvePermissions } from '../../authenticate.ts';
 import { toTemplateIdentity } from '../../caller-acl.ts';
 import type { Scope } from '../../scope.ts';

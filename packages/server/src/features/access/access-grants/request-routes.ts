@@ -1,0 +1,132 @@
+// The routes under `sys/access-requests`. They need no capability, and `party.ts` authorizes them.
+import { readAccessRule } from '@lockstep/auth/identity/access-grants/records';
+import type { AccessRequest, IdentityFact } from '@lockstep/auth/identity/facts.generated';
+import { getTokenLinks } from '@lockstep/auth/token/links';
+import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
+import { getLogTimeMs } from '@lockstep/contract/cluster-time';
+import { createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { integerField, textField } from '@lockstep/contract/fields';
+import type { TokenVerifier } from '../../../request/runtime-interfaces.ts';
+import { buildChange, toEnded } from './changes.ts';
+import { createRequest, requestFields } from './create-request.ts';
+import { requestsPerPageMax } from './limits.ts';
+import { createDenial, findReviewObstacle, mayEnd, type Party, requireParty } from './party.ts';
+import { awaitsDecision, formatRequest, listRequests, requireRequest, toCurrent } from './read-requests.ts';
+
+const route = createRouteFactory<IdentityFact>();
+const idFields = { id: textField({ description: 'ID of the access request', required: true, max: 64 }) };
+
+const actions = [
+  ['approve', approve, 'Approve an access request, or accept an emergency in its review'],
+  ['deny', deny, 'Deny an access request, or reject and end an emergency in its review'],
+  ['end', end, 'Withdraw an access request, or end its access and revoke what derives from it'],
+] as const;
+
+export function createRequestRoutes(runtime: TokenVerifier): readonly Route<IdentityFact>[] {
+  return [
+    route.harmless({
+      operation: 'write',
+      path: 'access-requests',
+      summary: "Request temporary membership of a group. The group's access rule authorizes the token",
+      fields: requestFields,
+      policyCheck: 'deny-only',
+      // The remedy for a full disk may need emergency access.
+      allowedWhenDiskFull: true,
+      handle: async (call, fields) => ({
+        ...(await createRequest(requireParty(runtime, call), fields)),
+        addsData: true,
+      }),
+    }),
+    route.harmless({
+      operation: 'list',
+      path: 'access-requests',
+      summary: 'List the access requests that the token may see, and the groups that it may request',
+      fields: {
+        offset: integerField({ description: 'Number of requests to skip', default: 0 }),
+        limit: integerField({
+          description: 'Maximum number of requests',
+          default: 100,
+          min: 1,
+          max: requestsPerPageMax,
+        }),
+      },
+      policyCheck: 'deny-only',
+      handle: async (call, page) => ({ reply: { data: await listRequests(requireParty(runtime, call), page) } }),
+    }),
+    route.harmless({
+      operation: 'read',
+      path: 'access-requests/:id',
+      summary: 'Read an access request that the token may see',
+      fields: idFields,
+      policyCheck: 'deny-only',
+      handle: (call, { id }) => {
+        const party = requireParty(runtime, call);
+        return { reply: { data: formatRequest(party, toCurrent(party, requireRequest(party, id))) } };
+      },
+    }),
+    ...createActionRoutes(runtime),
+  ];
+}
+
+function createActionRoutes(runtime: TokenVerifier): readonly Route<IdentityFact>[] {
+  return actions.map(([action, decide, summary]) =>
+    route({
+      operation: 'write',
+      path: `access-requests/:id/${action}`,
+      summary,
+      exposes: action === 'end' ? 'nothing' : 'review',
+      fields: idFields,
+      policyCheck: 'deny-only',
+      isPriority: action !== 'approve',
+      allowedWhenDiskFull: true,
+      handle: (call, { id }): Decision<IdentityFact> => {
+        const party = requireParty(runtime, call);
+        const stored = requireRequest(party, id);
+        const changed = decide(party, toCurrent(party, stored));
+        const reply = { data: formatRequest(party, changed) };
+        return changed === stored ? { reply } : { ...buildChange(call, action, changed), reply };
+      },
+    }),
+  );
+}
+
+function approve(party: Party, request: AccessRequest): AccessRequest {
+  const { call, token } = party;
+  const reviewed = addReviewer(party, request);
+  if (request.isEmergency) return reviewed;
+  if (request.ttlSeconds > (readAccessRule(call.state, request.groupId)?.maxTtlSeconds ?? 0))
+    throw new LockstepError(
+      'failed-precondition',
+      "the request's ttl now exceeds the rule's max_ttl; ask for a new request",
+    );
+  requireExpiryOutsideStep(call, request.expiresMs - call.cluster.time().offsetMs);
+  const startedMs = getLogTimeMs(call);
+  const links = [...request.links, ...getTokenLinks(token)];
+  return { ...reviewed, links, startedMs, expiresMs: startedMs + request.ttlSeconds * 1_000 };
+}
+
+function deny(party: Party, request: AccessRequest): AccessRequest {
+  return toEnded(
+    { ...addReviewer(party, request), isDenied: true },
+    `${party.name} denied it`,
+    getLogTimeMs(party.call),
+  );
+}
+
+function end(party: Party, request: AccessRequest): AccessRequest {
+  if (!mayEnd(party, request))
+    throw createDenial('only the requester, an approver or a token with sudo can end a request');
+  return toEnded(request, `${party.name} ended it`, getLogTimeMs(party.call));
+}
+
+function addReviewer(party: Party, request: AccessRequest): AccessRequest {
+  if (!awaitsDecision(request))
+    throw new LockstepError(
+      'failed-precondition',
+      `access request "${request.id}" needs no decision, because ${request.endReason || `${request.reviewerName} approved it`}`,
+    );
+  const obstacle = findReviewObstacle(party, request);
+  if (obstacle !== undefined) throw createDenial(obstacle);
+  return { ...request, reviewerId: party.token.entityId, reviewerName: party.name };
+}

@@ -1,0 +1,193 @@
+// Lists what a contained principal has used. The lists come from the record of uses at each request, and nothing is stored.
+import type { Containment } from '@lockstep/auth/token/facts.generated';
+import type { ExposedItem } from '@lockstep/contract/containment-reports';
+import type { Call } from '@lockstep/contract/engine';
+import { NamespaceId } from '@lockstep/contract/ids';
+import { type Exposure, unknownTtl } from '@lockstep/contract/inventory';
+import { derivePrincipal } from '@lockstep/contract/provenance';
+import { getOwnerRecordPath, getServicePath, serviceRolePrefix } from '@lockstep/service/names';
+import type { UseCaller } from '../../../apply/inventory/facts.generated.ts';
+import { useResolutionMs, useRetentionMs } from '../../../apply/inventory/limits.ts';
+import { findExposed, listUsedRoutes } from '../../../request/inventory/used-routes.ts';
+import { resolveMount } from '../../../request/resolve-mount.ts';
+import type { Runtime } from '../../../request/runtime.ts';
+import { findScope, getCallScope, isWithin, type Scope } from '../../../request/scope.ts';
+import { getScanState, scanScopes } from '../../../background/credential-scans.ts';
+import { type MemberFlush, readEvidence } from '../inventory/uses/evidence.ts';
+import { iterateCallers, iterateDetachedUses, iterateUsesOfCaller, type Use } from '../inventory/uses/read-uses.ts';
+import { exposuresMax, gapsListedMax, listingDeadlineFraction } from './limits.ts';
+import { type CallerSearch, findLinkedCallers, iterateLogins, type LinkedCallers } from './linked-callers.ts';
+
+/** A secret that the principal read, a credential that Lockstep cannot revoke, a change, or another entity. */
+export interface Exposed {
+  readonly kind: ExposedItem['kind'];
+  readonly scope: Scope;
+  readonly path: string;
+  readonly lastUsedMs: number;
+  /** The latest expiry of a credential, or infinity if it has none or it is unknown. */
+  readonly validUntilMs: number;
+  readonly rotation?: ExposedItem['rotation'];
+}
+
+interface ListingTimes {
+  readonly flush: MemberFlush;
+  /** The cluster time from which this cluster has refused the principal. */
+  readonly blockedMs: number;
+}
+
+interface Listing extends CallerSearch, ListingTimes {
+  readonly runtime: Runtime;
+  readonly linked: LinkedCallers;
+  readonly rows: Map<string, Exposed>;
+  readonly gaps: Set<string>;
+  /** The hashed subjects of the external credentials with which the principal itself has logged in. */
+  readonly subjects: Set<string>;
+}
+
+const gapTexts = {
+  deleted: 'The principal used a mount or namespace that has been deleted since. Find these requests in the audit log.',
+  outside: "The principal has logged in outside this namespace. Ask the cluster's operators what it used there.",
+  untraceable:
+    'The principal has no entity, so the uses of the tokens that derive from it are unknown. Find them in the audit log.',
+  merged: 'Some reads were recorded only by folder. Treat all that is below a path that ends in * as read.',
+  full: `The lists stop at ${exposuresMax} entries.`,
+  late: 'The request had no time to read all recorded uses. Repeat it with a longer timeout.',
+  rollback:
+    'A restore, recovery or promotion lost the leases and certificates that were issued during its gap. They are not revoked, and are on no CRL. Find them in the audit log.',
+};
+
+/**
+ * Reads the uses of the principal's callers in the call's namespace and its descendants.
+ *
+ * @returns What they have exposed, and a sentence for each reason why a use may be missing.
+ */
+export async function listExposures(
+  runtime: Runtime,
+  call: Call,
+  containment: Containment,
+  times: ListingTimes,
+): Promise<{ readonly exposed: readonly Exposed[]; readonly gaps: readonly string[] }> {
+  const home = getCallScope(call);
+  const gaps = new Set<string>();
+  const endMs = performance.now() + listingDeadlineFraction * (call.deadline - performance.now());
+  async function* limit<T>(records: AsyncIterable<T>): AsyncGenerator<T> {
+    for await (const record of records) {
+      if (call.signal.aborted || performance.now() > endMs) return void gaps.add(gapTexts.late);
+      yield record;
+    }
+  }
+  const search = { runtime, home, containment, limit };
+  const linked = await findLinkedCallers(search);
+  const listing: Listing = { ...search, ...times, linked, gaps, rows: new Map(), subjects: new Set() };
+  if (!linked.isTraceable) gaps.add(gapTexts.untraceable);
+  // The namespace's own callers come first, so that those of another tenant cannot use up the time.
+  for await (const caller of limit(iterateCallers(runtime, home.id)))
+    if (linked.includes(caller)) await addCaller(listing, caller);
+  for await (const caller of limit(iterateCallers(runtime)))
+    if (caller.namespace !== home.id && linked.includes(caller)) await addCaller(listing, caller);
+  if (listing.subjects.size > 0) await addOtherEntities(listing);
+  return { exposed: [...listing.rows.values()], gaps: [...describeRecordGaps(listing), ...gaps] };
+}
+
+async function addCaller(listing: Listing, caller: UseCaller): Promise<void> {
+  const { runtime, home, containment, linked, gaps, limit } = listing;
+  const scope = findScope(runtime, NamespaceId(caller.namespace));
+  if (scope === undefined) return void gaps.add(gapTexts.deleted);
+  if (!isWithin(scope, home.id)) return void gaps.add(gapTexts.outside);
+  const isInLifetime = ({ lastMs }: Pick<Use, 'lastMs'>): boolean => lastMs + useResolutionMs > linked.fromMs;
+  const entities = [caller.entityId, getLoginEntityId(caller)].map((id) => derivePrincipal(scope.id, 'entity', id));
+  const isOwn = [caller.login, ...entities].some((principal) => containment.principals.includes(principal));
+  for await (const use of limit(iterateUsesOfCaller(runtime, caller))) {
+    if (isOwn && use.capability === 'login' && use.subject !== '') listing.subjects.add(use.subject);
+    if (!use.isMissing && isInLifetime(use)) addUse(listing, use);
+  }
+  for await (const use of limit(iterateDetachedUses(runtime, caller)))
+    if (isInLifetime(use)) gaps.add(gapTexts.deleted);
+}
+
+/** Adds what a use leaves behind, by the declaration of its route. An undeclared route counts as a change. */
+function addUse(listing: Listing, use: Use): void {
+  const routes = listUsedRoutes(listing.runtime, use);
+  // The scan revokes nothing at a source Vault, so no local declaration applies to a forwarded request.
+  const exposed = routes.map((one) => (use.isForwarded ? 'review' : findExposed(one))).find((one) => one !== 'nothing');
+  if (exposed === undefined) return;
+  if (use.isMerged && routes.some(({ route }) => typeof route.exposes === 'object')) listing.gaps.add(gapTexts.merged);
+  const details =
+    exposed === 'review'
+      ? { kind: classifyChange(use), validUntilMs: Infinity }
+      : describeExposure(listing, use, exposed);
+  const path = use.isMerged ? `${use.path}*` : use.path;
+  if (details !== undefined) addRow(listing, { ...details, scope: use.scope, path, lastUsedMs: use.lastMs });
+}
+
+function classifyChange({ path, capability }: Use): Exposed['kind'] {
+  if (capability === 'delete') return 'change';
+  if (path.slice(0, path.lastIndexOf('/') + 1) === getServicePath('')) return 'service';
+  return path.startsWith(getOwnerRecordPath('')) ? 'owner-record' : 'change';
+}
+
+/** Returns undefined if the use has disclosed no secret, and has issued only credentials that the scan revokes. */
+function describeExposure(
+  { runtime, blockedMs }: Listing,
+  { scope, path, lastMs, ttlSeconds }: Use,
+  { exposure: { kind, findTtlSeconds, countRotations }, name }: { readonly exposure: Exposure; readonly name: string },
+): Pick<Exposed, 'kind' | 'validUntilMs' | 'rotation'> | undefined {
+  const mount = resolveMount(runtime, scope, 'read', path)?.view;
+  if (mount === undefined) return { kind, validUntilMs: Infinity };
+  const state = getScanState(runtime, mount.id);
+  if (findTtlSeconds === undefined) {
+    const count = countRotations?.(state, name);
+    const rotation = count === undefined ? null : { path: `${mount.path}rotate-role/${name}`, count };
+    return { kind, validUntilMs: Infinity, rotation };
+  }
+  // A role ID can become a credential after it was read.
+  if (kind === 'secret' && findTtlSeconds(state, name) !== undefined) return { kind, validUntilMs: Infinity };
+  if (ttlSeconds === 0) return undefined;
+  // A recorded lifetime counts down from the last use, even if it is unknown, and even if that use follows the block.
+  const issuedMs = Math.max(lastMs, Math.min(blockedMs, lastMs + useResolutionMs));
+  return { kind, validUntilMs: ttlSeconds < unknownTtl / 2 ? issuedMs + 1000 * ttlSeconds : Infinity };
+}
+
+/** Adds the entities that share a subject with the principal. They are not blocked, because they may be other clients. */
+async function addOtherEntities(listing: Listing): Promise<void> {
+  const { runtime, home, linked, subjects, limit } = listing;
+  for await (const scope of limit(scanScopes(runtime, home)))
+    for await (const { caller, subject, lastMs } of limit(iterateLogins(runtime, scope))) {
+      if (!subjects.has(subject) || linked.includes(caller)) continue;
+      const path = `identity/entity/id/${getLoginEntityId(caller)}`;
+      addRow(listing, { kind: 'entity', scope, path, lastUsedMs: lastMs, validUntilMs: Infinity });
+    }
+}
+
+/** A service's token has the service's entity, and links that of its job or service account. */
+function getLoginEntityId({ role, entityId, linkedEntities, namespace }: UseCaller): string {
+  const last = linkedEntities.at(-1);
+  const isService = role.toLowerCase().startsWith(serviceRolePrefix);
+  return isService && last?.isHandedOver === false && last.namespace === namespace ? last.entityId : entityId;
+}
+
+function addRow({ rows, gaps }: Listing, row: Exposed): void {
+  const key = `${row.scope.id} ${row.kind} ${row.path}`;
+  if (!rows.has(key) && rows.size >= exposuresMax) return void gaps.add(gapTexts.full);
+  const known = rows.get(key) ?? row;
+  rows.set(key, {
+    ...row,
+    lastUsedMs: Math.max(known.lastUsedMs, row.lastUsedMs),
+    validUntilMs: Math.max(known.validUntilMs, row.validUntilMs),
+  });
+}
+
+/** Describes the periods between the principal's creation and its block that the record does not cover. */
+function* describeRecordGaps({ runtime, home, flush, linked, blockedMs }: Listing): Generator<string> {
+  const format = (ms: number): string => new Date(ms).toISOString();
+  const evidence = readEvidence(runtime, home, flush, { withDescendants: true });
+  if (linked.fromMs < evidence.startMs && evidence.startMs <= flush.nowMs - useRetentionMs)
+    yield `Uses before ${format(evidence.startMs).slice(0, 10)} have expired.`;
+  // A rewind moves the time of the block back, but not the times of gaps.
+  const untilMs = blockedMs + runtime.time.offsetMs;
+  const gaps = evidence.gaps.filter(({ fromMs, toMs }) => toMs >= linked.fromMs && fromMs <= untilMs);
+  if (gaps.length > gapsListedMax) yield `Uses may be missing in ${gaps.length} periods. The latest follow.`;
+  for (const { fromMs, toMs, reason } of gaps.slice(-gapsListedMax))
+    yield `Uses may be missing ${fromMs === 0 ? 'up' : `from ${format(fromMs)}`} to ${format(toMs)} (${reason}).`;
+  if (gaps.some(({ reason }) => reason === 'rollback')) yield gapTexts.rollback;
+}

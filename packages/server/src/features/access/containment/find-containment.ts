@@ -1,0 +1,80 @@
+import { readBlocks } from '@lockstep/auth/token/containment/blocks';
+import { readContainment } from '@lockstep/auth/token/containment/records';
+import type { Containment } from '@lockstep/auth/token/facts.generated';
+import { deriveAccessor } from '@lockstep/auth/token/generate-token';
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { Secret } from '@lockstep/contract/secret';
+import type { Runtime } from '../../../request/runtime.ts';
+import { findPrincipals } from '../inventory/resolve-principal.ts';
+import { findOperatorLevel } from './authority.ts';
+import { listUnwrittenContainments } from './carryover.ts';
+import { formatContainment } from './status.ts';
+import { getStore, scanContainments } from './store.ts';
+
+/**
+ * Returns the containment with an ID, or the latest one of a principal.
+ *
+ * @throws {LockstepError} `not-found`, or `invalid-input` if the name matches several principals.
+ */
+export async function requireContainment(runtime: Runtime, call: Call, input: Secret): Promise<Containment> {
+  const found = findById(runtime, call, input) ?? (await findByName(runtime, call, input));
+  if (found === undefined)
+    throw new LockstepError('not-found', 'no containment of this namespace has that ID or principal');
+  if ((await listUnwrittenContainments(runtime)).some(({ key }) => key === found.key))
+    throw new LockstepError('unavailable', 'the containment is being restored; try again');
+  return found;
+}
+
+async function findByName(runtime: Runtime, call: Call, input: Secret): Promise<Containment | undefined> {
+  const stored = await findByStoredName(runtime, call, input);
+  // A credential's name is unique, but the name of an entity or login may since have been reused by another principal.
+  if (stored !== undefined && stored.kind !== 'entity' && stored.kind !== 'login') return stored;
+  const matches = stored === undefined ? [] : [stored];
+  for (const { name, principals } of await findPrincipals(runtime, call, input)) {
+    const [first = ''] = principals;
+    if (stored?.principals.includes(first) === true) continue;
+    const own = readBlocks(getStore(runtime), first).flatMap(
+      ({ key }) => readContainment(getStore(runtime), key) ?? [],
+    );
+    if (stored !== undefined && own.length === 0)
+      throw new LockstepError(
+        'invalid-input',
+        `the name matches ${name}, which is not contained; for the containment of another principal with that name, use ${formatContainment(runtime, call, stored).id}`,
+      );
+    matches.push(...own);
+  }
+  return selectLatest(runtime, call, matches);
+}
+
+export function findById(runtime: Runtime, call: Call, input: Secret): Containment | undefined {
+  const id = input.revealText();
+  return /^\w{1,64}$/.test(id) ? readContainment(getStore(runtime), `${call.namespace.id}/${id}`) : undefined;
+}
+
+/** Finds a containment by the names in its record, because the scan or an operator may have deleted the principal. */
+export async function findByStoredName(runtime: Runtime, call: Call, input: Secret): Promise<Containment | undefined> {
+  const byId = findById(runtime, call, input);
+  if (byId !== undefined) return byId;
+  const text = input.revealText();
+  const tokenName = `accessor:${deriveAccessor(Secret.fromText(text.replace(/^token:/, '')))}`;
+  const matches: Containment[] = [];
+  for await (const containment of scanContainments(runtime, call.namespace.id)) {
+    const { kind, name, entityId, foundAs } = containment;
+    const names = [name, name.slice(name.indexOf(':') + 1), foundAs, kind === 'entity' ? entityId : ''];
+    if (name === tokenName || (text !== '' && names.includes(text))) matches.push(containment);
+  }
+  return selectLatest(runtime, call, matches);
+}
+
+function selectLatest(runtime: Runtime, call: Call, matches: readonly Containment[]): Containment | undefined {
+  const unreleased = matches.filter(({ release }) => release === undefined);
+  // A tenant's containment must not hide an operator's.
+  const level = findOperatorLevel(runtime, call);
+  const own = unreleased.filter(({ operatorLevel }) => operatorLevel === level);
+  const active = own.length > 0 ? own : unreleased;
+  if (new Set(active.map(({ principals }) => principals[0])).size <= 1)
+    return (active.length > 0 ? active : matches).toSorted((a, b) => b.blockedMs - a.blockedMs)[0];
+  const choices = active.map((one) => formatContainment(runtime, call, one)).map(({ id, name }) => `${id} (${name})`);
+  throw new LockstepError('invalid-input', `the name matches several containments; use one of ${choices.join(', ')}`);
+}

@@ -1,0 +1,40 @@
+import { readBlocks } from '@lockstep/auth/token/containment/blocks';
+import { parseContainmentKey, readScan } from '@lockstep/auth/token/containment/records';
+import { isRetirement } from '@lockstep/auth/token/containment/retirements';
+import type { Containment, TokenFact } from '@lockstep/auth/token/facts.generated';
+import { getLogTimeMs } from '@lockstep/contract/cluster-time';
+import type { Call, Decision } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { Runtime } from '../../../request/runtime.ts';
+import { requireAuthority } from './authority.ts';
+import { buildEvent, describeOperator } from './contain.ts';
+import { formatContainment } from './status.ts';
+
+/** Allows new logins of a contained principal. Its earlier credentials stay refused. */
+export function release(runtime: Runtime, call: Call, containment: Containment): Decision<TokenFact> {
+  requireAuthority(runtime, call, containment);
+  const { key, principals } = containment;
+  if (containment.release !== undefined)
+    return { reply: { data: { containment: formatContainment(runtime, call, containment) } } };
+  if (!readScan(call.state, key).isFinished)
+    throw new LockstepError(
+      'failed-precondition',
+      'credentials of this principal are still being revoked; read the status',
+    );
+  const released = { key, logTimeMs: getLogTimeMs(call), releasedMs: call.now, releasedBy: describeOperator(call) };
+  const others = principals
+    .flatMap((principal) => readBlocks(call.state, principal))
+    .filter((block) => block.key !== key && block.releasedMs === 0 && !isRetirement(block))
+    .map((block) => `The containment ${parseContainmentKey(block.key).id} still blocks this principal.`);
+  return {
+    facts: [{ type: 'containmentReleased', ...released }],
+    events: [buildEvent('release', containment)],
+    reply: {
+      data: { containment: formatContainment(runtime, call, { ...containment, release: released }) },
+      warnings: [
+        'A password or an external credential of the principal logs in again, unless it was replaced.',
+        ...new Set(others),
+      ],
+    },
+  };
+}

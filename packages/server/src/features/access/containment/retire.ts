@@ -1,0 +1,114 @@
+// Builds retirements. See "Retirements" in docs/design/containment.md.
+import { hash } from 'node:crypto';
+import { rootNamespace } from '@lockstep/contract/ids';
+import { findRetirement } from '@lockstep/auth/token/containment/retirements';
+import {
+  type Containment,
+  containmentCodec,
+  type PrincipalRetired,
+  principalRetiredCodec,
+} from '@lockstep/auth/token/facts.generated';
+import { retirementRetentionDays } from '@lockstep/auth/token/limits';
+import { getLogTimeMs } from '@lockstep/contract/cluster-time';
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';
+import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import type { FactRecord } from '../../../apply/transaction.ts';
+import type { StateReader } from '../../../request/runtime-interfaces.ts';
+import { getCallScope, getRoutingState, getTenantId, listEnclosingTenants } from '../../../request/scope.ts';
+import { findCallerScope } from './authority.ts';
+import { countRoom, toFactRecord } from './store.ts';
+
+/** The owner of a service, or the group of a host. */
+type Team = { readonly kind: 'owner' | 'host group'; readonly name: string };
+
+interface RetiredPrincipal extends Pick<PrincipalRetired, 'principal' | 'allowsLaterLinks'> {
+  /** A log time before which the principal had no credential. */
+  readonly createdMs: number;
+  readonly team: Team;
+}
+
+/** Builds the fact that revokes everything that derives from a principal of the call's namespace. */
+export function buildRetirement(
+  runtime: StateReader,
+  call: Call,
+  { principal, allowsLaterLinks, createdMs, team }: RetiredPrincipal,
+): FactRecord {
+  const { releasedMs = 0 } = findRetirement(runtime.state(clusterMounts.token), principal) ?? {};
+  return toFactRecord(call, {
+    type: 'principalRetired',
+    principal,
+    allowsLaterLinks,
+    tenant: getTenantId(call.namespace),
+    shares: listShares(call, team),
+    retiredMs: Math.max(getLogTimeMs(call), releasedMs),
+    expiresMs: findLatestTimeMs(call, createdMs) + 1_000 * findUnstoredTtlSecondsMax(runtime, call),
+    containment: undefined,
+  });
+}
+
+/**
+ * Refuses a new host or service if its team has no room for its retirement. A revocation itself is never refused.
+ *
+ * @param reserved - The room that the team's existing hosts will need.
+ */
+export function requireRoomToRetire(runtime: StateReader, call: Call, team: Team, reserved = 0): void {
+  if (countRoom(runtime, 'retirements', getTenantId(call.namespace), listShares(call, team)) > reserved) return;
+  const isOperator = call.caller?.hasSudo === true && findCallerScope(runtime, call).id === rootNamespace;
+  if (isOperator && countRoom(runtime, 'retirements', rootNamespace) > 0) return;
+  throw new LockstepError(
+    'rate-limited',
+    `the ${team.kind} "${team.name}" has had too many ${team.kind === 'owner' ? 'services' : 'hosts'} in the last ${retirementRetentionDays} days; add this one later, use another ${team.kind}, or ask an operator of the root namespace`,
+  );
+}
+
+/** A child namespace has a share, as have all host groups together, because their users can create further teams. */
+function listShares(call: Call, { kind, name }: Team): readonly string[] {
+  const scope = getCallScope(call);
+  const child = listEnclosingTenants(scope).slice(-2, -1);
+  const names = [
+    ...child,
+    ...(kind === 'owner' ? [] : [`${scope.id}/${kind}`]),
+    `${scope.id}/${kind}/${name.toLowerCase()}`,
+  ];
+  return names.map((one) => hash('sha256', one, 'base64url').slice(0, 10));
+}
+
+/** Returns the retirement that keeps a containment while its namespace does not exist. */
+export function toRetirement(containment: Containment): PrincipalRetired {
+  const { key: principal, tenant, blockedMs: retiredMs } = containment;
+  return { ...principalRetiredCodec.initial, principal, tenant, retiredMs, containment: omitNames(containment) };
+}
+
+/** Returns the part of a containment that a restore's log entry may hold. That entry is not encrypted. */
+export function omitNames(containment: Containment): Containment {
+  const { key, principals, blockedMs, sparedUntilMs, kind, tenant, operatorLevel, isArchived } = containment;
+  return {
+    ...containmentCodec.initial,
+    key,
+    principals,
+    blockedMs,
+    sparedUntilMs,
+    kind,
+    tenant,
+    operatorLevel,
+    isArchived,
+  };
+}
+
+/** Returns the latest cluster time since the log time `sinceMs`. An SVID from before a rewind becomes valid at its date. */
+function findLatestTimeMs(call: Call, sinceMs: number): number {
+  const { rewinds, offsetMs } = call.cluster.time();
+  return rewinds
+    .filter(({ toMs }) => toMs + offsetMs >= sinceMs)
+    .reduce<number>((latestMs, { fromMs }) => Math.max(latestMs, fromMs), call.now);
+}
+
+/** Returns the longest lifetime of an SVID or a batch token. No scan finds those, so the block must outlast them. */
+function findUnstoredTtlSecondsMax(runtime: StateReader, call: Call): number {
+  return readMountTable(getRoutingState(runtime, getCallScope(call).mounts))
+    .mounts.filter((mount) => mount.kind === 'spiffe' || getMountClass(mount) === 'auth')
+    .reduce((max, { maxLeaseTtlSeconds }) => Math.max(max, maxLeaseTtlSeconds), systemLeaseTtlSeconds);
+}

@@ -1,0 +1,91 @@
+import { readEntity } from '@lockstep/auth/identity/read-identity';
+import type { Page, ReportedCaller, ReportedUse } from '@lockstep/contract/access-reports';
+import { NamespaceId } from '@lockstep/contract/ids';
+import { mapYielding } from '@lockstep/contract/work-budget';
+import { readMountTable } from '@lockstep/engine-system/mount-table';
+import { resolveKvPath } from '../../../../request/kv-path.ts';
+import { findScope } from '../../../../request/scope.ts';
+import { formatTime, type ReportContext } from './context.ts';
+import { PageCollector } from './pages.ts';
+import type { Caller, Use } from './recorded-uses.ts';
+import { listLogins, referToEntity, referToPolicy, referToRole } from './references.ts';
+import { getServicePath } from '@lockstep/service/names';
+
+/** Collects the uses that the client may see, the latest first. */
+export class UseCollector {
+  readonly #context: ReportContext;
+  readonly #uses: PageCollector<Use>;
+
+  constructor(context: ReportContext) {
+    this.#context = context;
+    this.#uses = new PageCollector(context.range, ({ lastMs }) => -lastMs);
+  }
+
+  add(use: Use): void {
+    if (isUseVisible(this.#context, use)) this.#uses.add(use);
+  }
+
+  async toPage(): Promise<Page<ReportedUse>> {
+    const { items, total } = this.#uses.toPage();
+    return { items: await mapYielding(items, (use) => formatUse(this.#context, use)), total };
+  }
+}
+
+export function isUseVisible(context: ReportContext, use: Use): boolean {
+  return isCallerVisible(context, use.caller) && context.visibility.showsPath(use.scope, getReportedPath(use));
+}
+
+function getReportedPath({ path, isMerged, capability }: Use): string {
+  return isMerged && capability !== 'login' ? `${path}*` : path;
+}
+
+/** Reports whether the client may see a caller's entity, its service, or its role if it has no entity. */
+export function isCallerVisible(context: ReportContext, { scope, entityId, role }: Caller): boolean {
+  if (context.visibility.showsAll(scope)) return true;
+  const login = referToRole(context, scope, role);
+  const source = login?.derived_from;
+  if (source?.kind === 'service' && context.visibility.showsPath(scope, getServicePath(source.name))) return true;
+  return (entityId === '' ? login : referToEntity(context, scope, entityId)) !== null;
+}
+
+export function formatUse(context: ReportContext, use: Use): ReportedUse {
+  const path = getReportedPath(use);
+  return {
+    caller: formatCaller(context, use.caller),
+    namespace: use.scope.path,
+    path,
+    display_path: resolveKvPath(context.runtime, use.scope, path).shortPath,
+    capability: use.capability,
+    ...(use.eventType === '' ? {} : { event_type: use.eventType }),
+    last_used: formatTime(use.lastMs),
+    address: use.address,
+    is_merged: path !== use.path,
+  };
+}
+
+function formatCaller(context: ReportContext, caller: Caller): ReportedCaller {
+  const { runtime } = context;
+  const { scope, entityId, loginMount } = caller;
+  const [entity, role] = [referToEntity(context, scope, entityId), referToRole(context, scope, caller.role)];
+  const logins = listLogins(context, scope, readEntity(runtime.state(scope.mounts.identity), entityId));
+  const entityName = entity?.name === entityId ? undefined : (entity?.login_name ?? entity?.name);
+  // The hosts of a group share its login name.
+  const isHost = role?.derived_from?.kind === 'host group';
+  const name = isHost ? entityName : (logins.find(({ mountId }) => mountId === loginMount)?.name ?? entityName);
+  const mount = readMountTable(runtime.state(scope.mounts.system)).byId.get(loginMount);
+  return {
+    id: caller.id,
+    namespace: scope.path,
+    name: name ?? role?.name ?? caller.displayName,
+    entity,
+    role,
+    auth_mount: loginMount === '' ? 'auth/token/' : (mount?.path ?? ''),
+    token_policies: caller.policies.filter((name) => referToPolicy(context, scope, name) !== null),
+    hosts: caller.linkedEntities
+      .filter(({ isHandedOver }) => !isHandedOver)
+      .flatMap((link) => {
+        const home = findScope(runtime, NamespaceId(link.namespace));
+        return (home && referToEntity(context, home, link.entityId)) ?? [];
+      }),
+  };
+}

@@ -1,0 +1,123 @@
+import type { Evidence, Report } from '@lockstep/contract/access-reports';
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import type { JsonObject } from '@lockstep/contract/json';
+import { renewWorkBudget, yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
+import { requestDeadlineMs } from '../../../../limits.ts';
+import { createClientDisconnectedError } from '../../../../offload/client-disconnected.ts';
+import { AclCache } from '../../../../request/caller-acl.ts';
+import type { Runtime } from '../../../../request/runtime.ts';
+import { getCallScope, getTenantId } from '../../../../request/scope.ts';
+import type { TenantQueryQueues } from '../../../../background/query-queue.ts';
+import { type FlushMembers, readEvidence, type UseEvidence } from '../uses/evidence.ts';
+import { formatTime, type ReportContext } from './context.ts';
+import { gapsPerReportMax, newObjectAgeMsMax, reportLengthMax, unusedPeriodMsDefault } from './limits.ts';
+import type { PageRange } from './pages.ts';
+import { Visibility } from './visibility.ts';
+import { AccessGraph } from '../graph/access-graph.ts';
+
+export interface ReportDependencies {
+  readonly runtime: Runtime;
+  readonly flushMembers: FlushMembers;
+  readonly queues: TenantQueryQueues;
+  /** `unused` reads the whole record and runs routinely, so it must not delay the other reports. */
+  readonly unusedQueues: TenantQueryQueues;
+}
+
+interface ReportJob {
+  /** The route's path, on which the client may have `sudo`. */
+  readonly path: string;
+  /** `since` is in seconds. 0 selects the whole record. */
+  readonly fields: PageRange & { readonly since: number | undefined };
+  readonly build: (context: ReportContext) => Promise<JsonObject>;
+}
+
+/**
+ * Builds a report in its tenant's turn, and adds the evidence. A report records nothing, so its reads are not tracked. The
+ * work budget applies to each of its steps, and the request's deadline to their sum.
+ */
+export function runReport(dependencies: ReportDependencies, call: Call, job: ReportJob): Promise<Report> {
+  return dependencies.runtime.withoutTracking(() => buildInTurn(dependencies, call, job));
+}
+
+async function buildInTurn(
+  { runtime, flushMembers, queues, unusedQueues }: ReportDependencies,
+  call: Call,
+  { path, fields, build }: ReportJob,
+): Promise<Report> {
+  const scope = getCallScope(call);
+  const pace = createPacer(call.signal);
+  const flush = await flushMembers();
+  const record = readEvidence(runtime, scope, flush, { withDescendants: true });
+  const { since } = fields;
+  const earliestMs = since === undefined && path === 'sys/access/unused' ? flush.nowMs - unusedPeriodMsDefault : 0;
+  const startMs = since ? Math.max(0, flush.nowMs - since * 1_000) : Math.max(record.startMs, earliestMs);
+  const newAfterMs = since ? startMs : Math.max(startMs, flush.nowMs - newObjectAgeMsMax);
+  const evidence = formatEvidence(record, startMs, flush.nowMs);
+  const visibility = new Visibility(runtime, call, path);
+  const { restriction } = visibility;
+  const notes = new Set(restriction === undefined ? [] : [restriction]);
+  const current = { state: runtime.state.bind(runtime), acls: new AclCache() };
+  const context = {
+    runtime,
+    call,
+    scope,
+    current,
+    graph: new AccessGraph(runtime, call, pace),
+    visibility,
+    range: fields,
+    startMs,
+    newAfterMs,
+    evidence,
+    notes,
+    pace,
+  };
+  const queue = path === 'sys/access/unused' ? unusedQueues : queues;
+  const body = await queue.run(getTenantId(scope), () => build({ ...context, targets: new Map() }));
+  requireBoundedLength(body);
+  return { ...body, evidence, is_restricted: restriction !== undefined, notes: [...notes] };
+}
+
+function requireBoundedLength(body: JsonObject): void {
+  let length = 0;
+  JSON.stringify(body, (name, value: unknown) => {
+    length += name.length + (typeof value === 'string' ? value.length : 1);
+    if (length > reportLengthMax)
+      throw new LockstepError('too-large', `the report exceeds ${reportLengthMax} characters; lower limit`);
+    return typeof value === 'string' ? undefined : value;
+  });
+}
+
+function createPacer(signal: AbortSignal): () => Promise<void> {
+  const pacer = { yieldedAtMs: performance.now() };
+  const deadline = pacer.yieldedAtMs + requestDeadlineMs;
+  return () => {
+    if (signal.aborted) throw createClientDisconnectedError();
+    if (pacer.yieldedAtMs > deadline)
+      throw new LockstepError(
+        'deadline-exceeded',
+        'the report did not finish in time; try a smaller namespace or a less busy node',
+      );
+    renewWorkBudget();
+    return yieldIfTimeSliceElapsed(pacer);
+  };
+}
+
+function formatEvidence(record: UseEvidence, startMs: number, endMs: number): Evidence {
+  const gaps = [
+    { fromMs: startMs, toMs: record.startMs, reason: 'before-record' },
+    ...record.gaps.filter(({ toMs }) => toMs > record.startMs),
+  ].filter(({ toMs }) => toMs > startMs);
+  return {
+    period_start: formatTime(startMs),
+    period_end: formatTime(endMs),
+    record_start: formatTime(record.startMs),
+    gaps: gaps.slice(-gapsPerReportMax).map(({ fromMs, toMs, reason }) => ({
+      start: formatTime(Math.max(fromMs, startMs)),
+      end: formatTime(toMs),
+      reason,
+    })),
+    gap_count: gaps.length,
+    is_complete: gaps.length === 0,
+  };
+}

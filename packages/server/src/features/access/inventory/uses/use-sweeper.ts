@@ -1,0 +1,170 @@
+import { NamespaceId, decodeNamespaceId } from '@lockstep/contract/ids';
+import { clusterMounts, internalMountId } from '@lockstep/storage/mounts';
+import { listTimeGaps, sumTimeGaps } from '../../../../apply/cluster-time.ts';
+import { createGap } from '../../../../apply/inventory/coverage.ts';
+import { toUsesFactRecord } from '../../../../apply/inventory/engine.ts';
+import {
+  type CallerUses,
+  storedUseCodec,
+  type UseLimits,
+  type UsesFact,
+} from '../../../../apply/inventory/facts.generated.ts';
+import { allTenants, parseCallerId, tenantGapsPrefix, usePrefix } from '../../../../apply/inventory/keys.ts';
+import {
+  crowdedUseRetentionMs,
+  deletedSecretIdRetentionMs,
+  firstUseSweepDelayMs,
+  sweptShareFraction,
+  useResolutionMs,
+  useBatchUnitsMax,
+  useLimits,
+  useRetentionMs,
+  useSweepIntervalMs,
+} from '../../../../apply/inventory/limits.ts';
+import { getShareFraction, readStoredCaller, readStoredUse } from '../../../../apply/inventory/records.ts';
+import type { LogWriter } from '../../../../request/runtime-interfaces.ts';
+import { findScope, findTenantId, getTenantId, getRoutingState } from '../../../../request/scope.ts';
+import { describeHistory } from './evidence.ts';
+import { getUsesState, readDetachedUse, readUse } from './read-uses.ts';
+import { tryRecordInBatches } from '../../../../request/batches.ts';
+import type { Runtime } from '../../../../request/runtime.ts';
+import type { Transaction } from '../../../../apply/transaction.ts';
+import { reportedJobAttemptsMin } from '../../../../telemetry/limits.ts';
+import { findMountedEngine } from '../../../../request/resolve-mount.ts';
+
+/** The placeholder mount ID under which a caller's uses of deleted mounts are merged. */
+const deletedMountId = '(deleted)';
+
+/** Removes expired uses, and the records of deleted mounts and namespaces. It scans all keys once in `useSweepIntervalMs`. */
+export class UseSweeper {
+  readonly #runtime: LogWriter & Pick<Runtime, 'jobFailures'>;
+  readonly #limits: UseLimits;
+  /** The ranges that the current scan has not finished. */
+  #ranges: readonly { readonly prefix: string; readonly from?: string }[] = [];
+  #startedMs: number | undefined;
+
+  constructor(runtime: LogWriter & Pick<Runtime, 'jobFailures'>, limits: UseLimits = useLimits) {
+    this.#runtime = runtime;
+    this.#limits = limits;
+  }
+
+  /**
+   * Examines the next page of keys, if a scan is due.
+   *
+   * @param estimatedNowMs - The approximate cluster time. It decides only whether a scan starts.
+   */
+  async sweep(estimatedNowMs: number, deadline: number): Promise<void> {
+    this.#startedMs ??= estimatedNowMs - useSweepIntervalMs + firstUseSweepDelayMs;
+    if (this.#ranges.length === 0 && Math.abs(estimatedNowMs - this.#startedMs) >= useSweepIntervalMs) {
+      this.#startedMs = estimatedNowMs;
+      this.#ranges = [{ prefix: usePrefix }, { prefix: tenantGapsPrefix }];
+    }
+    const [range, ...rest] = this.#ranges;
+    if (range === undefined) return;
+    const keys = await getUsesState(this.#runtime).keys({ ...range, limit: useBatchUnitsMax });
+    if (keys.length > 0) await this.#removeObsolete(keys, deadline);
+    this.#ranges = keys.length < useBatchUnitsMax ? rest : [{ ...range, from: `${keys.at(-1)}\0` }, ...rest];
+  }
+
+  async #removeObsolete(page: readonly string[], deadline: number): Promise<void> {
+    const runtime = this.#runtime;
+    const nowMs = await runtime.confirmRead(deadline);
+    const build = (keys: readonly string[]): Pick<Transaction, 'facts' | 'expects'> => this.#buildRemoval(keys, nowMs);
+    // The next scan is hours away, so retry now, until the attempts suffice for the failure to be reported.
+    for (let [keys, attempt] = [page, 0]; keys.length > 0 && attempt < reportedJobAttemptsMin; attempt++) {
+      const errors = await tryRecordInBatches(runtime, keys, { build, decidedMs: nowMs, deadline });
+      for (const [key, error] of errors) runtime.jobFailures.add('the removal of a recorded use', error, key);
+      keys = [...errors.keys()];
+    }
+  }
+
+  #buildRemoval(page: readonly string[], nowMs: number): Pick<Transaction, 'facts' | 'expects'> {
+    const runtime = this.#runtime;
+    const stableMs = nowMs - sumTimeGaps(listTimeGaps(runtime.state(internalMountId), nowMs));
+    const state = getUsesState(runtime);
+    const shortened = new Set<string>();
+    const obsolete = new Set(
+      page.filter((key) => state.version(key) > 0 && this.#isObsolete(key, stableMs, shortened)),
+    );
+    const logins = page.filter((key) => !obsolete.has(key) && isLoginWithDeletedSecretId(runtime, key, stableMs));
+    const keys = [...obsolete, ...logins];
+    if (keys.length === 0) return { facts: [], expects: [] };
+    const gap = createGap('share-full', 0, stableMs - crowdedUseRetentionMs);
+    const gaps = [...shortened].map((tenant) => ({ tenant, gap }));
+    const facts: UsesFact[] = [{ type: 'usesRemoved', keys }];
+    // These uses replace at least as many records, so a full share must not refuse them.
+    const limits = { ...this.#limits, shareUnits: Number.MAX_SAFE_INTEGER };
+    const callers = [
+      ...logins.flatMap((key) => omitAccessor(runtime, key)),
+      ...[...obsolete].flatMap((key) => mergeDetachedUse(runtime, key, stableMs)),
+    ];
+    if (callers.length > 0) facts.push({ type: 'usesRecorded', callers, limits });
+    if (gaps.length > 0)
+      facts.push({ type: 'coverageReported', ...describeHistory(runtime), progress: undefined, members: [], gaps });
+    const expects = keys.map(
+      (key) => ({ kind: 'unchanged', mount: clusterMounts.uses, key, version: state.version(key) }) as const,
+    );
+    const records = facts.map((fact) => toUsesFactRecord(runtime.factVersion, fact));
+    return { facts: records, expects };
+  }
+
+  /** @param shortened - Receives the tenants that lose a use before the end of its normal retention. */
+  #isObsolete(key: string, stableMs: number, shortened: Set<string>): boolean {
+    const runtime = this.#runtime;
+    if (key.startsWith(tenantGapsPrefix)) {
+      const tenant = key.slice(tenantGapsPrefix.length);
+      return tenant !== allTenants && findScope(runtime, NamespaceId(tenant)) === undefined;
+    }
+    const use = readUse(runtime, key);
+    if (use === undefined)
+      return (
+        readStoredUse(getUsesState(runtime), key)?.mount !== deletedMountId ||
+        mergeDetachedUse(runtime, key, stableMs).length === 0
+      );
+    const ageMs = stableMs - use.lastMs - useResolutionMs;
+    if (ageMs > useRetentionMs) return true;
+    const tenant = findTenantId(runtime, NamespaceId(use.caller.namespace));
+    const isCrowded = getShareFraction(getUsesState(runtime), tenant, this.#limits) > sweptShareFraction;
+    if (!isCrowded || ageMs <= crowdedUseRetentionMs) return false;
+    shortened.add(tenant).add(getTenantId(use.scope));
+    return true;
+  }
+}
+
+function isLoginWithDeletedSecretId(runtime: LogWriter, key: string, stableMs: number): boolean {
+  const use = key.startsWith(usePrefix) ? readUse(runtime, key) : undefined;
+  if (use?.mount === undefined || use.credentialAccessor === '') return false;
+  if (stableMs - use.lastMs < deletedSecretIdRetentionMs) return false;
+  const engine = findMountedEngine(getRoutingState(runtime, use.scope.mounts), use.mount)?.engine;
+  return engine?.inventory?.hasAccessor?.(runtime.state(use.mount), use.caller.role, use.credentialAccessor) !== true;
+}
+
+/** Returns the recorded login at a key without the accessor of its secret ID. */
+function omitAccessor(runtime: LogWriter, key: string): readonly CallerUses[] {
+  const state = getUsesState(runtime);
+  const [stored, use, owner] = [
+    readStoredUse(state, key),
+    readUse(runtime, key),
+    readStoredCaller(state, parseCallerId(key)),
+  ];
+  if (stored === undefined || use === undefined || owner === undefined) return [];
+  return [{ caller: use.caller, tenant: owner.tenant, uses: [{ ...stored, lastMs: use.lastMs, detail: '' }] }];
+}
+
+/** Returns the use that replaces one of a deleted mount, so that a containment knows that its lists are incomplete. */
+function mergeDetachedUse(runtime: LogWriter, key: string, stableMs: number): readonly CallerUses[] {
+  const stored = key.startsWith(usePrefix) ? readDetachedUse(runtime, key) : undefined;
+  if (stored === undefined || stableMs - stored.lastMs - useResolutionMs > useRetentionMs) return [];
+  const { caller, tenant = '' } = readStoredCaller(getUsesState(runtime), parseCallerId(key)) ?? {};
+  if (caller === undefined) return [];
+  // The caller of a deleted namespace stays while a principal from which it derives can be contained.
+  const namespace = [
+    ...[caller, ...caller.linkedEntities].map((one) => NamespaceId(one.namespace)),
+    ...caller.tokenSeries.map((series) => decodeNamespaceId(series.slice(0, series.indexOf('.')))),
+  ].find((id) => findScope(runtime, id) !== undefined);
+  if (namespace === undefined) return [];
+  const place = { namespace, mount: deletedMountId, isMerged: true };
+  return [
+    { caller, tenant, uses: [{ ...storedUseCodec.initial, ...place, capability: 'read', lastMs: stored.lastMs }] },
+  ];
+}

@@ -1,0 +1,30 @@
+import { readLease } from '@lockstep/engine-system/leases/read-leases';
+import { MountId, getMountNamespace } from '@lockstep/contract/ids';
+import { getSiblingMounts } from '@lockstep/storage/mounts';
+import type { FactRecord } from '../../../apply/transaction.ts';
+import type { StateReader } from '../../../request/runtime-interfaces.ts';
+import { findMountedEngine } from '../../../request/resolve-mount.ts';
+import { buildEventFacts } from '../../../apply/event-facts.ts';
+import { stuckLeaseFailureThreshold } from './limits.ts';
+
+/**
+ * Builds the `lease/stuck` event, once per lease. It omits the revocation error, because reading that requires sudo.
+ */
+export function buildStuckLeaseEventFacts(
+  runtime: StateReader,
+  mount: MountId,
+  id: string,
+  attempts: number,
+): readonly FactRecord[] {
+  const lease = attempts === stuckLeaseFailureThreshold ? readLease(runtime.state(mount), id) : undefined;
+  if (lease === undefined) return [];
+  // Publish no event if the lease's mount was removed. Such leases are deliberately revoked several times, so repeated
+  // attempts do not indicate a failure.
+  if (findMountedEngine(runtime.state(getSiblingMounts(mount).system), lease.mount)?.leftMs !== undefined) return [];
+  const event = { type: 'lease/stuck', path: `leases/lookup/${id}`, metadata: { lease_id: id, modified: 'false' } };
+  return buildEventFacts(
+    { path: 'sys/', accessor: '', namespace: getMountNamespace(mount) },
+    [event],
+    runtime.factVersion,
+  );
+}

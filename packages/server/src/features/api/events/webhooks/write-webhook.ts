@@ -1,0 +1,123 @@
+import type { Call, Decision } from '@lockstep/contract/engine';
+import { assert, fieldError, LockstepError } from '@lockstep/contract/errors';
+import { durationField, integerField, textField, type FieldValues, refuseNulls } from '@lockstep/contract/fields';
+import { Secret } from '@lockstep/contract/secret';
+import { caBundleLengthMax, checkTlsCertificates } from '@lockstep/x509/untrusted-key';
+import type { TokenVerifier } from '../../../../request/runtime-interfaces.ts';
+import { eventPathFilterLengthMax, eventTypeFilterLengthMax } from '../limits.ts';
+import type { Webhook, WebhookFact } from '../../../../apply/webhooks/facts.generated.ts';
+import * as limits from './limits.ts';
+import { readWebhookNames, readWebhook } from '../../../../apply/webhooks/records.ts';
+import { resolveWebhookAcl } from './webhook-acl.ts';
+import { sourceVaultTokenIdPrefix } from '../../../../request/source-vault-identity.ts';
+
+type Values = FieldValues<typeof webhookFields>;
+
+const defaults = {
+  url: '',
+  key: undefined,
+  ca: '',
+  types: '*',
+  pathPrefix: '',
+  timeoutSeconds: limits.webhookTimeoutSecondsDefault,
+  attemptsMax: limits.webhookDeliveryAttemptsDefault,
+};
+
+export const webhookFields = refuseNulls({
+  name: textField({ description: 'The name of the webhook', required: true, max: limits.webhookNameLengthMax }),
+  url: textField({ description: 'Webhook URL: HTTPS, or HTTP to a loopback address' }),
+  secret: textField({ description: 'The signing key: whsec_ and 24 to 64 bytes in base64. Never returned' }),
+  event_types: textField({
+    description: 'The event types to send; * matches any text',
+    max: eventTypeFilterLengthMax,
+    creationDefault: { value: defaults.types },
+  }),
+  path: textField({ description: 'Send only events at or below this path', max: eventPathFilterLengthMax }),
+  ca_cert: textField({
+    display: 'multiline',
+    description: "PEM CA certificates to trust instead of the system's",
+    max: caBundleLengthMax,
+  }),
+  timeout: durationField({
+    description: 'How long one attempt may take',
+    creationDefault: { value: defaults.timeoutSeconds },
+  }),
+  max_attempts: integerField({
+    description: 'Attempts before an event is dropped',
+    min: 1,
+    max: limits.webhookDeliveryAttemptsMax,
+    creationDefault: { value: defaults.attemptsMax },
+  }),
+});
+
+/** Creates or changes a webhook. Omitted fields keep their values. */
+export function writeWebhook(runtime: TokenVerifier, call: Call, values: Values): Decision<WebhookFact> {
+  const { state, caller } = call;
+  assert(caller !== undefined, 'a route that needs sudo has a caller');
+  // Reject tokens issued by the Vault server being migrated from. Their entities do not exist in this cluster, so deny
+  // rules with identity templates could not be enforced.
+  if (caller.tokenId.startsWith(sourceVaultTokenIdPrefix))
+    throw new LockstepError(
+      'invalid-input',
+      "a token of the source Vault can't write a webhook: log in to this cluster",
+    );
+  const { name } = values;
+  if (!/^[\w.-]+$/.test(name)) throw fieldError('name', 'may contain only letters, digits, "_", "." and "-"');
+  const before = readWebhook(state, name);
+  if (before === undefined && readWebhookNames(state).length >= limits.webhooksMax)
+    throw new LockstepError('failed-precondition', `a cluster may have at most ${limits.webhooksMax} webhooks`);
+  // The webhook takes the policies of the client that edited it last. Otherwise a client could redirect a more
+  // privileged webhook to its own server.
+  const { policies, entityId, provenance: links } = caller;
+  const webhook = { name, ...mergeSettings(values, before), policies, entityId, links };
+  if (resolveWebhookAcl(runtime, webhook) === undefined)
+    throw new LockstepError('denied', 'permission denied', {
+      hint: `this webhook also needs read on sys/events/subscribe/${webhook.types}`,
+    });
+  return { facts: [{ type: 'webhookWritten', webhook, restoredMs: runtime.restoredMs }], reply: {} };
+}
+
+function mergeSettings(
+  values: Values,
+  before: Webhook | undefined,
+): Omit<Webhook, 'name' | 'policies' | 'entityId' | 'links'> {
+  const current = before ?? defaults;
+  const key = values.secret === undefined ? current.key : parseSigningKey(values.secret);
+  if (key === undefined) throw fieldError('secret', 'is required');
+  const timeoutSeconds = values.timeout ?? current.timeoutSeconds;
+  if (timeoutSeconds < 1 || timeoutSeconds > limits.webhookTimeoutSecondsMax)
+    throw fieldError('timeout', `must be from 1s to ${limits.webhookTimeoutSecondsMax}s`);
+  const types = values.event_types ?? current.types;
+  if (!/^[\w*/-]+$/.test(types)) throw fieldError('event_types', 'must be one pattern, such as kv-v2/*');
+  const pathPrefix = values.path ?? current.pathPrefix;
+  if (/^\/|[/*]$/.test(pathPrefix)) throw fieldError('path', 'must not start with "/" or end with "/" or "*"');
+  return {
+    url: validateUrl(values.url ?? current.url),
+    key,
+    ca: checkTlsCertificates(values.ca_cert ?? current.ca, 'ca_cert'),
+    types,
+    pathPrefix,
+    timeoutSeconds,
+    attemptsMax: values.max_attempts ?? current.attemptsMax,
+  };
+}
+
+function parseSigningKey(secret: string): Secret {
+  const key = Buffer.from(/^whsec_([A-Za-z0-9+/]+={0,2})$/.exec(secret.trim())?.[1] ?? '', 'base64');
+  if (key.length >= limits.webhookSigningKeyBytesMin && key.length <= limits.webhookSigningKeyBytesMax)
+    return new Secret(key);
+  throw fieldError(
+    'secret',
+    `must be whsec_ and ${limits.webhookSigningKeyBytesMin} to ${limits.webhookSigningKeyBytesMax} bytes in base64`,
+  );
+}
+
+function validateUrl(text: string): string {
+  const url = URL.parse(text);
+  if (url === null) throw fieldError('url', 'must be a URL, such as https://host/path');
+  const isLoopback = /^(localhost|127(\.\d+){3}|\[::1\])$/.test(url.hostname);
+  if (url.protocol !== 'https:' && !(url.protocol === 'http:' && isLoopback))
+    throw fieldError('url', 'must use https, or http with a loopback address');
+  if (url.username !== '' || url.password !== '') throw fieldError('url', 'must not contain a user or password');
+  return text;
+}

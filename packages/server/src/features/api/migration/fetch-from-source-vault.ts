@@ -1,0 +1,32 @@
+import type { OutboundRequest } from '@lockstep/contract/outbound-request';
+import type { SourceVault } from '@lockstep/engine-system/forwarding/facts.generated';
+import { outboundFetch } from '../../../outbound-fetch.ts';
+import { forwardedResponseBytesMax } from './limits.ts';
+
+/** Header that marks forwarded requests, to detect forwarding loops. */
+export const forwardedRequestHeader = 'x-lockstep-forwarded';
+
+/**
+ * Sends a request to the Vault server being migrated from, bounded by its configured timeout and by `signal`.
+ *
+ * @param target - Path and query, relative to `/v1/`.
+ * @throws {LockstepError} `unavailable` if there is no response.
+ */
+export async function fetchFromSourceVault(
+  vault: Pick<SourceVault, 'address' | 'ca' | 'timeoutSeconds'>,
+  target: string,
+  request: OutboundRequest,
+  signal: AbortSignal,
+): Promise<Response> {
+  return await outboundFetch(
+    `${vault.address}/v1/${target}`,
+    {
+      ...request,
+      headers: { 'x-vault-request': 'true', [forwardedRequestHeader]: '1', ...request.headers },
+      timeoutMs: vault.timeoutSeconds * 1000,
+      responseBytesMax: forwardedResponseBytesMax,
+      ...(vault.ca === '' ? {} : { ca: vault.ca }),
+    },
+    signal,
+  );
+}

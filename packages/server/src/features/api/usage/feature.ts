@@ -1,0 +1,22 @@
+import type { Feature } from '../../feature.ts';
+import { isUnsealedLeader } from '../../../background/leader-tasks.ts';
+import { registerCircuitBreakerGauge, registerMountGauges } from './mount-gauges.ts';
+import { registerMountConditionGauge } from './mount-conditions.ts';
+import { registerOverdueWorkGauges, registerPauseGauge } from './backlog-gauges.ts';
+import { registerSecretRotationGauge } from './secret-rotations.ts';
+import { registerUsageGauges } from './usage-gauges.ts';
+
+export const usageFeature: Feature = {
+  records: [],
+  gauges: (node) => {
+    const { registry } = node.metrics;
+    const isReporting = (): boolean => isUnsealedLeader(node) && node.canReadState();
+    registerMountGauges(registry, node);
+    registerMountConditionGauge(registry, node);
+    registerCircuitBreakerGauge(registry, () => node.runtime.countOpenCircuitBreakers());
+    registerUsageGauges(registry, node, isReporting);
+    registerSecretRotationGauge(registry, node, isReporting);
+    registerPauseGauge(registry, node.runtime, node.canReadState);
+    registerOverdueWorkGauges(registry, node, isReporting);
+  },
+};

@@ -1,0 +1,31 @@
+import type { Reply } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { retryConflicts } from '../../../request/conflicts/conflict-retrier.ts';
+import { getTenantId } from '../../../request/scope.ts';
+import type { LogWriter } from '../../../request/runtime-interfaces.ts';
+import { buildWrappingToken, isPublicReply, parseWrapTtl } from '../../../request/wrapping/wrapping-token.ts';
+import type { RequestContext } from '../../../request/admitted-request.ts';
+
+/** Wraps a non-empty reply if the request has a wrapping TTL. */
+export async function wrapReplyIfRequested(
+  runtime: LogWriter,
+  { request, admitted, deadline }: RequestContext,
+  reply: Reply,
+): Promise<Reply> {
+  const ttlSeconds = parseWrapTtl(request);
+  if (ttlSeconds === undefined && request.path === 'sys/wrapping/wrap')
+    throw new LockstepError('invalid-input', 'endpoint requires response wrapping to be used: send X-Vault-Wrap-TTL');
+  const isEmpty = reply.data === undefined && reply.auth === undefined;
+  if (ttlSeconds === undefined || isEmpty || reply.wrapped !== undefined) return reply;
+  // Vault's path of a list ends with a slash.
+  const path = request.operation === 'list' || request.operation === 'scan' ? `${request.path}/` : request.path;
+  const terms = { path, ttlSeconds, isPublic: isPublicReply(admitted, reply) };
+  const retried = { tenant: getTenantId(admitted.scope), route: 'wrap', deadline, signal: request.signal };
+  // Another request may take the slot of a public wrapping token.
+  return await retryConflicts(runtime.conflicts, retried, async (retrier) => {
+    const { wrapped, facts, expects } = buildWrappingToken(runtime, admitted, reply, terms);
+    const all = [...expects, ...retrier.expectUnreserved()];
+    await runtime.recordFacts({ facts, expects: all, decidedMs: admitted.call.now }, deadline);
+    return { wrapped };
+  });
+}

@@ -1,0 +1,27 @@
+import { Secret } from '@lockstep/contract/secret';
+import type { z } from 'zod';
+import {
+  areUnique,
+  createFileContentSchema,
+  createListSchema,
+  createPatternSchema,
+  createConfigSectionSchema,
+} from '../../../../config-reader.ts';
+import { autoJoinNodesMax, autoJoinSecretLengthMin } from '../limits.ts';
+import { type AutoJoinConfig, deriveAutoJoinKeys } from './protocol.ts';
+
+/** Returns the schema of the `auto_join` setting. Paths are relative to the configuration file `file`. */
+export function createAutoJoinSchema(file: string): z.ZodType<AutoJoinConfig> {
+  return createConfigSectionSchema({
+    nodes: createListSchema(createPatternSchema(/^https?:\/\/[^\s/]+:\d{1,5}$/, 'a URL such as https://node-1:8200'))
+      .max(autoJoinNodesMax, `must be at most ${autoJoinNodesMax}`)
+      .refine(areUnique, 'must be different')
+      .describe('Advertised HTTP URLs of all nodes, including this one.'),
+    secret_file: createFileContentSchema(file)
+      .refine(
+        (secret) => secret.trim().length >= autoJoinSecretLengthMin,
+        `must hold at least ${autoJoinSecretLengthMin} characters: openssl rand -base64 32`,
+      )
+      .describe(`File with the secret that all nodes share, at least ${autoJoinSecretLengthMin} characters long.`),
+  }).transform(({ nodes, secret_file }) => ({ nodes, keys: deriveAutoJoinKeys(Secret.fromText(secret_file.trim())) }));
+}

@@ -1,0 +1,49 @@
+import type { Carryover } from '../../../request/record-rules.ts';
+import type { Feature } from '../../feature.ts';
+import { MembershipPreserver } from './membership-carryover.ts';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import { listMemberIds } from '@lockstep/core/raft/membership';
+import { logTaskFailure } from '../../../telemetry/log.ts';
+import { type MemberRouteDependencies, memberRoutes } from './member-routes.ts';
+import { registerMemberGauges } from './member-gauges.ts';
+import { systemFacts } from '@lockstep/engine-system/facts.generated';
+
+interface Dependencies {
+  readonly config: Pick<MemberRouteDependencies, 'autoJoin' | 'raftTimings'>;
+  readonly readBootstrapCa: MemberRouteDependencies['readBootstrapCa'];
+}
+
+export const clusterFeature: Feature<{ readonly carryover: Carryover }, Dependencies> = {
+  records: [
+    { mount: 'system', afterRestore: (node) => node.carryover, afterPromotion: 'lost', afterNamespaceDeletion: 'kept' },
+  ],
+  create: (node) => {
+    const preserver = new MembershipPreserver({
+      ...node,
+      dataDirectory: node.config.dataDirectory,
+      isSealed: () => node.sealController.isSealed,
+      listMembers: () => listMemberIds(node.consensus.status().membership),
+      onFault: (error) => logTaskFailure(node.log.named('storage'), 'restore-failed', error),
+    });
+    node.opened.defer(() => preserver.close());
+    return { carryover: (restore, options) => preserver.preserveAcross(restore, options) };
+  },
+  routes: ({ runtime, config, consensus, machine, readBootstrapCa }) => {
+    const mount = clusterMounts.system;
+    const engine = memberRoutes({
+      ...config,
+      consensus,
+      readBootstrapCa,
+      memberSealer: machine.memberSealer,
+      id: consensus.status().id,
+      state: () => runtime.state(mount),
+      record: async (facts, expects) => {
+        const { factVersion } = runtime;
+        const records = facts.map((fact) => ({ mount, factVersion, fact: systemFacts.encode(fact) }));
+        await runtime.recordFacts({ facts: records, expects: expects.map((expect) => ({ ...expect, mount })) });
+      },
+    });
+    return [{ mount: 'system', engine }];
+  },
+  gauges: ({ metrics, consensus }) => registerMemberGauges(metrics.registry, consensus),
+};

@@ -1,0 +1,146 @@
+import { Pkcs11Libraries } from '@lockstep/pkcs11/libraries';
+import { randomBytes } from 'node:crypto';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import * as kinds from '@lockstep/seal/seals';
+import { afterAll, describe, expect, test } from 'vitest';
+import { parseConfig, createConfigSectionSchema } from '../../../config-reader.ts';
+import { type EnvironmentVariables, createSealsSchema } from './seal-config.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'lockstep-seal-config-'));
+const file = join(directory, 'node.json');
+writeFileSync(file, '{}');
+afterAll(() => rmSync(directory, { recursive: true }));
+
+const read = (seal: unknown, env: EnvironmentVariables = {}): readonly object[] =>
+  parseConfig(
+    createConfigSectionSchema({
+      seal: createSealsSchema({ file, env, isDev: false, dataDirectory: join(directory, 'data') }),
+    }),
+    seal === undefined ? {} : { seal },
+    file,
+  ).seal.map(({ type, settings }) => ({
+    type,
+    ...settings,
+  }));
+
+describe('seal configuration', () => {
+  test('defaults to Shamir shares without auto-unseal', () => {
+    expect(read(undefined)).toEqual([]);
+    expect(read({ type: 'shamir' })).toEqual([]);
+  });
+
+  test("reads Vault's environment variables", () => {
+    const env = { VAULT_SEAL_TYPE: 'awskms', VAULT_AWSKMS_SEAL_KEY_ID: 'alias/unseal', AWS_REGION: 'eu-central-1' };
+    expect(read(undefined, env)).toMatchObject([{ type: 'awskms', kmsKeyId: 'alias/unseal', region: 'eu-central-1' }]);
+    const azure = {
+      VAULT_AZUREKEYVAULT_VAULT_NAME: 'v',
+      VAULT_AZUREKEYVAULT_KEY_NAME: 'k',
+      AZURE_TENANT_ID: 't',
+      AZURE_CLIENT_ID: 'c',
+      AZURE_CLIENT_SECRET: 'canary',
+    };
+    const [found] = read({ type: 'azurekeyvault' }, azure);
+    expect(found).toMatchObject({ vaultUrl: 'https://v.vault.azure.net', keyName: 'k', tenantId: 't', clientId: 'c' });
+    expect(JSON.stringify(found)).not.toContain('canary');
+  });
+
+  test.each(['BAO', 'VAULT'])('reads a PKCS#11 seal from the %s_ variables', (prefix) => {
+    const token = { lib: '/lib/hsm.so', token_label: 'a', slot: '1', serial: '2', pin: 'canary' };
+    const key = { key_label: 'b', key_id: '0x03', mechanism: 'RSA_PKCS_OAEP', rsa_oaep_hash: 'sha1' };
+    const variables = Object.entries({ ...token, ...key }).map(([name, value]) => [
+      `${prefix}_HSM_${name.toUpperCase()}`,
+      value,
+    ]);
+    const [found] = read(undefined, {
+      [`${prefix}_SEAL_TYPE`]: 'pkcs11',
+      VAULT_HSM_SLOT: '9',
+      ...Object.fromEntries(variables),
+    });
+    expect(found).toMatchObject({
+      login: { library: '/lib/hsm.so', token: { label: 'a', slot: '1', serial: '2' } },
+      key: { label: 'b', id: '03' },
+      ciphers: ['rsa-oaep-sha1'],
+    });
+    expect(Object(found).login.pin.revealText()).toBe('canary');
+  });
+
+  test('overrides the environment and allows several seals of one type', () => {
+    const seals = [
+      { type: 'awskms', name: 'frankfurt', region: 'eu-central-1', kms_key_id: 'a' },
+      { type: 'awskms', name: 'dublin', region: 'eu-west-1', kms_key_id: 'b' },
+      { type: 'transit', address: 'https://other:8200', token: 't', key_name: 'k' },
+    ];
+    expect(read(seals, { AWS_REGION: 'us-east-1', VAULT_AWSKMS_SEAL_KEY_ID: 'c' })).toMatchObject([
+      { name: 'frankfurt', region: 'eu-central-1', kmsKeyId: 'a' },
+      { name: 'dublin', region: 'eu-west-1', kmsKeyId: 'b' },
+      { name: 'transit', mountPath: 'transit/' },
+    ]);
+  });
+
+  test.each(Object.values(kinds))('opens a $type seal under its configured name', async ({ type }) => {
+    writeFileSync(join(directory, 'key'), randomBytes(32), { mode: 0o600 });
+    const url = 'https://127.0.0.1:1';
+    const settings = {
+      awskms: { kms_key_id: 'a', endpoint: url, access_key: 'a', secret_key: 'a' },
+      azurekeyvault: {
+        vault_url: url,
+        authority_host: url,
+        key_name: 'a',
+        tenant_id: 'a',
+        client_id: 'a',
+        client_secret: 'a',
+      },
+      gcpckms: { project: 'a', region: 'a', key_ring: 'a', crypto_key: 'a', endpoint: url },
+      pkcs11: { lib: '/a.so', token_label: 'a', pin: 'a', key_label: 'a' },
+      static: { key_file: 'key' },
+      transit: { address: url, token: 'a', key_name: 'a' },
+    }[type];
+    const schema = createSealsSchema({
+      file,
+      env: { GCE_METADATA_HOST: '127.0.0.1:1' },
+      isDev: true,
+      dataDirectory: '',
+    });
+    const [seal] = schema.parse({ type, name: 'east', ...settings });
+    const pkcs11 = new Pkcs11Libraries({});
+    expect(await seal?.open({ random: randomBytes, wallMs: Date.now, pkcs11 })).toMatchObject({
+      name: 'east',
+      kind: type,
+    });
+  });
+
+  test.each([
+    [{ type: 'static', name: 'shamir', key_file: 'k' }, /seal\.name must not be shamir/],
+    [{ type: 'pkcs11', lib: 'a.so' }, /seal\.lib must be an absolute path/],
+    [{ type: 'pkcs11', lib: '/a.so' }, /seal\.token_label or slot or serial must be set/],
+    [
+      { type: 'pkcs11', lib: '/a.so', slot: '1', pin: 'a', key_label: 'a', mechanism: '0x1085' },
+      /seal\.mechanism must be/,
+    ],
+    [{ type: 'awskms', kms_key_id: 'a', endpoint: 'localhost:1' }, /seal\.endpoint must be a URL/],
+    [{ type: 'azurekeyvault', key_name: 'a', vault_url: 'localhost' }, /seal\.vault_url must be a URL/],
+    [{ type: 'transit', address: 'https://localhost:port', token: 'a', key_name: 'a' }, /seal\.address must be a URL/],
+    [
+      { type: 'transit', address: 'https://localhost', token: 'a', key_name: 'a', tls_ca_cert: file },
+      /seal\.tls_ca_cert must .* PEM/,
+    ],
+    [{ type: 'ocikms' }, /seal\.type must be shamir, awskms/],
+    [{ type: 'awskms' }, /seal\.kms_key_id must be set here or in the environment variable VAULT_AWSKMS_SEAL_KEY_ID/],
+    [{ type: 'awskms', kms_key_id: 'a', access_key: 'b' }, /access_key and secret_key must be set together/],
+    [{ type: 'awskms', kms_key_id: 'a', disabled: true }, /unknown keys: disabled/],
+    [{ type: 'static', key_file: 'data/k' }, /seal.key_file must not be inside the data directory/],
+    [{ type: 'static', key_file: 'data/..key' }, /seal.key_file must not be inside the data directory/],
+    [[], /must be one seal, or a list of 1 to 8/],
+    [
+      [
+        { type: 'awskms', kms_key_id: 'a' },
+        { type: 'awskms', kms_key_id: 'b' },
+      ],
+      /must have a different name in each/,
+    ],
+  ])('rejects %j', (seal, message) => {
+    expect(() => read(seal)).toThrow(message);
+  });
+});

@@ -1,0 +1,117 @@
+import { dirname, resolve } from 'node:path';
+import { sealsPerClusterMax } from '@lockstep/seal/limits';
+import { sealNamePattern, shamirSealType } from '@lockstep/seal/seal-configuration';
+import type { ConfiguredSeal, SealConfigEntry, AutoSealDefinition } from '@lockstep/seal/seal-kind';
+import * as kinds from '@lockstep/seal/seals';
+import { z } from 'zod';
+import {
+  areUnique,
+  withConfigErrorsAsZodIssues,
+  createListSchema,
+  createPatternSchema,
+  nonEmptyStringSchema,
+  readReferencedFile,
+  rejectConfigValue,
+  createConfigSectionSchema,
+} from '../../../config-reader.ts';
+
+export type EnvironmentVariables = SealConfigEntry['env'];
+
+/** Context needed to parse the configuration, such as its file path and the environment variables. */
+export interface ConfigParseOptions {
+  /** Path of the configuration file. Relative paths are resolved against its directory. */
+  readonly file: string;
+  readonly env: EnvironmentVariables;
+  readonly isDev: boolean;
+  readonly dataDirectory: string;
+}
+
+/**
+ * Schema of `seal`: one entry or a list. Missing settings fall back to Vault's environment variables. A Shamir seal needs no
+ * configuration, so it is left out of the result.
+ */
+export function createSealsSchema(context: ConfigParseOptions): z.ZodType<readonly ConfiguredSeal[]> {
+  const all: readonly AutoSealDefinition[] = Object.values(kinds);
+  const entry = z.discriminatedUnion(
+    'type',
+    [
+      createConfigSectionSchema({ type: z.literal('shamir').describe('Type of the seal.') }).transform(() => undefined),
+      ...all.map((kind) =>
+        createConfigSectionSchema({
+          type: z.literal(kind.type).describe('Type of the seal.'),
+          name: createPatternSchema(sealNamePattern, 'at most 32 lowercase letters, digits and dashes')
+            .refine((name) => name !== shamirSealType, 'must not be shamir, which names the key shares')
+            .nullish()
+            .describe('Unique name of the seal. Default: its type.'),
+          ...Object.fromEntries(
+            Object.entries(kind.keys).map(([key, description]) => [
+              key,
+              nonEmptyStringSchema.optional().describe(description),
+            ]),
+          ),
+        }).transform(
+          withConfigErrorsAsZodIssues(({ name, ...input }) =>
+            kind.configure(buildSealEntry(context, name ?? kind.type, input)),
+          ),
+        ),
+      ),
+    ],
+    `must be ${['shamir', ...all.map(({ type }) => type)].join(', ')}`,
+  );
+  const countRule = `must be one seal, or a list of 1 to ${sealsPerClusterMax}`;
+  return z
+    .union(
+      [entry, createListSchema(entry).min(1, countRule).max(sealsPerClusterMax, countRule)],
+      'must be an object or a list',
+    )
+    .prefault({
+      type:
+        context.env['LOCKSTEP_SEAL_TYPE'] ?? context.env['BAO_SEAL_TYPE'] ?? context.env['VAULT_SEAL_TYPE'] ?? 'shamir',
+    })
+    .transform(
+      withConfigErrorsAsZodIssues((input) => {
+        const seals = [input].flat().filter((seal) => seal !== undefined);
+        return areUnique(seals.map(({ name }) => name))
+          ? seals
+          : rejectConfigValue([], 'must have a different name in each entry');
+      }),
+    );
+}
+
+function buildSealEntry(
+  { file, env, isDev, dataDirectory }: ConfigParseOptions,
+  name: string,
+  input: { readonly [key: string]: string | undefined },
+): SealConfigEntry {
+  const refuse = (key: string, rule: string): never => rejectConfigValue([key], rule);
+  const setting: SealConfigEntry['setting'] = (key, ...variables) =>
+    input[key] ?? variables.map((variable) => env[variable]).find(Boolean);
+  const readFile: SealConfigEntry['file'] = (key, variable) => {
+    const path = setting(key, ...(variable === undefined ? [] : [variable]));
+    return path === undefined ? undefined : readReferencedFile(file, path, [key]);
+  };
+  return {
+    name,
+    isDev,
+    dataDirectory,
+    env,
+    setting,
+    required: (key, variable) =>
+      setting(key, variable) ??
+      rejectConfigValue([key], `must be set here or in the environment variable ${variable}`, { isMissingInput: true }),
+    file: readFile,
+    url: (key, ...variables) => {
+      const url = setting(key, ...variables);
+      const isValid = url === undefined || (/^https?:\/\/\S+$/.test(url) && URL.canParse(url));
+      return isValid ? url : refuse(key, 'must be a URL such as https://host:8200');
+    },
+    caFile: (key, variable) => {
+      const pem = readFile(key, variable);
+      return pem?.includes('CERTIFICATE-----') === false
+        ? refuse(key, 'must name a file with certificates in PEM')
+        : pem;
+    },
+    path: (key) => resolve(dirname(file), input[key] ?? refuse(key, 'must be a non-empty string')),
+    refuse,
+  };
+}

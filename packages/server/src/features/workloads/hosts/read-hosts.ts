@@ -1,0 +1,115 @@
+import type { StoredHost } from '@lockstep/auth/identity/facts.generated';
+import {
+  findHostEntityId,
+  groupHostsPrefix,
+  hostPrefix,
+  readHost,
+  readHostReportJson,
+  isUnreported,
+} from '@lockstep/auth/identity/hosts/records';
+import { readEntity } from '@lockstep/auth/identity/read-identity';
+import { readBlocks, refusesLink } from '@lockstep/auth/token/containment/blocks';
+import { findRetirement, isRetirement } from '@lockstep/auth/token/containment/retirements';
+import { deriveLoginPrincipal } from '@lockstep/auth/token/links';
+import type { Call } from '@lockstep/contract/engine';
+import { derivePrincipal } from '@lockstep/contract/provenance';
+import { scanKeys } from '@lockstep/contract/scan-keys';
+import type { EnrolledHost, HostList, HostReport } from '@lockstep/contract/service-reports';
+import type { StateReader } from '../../../request/runtime-interfaces.ts';
+import { getCallScope, type Scope } from '../../../request/scope.ts';
+import { getScanState } from '../../../background/credential-scans.ts';
+import { getStore } from '../../access/containment/store.ts';
+import { isReportRestored } from './host-reports.ts';
+import { hostSilenceMs } from './limits.ts';
+import { hasSecretId } from './secret-ids.ts';
+
+type Reader = Pick<StateReader, 'state'>;
+type ReportReader = Pick<StateReader, 'state' | 'rollback'>;
+type ScopedCall = Pick<Call, 'namespace' | 'now'>;
+
+/** Yields the hosts of a group, or of the namespace if `group` is empty, in the order of their names. No read is tracked. */
+export async function* scanGroupHosts(
+  runtime: ReportReader,
+  call: ScopedCall,
+  group: string,
+  after = '',
+): AsyncGenerator<EnrolledHost> {
+  const scope = getCallScope(call);
+  const state = getScanState(runtime, scope.mounts.identity);
+  const prefix = group === '' ? hostPrefix : groupHostsPrefix(group);
+  for await (const key of scanKeys(state, prefix, `${prefix}${after}\0`)) {
+    const stored = readHost(state, key.slice(prefix.length));
+    if (stored !== undefined) yield formatHost(runtime, scope, stored, call.now);
+  }
+}
+
+function readReport(runtime: Reader, scope: Scope, { name }: StoredHost): HostReport {
+  const json = readHostReportJson(getScanState(runtime, scope.mounts.identity), name);
+  return json === '' ? { agent_version: '', services: [] } : JSON.parse(json);
+}
+
+export async function listHosts(
+  runtime: ReportReader,
+  call: ScopedCall,
+  { name, group, after, limit }: Record<'name' | 'group' | 'after', string> & { readonly limit: number },
+): Promise<HostList> {
+  if (name !== '') {
+    const scope = getCallScope(call);
+    const stored = readHost(getScanState(runtime, scope.mounts.identity), name);
+    const isSelected = stored !== undefined && name > after && ['', stored.group].includes(group);
+    return { hosts: isSelected ? [formatHost(runtime, scope, stored, call.now)] : [], next: '' };
+  }
+  const hosts: EnrolledHost[] = [];
+  for await (const one of scanGroupHosts(runtime, call, group, after)) {
+    if (hosts.length === limit) return { hosts, next: hosts.at(-1)?.name ?? '' };
+    hosts.push(one);
+  }
+  return { hosts, next: '' };
+}
+
+/** Returns the principals that a containment of the host itself blocks. */
+export function listHostPrincipals(runtime: Reader, scope: Scope, stored: StoredHost): readonly string[] {
+  return [
+    derivePrincipal(scope.id, 'entity', findHostEntityId(getScanState(runtime, scope.mounts.identity), stored)),
+    deriveLoginPrincipal({ namespace: scope.id, accessor: stored.mountAccessor }, stored.aliasName),
+  ];
+}
+
+export function formatHost(runtime: ReportReader, scope: Scope, stored: StoredHost, nowMs: number): EnrolledHost {
+  const report = readReport(runtime, scope, stored);
+  const state = readHostState(runtime, scope, stored);
+  const isSilent = isHostSilent(runtime, stored, nowMs);
+  return {
+    name: stored.name,
+    group: stored.group,
+    entity_id: findHostEntityId(getScanState(runtime, scope.mounts.identity), stored),
+    state: state === 'enrolled' && isSilent ? 'silent' : state,
+    last_contact_time: stored.contactMs === 0 ? null : new Date(stored.contactMs).toISOString(),
+    agent_version: report.agent_version,
+    services: report.services.map((service) => ({
+      ...service,
+      ready: service.ready && !isSilent && state === 'enrolled',
+    })),
+  };
+}
+
+function isHostSilent(runtime: ReportReader, stored: StoredHost, nowMs: number): boolean {
+  return nowMs - stored.contactMs >= hostSilenceMs || isReportRestored(stored, runtime.rollback);
+}
+
+/** Returns `enrolled` also for a silent host. */
+export function readHostState(runtime: Reader, scope: Scope, stored: StoredHost): EnrolledHost['state'] {
+  const listBlocks = (principal: string) =>
+    readBlocks(getStore(runtime), principal).filter((block) => block.releasedMs === 0 && !isRetirement(block));
+  if (
+    listHostPrincipals(runtime, scope, stored).some((principal) => listBlocks(principal).length > 0) ||
+    stored.links.some((link) => listBlocks(link.principal).some((block) => refusesLink(block, link)))
+  )
+    return 'contained';
+  const identities = getScanState(runtime, scope.mounts.identity);
+  if (isUnreported(identities, stored)) return 'unreported';
+  const isRemoved = findRetirement(getStore(runtime), stored.links.at(-1)?.principal ?? '') !== undefined;
+  if (isRemoved || !hasSecretId(runtime, scope, stored)) return 'revoked';
+  if (readEntity(identities, findHostEntityId(identities, stored))?.isDisabled === true) return 'disabled';
+  return stored.expiresMs > 0 ? 'invited' : 'enrolled';
+}

@@ -1,0 +1,123 @@
+import type { IdentityFact, StoredHost } from '@lockstep/auth/identity/facts.generated';
+import {
+  countGroupHosts,
+  findHostAlias,
+  findHostEntityId,
+  readHost,
+  isUnreported,
+} from '@lockstep/auth/identity/hosts/records';
+import { readEntity } from '@lockstep/auth/identity/read-identity';
+import { readBlocks } from '@lockstep/auth/token/containment/blocks';
+import type { ParentFact } from '@lockstep/contract/delegation';
+import type { Call, Decision } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import type { StateReader } from '../../../request/runtime-interfaces.ts';
+import { getCallScope } from '../../../request/scope.ts';
+import { buildRetirement } from '../../access/containment/retire.ts';
+import type { OpenGroup } from './group-requests.ts';
+import { listHostPrincipals } from './read-hosts.ts';
+import { buildSecretIdDeletion } from './secret-ids.ts';
+
+interface Removal {
+  readonly facts: readonly IdentityFact[];
+  readonly parentFacts: readonly ParentFact[];
+}
+
+export async function removeHost(
+  runtime: StateReader,
+  call: Call,
+  { group, name }: Pick<StoredHost, 'group' | 'name'>,
+  openGroup: OpenGroup,
+): Promise<Decision<IdentityFact>> {
+  const stored = readHost(call.state, name);
+  if (stored?.group !== group)
+    throw new LockstepError('not-found', `host group "${group}" has no host "${name}"; see lockstep host list`);
+  requireUncontained(runtime, name, listHostPrincipals(runtime, getCallScope(call), stored));
+  const data = { name, group, entity_id: findHostEntityId(call.state, stored) };
+  return { ...(await leaveGroup(runtime, call, stored, openGroup)), reply: { data } };
+}
+
+/**
+ * Revokes the login of a host that has not reported before its invitation ended. The host is removed unless someone has
+ * logged in, who may be a thief.
+ */
+export async function expireInvitation(
+  runtime: StateReader,
+  call: Call,
+  name: string,
+  openGroup: OpenGroup,
+): Promise<Removal> {
+  const stored = readHost(call.state, name);
+  if (stored === undefined || stored.expiresMs === 0) return { facts: [], parentFacts: [] };
+  if (!isUnreported(call.state, stored)) return await leaveGroup(runtime, call, stored, openGroup);
+  // A report without a contact ends the invitation's timer.
+  const ended = { type: 'hostReported', name, contactMs: 0, nextReportMs: 0, reportJson: '' } as const;
+  return { ...buildRemoval(runtime, call, stored), facts: [ended] };
+}
+
+/** Like {@link buildRemoval}, and releases the group with its last host. */
+async function leaveGroup(
+  runtime: StateReader,
+  call: Call,
+  stored: StoredHost,
+  openGroup: OpenGroup,
+): Promise<Removal> {
+  const { facts, parentFacts } = buildRemoval(runtime, call, stored);
+  const untracked = ignoreConflicts(call.state, 'the hosts of a large group are removed concurrently');
+  // The second read is tracked, so that a concurrent invitation keeps its role.
+  if (countGroupHosts(untracked, stored.group) > 1 || countGroupHosts(call.state, stored.group) > 1)
+    return { facts, parentFacts };
+  return { facts, parentFacts: [...parentFacts, ...(await releaseGroup(call, stored.group, openGroup))] };
+}
+
+/** Releases a group whose last hosts were removed concurrently, so that no removal saw itself as the last. */
+export async function releaseEmptyGroup(
+  call: Call,
+  group: string,
+  openGroup: OpenGroup,
+): Promise<readonly ParentFact[]> {
+  return countGroupHosts(call.state, group) > 0 ? [] : await releaseGroup(call, group, openGroup);
+}
+
+async function releaseGroup(call: Call, group: string, openGroup: OpenGroup): Promise<readonly ParentFact[]> {
+  const requests = openGroup(call, group);
+  await requests.release();
+  return await requests.finish();
+}
+
+/** The entry of a contained host stays until the release. Otherwise its name could return in another group. */
+export function requireUncontained(runtime: StateReader, name: string, principals: readonly string[]): void {
+  const blocks = principals.flatMap((principal) => readBlocks(runtime.state(clusterMounts.token), principal));
+  const id = blocks.find(({ releasedMs }) => releasedMs === 0)?.key.split('/')[1];
+  if (id !== undefined)
+    throw new LockstepError(
+      'failed-precondition',
+      `host "${name}" is contained; to reuse its name, first run lockstep contain release ${id}`,
+    );
+}
+
+/** Deletes a host's record, identity and secret ID, and blocks everything that derives from the secret ID. */
+export function buildRemoval(runtime: StateReader, call: Call, stored: StoredHost): Removal {
+  const { principal = '', timeMs: createdMs = 0 } = stored.links.at(-1) ?? {};
+  const team = { kind: 'host group', name: stored.group } as const;
+  return {
+    facts: [{ type: 'hostRemoved', name: stored.name }, ...buildIdentityRemoval(call, stored)],
+    parentFacts: [
+      buildRetirement(runtime, call, { principal, team, createdMs, allowsLaterLinks: false }),
+      ...buildSecretIdDeletion(runtime, call, stored),
+    ],
+  };
+}
+
+/** Keeps an entity that an operator has given other logins. */
+function buildIdentityRemoval({ state }: Call, stored: StoredHost): readonly IdentityFact[] {
+  const { entityId } = stored;
+  const alias = findHostAlias(state, stored);
+  const isOwnEntity = readEntity(state, entityId)?.aliasIds.every((id) => id === alias?.id) === true;
+  return [
+    ...(alias === undefined ? [] : [{ type: 'aliasRemoved', id: alias.id } as const]),
+    ...(isOwnEntity ? [{ type: 'entityRemoved', id: entityId } as const] : []),
+  ];
+}

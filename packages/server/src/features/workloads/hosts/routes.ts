@@ -1,0 +1,142 @@
+// START HERE: the routes under `sys/hosts`. A host is an entity with a secret ID of its group's AppRole.
+import { type IdentityFact, identityFacts, type StoredHost } from '@lockstep/auth/identity/facts.generated';
+import { groupHostCountPrefix, hostPrefix } from '@lockstep/auth/identity/hosts/records';
+import { type Call, createRouteFactory, type Engine, type Route } from '@lockstep/contract/engine';
+import { assert, fieldError } from '@lockstep/contract/errors';
+import { integerField, textField } from '@lockstep/contract/fields';
+import type { HostIdentity } from '@lockstep/contract/service-reports';
+import type { Consensus } from '@lockstep/core/port';
+import { nameLengthMax } from '@lockstep/service/limits';
+import { requireName } from '@lockstep/service/names';
+import type { Runtime } from '../../../request/runtime.ts';
+import type { OpenGroup } from './group-requests.ts';
+import { reportFields, requireCallingHost, storeReport } from './host-reports.ts';
+import { inviteHost } from './invite-host.ts';
+import { hostNameLengthMax, hostsPerPageMax } from './limits.ts';
+import { listHosts } from './read-hosts.ts';
+import { expireInvitation, releaseEmptyGroup, removeHost } from './remove-host.ts';
+import { defineRoutes } from '@lockstep/contract/built-in-route';
+
+export interface HostRouteDependencies {
+  readonly consensus: Pick<Consensus, 'status'>;
+  readonly openGroup: OpenGroup;
+}
+
+const route = createRouteFactory<IdentityFact>();
+const hostFields = {
+  group: textField({ description: 'Name of the host group', required: true, max: nameLengthMax }),
+  name: textField({
+    description: 'Name of the host, which is unique in the namespace',
+    required: true,
+    max: hostNameLengthMax,
+  }),
+};
+const listFields = {
+  name: textField({ description: 'List only this host', default: '', max: hostNameLengthMax }),
+  group: textField({ description: 'List only this host group', default: '', max: nameLengthMax }),
+  after: textField({ description: 'Start after this name', default: '', max: hostNameLengthMax }),
+  limit: integerField({
+    description: 'Maximum number of hosts',
+    default: hostsPerPageMax,
+    min: 1,
+    max: hostsPerPageMax,
+  }),
+};
+
+/** Returns the routes. They use the identity store's state. */
+export function createHostRoutes(runtime: Runtime, deps: HostRouteDependencies): Engine {
+  return defineRoutes<IdentityFact>({
+    kind: 'hosts',
+    description: 'enrolled hosts',
+    facts: identityFacts,
+    standby: { ordinaryWrites: ['hosts/self'] },
+    plainAuditFields: ['name', 'group', 'entity_id', 'expire_time'],
+    routes: [
+      route.harmless({
+        operation: 'read',
+        path: 'hosts',
+        summary: 'List hosts, with their last reports',
+        fields: listFields,
+        handle: async (call, fields) => ({ reply: { data: await listHosts(runtime, call, fields) } }),
+      }),
+      route.reviewed({
+        operation: 'write',
+        path: 'hosts/groups/:group/invite',
+        issues: 'secret-id',
+        summary: 'Create a host, and return its login in a single-use token',
+        fields: hostFields,
+        handle: async (call, fields) => {
+          const [group, name] = [requireName('group', fields.group), requireHostName(fields.name)];
+          const { membership } = deps.consensus.status();
+          return await inviteHost(runtime, call, { group, name, membership, requests: deps.openGroup(call, group) });
+        },
+      }),
+      route.reviewed({
+        operation: 'write',
+        path: 'hosts/groups/:group/remove',
+        changes: 'host',
+        summary: "End a host's login, and revoke what derives from it",
+        fields: hostFields,
+        isPriority: true,
+        allowedWhenDiskFull: true,
+        lockExemption: 'revocation',
+        handle: (call, fields) => removeHost(runtime, call, fields, deps.openGroup),
+      }),
+      ...createSelfRoutes(runtime, deps),
+    ],
+  });
+}
+
+function createSelfRoutes(runtime: Runtime, deps: HostRouteDependencies): readonly Route<IdentityFact>[] {
+  const describe = (call: Call, { name, group }: StoredHost): HostIdentity => ({
+    name,
+    group,
+    ...deps.openGroup(call, group).describe(),
+  });
+  return [
+    route.harmless({
+      operation: 'read',
+      path: 'hosts/self',
+      summary: "Read the calling host's group, and how its services log in",
+      fields: {},
+      handle: (call) => ({ reply: { data: describe(call, requireCallingHost(runtime, call)) } }),
+    }),
+    route.harmless({
+      operation: 'write',
+      path: 'hosts/self',
+      summary: "Report the calling host's agent version and services. The first report completes the enrollment",
+      fields: reportFields,
+      handle: (call, report) => storeReport(call, requireCallingHost(runtime, call), report),
+    }),
+  ];
+}
+
+/** Adds the timers of invitations and groups to the identity engine, because only one engine can run a mount's timers. */
+export function withHostTimers(runtime: Runtime, identity: Engine, openGroup: OpenGroup): Engine {
+  const { due } = identity;
+  assert(due !== undefined, 'the identity engine has timers');
+  return {
+    ...identity,
+    timers: [
+      { prefix: hostPrefix, class: 'exempt' },
+      { prefix: groupHostCountPrefix, class: 'exempt' },
+      ...(identity.timers ?? []),
+    ],
+    due: async (call, key) => {
+      if (key.startsWith(groupHostCountPrefix))
+        return {
+          parentFacts: await releaseEmptyGroup(call, key.slice(groupHostCountPrefix.length), openGroup),
+          reply: {},
+        };
+      if (!key.startsWith(hostPrefix)) return await due(call, key);
+      const { facts, parentFacts } = await expireInvitation(runtime, call, key.slice(hostPrefix.length), openGroup);
+      return { facts: facts.map((fact) => identityFacts.encode(fact)), parentFacts, reply: {} };
+    },
+  };
+}
+
+function requireHostName(name: string): string {
+  if (!/^[a-z\d](?:[a-z\d.-]*[a-z\d])?$/.test(name))
+    throw fieldError('name', 'must be lower-case letters and digits, with "-" and "." between them');
+  return name;
+}

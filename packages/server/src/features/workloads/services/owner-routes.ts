@@ -1,0 +1,156 @@
+// The routes under `sys/service-owners`.
+import { findGroupByName } from '@lockstep/auth/identity/read-identity';
+import { lowerCaseField } from '@lockstep/contract/canonical';
+import { requireCidr } from '@lockstep/contract/cidr';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
+import {
+  batchField,
+  bodyField,
+  durationField,
+  type FieldValues,
+  listField,
+  refuseNull,
+  textField,
+} from '@lockstep/contract/fields';
+import type { JsonObject } from '@lockstep/contract/json';
+import { listPage, listPageFields } from '@lockstep/contract/list-page';
+import { listPolicyNames, parsePolicyName } from '@lockstep/contract/policy-name';
+import { rootPolicyName } from '@lockstep/policy/built-in';
+import {
+  ownerCidrsMax,
+  ownerPlacesMax,
+  ownerPoliciesMax,
+  servicesPerNamespaceMax,
+  tokenMaxTtlSeconds,
+} from '@lockstep/service/limits';
+import { parseAllowedPlaces } from '@lockstep/service/places';
+import type { OwnerRecord, ServiceFact } from '../../../apply/services/facts.generated.ts';
+import { ownerPrefix, readOwnerRecord } from '../../../apply/services/records.ts';
+import type { StateReader } from '../../../request/runtime-interfaces.ts';
+import { getCallScope } from '../../../request/scope.ts';
+
+const route = createRouteFactory<ServiceFact>();
+const path = 'service-owners/:name';
+const name = lowerCaseField(textField({ description: 'Name of the identity group', required: true, max: 512 }));
+
+const { itemFields: _itemFields, ...placesField } = batchField({
+  description: "The places in which the group's services may run. A value may end with *. An empty list allows none",
+  max: ownerPlacesMax,
+  item: {},
+});
+
+const writeFields = {
+  name,
+  policies: refuseNull(
+    listField({
+      description:
+        "The policies whose paths the group's services may use, even if its members may not. By default, the group's own policies",
+      grantsPolicies: 'names',
+      default: [],
+      max: ownerPoliciesMax,
+    }),
+  ),
+  runs_on: refuseNull({ ...placesField, isRequired: true }),
+  token_bound_cidrs: refuseNull(
+    listField({
+      description:
+        "CIDR blocks from which the group's services may log in and use their tokens; empty allows any address",
+      ifAllBlank: 'refuse',
+      default: [],
+      max: ownerCidrsMax,
+    }),
+  ),
+  token_max_ttl: refuseNull(
+    durationField({
+      description: "Maximum lifetime of the services' tokens, including renewals; 0 means 24 hours",
+      default: 0,
+    }),
+  ),
+  body: bodyField({ description: 'The record. Any other key is an error' }),
+};
+
+export function createOwnerRoutes(runtime: Pick<StateReader, 'state'>): readonly Route<ServiceFact>[] {
+  return [
+    route.reviewed({
+      operation: 'write',
+      path,
+      summary: "Create or replace the record that limits the places, needs and tokens of a group's services",
+      fields: writeFields,
+      needsSudo: true,
+      exists: (call, fields) => readOwnerRecord(call.state, fields.name) !== undefined,
+      handle: (call, fields) => writeOwnerRecord(runtime, call, fields),
+    }),
+    route.reviewed({
+      operation: 'delete',
+      path,
+      summary: "Delete an owner record. The group's services keep running, without its token limits",
+      fields: { name },
+      needsSudo: true,
+      handle: (call, fields) => {
+        const record = readOwnerRecord(call.state, fields.name);
+        if (record === undefined) return { reply: {} };
+        return { facts: [{ type: 'ownerDeleted', name: record.name }], reply: {} };
+      },
+    }),
+    route.harmless({
+      operation: 'read',
+      path,
+      summary: 'Read an owner record',
+      fields: { name },
+      handle: (call, fields) => {
+        const record = readOwnerRecord(call.state, fields.name);
+        if (record === undefined) throw new LockstepError('not-found', `owner record "${fields.name}" does not exist`);
+        return { reply: { data: formatOwnerRecord(record) } };
+      },
+    }),
+    route.harmless({
+      operation: 'list',
+      path: 'service-owners',
+      summary: 'List the owner records',
+      fields: listPageFields,
+      handle: async (call, page) => ({
+        reply: { data: { keys: await listPage(call.state, ownerPrefix, page, servicesPerNamespaceMax) } },
+      }),
+    }),
+  ];
+}
+
+export function formatOwnerRecord(record: OwnerRecord): JsonObject {
+  return {
+    runs_on: JSON.parse(record.placesJson),
+    policies: record.policies,
+    token_bound_cidrs: record.tokenBoundCidrs,
+    token_max_ttl: record.tokenMaxTtlSeconds,
+  };
+}
+
+function writeOwnerRecord(
+  runtime: Pick<StateReader, 'state'>,
+  call: Call,
+  {
+    name: owner,
+    runs_on: places,
+    policies: named,
+    token_bound_cidrs: cidrs,
+    token_max_ttl: maxTtlSeconds,
+    body,
+  }: FieldValues<typeof writeFields>,
+): Decision<ServiceFact> {
+  const policies = [...new Set(listPolicyNames(named).map((one) => parsePolicyName('policies', one)))].sort();
+  if (policies.includes(rootPolicyName)) throw fieldError('policies', 'cannot include root');
+  const keys = ['runs_on', 'policies', 'token_bound_cidrs', 'token_max_ttl'];
+  const unknown = Object.keys(body).find((key) => key !== 'name' && !keys.includes(key));
+  if (unknown !== undefined) throw fieldError(unknown.slice(0, 128), `is unknown; the keys are ${keys.join(', ')}`);
+  if (maxTtlSeconds > tokenMaxTtlSeconds)
+    throw fieldError('token_max_ttl', `must be at most ${tokenMaxTtlSeconds / 3_600}h`);
+  const tokenBoundCidrs = cidrs.map((cidr) => requireCidr('token_bound_cidrs', cidr));
+  const placesJson = JSON.stringify(parseAllowedPlaces(places));
+  const group = findGroupByName(runtime.state(getCallScope(call).mounts.identity), owner);
+  if (group === undefined) throw fieldError('name', `must name an identity group; create the group "${owner}" first`);
+  const record = { name: owner.toLowerCase(), groupId: group.id, placesJson, policies };
+  return {
+    facts: [{ type: 'ownerWritten', ...record, tokenBoundCidrs, tokenMaxTtlSeconds: maxTtlSeconds }],
+    reply: {},
+  };
+}

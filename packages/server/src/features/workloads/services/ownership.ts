@@ -1,0 +1,163 @@
+// The rules that keep a team from gaining access through a service. See "No escalation" in docs/design/services.md.
+import { findGroupByName } from '@lockstep/auth/identity/read-identity';
+import type { Call } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
+import { combineNamespaceAcls } from '@lockstep/policy/namespace-acl';
+import { deniesNeed, findNeedObstacle } from '@lockstep/service/allows-need';
+import { getOwnerRecordPath, getServicePath } from '@lockstep/service/names';
+import type { DelegatedAccess, Need } from '@lockstep/service/needs';
+import type { ParsedService } from '@lockstep/service/parse-definition';
+import { ServiceError } from '@lockstep/service/service-error';
+import {
+  findValidToken,
+  type Permissions,
+  type PermissionSource,
+  resolvePermissions,
+} from '../../../request/authenticate.ts';
+import type { Authorizer, MountRouter, StateReader, TokenVerifier } from '../../../request/runtime-interfaces.ts';
+import { findGroupAcl, resolveTarget } from '../../../request/services/owner-access.ts';
+import { getCallScope, type Scope } from '../../../request/scope.ts';
+import { isAccessGrantLink } from '@lockstep/contract/access-grant-links';
+import { allowsPlace, listDelegatingRecords, listOwnerRecords } from '../../../request/services/owner-records.ts';
+
+/** Reports whether a caller is in a group of the namespace, directly or through other groups. */
+export function isMemberOf(
+  runtime: Pick<StateReader, 'state'>,
+  scope: Scope,
+  { grants }: Permissions,
+  group: string,
+): boolean {
+  const id = findGroupByName(runtime.state(scope.mounts.identity), group)?.id;
+  const grant = grants.find((one) => one.scope.id === scope.id && one.lacksMfa !== true);
+  return grant?.identity?.groups.some((one) => one.id === id) === true;
+}
+
+/** @throws {ServiceError} `denied` unless the caller is a member of `owner`, or has `sudo`. */
+export function requireMembership(runtime: TokenVerifier, call: Call, service: string, owner: string): void {
+  if (
+    isMemberOf(runtime, getCallScope(call), requirePermissions(runtime, call), owner) ||
+    call.caller?.hasSudo === true
+  )
+    return;
+  const rule = `is the group "${owner}", and you are not a member, or it does not exist; ask a member, or use a token with sudo on ${getServicePath(service)}`;
+  throw new ServiceError(service, ['owner'], rule, 'denied');
+}
+
+/**
+ * Checks the owner that a caller without `sudo` names.
+ *
+ * @param currentOwner - Undefined if the service does not exist.
+ * @throws {ServiceError} `denied` if the owner changes, has no record, or may not create a new service of this name.
+ */
+export function requireAllowedOwner(
+  runtime: Authorizer,
+  call: Call,
+  { name, definition: { owner } }: ParsedService,
+  currentOwner: string | undefined,
+): void {
+  if (call.caller?.hasSudo === true) return;
+  const [scope, path] = [getCallScope(call), getServicePath(name)];
+  const refuse = (rule: string): never => {
+    throw new ServiceError(name, ['owner'], rule, 'denied');
+  };
+  if (currentOwner !== undefined && currentOwner.toLowerCase() !== owner.toLowerCase())
+    refuse(`is the group "${currentOwner}", and changing it needs sudo on ${path}; ask an administrator`);
+  if (listOwnerRecords(runtime, scope, owner).length === 0)
+    refuse(
+      `is the group "${owner}", which has no owner record; ask an administrator to write ${getOwnerRecordPath(owner)}`,
+    );
+  if (currentOwner !== undefined) return;
+  // A member of two teams could otherwise delete one team's service, and create it again under the other's record.
+  const acl = findGroupAcl(runtime, scope, owner);
+  if (typeof acl === 'string') refuse(`is the group "${owner}", ${acl}`);
+  else if (!acl.capabilities(path).includes('create'))
+    refuse(
+      `is the group "${owner}", whose policies do not allow "create" on ${path}; name the group that has this access`,
+    );
+}
+
+/** @throws {ServiceError} `denied` unless the place lies within each of the owner's records, even with `sudo`. */
+export function requireAllowedPlace(runtime: Authorizer, call: Call, { name, definition }: ParsedService): void {
+  const records = listOwnerRecords(runtime, getCallScope(call), definition.owner);
+  const refusing = records.find((record) => !allowsPlace(record, definition.runs_on));
+  if (refusing === undefined) return;
+  const rule = `is not among the places of ${getOwnerRecordPath(refusing.name)}; ask an administrator to add it`;
+  throw new ServiceError(name, ['runs_on'], rule, 'denied');
+}
+
+/** @throws {ServiceError} `denied` unless the caller has each need. Under a record with policies, a member must only have no `deny` for it. */
+export function requireCallerHasNeeds(
+  runtime: Authorizer,
+  call: Call,
+  { name: service, definition: { owner } }: ParsedService,
+  needs: readonly DelegatedAccess[],
+): void {
+  const scope = getCallScope(call);
+  const permissions = requirePermissions(runtime, call);
+  const { acl } = permissions;
+  if (listDelegatingRecords(runtime, scope, owner).length > 0 && isMemberOf(runtime, scope, permissions, owner)) {
+    const denied = needs.find((need) => deniesNeed(acl, resolveTarget(runtime, scope, need)));
+    if (denied === undefined) return;
+    const rule = `needs "${denied.apiPath}", which a policy of your token denies; ask another member to write the service`;
+    throw new ServiceError(service, denied.keyPath, rule, 'denied');
+  }
+  for (const need of needs) {
+    const obstacle = findCallerObstacle(runtime, scope, permissions, need);
+    if (obstacle !== undefined)
+      throw new ServiceError(service, need.keyPath, describeObstacle(need, obstacle, 'your token'), 'denied');
+  }
+}
+
+/** Returns why a caller's own policies do not give it a need, or undefined if they do. */
+function findCallerObstacle(
+  runtime: MountRouter,
+  scope: Scope,
+  { acl, grants }: Permissions,
+  need: DelegatedAccess,
+): ReturnType<typeof findNeedObstacle> {
+  const target = resolveTarget(runtime, scope, need);
+  // Each namespace has its own rule for a path. One of them must be without constraints, and none may deny the path.
+  const isUnconstrained = grants
+    .map((grant) => combineNamespaceAcls([{ acl: grant.acl, namespacePath: grant.scope.path }], scope.path))
+    .some((layer) => findNeedObstacle(layer, target, need.capability) === undefined);
+  return findNeedObstacle(acl, target, need.capability) ?? (isUnconstrained ? undefined : 'constrained');
+}
+
+/** Returns an error for each need that the group `owner` may not pass on, or one error if there is no such group. */
+export function listOwnerViolations(
+  runtime: MountRouter & PermissionSource,
+  scope: Scope,
+  { name, owner, needs }: { readonly name: string; readonly owner: string; readonly needs: readonly Need[] },
+): readonly ServiceError[] {
+  const records = listDelegatingRecords(runtime, scope, owner);
+  const acl = findGroupAcl(runtime, scope, owner, records);
+  const holder =
+    records[0] === undefined ? `the owner "${owner}"` : `the owner record ${getOwnerRecordPath(records[0].name)}`;
+  if (typeof acl === 'string') return [new ServiceError(name, ['owner'], `is the group "${owner}", ${acl}`)];
+  return needs.flatMap((need) => {
+    const obstacle = findNeedObstacle(acl, resolveTarget(runtime, scope, need), need.capability);
+    if (obstacle === undefined) return [];
+    return new ServiceError(name, need.keyPath, describeObstacle(need, obstacle, holder), 'denied');
+  });
+}
+
+/** Returns the caller's permissions without its access grants. */
+export function requirePermissions(runtime: TokenVerifier, call: Call): Permissions {
+  if (call.caller?.provenance.some(isAccessGrantLink) === true)
+    throw new LockstepError('denied', 'temporary access cannot change a service; use the token of your own login');
+  const token = call.presentedToken && findValidToken(runtime, call.presentedToken, call.now);
+  const permissions = token && resolvePermissions(runtime, token, getCallScope(call));
+  if (permissions === undefined) throw new LockstepError('denied', 'only a token of this cluster can change a service');
+  return permissions;
+}
+
+function describeObstacle(
+  { capability, apiPath }: DelegatedAccess,
+  obstacle: 'not-allowed' | 'constrained',
+  holder: string,
+): string {
+  const needed = `needs "${capability}" on "${apiPath}"`;
+  return obstacle === 'not-allowed'
+    ? `${needed}, which ${holder} does not have; ask an administrator to grant it`
+    : `${needed}, which ${holder} has only with constraints that a service cannot keep; ask an administrator for a rule without them`;
+}

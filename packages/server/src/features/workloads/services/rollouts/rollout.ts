@@ -1,0 +1,255 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { StoredHost } from '@lockstep/auth/identity/facts.generated';
+import { readHost } from '@lockstep/auth/identity/hosts/records';
+import type { RolloutRequest } from '@lockstep/contract/rollout-reports';
+import { listPlaceGroups } from '@lockstep/contract/service-place';
+import {
+  type Revision,
+  type RolloutProgress,
+  rolloutProgressCodec,
+  type ServiceFact,
+} from '../../../../apply/services/facts.generated.ts';
+import { readRevisions, readRolloutProgress } from '../../../../apply/services/records.ts';
+import { readHostState } from '../../hosts/read-hosts.ts';
+import { getScanState } from '../../../../background/credential-scans.ts';
+import type { StoredService } from '../read-services.ts';
+import { announcedRoundsMax, maxParallelDefault, revisionsMax, slotsMax, slotTimeoutMs } from './limits.ts';
+import {
+  buildNewestRevision,
+  classifySecret,
+  computeDigest,
+  isDeliverable,
+  isReadable,
+  isWithdrawn,
+  replaceWithdrawn,
+  type RolloutContext,
+  withCreationTimes,
+} from './revisions.ts';
+import type { EnrolledHost } from '@lockstep/contract/service-reports';
+
+/** Returns the hosts that take part. */
+type ListHosts = () => Promise<readonly Pick<EnrolledHost, 'group' | 'state'>[]>;
+
+export interface Assignment {
+  readonly revision: Revision;
+  readonly isTrial: boolean;
+}
+
+/**
+ * The rollout of one service, during one request. The constructor derives what has happened since the last write: timeouts,
+ * removed hosts and deleted versions. So no timer runs, and no other write needs to know of rollouts.
+ *
+ * Invariants: the last good revision is not withdrawn, and all slots belong to the last of `revisions`.
+ */
+export class Rollout {
+  readonly context: RolloutContext;
+  readonly service: StoredService;
+  readonly #built: Revision;
+  readonly #stored: { readonly revisions: readonly Revision[]; readonly progress: RolloutProgress };
+  #revisions: readonly Revision[];
+  #progress: RolloutProgress;
+
+  constructor(context: RolloutContext, service: StoredService) {
+    this.context = context;
+    this.service = service;
+    const state = context.runtime.state(context.scope.mounts.service);
+    this.#revisions = readRevisions(state, service.name);
+    this.#built = withCreationTimes(buildNewestRevision(context, service), this.#revisions);
+    this.#progress = readRolloutProgress(state, service.name);
+    this.#stored = { revisions: this.#revisions, progress: this.#progress };
+    for (const { host, takenMs } of this.#progress.slots) {
+      if (context.nowMs - takenMs < slotTimeoutMs) continue;
+      if (this.#isEnrolled(host)) this.#halt(host, `it sent no result within ${slotTimeoutMs / 60_000} minutes`);
+      this.#release(host);
+    }
+    // The test reads several records, so it stops at the first host that is still at work.
+    if (!this.updating.some((host) => this.#isEnrolled(host))) this.#progress = { ...this.#progress, slots: [] };
+    const good = this.#revisions.findLast(({ isGood }) => isGood);
+    if (good === undefined || good.deliveryJson === '' || isWithdrawn(context, good)) this.#replaceGood(good);
+  }
+
+  /** Whether a host has ever asked for an assignment. */
+  get isUsed(): boolean {
+    return this.#stored.revisions.length > 0;
+  }
+
+  /** Oldest first. */
+  get revisions(): readonly Revision[] {
+    return this.#revisions;
+  }
+
+  get newest(): Revision {
+    return this.#last.id === this.#built.id ? this.#last : this.#built;
+  }
+
+  /** The revision of a host that has none. */
+  get starting(): Revision {
+    const good = this.#revisions.findLast(({ isGood }) => isGood);
+    return good?.deliveryJson && isReadable(this.context, good, this.#built) ? good : this.newest;
+  }
+
+  get updating(): readonly string[] {
+    return this.#progress.slots.map(({ host }) => host);
+  }
+
+  /** Changes whenever some host may get another assignment. */
+  get entityTag(): string {
+    const states = this.#revisions.map(({ id, haltedHost, secrets }) => [
+      [id, haltedHost],
+      secrets.map((secret) => classifySecret(this.context, secret)),
+    ]);
+    const free = this.#groups.filter((group) => this.#hasFreeSlot(group));
+    return `W/"${computeDigest([this.#built.id, free, states])}"`;
+  }
+
+  /** Whether this request has ended a round of slots, so that an event should wake the waiting hosts. */
+  get hasEndedRound(): boolean {
+    const { slots, passedCount, hostCount } = this.#progress;
+    if (slots.length > 0 || this.#stored.progress.slots.length === 0 || this.newest.haltedHost !== '') return false;
+    return Math.max(passedCount, hostCount) <= announcedRoundsMax * this.#countSlots();
+  }
+
+  /** Makes every host deliver the newest revision at once. */
+  skipSlots(): void {
+    this.#revisions = [];
+    this.#append({ ...this.#built, isGood: true, hasPassed: true });
+  }
+
+  /**
+   * Records a host's result, and decides what it delivers.
+   *
+   * @param listHosts - Called once for each revision and host group.
+   */
+  async assign({ name: host, group }: StoredHost, request: RolloutRequest, listHosts: ListHosts): Promise<Assignment> {
+    const isInTrial = this.updating.includes(host) && request.trial === this.#last.id;
+    if (isInTrial && request.result === 'running' && !isWithdrawn(this.context, this.#last))
+      return { revision: this.#last, isTrial: true };
+    if (isInTrial && request.result === 'failed') this.#halt(host, request.error);
+    if (isInTrial && request.result === 'passed') await this.#pass(group, listHosts);
+    const isBusy = request.trial !== '' && request.result !== 'passed';
+    const held = this.#findHeld(request.revision);
+    const needsTrial = held !== undefined && !isBusy && (held.id !== this.#built.id || !this.newest.hasPassed);
+    if (needsTrial && this.#takeSlot(host, group)) return { revision: this.#last, isTrial: true };
+    if (!isBusy) this.#release(host);
+    return { revision: held ?? (request.revision === '' ? this.starting : this.#replacement), isTrial: false };
+  }
+
+  /** Returns the facts that store what has changed. */
+  listFacts(): readonly ServiceFact[] {
+    const { name } = this.service;
+    const facts: ServiceFact[] = [];
+    if (!isDeepStrictEqual(this.#revisions, this.#stored.revisions))
+      facts.push({ type: 'revisionsWritten', name, revisions: this.#revisions });
+    if (!isDeepStrictEqual(this.#progress, this.#stored.progress))
+      facts.push({ type: 'rolloutProgressed', ...this.#progress, name });
+    return facts;
+  }
+
+  get #last(): Revision {
+    return this.#revisions.at(-1) ?? this.#built;
+  }
+
+  /** The revision of a running host that cannot keep its own. */
+  get #replacement(): Revision {
+    const good = this.#revisions.findLast(({ isGood }) => isGood);
+    return good?.deliveryJson && isDeliverable(this.context, good, this.#built) ? good : this.newest;
+  }
+
+  get #groups(): readonly string[] {
+    return listPlaceGroups(this.service.definition.runs_on);
+  }
+
+  #replaceGood(good: Revision | undefined): void {
+    const repaired = good && replaceWithdrawn(this.context, good, this.#built);
+    if (repaired === undefined) return this.#append({ ...this.#built, isGood: true, hasPassed: true });
+    if (good === this.#last) this.#progress = rolloutProgressCodec.initial;
+    this.#revisions = this.#revisions.map((one) => (one === good ? repaired : one));
+  }
+
+  /** Returns the revision with this ID, if a host may keep it. */
+  #findHeld(id: string): Revision | undefined {
+    if (id === this.#built.id && this.newest.haltedHost === '') return this.newest;
+    const found = this.#revisions.find((one) => one.id === id && one.hasPassed);
+    return found === undefined || isWithdrawn(this.context, found) ? undefined : found;
+  }
+
+  #takeSlot(host: string, group: string): boolean {
+    const isCurrent = this.#last.id === this.#built.id;
+    // The host has lost a response, or has restarted. Its time limit stays the same.
+    if (isCurrent && this.#last.haltedHost === '' && this.updating.includes(host)) return true;
+    this.#release(host);
+    if (!this.#hasFreeSlot(group)) return false;
+    if (!isCurrent) this.#append(this.#built);
+    this.#progress = {
+      ...this.#progress,
+      slots: [...this.#progress.slots, { host, group, takenMs: this.context.nowMs }],
+    };
+    return true;
+  }
+
+  /** Groups can run different programs, so a pass in one says little about another. */
+  #hasFreeSlot(group: string): boolean {
+    const passed = this.#progress.groups.find(({ name }) => name === group);
+    const taken = this.#progress.slots.filter((slot) => slot.group === group).length;
+    if (passed ? taken >= this.#countSlots(passed.hostCount) : this.#groups.length > 1 && taken > 0) return false;
+    const { haltedHost, hasPassed } = this.newest;
+    return haltedHost === '' && this.#progress.slots.length < (hasPassed ? this.#countSlots() : 1);
+  }
+
+  #countSlots(hostCount = this.#progress.hostCount): number {
+    const limit = this.service.definition.rollout?.max_parallel ?? maxParallelDefault;
+    const count = limit.endsWith('%') ? (Number.parseInt(limit) * hostCount) / 100 : Number(limit);
+    return Math.min(slotsMax, Math.max(1, Math.ceil(count)));
+  }
+
+  #release(host: string): void {
+    this.#progress = { ...this.#progress, slots: this.#progress.slots.filter((slot) => slot.host !== host) };
+  }
+
+  async #pass(group: string, listHosts: ListHosts): Promise<void> {
+    const { passedCount, hostCount, groups } = this.#progress;
+    this.#progress = { ...this.#progress, passedCount: passedCount + 1 };
+    if (!groups.some(({ name }) => name === group)) {
+      const all = await listHosts();
+      // A silent host may be dead, so it adds no slot to its group. It may also run, so it counts for the majority.
+      const passed = {
+        name: group,
+        hostCount: all.filter((one) => one.group === group && one.state === 'enrolled').length,
+      };
+      this.#progress = { ...this.#progress, hostCount: hostCount || all.length || 1, groups: [...groups, passed] };
+    }
+    if (this.#last.haltedHost === '') this.#updateLast({ hasPassed: true, isGood: true });
+  }
+
+  /** A revision that most hosts run stays good, so that one late host cannot bring back an old secret. */
+  #halt(haltedHost: string, haltReason: string): void {
+    const { passedCount, hostCount } = this.#progress;
+    const previous = this.#revisions.slice(0, -1).findLast(({ isGood }) => isGood);
+    const canReturn = previous !== undefined && !isWithdrawn(this.context, previous);
+    const isGood = this.#last.isGood && (!canReturn || 2 * passedCount > hostCount);
+    if (this.#last.haltedHost === '') this.#updateLast({ haltedHost, haltReason, isGood });
+  }
+
+  #updateLast(change: Partial<Revision>): void {
+    this.#revisions = this.#revisions.with(-1, { ...this.#last, ...change });
+  }
+
+  /** Keeps the revisions that hosts may run. Only the last good one needs its delivery. */
+  #append(revision: Revision): void {
+    const good = this.#revisions.findLast(({ isGood }) => isGood);
+    const kept = this.#revisions
+      .filter((one) => one === good || (one.hasPassed && one.id !== revision.id))
+      .filter((one, at, all) => one === good || all.length - at <= revisionsMax - 2)
+      .map((one) => (one === good ? one : { ...one, deliveryJson: '' }));
+    this.#revisions = [...kept, revision];
+    this.#progress = rolloutProgressCodec.initial;
+  }
+
+  #isEnrolled(name: string): boolean {
+    const { runtime, scope } = this.context;
+    const host = readHost(getScanState(runtime, scope.mounts.identity), name);
+    return (
+      host !== undefined && this.#groups.includes(host.group) && readHostState(runtime, scope, host) === 'enrolled'
+    );
+  }
+}

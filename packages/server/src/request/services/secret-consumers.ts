@@ -1,0 +1,76 @@
+// Tells a KV mount which services a write would break. See "Required fields" in docs/design/services.md.
+import type { Caller } from '@lockstep/contract/engine';
+import type { Objection, SecretConsumers } from '@lockstep/contract/secret-consumers';
+import type { ServiceDefinition } from '@lockstep/contract/service-reports';
+import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
+import { findMountByPath } from '@lockstep/engine-system/mount-table';
+import { getServicePath } from '@lockstep/service/names';
+import { createLostFieldFinder } from '@lockstep/service/required-fields';
+import { readConsumerNames, readServiceRecord } from '../../apply/services/records.ts';
+import type { PermissionSource } from '../authenticate.ts';
+import { findGroupAcl } from './owner-access.ts';
+import type { Scope } from '../scope.ts';
+
+export type ConsumerSource = PermissionSource & { readonly withoutTracking: <T>(work: () => T) => T };
+
+/** Implements `ClusterView.findSecretConsumers`. A secret without services costs one read. */
+export function findSecretConsumers(runtime: ConsumerSource, scope: Scope, path: string): SecretConsumers | undefined {
+  const names = readConsumerNames(runtime.state(scope.mounts.service), path);
+  if (names === undefined) return undefined;
+  return {
+    describe: (caller) => describeService(names, caller),
+    // Each write of one of the services also writes the index, so the decision need not depend on their records.
+    findObjection: (...write) =>
+      runtime.withoutTracking(() => findObjection({ runtime, scope, path }, names, ...write)),
+  };
+}
+
+interface UsedSecret {
+  readonly runtime: PermissionSource;
+  readonly scope: Scope;
+  readonly path: string;
+}
+
+async function findObjection(
+  secret: UsedSecret,
+  names: readonly string[],
+  ...[change, caller]: Parameters<SecretConsumers['findObjection']>
+): Promise<Objection | undefined> {
+  const state = secret.runtime.state(secret.scope.mounts.service);
+  const listLostFields = createLostFieldFinder(change);
+  const pacer = { yieldedAtMs: performance.now() };
+  const checkedOwners = new Set<string>();
+  let first: Objection | undefined;
+  for (const name of names) {
+    await yieldIfTimeSliceElapsed(pacer);
+    const record = readServiceRecord(state, name);
+    const requirement = record?.requirements.find(({ path }) => path === secret.path);
+    if (record === undefined || requirement === undefined) continue;
+    const definition: ServiceDefinition = JSON.parse(record.definitionJson);
+    const fields = checkedOwners.has(definition.owner) ? [] : listLostFields(requirement, definition);
+    if (fields.length === 0) continue;
+    checkedOwners.add(definition.owner);
+    const objection = {
+      service: describeService([name], caller),
+      fields,
+      isBlocking: mayWrite(secret, definition.owner),
+    };
+    if (objection.isBlocking) return objection;
+    first ??= objection;
+  }
+  return first;
+}
+
+function mayWrite({ runtime, scope, path }: UsedSecret, owner: string): boolean {
+  const mount = findMountByPath(runtime.state(scope.mounts.system), path)?.view.path ?? '';
+  const acl = findGroupAcl(runtime, scope, owner);
+  const granted = typeof acl === 'string' ? [] : acl.capabilities(`${mount}data/${path.slice(mount.length)}`);
+  return granted.includes('update') || granted.includes('patch');
+}
+
+function describeService(names: readonly string[], caller: Caller | undefined): string {
+  const visible = names.find((name) =>
+    caller?.listCapabilities?.(getServicePath(name)).some((one) => one === 'read' || one === 'root'),
+  );
+  return visible === undefined ? 'a service' : `service "${visible}"`;
+}
