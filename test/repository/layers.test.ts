@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
+import * as engines from '@lockstep/server/engines';
 import { describe, expect, it } from 'vitest';
 import { isServerCode } from '../../scripts/package/server-code.ts';
 import { findCycle } from './find-cycle.ts';
@@ -11,6 +12,8 @@ import {
   allowedImports,
   cliFilesAllowedToImportServer,
   serverFilesThatImportEngines,
+  serverFilesThatTestEngineKinds,
+  featureGroupImports,
   serverLayers,
   dependenciesAllowedInTests,
   foldersWithTypeCycles,
@@ -207,13 +210,33 @@ describe('the server', () => {
     expect([...new Set(importers)].sort()).toEqual(['engines.ts', ...serverFilesThatImportEngines]);
   });
 
+  it("tests an engine's kind only in the listed files", () => {
+    const kinds = Object.values(engines).map(({ kind }) => kind);
+    const comparison = new RegExp(`[kK]ind(\\(\\w+\\))? [!=]== '(${kinds.join('|')})'`);
+    const found = files.filter(
+      ({ path, text }) => path.startsWith(source) && !isTestFile(path) && comparison.test(text),
+    );
+    expect(found.map(({ path }) => path.slice(source.length)).sort()).toEqual(serverFilesThatTestEngineKinds);
+  });
+
+  it('has only the listed groups of features, and imports between them', () => {
+    const findGroup = (path: string): string | undefined => /^packages\/server\/src\/features\/([^/]+)/.exec(path)?.[1];
+    const groups = new Set([...paths].flatMap((path) => findGroup(path) ?? []));
+    expect(groups).toEqual(new Set(['feature.ts', ...Object.keys(featureGroupImports)]));
+    const forbidden = internal.filter((edge) => {
+      const [from, to] = [findGroup(edge.from), findGroup(edge.to)];
+      return from && to && ![from, 'feature.ts', ...(featureGroupImports[from] ?? [])].includes(to);
+    });
+    expect(formatEdges(forbidden)).toEqual([]);
+  });
+
   it('has no import of a higher layer', () => {
     expect(formatEdges(internal.filter(({ from, to }) => depthOf(to) < depthOf(from)))).toEqual([]);
   });
 
   it('registers the one export of each feature folder', () => {
     const folders = new Set(
-      [...paths].flatMap((path) => /^packages\/server\/src\/features\/[^/]+\//.exec(path)?.[0] ?? []),
+      [...paths].flatMap((path) => /^packages\/server\/src\/features\/[^/]+\/[^/]+\//.exec(path)?.[0] ?? []),
     );
     const listed = internal.filter(({ from }) => from === `${source}node/register-features.ts`).map(({ to }) => to);
     expect(listed.toSorted()).toEqual([...folders].map((folder) => `${folder}feature.ts`).sort());
@@ -227,9 +250,14 @@ describe('the server', () => {
     const isAssembly = (path: string): boolean => path.endsWith('/feature.ts');
     const others = internal.filter(({ from }) => !isAssembly(from));
     expect(formatEdges(others.filter(({ from, to }) => isAssembly(to) && from.includes('/features/')))).toEqual([]);
+    // Two groups may import each other, so the features of all groups count as siblings.
+    const listFolders = (path: string): readonly string[] =>
+      posix
+        .dirname(path)
+        .replace(/\/features\/[^/]+/, '/features')
+        .split('/');
     for (const edge of others) {
-      const from = posix.dirname(edge.from).split('/');
-      const to = posix.dirname(edge.to).split('/');
+      const [from, to] = [listFolders(edge.from), listFolders(edge.to)];
       const fork = from.findIndex((name, index) => name !== to[index]);
       // Ignore imports within a folder, or between a folder and its own subfolders.
       if (fork < 0 || fork >= to.length) continue;

@@ -233,6 +233,14 @@ export const serverLayers: readonly string[] = [
   'version.ts',
 ];
 
+/** The groups in `features`, with the other groups that each may import. Vault's API must not depend on Lockstep's own. */
+export const featureGroupImports: { readonly [group: string]: readonly string[] } = {
+  cluster: ['api'],
+  api: ['cluster'],
+  access: ['cluster', 'api'],
+  workloads: ['cluster', 'api', 'access'],
+};
+
 /** Folders in which `import type` may still close a cycle. Do not add one: move the shared type to a lower module. */
 export const foldersWithTypeCycles: readonly string[] = [
   ...['agent', 'cli', 'client', 'contract', 'core', 'policy'].map((name) => `packages/${name}/`),
@@ -294,10 +302,34 @@ export const browserBundledPackages: ReadonlySet<string> = new Set(['console']);
 
 /** The server's files that import a mountable engine's modules, apart from `engines.ts`. Never add one: extend `EngineSpec`. */
 export const serverFilesThatImportEngines: readonly string[] = [
-  'features/workloads/hosts/secret-ids.ts',
   'features/api/migration/staged-entries.ts',
   'features/api/plugins/plugin-routes.ts',
+  'features/workloads/hosts/secret-ids.ts',
   'features/workloads/services/certificate-names.ts',
   'features/workloads/services/diagnosis/check-login.ts',
   'features/workloads/services/diagnosis/check-needs.ts',
+];
+
+/** The server's files that compare a kind with that of a mountable engine. Never add one: extend `EngineSpec`. */
+export const serverFilesThatTestEngineKinds: readonly string[] = [
+  'features/access/containment/retire.ts',
+  'features/access/inventory/mount-dependents.ts',
+  'features/access/inventory/reports/engine-objects.ts',
+  'features/access/inventory/reports/mount-changes.ts',
+  'features/access/inventory/reports/planned-changes.ts',
+  'features/access/inventory/reports/references.ts',
+  'features/access/inventory/resolve-principal.ts',
+  'features/access/inventory/uses/read-uses.ts',
+  'features/api/plugins/plugin-routes.ts',
+  'features/workloads/services/diagnosis/check-needs.ts',
+  'features/workloads/services/host-groups.ts',
+  'features/workloads/services/rollouts/revisions.ts',
+  'features/workloads/services/service-entity.ts',
+  'request/audit/audited-request.ts',
+  'request/audit/audited-workload.ts',
+  'request/inventory/observed-use.ts',
+  'request/inventory/request-use.ts',
+  'request/mount-finder.ts',
+  'request/pipeline/3-admit/admit-request.ts',
+  'request/pipeline/3-admit/derived-roles.ts',
 ];

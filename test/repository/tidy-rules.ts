@@ -55,8 +55,8 @@ const keyParsers = [
   /^packages\/net\/src\/tls-options\.ts$/,
   // These files parse only the node's own keys, or certificates already parsed during a TLS handshake.
   /^packages\/core\/src\/peers\/(peer-pin|pinned-credentials)\.ts$/,
-  /^packages\/server\/src\/features\/cluster\/join-context\.ts$/,
-  /^packages\/server\/src\/features\/cluster\/pinned-request\.ts$/,
+  /^packages\/server\/src\/features\/cluster\/members\/join-context\.ts$/,
+  /^packages\/server\/src\/features\/cluster\/members\/pinned-request\.ts$/,
   /^packages\/server\/src\/node\/bootstrap\/join-cluster\.ts$/,
   /^packages\/server\/src\/node\/open-members\.ts$/,
   /^packages\/server\/src\/node\/listener-certificate\.ts$/,
