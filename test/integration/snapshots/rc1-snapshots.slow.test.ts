@@ -2,11 +2,12 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { rc1FactVersion } from '@lockstep/contract/fact-version';
-import { SnapshotReader } from '@lockstep/storage/snapshot-file';
+import { MountId, NamespaceId } from '@lockstep/contract/ids';
+import { readMountTable } from '@lockstep/engine-system/mount-table';
+import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
 import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { writeSnapshotFile } from '../../support/snapshot-files.fixture.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
 import { enrollHost } from '../services/diagnosis.fixture.ts';
 import { logInOnHost } from '../services/team.fixture.ts';
@@ -33,15 +34,15 @@ async function restore(node: TestNode, name: string): Promise<void> {
   if (!response.ok) throw new Error(await response.text());
 }
 
-async function listStorageKeys({ first, directory }: TestCluster): Promise<readonly string[]> {
-  const { path, id } = await writeSnapshotFile(first.server.context.state, directory);
-  const batches = await Array.fromAsync((await SnapshotReader.open(path, id)).records());
-  return batches.flat().map(({ key }) => key.toString());
+/** Lists the keys of the token store and of the mounts in a namespace. */
+async function listStorageKeys({ runtime }: TestNode, namespace: NamespaceId): Promise<readonly string[]> {
+  const { mounts } = readMountTable(runtime.state(getNamespaceMounts(namespace).system));
+  const ids = [clusterMounts.token, ...mounts.map(({ id }) => MountId(id))];
+  return (await Promise.all(ids.map((id) => runtime.state(id).keys({ prefix: '', limit: 1_000 })))).flat();
 }
 
 test('restores the blocks and services, and deletes the hashes of passwords and values', async () => {
-  const cluster = await startCluster();
-  const node = cluster.first;
+  const node = (await startCluster()).first;
   await restore(node, 'plain-static.snap');
   node.rootToken = keys.rootToken;
   await node.waitUntilServing();
@@ -61,9 +62,12 @@ test('restores the blocks and services, and deletes the hashes of passwords and 
   expect(await admin.status('DELETE', 'sys/policies/acl/service/shop-job')).toBe(400);
 
   await expect.poll(() => node.runtime.factVersion).toBe(rc1FactVersion + 1);
-  const stored = await listStorageKeys(cluster);
-  expect(stored).toContainEqual(expect.stringContaining('/role/ann'));
-  expect(stored.filter((key) => /\/(password-history|containment-item|copies)\//.test(key))).toEqual([]);
+  const stored = await listStorageKeys(
+    node,
+    NamespaceId(String((await node.data('GET', 'sys/namespaces/acme'))['id'])),
+  );
+  expect(stored).toContain('role/ann');
+  expect(stored.filter((key) => /^(password-history|containment-item|copies)\//.test(key))).toEqual([]);
 });
 
 test('refuses a snapshot with a suspended service or an edited object, names them, and changes nothing', async () => {
