@@ -53,7 +53,7 @@ const itemKinds: Record<json.ExposedItem['kind'], readonly [list: ListName, acti
   secret: ['replace', 'Change the secret in the system that accepts it, and write the new value.'],
   'static-account': ['replace', 'Rotate the role once for each of its accounts, as `lockstep contain --rotate` does.'],
   key: ['replace', 'Rotate the key, and stop accepting its earlier versions.'],
-  service: ['review', 'Check its definition. The service keeps running until someone deletes it.'],
+  service: ['review', 'Check it with `lockstep service history`. The service keeps running until someone deletes it.'],
   'owner-record': ['review', 'Check the places and services that it allows. It applies until someone changes it.'],
   entity: ['review', 'This entity has logged in with the same credential. Contain it, unless it is another client.'],
   change: ['review', 'Find these requests in the audit log, and undo what is hostile. The block does not undo them.'],
