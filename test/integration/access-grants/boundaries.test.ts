@@ -76,3 +76,15 @@ test("an access grant does not let a member skip a rollout's slots", async () =>
   expect((await mia.send('sys/services/skipped/rollout')).status).toBe(200);
   expect((await mia.send('sys/services/skipped/rollout', { now: true })).status).toBe(403);
 });
+
+test('no wrapping token outlasts the access grant that allowed its read of sys/history', async () => {
+  const { mia, grant } = await createTeam(root, 'sys/policies/acl/all');
+  const path = 'sys/history?path=sys/policies/acl/all';
+  expect((await mia.send(path)).status).toBe(403);
+  const id = await grant();
+  await mia.ask(path);
+  const { text } = await mia.with({ headers: { 'X-Vault-Wrap-TTL': '24h' } }).send(path);
+  const token = JSON.parse(text).wrap_info?.token ?? 'not-issued';
+  await decide(mia, id, 'end');
+  expect((await root.send('sys/wrapping/unwrap', { token })).status).toBe(400);
+});

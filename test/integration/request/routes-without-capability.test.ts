@@ -56,3 +56,20 @@ test('a rule that denies sys/ does not deny the help of another path', async () 
   const denied = await root.grant('no-system', rule('sys/*', 'deny'));
   expect(await denied.status('GET', 'cubbyhole/a?help=1')).toBe(200);
 });
+
+describe('a wrapped response', () => {
+  const wrap = { 'x-vault-wrap-ttl': '700h' };
+
+  test.each([
+    ['GET', 'service-health', undefined],
+    ['LIST', 'access-requests', undefined],
+    ['POST', 'revalidate', { holders: [] }],
+  ])('of %s sys/%s uses no quota of a namespace in which the token has no access', async (method, name, body) => {
+    const tenant = await root.createTenant(name);
+    await root.write(`sys/quotas/namespace/${name}`, { max_tokens: 3 });
+    const stranger = (await root.createToken({ policies: ['default'] })).in(name);
+    expect(await stranger.status('POST', 'sys/wrapping/wrap', { key: 'value' })).toBe(403);
+    for (let count = 0; count < 3; count++) await stranger.call(method, `sys/${name}`, body, wrap);
+    expect(await tenant.status('POST', 'auth/token/create', {})).toBe(200);
+  });
+});

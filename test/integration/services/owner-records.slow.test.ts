@@ -154,6 +154,18 @@ describe('the token limits of a record', () => {
     expect(await (await logIn()).read('data.ttl', 'auth/token/lookup-self')).toBeGreaterThan(600);
   });
 
+  test.each(['renamed', 'deleted'])('still apply after a group that inherits them is %s', async (change) => {
+    const { admin } = await createShop();
+    const id = await admin.writeFor('data.id', 'identity/group', { name: 'checkout' });
+    await admin.write('identity/group/name/shop', { member_group_ids: [id] });
+    await admin.write(record, { ...anyPlace, token_bound_cidrs: ['127.9.0.0/16'] });
+    await admin.write(path, { ...inJob, owner: 'checkout' });
+    await expect(logInAsJob(admin, 'shop-orders')).rejects.toThrow('permission denied');
+    if (change === 'renamed') await admin.write(`identity/group/id/${id}`, { name: 'payments' });
+    else await admin.send('DELETE', `identity/group/id/${id}`);
+    await expect(logInAsJob(admin, 'shop-orders').then(() => 'logged in')).rejects.toThrow('permission denied');
+  });
+
   test('all apply if a group inherits several records', async () => {
     const { admin, team } = await createShop();
     await team.write(path, inJob);
