@@ -18,6 +18,7 @@ const service = {
   loginMount: 'recorded',
   requirements: [{ path: 'secret/shop/orders', fields: ['key'], prefixes: ['', 'API'], requiresAll: true }],
   pkiMounts: ['pki/'],
+  ownerRecords: ['shop'],
 };
 
 const revision = {

@@ -57,6 +57,8 @@ export interface ServiceRecord {
   readonly pkiMounts: readonly string[];
   /** One for each KV secret that the service uses. */
   readonly requirements: readonly StoredFieldRequirement[];
+  /** The names of the owner records that applied at the last write. */
+  readonly ownerRecords: readonly string[];
 }
 export const serviceRecordCodec: wire.MessageCodec<ServiceRecord> = wire.message({
   name: wire.text(1),
@@ -70,6 +72,7 @@ export const serviceRecordCodec: wire.MessageCodec<ServiceRecord> = wire.message
   loginMount: wire.text(9),
   pkiMounts: wire.repeatedText(10),
   requirements: wire.repeatedEmbed(50, storedFieldRequirementCodec),
+  ownerRecords: wire.repeatedText(51),
 });
 
 export interface ServiceDeleted {

@@ -135,8 +135,9 @@ export function parseWrapTtl(request: Pick<ApiRequest, 'wrapTtl'>): number | und
   return Math.min(seconds, systemLeaseTtlSeconds);
 }
 
-/** Reports whether a reply needed no authentication, and so gets a public wrapping token. */
+/** Reports whether a reply needed no authentication or no policy, and so gets a public wrapping token. */
 export function isPublicReply({ route, token }: AdmittedRequest, { auth }: Reply): boolean {
+  if (route.policyCheck === 'none') return true;
   return route.isPublic ? auth === undefined || auth.mfaRequirement !== undefined : isPublicWrappingToken(token);
 }
 
@@ -147,6 +148,9 @@ export function isPublicReply({ route, token }: AdmittedRequest, { auth }: Reply
 export function requireWrappable(runtime: StateReader, request: ApiRequest, admitted: AdmittedRequest): void {
   const ttlSeconds = parseWrapTtl(request);
   if (ttlSeconds === undefined) return;
+  // No policy has allowed this caller to store a token in the namespace.
+  if (admitted.route.policyCheck === 'deny-only')
+    throw new LockstepError('invalid-input', 'the response of this path cannot be wrapped; omit X-Vault-Wrap-TTL');
   requireTtlOutsideStep(admitted.call, ttlSeconds);
   if (isPublicReply(admitted, {}) && !isLoginRoute(admitted)) findFreePublicWrappingSlot(runtime, admitted);
   else requireRoomForWrapping(runtime, admitted.scope);

@@ -16,6 +16,7 @@ import { ServiceError } from '@lockstep/service/service-error';
 import { listPlaceGroups } from '@lockstep/contract/service-place';
 import { type ServiceFact, type ServiceRecord, serviceRecordCodec } from '../../../apply/services/facts.generated.ts';
 import { serviceCountKey } from '../../../apply/services/records.ts';
+import { listOwnerRecords } from '../../../request/services/owner-records.ts';
 import { readVersionIndex } from '../../../apply/history/records.ts';
 import { getServicePath } from '@lockstep/service/names';
 import type { FactRecord } from '../../../apply/transaction.ts';
@@ -208,6 +209,7 @@ function buildRecord(
     pkiMounts,
     loginMount,
     requirements: listKvRequirements(service, createMountFinder(runtime, scope)),
+    ownerRecords: listOwnerRecords(runtime, scope, definition.owner).map((record) => record.name),
   };
 }
 
