@@ -73,8 +73,8 @@ test('restores the blocks and services, and deletes the hashes of passwords and 
 
 test('refuses a snapshot with a suspended service or an edited object, names them, and changes nothing', async () => {
   const node = (await startCluster()).first;
-  // The edit of the host group's role stays in force, because the server never writes that field.
   const problems = [
+    'acme/auth/approle/role/hosts-web was edited in secret_id_bound_cidrs',
     'acme/auth/spiffe/role/service-shop-orders was edited in token_bound_cidrs',
     'acme/pki/roles/service-shop-pod was deleted',
     'acme/policies/acl/service/shop-gone has a retained edit',

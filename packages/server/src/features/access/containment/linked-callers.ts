@@ -1,12 +1,13 @@
 // Selects the recorded callers that may derive from a contained principal. See "Report" in docs/design/containment.md.
 import type { Containment } from '@lockstep/auth/token/facts.generated';
 import { stampSecretIdAccessor } from '@lockstep/auth/token/links';
+import { NamespaceId } from '@lockstep/contract/ids';
 import { parsePrincipal } from '@lockstep/contract/provenance';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { UseCaller } from '../../../apply/inventory/facts.generated.ts';
 import { readStoredCaller } from '../../../apply/inventory/records.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
-import { getRoutingState, type Scope } from '../../../request/scope.ts';
+import { findScope, getRoutingState, isWithin, type Scope } from '../../../request/scope.ts';
 import { getUsesState, iterateCallers, iterateUsesOfPath, type Use } from '../inventory/uses/read-uses.ts';
 
 export interface CallerSearch {
@@ -75,6 +76,15 @@ async function* scanLoginEntities({ runtime, home, containment, limit }: CallerS
     // A merged login records no accessor, and neither does a secret ID's last use.
     for await (const { caller, credentialAccessor } of limit(iterateLogins(runtime, home, 'approle')))
       if ((credentialAccessor || stampSecretIdAccessor(accessor, caller.login)) === accessor) yield caller.entityId;
+  } else if (kind === 'spiffe-id') {
+    // Each namespace that trusts the issuer gives the ID an entity of its own. An unrelated one may also issue the same ID.
+    const spiffeId = parsePrincipal(principals[0] ?? '', 'login')?.id ?? '';
+    for await (const { login, entityId, namespace, linkedEntities } of limit(iterateCallers(runtime))) {
+      if (parsePrincipal(login, 'login')?.id !== spiffeId && !principals.includes(login)) continue;
+      const scope = findScope(runtime, NamespaceId(namespace));
+      if ((scope && isWithin(scope, home.id)) || linkedEntities.some((one) => one.namespace === home.id))
+        yield entityId;
+    }
   } else if (principals.some((one) => parsePrincipal(one, 'login') !== undefined))
     for await (const { login, entityId } of limit(iterateCallers(runtime, home.id)))
       if (principals.includes(login)) yield entityId;

@@ -1,6 +1,7 @@
 // 0.1.0-rc.1 suspended services, and kept an administrator's edits of derived objects. This version does neither, so it
 // refuses a snapshot that relies on them. See "Move from 0.1.0-rc.1" in docs/operations/upgrade.md.
 import { hash, randomBytes } from 'node:crypto';
+import { aliasCodec } from '@lockstep/auth/identity/facts.generated';
 import { isBlocked } from '@lockstep/auth/token/containment/blocks';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { getMountNamespace, MountId, NamespaceId, qualifyMountId } from '@lockstep/contract/ids';
@@ -13,6 +14,7 @@ import * as wire from '@lockstep/contract/wire';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { policyStorageKey } from '@lockstep/policy/keys';
+import { readPolicy } from '@lockstep/policy/read-policy';
 import { decodeStoredPolicy } from '@lockstep/policy/stored-policy';
 import type { Barrier } from '@lockstep/seal/barrier';
 import { listEditedFields } from '@lockstep/service/derived-object';
@@ -20,6 +22,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { SnapshotParser } from '@lockstep/storage/snapshot-file';
 import { decryptStateValue } from '@lockstep/storage/stored-value';
 import { findEngine } from '../../../../apply/mount-engines.ts';
+import { listIdentityPolicies, readIdentity } from '../../../../request/authenticate.ts';
 import { isWithinOwnerRecord } from '../../../../request/services/owner-records.ts';
 import { findScope, isNamespaceLive, type Scope } from '../../../../request/scope.ts';
 import { namedProblemsMax } from '../restore/limits.ts';
@@ -34,18 +37,35 @@ const serviceCodec = wire.message({
   placeLinks: wire.repeatedEmbed(16, linkCodec),
 });
 
-/** The records that the check keeps in memory, as `MOUNT/KEY`. */
+/** The records that the check reads, as `MOUNT/KEY`. */
 const neededKeys: readonly RegExp[] = [
   /^service\/(service|group|edits|owner|owner-by-group)\//,
-  /^identity\/(group|group-name|in|members)\//,
-  /^(token\/(has-blocks|blocked\/)|sys\/mounts$|namespace\/id\/)/,
-  /^[^/]+\/(acl|role)\/(service[/-]|hosts-)[^/]+$/,
+  /^identity\/(alias|entity|group|group-name|in|members)\//,
+  /^(token\/(has-blocks|blocked\/)|sys\/mounts$|namespace\/id\/|policy\/acl\/)/,
+  /^[^/]+\/role\/(service|hosts)-[^/]+$/,
 ];
+
+/** The limits of a host group's role, which its baseline omits. */
+const unsetLimits: JsonObject = {
+  secret_id_bound_cidrs: [],
+  secret_id_num_uses: 0,
+  secret_id_ttl: 0,
+  token_bound_cidrs: [],
+  token_explicit_max_ttl: 0,
+  token_max_ttl: 0,
+  token_no_default_policy: false,
+  token_num_uses: 0,
+  token_strictly_bind_ip: false,
+  token_ttl: 0,
+};
 
 /** Reads a decrypted snapshot of 0.1.0-rc.1 in chunks, and then checks its services. */
 export class Rc1SnapshotCheck {
   readonly #parser = new SnapshotParser();
   readonly #mounts = new Map<MountId, MemoryState>();
+  readonly #serviceEntityIds = new Set<string>();
+  /** The IDs of the entities that have a service's alias, by `NAMESPACE/SERVICE`. */
+  readonly #entityIdsByService = new Map<string, readonly string[]>();
   readonly #serviceRecords: { readonly mount: MountId; readonly key: string; readonly value: Uint8Array }[] = [];
 
   readonly state = (mount: MountId): ReadableState => (this.#mounts.get(mount) ?? new MemoryState()).readable;
@@ -60,6 +80,7 @@ export class Rc1SnapshotCheck {
       if (!neededKeys.some((pattern) => pattern.test(`${localId}/${key}`))) continue;
       const mount = qualifyMountId(NamespaceId(namespace), localId);
       const { value, version } = decryptStateValue(sealer, fullKey, record.value);
+      if (localId === 'identity' && !this.#selectIdentityRecord(namespace, key, value)) continue;
       const state = this.#mounts.get(mount) ?? new MemoryState();
       state.transact(version, (writable) => writable.put(key, value));
       this.#mounts.set(mount, state);
@@ -83,14 +104,48 @@ export class Rc1SnapshotCheck {
     );
   }
 
+  /** Selects only the aliases and entities of services, because there can be millions of others. Aliases sort first. */
+  #selectIdentityRecord(namespace: string, key: string, value: Uint8Array): boolean {
+    if (key.startsWith('entity/')) return this.#serviceEntityIds.has(key.slice('entity/'.length));
+    if (!key.startsWith('alias/')) return true;
+    const { name, ownerId } = aliasCodec.decode(value);
+    const service = /^(?:lockstep-service:|spiffe:.*\/service\/)([^/]+)$/.exec(name)?.[1];
+    if (service === undefined) return false;
+    const qualified = `${namespace}/${service}`;
+    this.#entityIdsByService.set(qualified, [...(this.#entityIdsByService.get(qualified) ?? []), ownerId]);
+    this.#serviceEntityIds.add(ownerId);
+    return true;
+  }
+
+  /** Lists the policies of a service's entity that deny a pattern. The exact rule of a new need would override such a rule. */
+  #listDenyingPolicies(scope: Scope, service: string): readonly string[] {
+    const ids = this.#entityIdsByService.get(`${scope.id}/${service}`) ?? [];
+    return ids
+      .flatMap((id) => listIdentityPolicies(readIdentity(this, scope, id)))
+      .filter((name) => {
+        const { rules = [], templates = [] } = readPolicy(this.state(scope.mounts.policy), name) ?? {};
+        return [...rules.filter(({ pattern }) => /[*+]/.test(pattern.text)), ...templates].some(({ isDeny }) => isDeny);
+      });
+  }
+
   async #listProblems(scope: Scope, key: string, value: Uint8Array): Promise<readonly string[]> {
-    const [kind, name, ...path] = key.split('/');
-    if (kind === 'edits') return [`${path.join('/')} has a retained edit`];
+    const [kind, name = '', ...path] = key.split('/');
+    if (kind === 'edits') {
+      // The edits of a disabled mount's roles can never apply again.
+      const hasMount =
+        ['login', scope.mounts.policy].includes(name) || readMountTable(this.state(scope.mounts.system)).byId.has(name);
+      return hasMount ? [`${path.join('/')} has a retained edit`] : [];
+    }
     if (kind !== 'service' && kind !== 'group') return [];
     const service = kind === 'service' ? serviceCodec.decode(value) : undefined;
     const { derived } = service ?? hostGroupCodec.decode(value);
     const edits = (await mapYielding(derived, (reference) => this.#describeEdit(scope, reference))).flat();
-    return service && this.#isSuspended(scope, service) ? [`sys/services/${name} is suspended`, ...edits] : edits;
+    if (service === undefined) return edits;
+    const problems = this.#listDenyingPolicies(scope, name).map(
+      (policy) => `has an entity whose policy ${policy} denies a pattern`,
+    );
+    if (this.#isSuspended(scope, service)) problems.push('is suspended');
+    return [...edits, ...problems.map((problem) => `sys/services/${name} ${problem}`)];
   }
 
   /** Reports whether a contained principal chose the service's place, and no owner record allows that place. */
@@ -124,8 +179,9 @@ export class Rc1SnapshotCheck {
     const harness = tryEngine(engine, { random: randomBytes });
     harness.state.transact(1, (writable) => writable.put(`role/${name}`, stored));
     const { data = {} } = await harness.request('read', path);
+    const expected = path.startsWith('role/hosts-') ? { ...unsetLimits, ...baseline } : baseline;
     // The baseline already has the defaults of its kind, and this kind adds none.
-    const fields = listEditedFields({ kind: 'pki-role', data: baseline }, data);
+    const fields = listEditedFields({ kind: 'pki-role', data: expected }, data);
     return fields.length === 0 ? [] : [`${record.path}${path} was edited in ${fields.join(', ')}`];
   }
 }
