@@ -25,7 +25,7 @@ import { findEngine } from '../../../../apply/mount-engines.ts';
 import { listIdentityPolicies, readIdentity } from '../../../../request/authenticate.ts';
 import { isWithinOwnerRecord } from '../../../../request/services/owner-records.ts';
 import { findScope, isNamespaceLive, type Scope } from '../../../../request/scope.ts';
-import { namedProblemsMax } from '../restore/limits.ts';
+import { namedProblemsMax } from './limits.ts';
 
 /** The fields that the check reads, as 0.1.0-rc.1 stored them. */
 const referenceCodec = wire.message({ mount: wire.text(1), path: wire.text(2), baselineJson: wire.text(3) });

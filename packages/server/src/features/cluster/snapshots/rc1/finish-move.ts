@@ -10,7 +10,7 @@ import type { LogWriter } from '../../../../request/runtime-interfaces.ts';
 import { rootScope } from '../../../../request/scope.ts';
 import { toHostFactRecord } from '../../../api/cleanup/sweep-mounts.ts';
 import { scanScopes } from '../../../../background/credential-scans.ts';
-import { obsoleteKeysPerBatchMax } from '../restore/limits.ts';
+import { obsoleteKeysPerBatchMax } from './limits.ts';
 
 /** The key prefixes that only 0.1.0-rc.1 reads, by the kind of mount. They include hashes of former passwords and of secrets. */
 const obsoletePrefixes: ReadonlyMap<string, readonly string[]> = new Map([

@@ -39,9 +39,3 @@ export const restoreRetryMs = 1_000;
 
 /** Maximum consecutive membership entries for which a restore waits. A new cluster has up to two for each member. */
 export const awaitedMemberUpdatesMax = 32;
-
-/** Suspended services and edited objects that the refusal of a snapshot of 0.1.0-rc.1 names, so that the error stays small. */
-export const namedProblemsMax = 100;
-
-/** Keys of 0.1.0-rc.1 that one transaction deletes, so that applying it does not delay requests. */
-export const obsoleteKeysPerBatchMax = 500;
