@@ -1,4 +1,4 @@
-// Test hook, loaded with `node --import`, that simulates an unsupported build: it sets both fact versions to 9.
+// Test hook, loaded with `node --import`, that simulates 0.1.0-rc.1: it writes fact version 12, and never raises it.
 import { registerHooks } from 'node:module';
 
 registerHooks({
@@ -7,6 +7,9 @@ registerHooks({
     if (!url.endsWith('/contract/src/fact-version.ts')) return loaded;
     const source =
       typeof loaded.source === 'string' ? loaded.source : new TextDecoder().decode(loaded.source ?? undefined);
-    return { ...loaded, source: source.replaceAll(/FactVersion = \d+/g, 'FactVersion = 9') };
+    return {
+      ...loaded,
+      source: source.replace(/(?<=newestFactVersion = )\d+/, '12').replace(/(?<=rc1FactVersion = )\d+/, '0'),
+    };
   },
 });

@@ -1,7 +1,7 @@
 import { createPrivateKey, createPublicKey, randomBytes } from 'node:crypto';
 import { computeBackoffMs } from '@lockstep/contract/backoff';
 import { LockstepError } from '@lockstep/contract/errors';
-import { newestFactVersion, oldestFactVersion } from '@lockstep/contract/fact-version';
+import { newestFactVersion, rc1FactVersion } from '@lockstep/contract/fact-version';
 import { isObject } from '@lockstep/contract/fields';
 import { NodeId } from '@lockstep/contract/ids';
 import { encodePem } from '@lockstep/x509/pem';
@@ -139,10 +139,10 @@ async function requestAdmission(
   const { certificate, ca, members, fact_version: factVersion } = data;
   if (typeof certificate !== 'string' || typeof ca !== 'string' || !Array.isArray(members))
     throw invalidResponseError(address);
-  if (typeof factVersion !== 'number' || factVersion < oldestFactVersion)
+  if (typeof factVersion !== 'number' || factVersion <= rc1FactVersion)
     throw new LockstepError(
       'failed-precondition',
-      `the cluster at ${address} uses a fact version below ${oldestFactVersion}, which this build cannot read: join with the build that its members run, or remove ${claim.name} from its members`,
+      `the cluster at ${address} uses a fact version below ${rc1FactVersion + 1}, which this build cannot read: join with the build that its members run, or remove ${claim.name} from its members`,
     );
   return {
     certificatePem: certificate,
