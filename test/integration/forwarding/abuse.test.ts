@@ -213,7 +213,7 @@ test('an unauthenticated client adds nothing to the journal but an ACME revocati
 });
 
 test('an access report does not know who can log in at the source Vault', async () => {
-  const listNotes = async () => String((await node.data('GET', 'sys/access/path?path=secret/a'))['notes']);
+  const listNotes = async () => String((await node.data('GET', 'sys/access/path?path=secret/a'))['indirect_notes']);
   expect(await listNotes()).toMatch(/through auth\/userpass\/.*through sys\/forwarding/);
   await node.call('DELETE', 'sys/forwarding');
   expect(await listNotes()).not.toContain('unknown');

@@ -18,6 +18,18 @@ const announcedChanges: { readonly [version: string]: readonly string[] } = {
     'post sys/containment/dismiss was removed',
     'post sys/containment/rotate was removed',
     'post sys/services/{name}/confirm was removed',
+    // These routes were declared public, but their handlers already required a token.
+    'get sys/access-requests requires (token)!',
+    'post sys/access-requests requires (token)!',
+    'get sys/access-requests/{id} requires (token)!',
+    'post sys/access-requests/{id}/approve requires (token)!',
+    'post sys/access-requests/{id}/deny requires (token)!',
+    'post sys/access-requests/{id}/end requires (token)!',
+    'get sys/history requires (token)!',
+    'get sys/internal/help/{path} requires (token)!',
+    'post sys/revalidate requires (token)!',
+    'get sys/service-health requires (token)!',
+    'get sys/services requires (token)!',
   ],
 };
 let build: FrozenRelease;
@@ -50,7 +62,9 @@ describe.each(releases)('release $version', ({ version, factVersion, recordingHa
   });
 
   it('has no operation or request field that this build lacks', () => {
-    expect(findIncompatibleOperations(operations, build.operations)).toEqual(announcedChanges[version] ?? []);
+    expect(new Set(findIncompatibleOperations(operations, build.operations))).toEqual(
+      new Set(announcedChanges[version]),
+    );
   });
 
   it('has a snapshot whose token, secret and CA work in a new cluster 20 years later', async () => {
