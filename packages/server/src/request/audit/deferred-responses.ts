@@ -27,6 +27,11 @@ export class DeferredResponses {
     this.#byAttempt.set(attempt, responses);
   }
 
+  /** Reports whether an attempt has lines to write. Most have none, and can then avoid the promises of `write`. */
+  has(attempt: ReadSet): boolean {
+    return this.#byAttempt.has(attempt);
+  }
+
   /** Marks the requests so far as successful, even if the attempt fails later. */
   markCommitted(attempt: ReadSet): void {
     for (const response of this.#byAttempt.get(attempt) ?? []) response.isCommitted = true;

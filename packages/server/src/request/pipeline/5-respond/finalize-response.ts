@@ -31,7 +31,8 @@ export async function finalizeResponse(
   { reply, leased, revision, wrapTtlSeconds }: Outcome & { readonly kind: 'completed' },
 ): Promise<Reply> {
   try {
-    await runtime.deferredResponses.write(context.admitted.reads);
+    const { reads } = context.admitted;
+    if (runtime.deferredResponses.has(reads)) await runtime.deferredResponses.write(reads);
     let response = await runtime.features.wrap(withWrapTtl(context, wrapTtlSeconds), reply);
     // The warning is added after wrapping, so that the requester sees it. ACME returns its errors as replies.
     if (context.admitted.route.waitsForStandby === true && (reply.http?.status ?? 200) < 400)
