@@ -47,7 +47,7 @@ import { createDelegationClient } from './delegation-client.ts';
 import type { Authorizer, EngineRunner } from './runtime-interfaces.ts';
 import type { RuntimeFeatures } from './runtime-features.ts';
 import type { LoginFailureLog } from './login/login-failures.ts';
-import { ServiceDenialLog } from './services/service-denials.ts';
+import { ServiceDenialLog } from './service-denials.ts';
 import { UseQueue } from './inventory/use-queue.ts';
 import { UseRecorder } from './inventory/use-recorder.ts';
 import { getTenantId, readScope } from './scope.ts';

@@ -8,7 +8,7 @@ import type { PackedEntryWrites, ReplicaPosition } from '@lockstep/storage/repli
 import type { TlsCredentials } from '../../features/cluster/members/join-context.ts';
 import type { RejectedRequest } from '../../request/api-request.ts';
 import type { LoginFailure } from '../../request/login/login-failures.ts';
-import type { RecordedServiceDenial } from '../../request/services/service-denials.ts';
+import type { RecordedServiceDenial } from '../../request/service-denials.ts';
 import type { RateLimitCharge } from '../../request/pipeline/2-limit/rate-limiter.ts';
 import type { PublishedEvent } from '../../request/subscription.ts';
 import type { UnsavedUses } from '../../request/inventory/use-queue.ts';

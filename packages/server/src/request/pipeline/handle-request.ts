@@ -18,7 +18,7 @@ import type { RequestAuditWriter } from '../audit/request-auditor.ts';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { describeLoginFailure, isLoginRoute, type LoginFailure } from '../login/login-failures.ts';
 import { type ScopedRequest, getTenantId, rootScope } from '../scope.ts';
-import { describeServiceDenial } from '../services/service-denials.ts';
+import { describeServiceDenial } from '../service-denials.ts';
 import { resolveRequest, resolveRoute } from './1-resolve/resolve-request.ts';
 import { decideAndCommit } from './4-commit/decide-and-commit.ts';
 import type { Resolution } from '../resolution.ts';

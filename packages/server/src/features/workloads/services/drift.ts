@@ -14,7 +14,7 @@ import { ServiceError } from '@lockstep/service/service-error';
 import { listPlaceGroups } from '@lockstep/contract/service-place';
 import type { DerivedReference } from '../../../apply/services/facts.generated.ts';
 import type { Runtime } from '../../../request/runtime.ts';
-import { createOwnerCheck } from '../../../request/services/owner-access.ts';
+import { createOwnerCheck } from '../../../request/owner-access.ts';
 import { findNameViolation } from './certificate-names.ts';
 import { findOwned } from './derived-objects.ts';
 import { loadEnvironment } from './environment.ts';

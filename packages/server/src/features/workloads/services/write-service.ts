@@ -21,7 +21,7 @@ import { readVersionIndex } from '../../../apply/history/records.ts';
 import { getServicePath } from '@lockstep/service/names';
 import type { FactRecord } from '../../../apply/transaction.ts';
 import type { Runtime } from '../../../request/runtime.ts';
-import { createOwnerCheck } from '../../../request/services/owner-access.ts';
+import { createOwnerCheck } from '../../../request/owner-access.ts';
 import { findNameViolation } from './certificate-names.ts';
 import { deleteObjects, reconcileObjects } from './derived-objects.ts';
 import { loadEnvironment } from './environment.ts';

@@ -7,7 +7,7 @@ import { expandService } from '@lockstep/service/expand-service';
 import { getServicePolicyName } from '@lockstep/service/names';
 import { type ParsedService, parseDefinition } from '@lockstep/service/parse-definition';
 import { readServiceRecord } from '../../../../apply/services/records.ts';
-import { createOwnerCheck } from '../../../../request/services/owner-access.ts';
+import { createOwnerCheck } from '../../../../request/owner-access.ts';
 import type { Scope } from '../../../../request/scope.ts';
 import type { ReportContext } from './context.ts';
 import { listFolders } from './engine-objects.ts';

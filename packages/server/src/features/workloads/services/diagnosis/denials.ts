@@ -9,11 +9,7 @@ import { memberDiagnosticsTimeoutMs } from '../../../../limits.ts';
 import type { Runtime } from '../../../../request/runtime.ts';
 import { resolveKvPath } from '../../../../request/kv-path.ts';
 import { getTenantId } from '../../../../request/scope.ts';
-import {
-  isRepetition,
-  missingSecretReason,
-  type ServiceDenialHistory,
-} from '../../../../request/services/service-denials.ts';
+import { isRepetition, missingSecretReason, type ServiceDenialHistory } from '../../../../request/service-denials.ts';
 import { formatTime } from '../../../access/inventory/reports/context.ts';
 import type { MemberQueries } from '../../../../background/member-queries.ts';
 import type { ServiceContext } from './context.ts';

@@ -5,10 +5,10 @@ import { getTokenNamespace, type Token } from '@lockstep/auth/token/lookup';
 import { getTokenMetadata, getTokenRoleAndUser } from '@lockstep/auth/token/token-metadata';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NamespaceId } from '@lockstep/contract/ids';
-import { deniedServicesKeptMax, serviceDenialsKeptMax, serviceDenialTextLengthMax } from '../../limits.ts';
-import type { LoginFailure } from '../login/login-failures.ts';
-import type { ScopedRequest } from '../scope.ts';
-import { copyText, omitUnrecordedName } from '../inventory/observed-use.ts';
+import { deniedServicesKeptMax, serviceDenialsKeptMax, serviceDenialTextLengthMax } from '../limits.ts';
+import type { LoginFailure } from './login/login-failures.ts';
+import type { ScopedRequest } from './scope.ts';
+import { copyText, omitUnrecordedName } from './inventory/observed-use.ts';
 
 /** A request of a service's token that was denied or found nothing, or a failed login to a service's role. */
 export type RecordedServiceDenial = {

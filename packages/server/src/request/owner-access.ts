@@ -11,13 +11,13 @@ import type { AclRequestPath } from '@lockstep/policy/policy-path';
 import { findNeedObstacle } from '@lockstep/service/allows-need';
 import { getOwnerRecordPath } from '@lockstep/service/names';
 import type { DelegatedAccess } from '@lockstep/service/needs';
-import type { OwnerRecord } from '../../apply/services/facts.generated.ts';
-import type { PermissionSource } from '../authenticate.ts';
-import { listDelegatingRecords } from './owner-records.ts';
-import type { MountRouter } from '../runtime-interfaces.ts';
-import { canonicalizeRequestTarget } from '../pipeline/1-resolve/canonicalize.ts';
-import { resolveMount } from '../resolve-mount.ts';
-import type { Scope } from '../scope.ts';
+import type { OwnerRecord } from '../apply/services/facts.generated.ts';
+import type { PermissionSource } from './authenticate.ts';
+import { listDelegatingRecords } from './services/owner-records.ts';
+import type { MountRouter } from './runtime-interfaces.ts';
+import { canonicalizeRequestTarget } from './pipeline/1-resolve/canonicalize.ts';
+import { resolveMount } from './resolve-mount.ts';
+import type { Scope } from './scope.ts';
 
 /** Returns a function that reports whether the group `owner` may pass some access on to its services. */
 export function createOwnerCheck(
