@@ -38,6 +38,7 @@ export async function createDevCa(options: { readonly nowMs: number }): Promise<
   };
   const root = await request('write', 'root/generate/internal', {
     common_name: 'Lockstep development CA',
+    key_type: 'ec',
     ttl: caTtl,
   });
   const role = {
