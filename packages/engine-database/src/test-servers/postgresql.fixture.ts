@@ -1,5 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { chmodSync, chownSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { hash } from 'node:crypto';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -33,23 +34,16 @@ const nobodyUid = 65_534;
 /** Starts a PostgreSQL server. With `tls`, accounts whose names start with `cert-` use certificate authentication. */
 export async function startPostgresql(tls?: ServerTls): Promise<PostgresqlTestServer> {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-postgresql-'));
-  const [data, passwordFile] = [join(folder, 'data'), join(folder, 'password')];
-  mkdirSync(data, { mode: 0o700 });
-  writeFileSync(passwordFile, superuser.password);
-  const isRoot = process.getuid?.() === 0;
+  const data = join(folder, 'data');
+  const as = process.getuid?.() === 0 ? { uid: nobodyUid, gid: nobodyUid } : {};
   let programs = join(findInstallDirectory(), 'bin');
   const tlsFiles = tls === undefined ? [] : writeTlsFiles(folder, tls);
-  if (isRoot) {
-    // Copy the binaries, because the unprivileged user may be unable to read the checkout.
+  if (spawnSync(join(programs, 'postgres'), ['--version'], as).status !== 0) {
+    // The unprivileged user cannot read the checkout.
     cpSync(findInstallDirectory(), join(folder, 'native'), { recursive: true, verbatimSymlinks: true });
     programs = join(folder, 'native', 'bin');
-    chmodSync(folder, 0o755);
-    for (const path of [data, passwordFile, ...tlsFiles]) chownSync(path, nobodyUid, nobodyUid);
   }
-  const as = isRoot ? { uid: nobodyUid, gid: nobodyUid } : {};
-  const init = ['-D', data, '-U', superuser.user, `--pwfile=${passwordFile}`, '--auth=scram-sha-256', '--no-sync'];
-  const created = spawnSync(join(programs, 'initdb'), [...init, '--encoding=UTF8', '--locale=C'], as);
-  if (created.status !== 0) throw new Error(`initdb: ${created.error?.message ?? created.stderr.toString()}`);
+  createDataDirectory({ programs, data, as, folder });
   if (tls !== undefined) {
     const rules = join(data, 'pg_hba.conf');
     writeFileSync(rules, `hostssl all /^cert- all cert\n${readFileSync(rules, 'utf8')}`);
@@ -77,6 +71,32 @@ interface Instance {
   readonly as: { readonly uid?: number; readonly gid?: number };
   /** Directory to delete when the server stops. */
   readonly folder: string;
+}
+
+/** Gives `folder` to the server's user, with a new data directory. `initdb` is slow, so its result is cached in the checkout. */
+function createDataDirectory({ programs, data, as, folder }: Omit<Instance, 'settings'>): void {
+  const options = ['-U', superuser.user, '--auth=scram-sha-256', '--no-sync', '--encoding=UTF8', '--locale=C'];
+  const key = hash('sha256', JSON.stringify([findInstallDirectory(), options, superuser, process.getuid?.()]));
+  const cache = join(import.meta.dirname, '../../../../node_modules/.cache', `postgresql-${key}`);
+  const passwordFile = join(folder, 'password');
+  const isCached = existsSync(cache);
+  if (isCached) execFileSync('cp', ['-R', join(cache, 'data'), data]);
+  else writeFileSync(passwordFile, superuser.password);
+  if (as.uid !== undefined) execFileSync('chown', ['-hR', `${as.uid}:${as.gid}`, folder]);
+  if (isCached) return;
+  execFileSync(join(programs, 'initdb'), ['-D', data, `--pwfile=${passwordFile}`, ...options], {
+    ...as,
+    stdio: 'pipe',
+  });
+  mkdirSync(dirname(cache), { recursive: true });
+  const staged = mkdtempSync(`${cache}-`);
+  execFileSync('cp', ['-R', data, staged]);
+  try {
+    renameSync(staged, cache);
+  } catch {
+    // Another test process has filled the cache.
+    rmSync(staged, { recursive: true });
+  }
 }
 
 async function runServer(instance: Instance): Promise<PostgresqlTestServer> {

@@ -88,9 +88,11 @@ async function start(
   const child = spawn(program, args, { ...options.as, stdio: ['ignore', 'pipe', 'pipe'] });
   const lines: string[] = [];
   await new Promise<void>((resolve, reject) => {
+    let isReady = false;
     const read = (chunk: Buffer): void => {
       lines.push(chunk.toString());
-      if (lines.join('').includes(options.ready)) resolve();
+      isReady ||= lines.join('').includes(options.ready);
+      if (isReady) resolve();
     };
     child.stdout.on('data', read);
     child.stderr.on('data', read);
