@@ -3,12 +3,27 @@ import { flushCompileCache } from 'node:module';
 import { registerModuleResolver } from '@lockstep/server/module-resolver';
 import { afterAll, expect } from 'vitest';
 import { getTestLogFolder } from '../../scripts/test-suites.ts';
+import { repeatedPolls } from './wait.ts';
 
 const registered = Symbol.for('lockstep.module-resolver');
-if (!Reflect.has(globalThis, registered)) registerModuleResolver();
+if (!Reflect.has(globalThis, registered)) {
+  registerModuleResolver();
+  publishRepeatedPolls();
+}
 Reflect.set(globalThis, registered, true);
 // Some commands restrict the umask of their process. A later file's check of a file mode could then not fail.
 process.umask(0o022);
 process.env['LOCKSTEP_TEST_LOGS'] = getTestLogFolder(expect.getState().testPath ?? '');
 // Write the compile cache explicitly. Node writes it only on a normal exit, and Vitest stops its workers with a signal.
 afterAll(() => flushCompileCache());
+
+function publishRepeatedPolls(): void {
+  const { poll } = expect;
+  expect.poll = (read, options) => {
+    let polls = 0;
+    return poll(() => {
+      if (polls++ > 0) repeatedPolls.publish(undefined);
+      return read();
+    }, options);
+  };
+}

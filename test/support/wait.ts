@@ -1,3 +1,5 @@
+import { type Channel, channel } from 'node:diagnostics_channel';
+
 export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
@@ -7,6 +9,9 @@ export const waitTimeoutMs = 90_000;
 /** The deadline of a wait for an effect that one of the server's fixed timers, of 30 s or more, would also have. */
 export const shortWaitTimeoutMs = 20_000;
 export const pollIntervalMs = 20;
+
+/** Receives a message whenever `waitUntil` or `expect.poll` has to check its condition again. */
+export const repeatedPolls: Channel = channel('lockstep.test.repeated-poll');
 
 export type Truthy<T> = Exclude<T, false | 0 | '' | null | undefined>;
 
@@ -24,6 +29,7 @@ export async function waitUntil<T>(condition: () => T | Promise<T>, subject?: st
     if (isTruthy(result)) return result;
     if (performance.now() > deadlineMs)
       throw new Error(`waited ${waitTimeoutMs / 1000} s for: ${subject ?? String(condition)}`);
+    repeatedPolls.publish(undefined);
     await pause(intervalMs);
   }
 }

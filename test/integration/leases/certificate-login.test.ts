@@ -8,7 +8,7 @@ import { readFileSync } from 'node:fs';
 let cluster: TestCluster;
 let node: TestNode;
 beforeAll(async () => {
-  cluster = await TestCluster.start({ hasTls: true, hasKv: true });
+  cluster = await TestCluster.start({ isInProcess: true, hasTls: true, hasKv: true });
   node = await cluster.waitForLeader();
 });
 afterAll(() => cluster.close());

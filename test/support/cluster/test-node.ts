@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
-import { type AdminRequest, type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
+import { type AdminRequest, type AdminResponse, HttpClient, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import type { DevNodeFiles } from '@lockstep/dev-cluster/cluster-files';
 import { NodeProcess } from '@lockstep/dev-cluster/node-process';
 import type { NodeConfig } from '@lockstep/server/node/config/config';
 import { readConfig } from '@lockstep/server/node/config/read-config';
 import type { RunningNode } from '@lockstep/server/node/running-node';
 import { createLogger } from '@lockstep/server/telemetry/log';
-import { type Truthy, waitTimeoutMs, waitUntil } from '../wait.ts';
+import { repeatedPolls, type Truthy, waitTimeoutMs, waitUntil } from '../wait.ts';
 import { takeLock } from './machine-lock.ts';
 import { mountSizeLimitedDisk, type SizeLimitedDisk, type Volume } from './small-disk.ts';
 
@@ -53,6 +53,8 @@ interface NodeOwner {
 /** The machine's CPU budget: a node process loads only while it holds one of these locks. */
 const cpuLockPorts = Array.from({ length: Math.min(availableParallelism(), 64) }, (_, at) => 9_900 + at);
 const logTailChars = 3_000;
+/** Tasks with a longer interval keep their timers, so that a test can show that an effect does not depend on them. */
+const skippedIntervalMsMax = 1_000;
 
 /** A node of a `TestCluster`, with real storage and listeners on loopback. */
 export class TestNode implements DevNodeFiles {
@@ -79,9 +81,13 @@ export class TestNode implements DevNodeFiles {
   readonly #cluster: NodeOwner;
   readonly #options: TestNodeOptions;
   #advancedMs = 0;
+  /** The applied index and the clock's offset when the leader's tasks were last woken. */
+  #wokenAt = '';
   #disk: SizeLimitedDisk | undefined;
   #config: NodeConfig | undefined;
   #inProcess: RunningNode | undefined;
+  /** Keeps the connections to an in-process node open. A new connection costs more than most requests. */
+  #agent: HttpClient | undefined;
 
   constructor(cluster: NodeOwner, files: TestNodeFiles, options: TestNodeOptions) {
     const { id, name, http, grpc, peer, configFile, logFile, caFile } = files;
@@ -199,9 +205,12 @@ export class TestNode implements DevNodeFiles {
 
   /** Stops the node gracefully, and keeps its files. */
   async stop(): Promise<void> {
-    const node = this.#inProcess;
+    const [node, agent] = [this.#inProcess, this.#agent];
     this.#inProcess = undefined;
+    this.#agent = undefined;
+    repeatedPolls.unsubscribe(this.#wakeLeaderTasks);
     await (node?.close() ?? this.process.stop());
+    agent?.destroy();
   }
 
   /** Closes the node's cluster. */
@@ -218,7 +227,11 @@ export class TestNode implements DevNodeFiles {
   /** Sends a request and returns the response, whatever its status. Rejects on a connection error. */
   async call(method: string, path: string, options: TestCallOptions = {}): Promise<AdminResponse> {
     const given = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
-    const defaults = { withinMs: waitTimeoutMs, ...(this.rootToken !== '' && { token: this.rootToken }) };
+    const defaults = {
+      withinMs: waitTimeoutMs,
+      ...(this.rootToken !== '' && { token: this.rootToken }),
+      ...(this.#agent && { agent: this.#agent }),
+    };
     return await sendAdminRequest({ address: this.http, caFile: this.caFile, method, path, ...defaults, ...given });
   }
 
@@ -326,5 +339,18 @@ export class TestNode implements DevNodeFiles {
       suspendedMs: () => this.#advancedMs,
       freeBytes: () => Promise.resolve(this.freeBytes),
     });
+    this.#agent = new HttpClient();
+    repeatedPolls.subscribe(this.#wakeLeaderTasks);
   }
+
+  /**
+   * Runs the leader's frequent tasks for a test that waits, if the state or the clock has changed. `advance` does not
+   * run them, because the removal of an expired record would hide a missing check of its expiry.
+   */
+  readonly #wakeLeaderTasks = (): void => {
+    const { pendingWrites, features } = this.server.context;
+    const at = `${pendingWrites.appliedIndex} ${this.#advancedMs + this.clockErrorMs}`;
+    if (at !== this.#wokenAt) features.wakeLeaderTasks(skippedIntervalMsMax);
+    this.#wokenAt = at;
+  };
 }

@@ -41,6 +41,7 @@ export class LeaderTaskRunner {
   readonly #options: RunnerOptions;
   readonly #closing = new AbortController();
   readonly #stopTimers = new Map<LeaderTask, () => void>();
+  readonly #wakes = new Map<LeaderTask, () => void>();
   readonly #running = new Map<string, Promise<unknown>>();
   /** Consecutive rounds that a failure of the cluster has ended, by name. */
   readonly #stalls = new Map<string, number>();
@@ -48,6 +49,11 @@ export class LeaderTaskRunner {
   constructor(options: RunnerOptions, tasks: readonly LeaderTask[]) {
     this.#options = options;
     for (const task of tasks) this.#startTask(task);
+  }
+
+  /** Starts the next round of each task whose interval is at most `intervalMsMax`, without the delay. */
+  wake(intervalMsMax: number): void {
+    for (const [{ intervalMs }, wake] of this.#wakes) if (intervalMs <= intervalMsMax) wake();
   }
 
   /** Stops the timers, aborts the running rounds and waits for them. */
@@ -72,6 +78,7 @@ export class LeaderTaskRunner {
       isWoken = false;
       void this.#runRound(task.name, task.run, wake).then((result) => (result === true ? wake() : schedule()));
     };
+    this.#wakes.set(task, wake);
     schedule();
   }
 
