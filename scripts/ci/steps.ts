@@ -59,7 +59,7 @@ const rows: readonly Row[] = [
   { name: 'simulator', part: 'consensus', tier: 'gate', limitMinutes: 45,
     command: 'npm run simulate --', options: '--seeds 100 --seed $SEED', longOptions: '--seeds 500 --seed $SEED' },
   { name: 'server-simulator', part: 'consensus', tier: 'gate', limitMinutes: 90,
-    command: 'npm run simulate -- server', options: '--seeds 1-20', longOptions: '--seeds $SEED-$(($SEED+499))' },
+    command: 'npm run simulate -- server', longOptions: '--seeds $SEED-$(($SEED+499))' },
   { name: 'demo', part: 'suites', tier: 'gate', limitMinutes: 10,
     command: 'npm run demo' },
 

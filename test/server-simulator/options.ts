@@ -1,17 +1,23 @@
 import { parseArgs } from 'node:util';
 import { parseIntegerOption } from '../simulator/arguments.ts';
 
+/** Any range of this many seeds runs every workload. The gate runs one such range. */
+export const seedsPerCycle = 24;
+const seedsPerRangeMax = 100_000;
+
 export const usage = `usage: npm run simulate -- server [OPTIONS]
 
 Run whole nodes on virtual time, and check their invariants. Exit with 1 after a violation.
 
-  --seeds FIRST[-LAST]  run these seeds (default: 1-20)
+  --seeds N[-LAST],…    run these seeds (default: 1-${seedsPerCycle}, or from 1 on with --cpu-seconds)
+  --cpu-seconds N       start no further seed after this much CPU time
+  --fail-fast           stop after the first seed with a violation
   --only NAME,…         choose these workloads; faults and general invariants always run
   --nodes N             override the seed's cluster size
   --regions NAME,…      put each node in one of two regions; the first is the primary
   --namespace NAME      override the seed's namespace; "root" is the root namespace
-  --rounds N            run N rounds (default: 3)
-  --steps N             run N steps in each round (default: 60)
+  --rounds N            override the seed's number of rounds
+  --steps N             override the seed's number of steps in each round
   --shrink VIOLATION    remove steps from the first seed while this violation remains
   --keep ID,…           run only these steps
   --verbose             print each step, response and log line
@@ -25,16 +31,17 @@ export interface RunOptions {
   readonly nodes: number | undefined;
   readonly regions: readonly string[] | undefined;
   readonly namespace: string | undefined;
-  readonly rounds: number;
-  readonly steps: number;
+  readonly rounds: number | undefined;
+  readonly steps: number | undefined;
   readonly keep: readonly number[] | undefined;
   readonly isVerbose: boolean;
   readonly findsLeaks: boolean;
 }
 
 export interface SearchOptions extends RunOptions {
-  readonly firstSeed: number;
-  readonly lastSeed: number;
+  readonly seeds: readonly number[];
+  readonly cpuSeconds: number;
+  readonly failsFast: boolean;
   readonly requiresCoverage: boolean;
   readonly shrink: string | undefined;
   readonly mutant: string | undefined;
@@ -44,33 +51,33 @@ export interface SearchOptions extends RunOptions {
 
 const [text, flag] = [{ type: 'string' }, { type: 'boolean', default: false }] as const;
 const replayed = { only: text, nodes: text, regions: text, namespace: text, rounds: text, steps: text, mutant: text };
+const flags = { verbose: flag, leaks: flag, complete: flag, 'fail-fast': flag, help: flag };
 
 export function readOptions(args: string[]): SearchOptions | 'help' {
-  const options = {
-    ...replayed,
-    seeds: text,
-    shrink: text,
-    keep: text,
-    verbose: flag,
-    leaks: flag,
-    complete: flag,
-    help: flag,
-  };
+  const options = { ...replayed, ...flags, seeds: text, 'cpu-seconds': text, shrink: text, keep: text };
   const { values } = parseArgs({ args, options });
   if (values.help) return 'help';
   const parse = (name: string, value: string, min = 1, max = 2 ** 40): number =>
     parseIntegerOption(name, value, { min, max });
-  const [first = '', last = first] = (values.seeds ?? '1-20').split('-');
+  const parseOptional = (name: 'nodes' | 'rounds' | 'steps' | 'cpu-seconds', max?: number): number | undefined =>
+    values[name] === undefined ? undefined : parse(name, values[name], 1, max);
+  const ranges = values.seeds ?? `1-${values['cpu-seconds'] === undefined ? seedsPerCycle : seedsPerRangeMax}`;
   const kept = Object.entries(values).flatMap(([name, value]) => (name in replayed ? [`--${name} ${value}`] : []));
   return {
-    firstSeed: parse('seeds', first),
-    lastSeed: parse('seeds', last, Number(first)),
+    seeds: ranges.split(',').flatMap((range) => {
+      const [from = '', to = from] = range.split('-');
+      const first = parse('seeds', from);
+      const last = parse('seeds', to, first, first + seedsPerRangeMax);
+      return Array.from({ length: last - first + 1 }, (_, at) => first + at);
+    }),
+    cpuSeconds: parseOptional('cpu-seconds') ?? Number.POSITIVE_INFINITY,
+    failsFast: values['fail-fast'],
     only: values.only?.split(','),
-    nodes: values.nodes === undefined ? undefined : parse('nodes', values.nodes, 1, 7),
+    nodes: parseOptional('nodes', 7),
     regions: values.regions?.split(','),
     namespace: values.namespace,
-    rounds: parse('rounds', values.rounds ?? '3'),
-    steps: parse('steps', values.steps ?? '60'),
+    rounds: parseOptional('rounds'),
+    steps: parseOptional('steps'),
     keep: values.keep === '' ? [] : values.keep?.split(',').map((id) => parse('keep', id, 0)),
     isVerbose: values.verbose,
     findsLeaks: values.leaks,

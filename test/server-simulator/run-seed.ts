@@ -4,14 +4,14 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { diskBytes, getContext, SimulatedCluster } from './cluster.ts';
 import { watchRoutes } from './coverage.ts';
 import { loadFolder } from './load-folder.ts';
-import type { RunOptions } from './options.ts';
+import { type RunOptions, seedsPerCycle } from './options.ts';
 import { seedEntropy } from './platform/entropy.ts';
 import { closeFiles } from './platform/files.ts';
 import { watchRealWork } from './platform/install.ts';
 import { diskEvents, tables } from './platform/memory-level.ts';
 import { createRandom } from './platform/random.ts';
-import { loop, runOnVirtualTime, sleep } from './platform/virtual-time.ts';
-import type { Operation, Workload, WorkloadRun } from './workload.ts';
+import { loop, runOnVirtualTime, sleep, stepRandom } from './platform/virtual-time.ts';
+import type { Operation, Operations, Workload, WorkloadRun } from './workload.ts';
 import { inRoot, RequestFailure, World } from './world.ts';
 
 export interface StepResult {
@@ -25,6 +25,8 @@ export interface StepResult {
 export interface RunResult {
   /** The cluster's size, the namespace and the chosen workloads. */
   readonly summary: string;
+  /** The workloads whose setup has completed. */
+  readonly workloads: readonly string[];
   readonly steps: readonly StepResult[];
   /** The detail of the first violation of each name. */
   readonly violations: ReadonlyMap<string, string>;
@@ -46,6 +48,11 @@ const workloads = [
   ...(await loadFolder<{ workload: Workload }>('faults')),
   ...(await loadFolder<{ workload: Workload }>('workloads')),
 ].map(([name, { workload }]) => ({ name, ...workload }));
+export const optionalWorkloads = workloads.filter(({ isAlways }) => isAlways !== true);
+
+// Short seeds find the most faults for their CPU time. Both periods are prime, so each workload's turn meets both kinds.
+const isLong = (seed: number): boolean => seed % 13 === 0;
+const hasTwoRegions = (seed: number): boolean => seed % 11 === 0;
 
 /** Runs one seed. The result depends only on the source, the seed and the options. */
 export async function runSeed(seed: number, options: RunOptions): Promise<RunResult> {
@@ -74,26 +81,31 @@ export async function runSeed(seed: number, options: RunOptions): Promise<RunRes
   const names = chosen.filter(({ isAlways }) => isAlways !== true).map(({ name }) => name);
   const { regions, nodes } = world.cluster.settings;
   const summary = `nodes=${regions?.join() ?? nodes} namespace=${world.namespace ?? 'root'} ${names.join()}`;
-  return { summary, steps: run.steps, violations, trace };
+  return { summary, workloads: [...run.parts.keys()], steps: run.steps, violations, trace };
 }
 
-/** Each seed has a few of the workloads (Groce et al., "Swarm Testing", 2012). Consecutive seeds cover all of them. */
+/** A seed has the workloads whose turn it is, and draws a few more (Groce et al., "Swarm Testing", 2012). */
 function chooseWorkloads(seed: number, only: RunOptions['only']): typeof workloads {
-  const names = workloads.filter(({ isAlways }) => isAlways !== true).map(({ name }) => name);
+  const names = optionalWorkloads.map(({ name }) => name);
   if (only?.some((name) => !names.includes(name)))
     throw new LockstepError('invalid-input', `--only accepts these workloads: ${names.join(', ')}`);
-  const isDrawn = (name: string, at: number): boolean =>
-    at === seed % names.length || createRandom('workload', seed, name).chance(2.5 / names.length);
-  const chosen = only ?? names.filter(isDrawn);
+  const random = createRandom('workloads', seed);
+  const due = names.filter((_, at) => at % seedsPerCycle === seed % seedsPerCycle);
+  // Sorting by these keys samples by weight, without replacement (Efraimidis and Spirakis, 2006).
+  const drawn = optionalWorkloads
+    .map(({ name, weight = 1 }) => ({ name, key: due.includes(name) ? 0 : random.exponential(1 / weight) }))
+    .toSorted((a, b) => a.key - b.key);
+  const count = Math.max(due.length, isLong(seed) ? 5 : random.pick([1, 2, 2, 3, 3]));
+  const chosen = only ?? drawn.slice(0, count).map(({ name }) => name);
   return [...workloads.filter(({ isAlways }) => isAlways), ...workloads.filter(({ name }) => chosen.includes(name))];
 }
 
 function createWorld(seed: number, options: RunOptions): World {
   const random = createRandom('cluster', seed);
-  const [nodes, drawnNamespace] = [random.pick([1, 3]), random.pick(['root', 'root', 'team'])];
-  // Every seventh seed has two regions. They are small, because each node costs CPU time.
+  const [nodes, drawnNamespace] = [random.pick([1, 1, 3]), random.pick(['root', 'root', 'team'])];
+  // The regions are small, because each node costs CPU time.
   const regions = options.regions ?? ['east', 'west', ...createRandom('regions', seed).pick([[], ['west'], ['east']])];
-  const hasRegions = options.regions !== undefined || (options.nodes === undefined && seed % 7 === 0);
+  const hasRegions = options.regions !== undefined || (options.nodes === undefined && hasTwoRegions(seed));
   const cluster = new SimulatedCluster({
     ...(hasRegions ? { nodes: regions.length, regions } : { nodes: options.nodes ?? nodes }),
     syncMs: random.pick([1, 5, 30, 100]),
@@ -122,20 +134,18 @@ async function runWorkloads(run: Run, chosen: typeof workloads): Promise<void> {
 async function runRounds(run: Run): Promise<void> {
   const { seed, world, parts, options } = run;
   const random = createRandom('steps', seed);
-  const weigh = (kind: 'operations' | 'faults' | 'eachRound' | 'betweenRounds', weights: readonly number[]): Step[] =>
-    [...parts].flatMap(([workload, part]) =>
-      Object.entries(part[kind] ?? {}).flatMap(([name, operation]) =>
-        Array.from({ length: random.pick(weights) }, (): Step => [`${workload}.${name}`, operation]),
-      ),
-    );
+  const { rounds = isLong(seed) ? 3 : 2, steps = isLong(seed) ? 60 : 40 } = options;
+  const weigh = (kind: 'operations' | 'faults' | 'eachRound', weights: readonly number[]): Step[] =>
+    [...parts]
+      .flatMap(([workload, part]) => listSteps(workload, part[kind]))
+      .flatMap((step) => Array.from({ length: createRandom(kind, seed, step[0]).pick(weights) }, () => step));
   const [operations, faults] = [weigh('operations', [1, 2, 4]), weigh('faults', [0, 1])];
-  const [eachRound, between] = [weigh('eachRound', [1]), weigh('betweenRounds', [1])];
   const [pauseMs, faultRate] = [random.pick([20, 100, 300]), faults.length > 0 ? random.pick([0.02, 0.05, 0.1]) : 0];
   let count = 0;
-  for (let round = 0; round < options.rounds; round++) {
+  for (let round = 0; round < rounds; round++) {
     const pending: Promise<void>[] = [];
-    const positions = new Map(eachRound.map((step) => [step, random.between(0.1, 0.7) * options.steps]));
-    while (pending.length < options.steps) {
+    const positions = new Map(weigh('eachRound', [1]).map((step) => [step, random.between(0.1, 0.7) * steps]));
+    while (pending.length < steps) {
       for (const [step, at] of positions)
         if (at <= pending.length && positions.delete(step)) pending.push(runStep(run, count++, step));
       const isFault = random.chance(faultRate);
@@ -150,7 +160,9 @@ async function runRounds(run: Run): Promise<void> {
     await Promise.all(pending);
     await withoutDelays(world, async () => {
       await world.settle();
-      if (between.length > 0 && random.chance(0.6)) {
+      for (const [workload, part] of parts) {
+        const between = listSteps(workload, part.betweenRounds);
+        if (between.length === 0 || random.chance(round === 0 ? 0 : 0.5)) continue;
         await runStep(run, count++, random.pick(between));
         await world.settle();
       }
@@ -158,6 +170,9 @@ async function runRounds(run: Run): Promise<void> {
     });
   }
 }
+
+const listSteps = (workload: string, operations: Operations = {}): readonly Step[] =>
+  Object.entries(operations).map(([name, operation]) => [`${workload}.${name}`, operation]);
 
 /** Runs sequential work on fast machines. Delays would only add Raft ticks, which cost CPU time. */
 async function withoutDelays({ cluster }: World, work: () => Promise<void>): Promise<void> {
@@ -176,9 +191,9 @@ async function runStep(
   const result: StepResult = { id, name };
   steps.push(result);
   if (options.isVerbose) print(`STEP ${id} ${name}`);
-  loop.random = createRandom('delays', seed, id);
+  loop.nodeRandom = createRandom('delays', seed, id);
   try {
-    await operation(createRandom('step', seed, id), id);
+    await stepRandom.run(createRandom('requests', seed, id), operation, createRandom('step', seed, id), id);
   } catch (error) {
     result.failure = String(error);
     if (!(error instanceof RequestFailure)) world.fail(`exception/${name}`, inspect(error));

@@ -1,29 +1,31 @@
 import { formatCoverage, listUnreached, reachedFacts, reachedRoutes } from './coverage.ts';
-import { knownFaults } from './known-faults.ts';
 import type { ServerMutant } from './mutant.ts';
-import type { SearchOptions } from './options.ts';
-import { type RunResult, runSeed, type StepResult } from './run-seed.ts';
+import { type SearchOptions, seedsPerCycle } from './options.ts';
+import { optionalWorkloads, type RunResult, runSeed, type StepResult } from './run-seed.ts';
 import { unreachedFacts } from './unreached-facts.ts';
 
 /** A shorter search reaches too little for a useful report. */
 const coverageSeedsMin = 50;
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
-const isKnown = (name: string): boolean => Object.keys(knownFaults).some((prefix) => name.startsWith(prefix));
+const readCpuSeconds = ({ user, system } = process.cpuUsage()): number => (user + system) / 1e6;
 
 /** Runs the seeds, and returns whether all passed. */
 export async function search(options: SearchOptions): Promise<boolean> {
   const steps: StepResult[] = [];
   const seedsByViolation = new Map<string, number[]>();
-  let failed = 0;
-  for (let seed = options.firstSeed; seed <= options.lastSeed; seed++) {
+  const unused = new Set(optionalWorkloads.map(({ name }) => name));
+  let [seeds, failed] = [0, 0];
+  for (const seed of options.seeds) {
     const result = await runAndPrint(seed, options);
+    seeds++;
     steps.push(...result.steps);
+    for (const name of result.workloads) unused.delete(name);
     const names = [...result.violations.keys()];
     for (const name of names) seedsByViolation.set(name, [...(seedsByViolation.get(name) ?? []), seed]);
-    if (!names.every(isKnown)) failed++;
+    if (names.length > 0) failed++;
+    if ((options.failsFast && failed > 0) || readCpuSeconds() >= options.cpuSeconds) break;
   }
-  const seeds = options.lastSeed - options.firstSeed + 1;
   if (seeds >= coverageSeedsMin || options.requiresCoverage) {
     print(formatCoverage('writing routes', reachedRoutes));
     print(formatCoverage('kinds of fact', reachedFacts));
@@ -33,10 +35,12 @@ export async function search(options: SearchOptions): Promise<boolean> {
   if (seeds > 1 || options.requiresCoverage)
     for (const gap of gaps) print(options.requiresCoverage ? `FAILED  ${gap}` : gap);
   for (const [name, found] of seedsByViolation) {
-    print(`${isKnown(name) ? 'known' : 'FAILED'}  ${name}, in ${found.length} seeds: ${found.slice(0, 10).join()}`);
+    print(`FAILED  ${name}, in ${found.length} seeds: ${found.slice(0, 10).join()}`);
     print(`        ${options.command} --seeds ${found[0]} --shrink ${name}`);
   }
-  const failures = failed + (options.requiresCoverage ? gaps.length : 0);
+  if (seeds < seedsPerCycle || options.only !== undefined) unused.clear();
+  for (const name of unused) print(`FAILED  no seed ran the workload ${name}`);
+  const failures = failed + unused.size + (options.requiresCoverage ? gaps.length : 0);
   print(`${seeds - failed} passed, ${failures} failed`);
   return failures === 0;
 }
@@ -59,9 +63,10 @@ function listUnexplainedFacts(): readonly string[] {
 
 /** Runs seeds until one violates the mutant's invariant, and returns whether one did. */
 export async function searchMutant(options: SearchOptions, { name, invariant }: ServerMutant): Promise<boolean> {
-  for (let seed = options.firstSeed; seed <= options.lastSeed; seed++) {
+  for (const seed of options.seeds) {
+    if (readCpuSeconds() >= options.cpuSeconds) break;
     const { violations } = await runAndPrint(seed, options);
-    const found = [...violations.keys()].find((one) => one.startsWith(invariant) && !isKnown(one));
+    const found = [...violations.keys()].find((one) => one.startsWith(invariant));
     if (found === undefined) continue;
     print(`seed ${seed} detects ${name}`);
     if (options.keep === undefined) print(`        ${options.command} --seeds ${seed} --shrink ${found}`);
@@ -73,7 +78,7 @@ export async function searchMutant(options: SearchOptions, { name, invariant }: 
 
 /** Removes ever smaller ranges of steps while the violation remains (Zeller and Hildebrandt's delta debugging, 2002). */
 export async function shrink(options: SearchOptions, violation: string): Promise<boolean> {
-  const seed = options.firstSeed;
+  const [seed = 1] = options.seeds;
   let best = await runAndPrint(seed, options);
   if (!best.violations.has(violation)) {
     print(`seed ${seed} does not violate ${violation}`);
@@ -98,10 +103,9 @@ export async function shrink(options: SearchOptions, violation: string): Promise
 }
 
 async function runAndPrint(seed: number, options: SearchOptions): Promise<RunResult> {
-  const start = process.cpuUsage();
+  const start = readCpuSeconds();
   const result = await runSeed(seed, options);
-  const { user, system } = process.cpuUsage(start);
-  const cost = `${(performance.now() / 1e3).toFixed()} virtual s, ${((user + system) / 1e6).toFixed(1)} CPU s`;
+  const cost = `${(performance.now() / 1e3).toFixed()} virtual s, ${(readCpuSeconds() - start).toFixed(1)} CPU s`;
   print(`seed ${seed}: trace ${result.trace}, ${cost}, ${result.summary}`);
   for (const [name, detail] of result.violations) print(`  ${name}: ${detail.slice(0, 1_000)}`);
   return result;

@@ -6,6 +6,8 @@ import type { World } from './world.ts';
 export interface Workload {
   /** True if every seed runs it. Otherwise the seed chooses a few workloads. */
   readonly isAlways?: boolean;
+  /** How often seeds draw it in addition to its turn in each cycle, relative to the others. The default is 1. */
+  readonly weight?: number;
   /** Creates the workload's mounts and roles. No fault occurs meanwhile, and no rollback undoes them. */
   readonly setUp: (world: World, random: SeededRandom) => Promise<WorkloadRun>;
 }

@@ -20,8 +20,7 @@ export class EventScheduler {
   /** Schedules `run` after `ms` and returns a function that cancels it. */
   after(ms: number, run: () => void): () => void {
     const event = { atMs: this.#nowMs + ms, order: this.#order++, run };
-    this.#events.push(event);
-    this.#siftUp(this.#events.length - 1);
+    this.#insert(event);
     return () => {
       event.run = noop;
     };
@@ -35,48 +34,38 @@ export class EventScheduler {
       return false;
     }
     const last = this.#events.pop();
-    if (last !== undefined && last !== next) {
-      this.#events[0] = last;
-      this.#siftDown();
-    }
+    if (last !== undefined && last !== next) this.#replaceFirst(last);
     this.#nowMs = next.atMs;
     next.run();
     return true;
   }
 
-  #siftUp(from: number): void {
-    let index = from;
+  #insert(event: Event): void {
+    let index = this.#events.length;
     while (index > 0) {
-      const parent = (index - 1) >> 1;
-      if (this.#isOrdered(parent, index)) return;
-      this.#swap(parent, index);
-      index = parent;
+      const parent = this.#events[(index - 1) >> 1];
+      if (parent === undefined || isEarlier(parent, event)) break;
+      this.#events[index] = parent;
+      index = (index - 1) >> 1;
     }
+    this.#events[index] = event;
   }
 
-  #siftDown(): void {
+  #replaceFirst(event: Event): void {
     let index = 0;
     for (;;) {
-      let least = index;
-      for (const child of [2 * index + 1, 2 * index + 2]) {
-        if (child < this.#events.length && !this.#isOrdered(least, child)) least = child;
-      }
-      if (least === index) return;
-      this.#swap(least, index);
-      index = least;
+      const left = this.#events[2 * index + 1];
+      if (left === undefined) break;
+      const right = this.#events[2 * index + 2];
+      const child = right !== undefined && isEarlier(right, left) ? right : left;
+      if (isEarlier(event, child)) break;
+      this.#events[index] = child;
+      index = 2 * index + (child === left ? 1 : 2);
     }
+    this.#events[index] = event;
   }
+}
 
-  #isOrdered(earlier: number, later: number): boolean {
-    const [a, b] = [this.#events[earlier], this.#events[later]];
-    if (a === undefined || b === undefined) return true;
-    return a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order);
-  }
-
-  #swap(a: number, b: number): void {
-    const [eventA, eventB] = [this.#events[a], this.#events[b]];
-    if (eventA === undefined || eventB === undefined) return;
-    this.#events[a] = eventB;
-    this.#events[b] = eventA;
-  }
+function isEarlier(a: Event, b: Event): boolean {
+  return a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order);
 }

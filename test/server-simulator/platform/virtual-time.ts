@@ -3,6 +3,7 @@ import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 import { createHash } from 'node:crypto';
 import timers from 'node:timers/promises';
 import { EventScheduler } from '../../simulator/event-scheduler.ts';
+import type { SeededRandom } from '../../simulator/random.ts';
 import { createRandom } from './random.ts';
 
 /** One run of a node, from its start to its crash. */
@@ -21,6 +22,8 @@ const eventsPerRealTurn = 32;
 const setRealImmediate = setImmediate;
 
 export const currentProcess = new AsyncLocalStorage<VirtualProcess | undefined>();
+/** Chooses how a step's requests are sent, so that this does not depend on how many delays the nodes have drawn. */
+export const stepRandom = new AsyncLocalStorage<SeededRandom>();
 
 /** Runs a function outside every node's process. */
 export const runAsClient = AsyncLocalStorage.snapshot();
@@ -28,14 +31,19 @@ export const runAsClient = AsyncLocalStorage.snapshot();
 const createLoop = (seed: number) => ({
   scheduler: new EventScheduler(),
   /** Draws delays, and other choices that belong to no step. */
-  random: createRandom('delays', seed),
+  nodeRandom: createRandom('delays', seed),
   /** Receives each response and database write, so that two runs can be compared. */
   trace: createHash('sha256'),
   isPaused: false,
 });
 
 /** The state of the current run. It is global, because the functions that it replaces are. */
-export const loop = createLoop(0);
+export const loop = {
+  ...createLoop(0),
+  get random(): SeededRandom {
+    return stepRandom.getStore() ?? this.nodeRandom;
+  },
+};
 
 /** Runs `main` on a new virtual clock. Each event gets a real immediate, so all microtasks finish between two events. */
 export async function runOnVirtualTime<T>(seed: number, main: () => Promise<T>): Promise<T> {

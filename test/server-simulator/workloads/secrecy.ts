@@ -58,10 +58,13 @@ function createFinder(secrets: ReadonlySet<string>): (text: string) => number {
   const { long = [], short = [] } = Object.groupBy(secrets, ({ length }) => (length < suffixLength ? 'short' : 'long'));
   if (short.length > 0) throw new Error(`a secret needs ${suffixLength} characters to be unique: ${short.join()}`);
   const byHash = Map.groupBy(long, (secret) => Buffer.from(secret, 'latin1').reduce(add, 0));
+  // This table rejects most positions, and is much faster than the map.
+  const filter = new Uint8Array(2 ** 16);
+  for (const hash of byHash.keys()) filter[hash >> 8] = 1;
   return (text) => {
     for (let at = 0, hash = 0; at < text.length; at++) {
       hash = add(hash, text.charCodeAt(at));
-      const candidates = byHash.get(hash);
+      const candidates = filter[hash >> 8] === 1 ? byHash.get(hash) : undefined;
       if (candidates === undefined) continue;
       for (const secret of candidates) if (text.endsWith(secret, at + 1)) return at + 1;
     }
