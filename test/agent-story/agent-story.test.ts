@@ -83,7 +83,7 @@ class Story {
 
   private constructor(parts: StoryParts) {
     this.#parts = parts;
-    const cli = join(repositoryRoot, 'packages/cli/src/main.ts');
+    const cli = join(repositoryRoot, 'scripts/bundle/cli.cjs');
     this.#agentArguments = [cli, 'agent', '-config', join(parts.folder, 'agent.yaml')];
   }
 

@@ -273,7 +273,7 @@ test('every command of docs/engines/plugins.md does what the page says', async (
     .replace('ldap://127.0.0.1:389', url)
     .replace('change-me', admin.bindpass)
     .replaceAll('reports', 'ann');
-  const program = `lockstep() { node '${join(repositoryRoot, 'packages/cli/src/main.ts')}' "$@"; }\n`;
+  const program = `lockstep() { node '${join(repositoryRoot, 'scripts/bundle/cli.cjs')}' "$@"; }\n`;
   const env = { ...docCommandEnv, HOME: folder.path, LOCKSTEP_ADDR: node.http, LOCKSTEP_TOKEN: node.rootToken };
   const { stdout } = await promisify(execFile)('bash', ['-c', program + script], { cwd: folder.path, env });
   expect(stdout).toMatch(/^sdk +github.com\/hashicorp\/vault\/sdk v0.*^ +static-cred\/\{name\}$/ms);

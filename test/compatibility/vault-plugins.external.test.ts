@@ -70,7 +70,7 @@ test('every command of docs/engines/vault-plugins.md does what the page says', a
     ...docCommandEnv,
     HOME: folder,
     VAULT_REDIS_PLUGIN: program,
-    LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages/cli/src/main.ts'),
+    LOCKSTEP_PROGRAM: join(repositoryRoot, 'scripts/bundle/cli.cjs'),
     LOCKSTEP_ADDR: http,
     LOCKSTEP_TOKEN: rootToken,
   };

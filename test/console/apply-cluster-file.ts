@@ -16,7 +16,7 @@ export async function runWithClusterFile(
   const file = join(folder, 'cluster.yaml');
   writeFileSync(file, yaml);
   const env = { HOME: folder, LOCKSTEP_ADDR: node.http, LOCKSTEP_TOKEN: node.rootToken, ...variables };
-  const command = [join(repositoryRoot, 'packages/cli/src/main.ts'), ...args, '-f', file];
+  const command = [join(repositoryRoot, 'scripts/bundle/cli.cjs'), ...args, '-f', file];
   return await new Promise<string>((resolve) => {
     execFile(process.execPath, command, { env }, (error, stdout, stderr) =>
       resolve(error === null ? 'ok' : `${stdout}${stderr}`),

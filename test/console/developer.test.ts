@@ -97,7 +97,7 @@ describe('a narrow policy', () => {
       LOCKSTEP_TOKEN: token,
     };
     const args = line.replace('COMMAND', 'printenv DB_PASSWORD').split(' ').slice(1);
-    const cli = join(repositoryRoot, 'packages/cli/src/main.ts');
+    const cli = join(repositoryRoot, 'scripts/bundle/cli.cjs');
     expect((await promisify(execFile)(process.execPath, [cli, ...args], { env })).stdout).toBe('made-up for web/db\n');
 
     for (const name of ['Secrets', 'secret/ versioned', 'web/', 'db']) await follow(page, name);

@@ -40,7 +40,7 @@ async function runGuide(page: string, prelude = ''): Promise<string> {
     ...docCommandEnv,
     ...tokens,
     HOME: home.path,
-    LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages/cli/src/main.ts'),
+    LOCKSTEP_PROGRAM: join(repositoryRoot, 'scripts/bundle/cli.cjs'),
     LOCKSTEP_ADDR: node.http,
     LOCKSTEP_TOKEN: node.rootToken,
   };

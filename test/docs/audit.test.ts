@@ -30,7 +30,7 @@ test('every command of docs/operations/audit.md does what the page says', async 
   const env = {
     ...docCommandEnv,
     HOME: directory,
-    COMMAND_LINE: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
+    COMMAND_LINE: join(repositoryRoot, 'scripts/bundle/cli.cjs'),
     LOCKSTEP_ADDR: node.http,
     LOCKSTEP_TOKEN: node.rootToken,
     DEVICES: devices,

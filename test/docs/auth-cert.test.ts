@@ -28,7 +28,7 @@ test('every command of docs/auth/cert.md does what the page says', async () => {
     const env = {
       ...docCommandEnv,
       HOME: folder,
-      LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
+      LOCKSTEP_PROGRAM: join(repositoryRoot, 'scripts/bundle/cli.cjs'),
       LOCKSTEP_ADDR: node.http,
       LOCKSTEP_CACERT: join(dirname(dirname(node.configFile)), 'ca.pem'),
       LOCKSTEP_TOKEN: node.rootToken,

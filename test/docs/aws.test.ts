@@ -22,7 +22,7 @@ test('every command of docs/engines/aws.md does what the page says', async (cont
   const env = {
     ...docCommandEnv,
     HOME: folder,
-    LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
+    LOCKSTEP_PROGRAM: join(repositoryRoot, 'scripts/bundle/cli.cjs'),
     LOCKSTEP_ADDR: node.http,
     LOCKSTEP_TOKEN: node.rootToken,
     SETUP_KEY_ID: String(keyId),

@@ -29,7 +29,7 @@ test.for([
   const env = {
     ...docCommandEnv,
     HOME: directory,
-    COMMAND_LINE: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
+    COMMAND_LINE: join(repositoryRoot, 'scripts/bundle/cli.cjs'),
     LOCKSTEP_ADDR: node.http,
     LOCKSTEP_TOKEN: node.rootToken,
   };

@@ -47,7 +47,7 @@ test('every command of docs/engines/database.md does what the page says', async 
   const env = {
     ...docCommandEnv,
     HOME: folder,
-    LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages/cli/src/main.ts'),
+    LOCKSTEP_PROGRAM: join(repositoryRoot, 'scripts/bundle/cli.cjs'),
     LOCKSTEP_ADDR: node.http,
     LOCKSTEP_TOKEN: node.rootToken,
   };

@@ -17,7 +17,7 @@ let cluster: SecretsCluster;
 beforeAll(async () => {
   cluster = await SecretsCluster.start();
   // A shell function would not do, because `kill $!` must reach the program.
-  const launcher = `#!/bin/sh\nexec node "${join(repositoryRoot, 'packages/cli/src/main.ts')}" "$@"\n`;
+  const launcher = `#!/bin/sh\nexec node "${join(repositoryRoot, 'scripts/bundle/cli.cjs')}" "$@"\n`;
   writeFileSync(join(folder, 'lockstep'), launcher, { mode: 0o755 });
 });
 afterAll(async () => {

@@ -92,7 +92,7 @@ async function createCluster(name: string, resources: string) {
         ...docCommandEnv,
         ...passwords,
         HOME: folder,
-        CLI: join(repositoryRoot, 'packages/cli/src/main.ts'),
+        CLI: join(repositoryRoot, 'scripts/bundle/cli.cjs'),
         LOCKSTEP_ADDR: `https://${nodes[size - 1]?.http?.address}`,
         LOCKSTEP_CACERT: 'node-1/identity/ca.pem',
       };

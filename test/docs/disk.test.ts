@@ -32,7 +32,7 @@ test('every command of docs/operations/disk.md does what the page says', async (
   const env = {
     ...docCommandEnv,
     HOME: directory,
-    COMMAND_LINE: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
+    COMMAND_LINE: join(repositoryRoot, 'scripts/bundle/cli.cjs'),
     LOCKSTEP_CACERT: node.caFile,
     LOCKSTEP_TOKEN: node.rootToken,
   };

@@ -41,7 +41,7 @@ test.for([
   const env = {
     ...docCommandEnv,
     HOME: folder,
-    LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
+    LOCKSTEP_PROGRAM: join(repositoryRoot, 'scripts/bundle/cli.cjs'),
     LOCKSTEP_ADDR: node.http,
     LOCKSTEP_TOKEN: node.rootToken,
   };

@@ -11,7 +11,7 @@ const installation = mkdtempSync(join(tmpdir(), 'lockstep-getting-started-'));
 
 beforeAll(() => {
   mkdirSync(join(installation, 'bin'), { recursive: true });
-  const program = `'${process.execPath}' '${join(repositoryRoot, 'packages/cli/src/main.ts')}'`;
+  const program = `'${process.execPath}' '${join(repositoryRoot, 'scripts/bundle/cli.cjs')}'`;
   const launcher = `#!/bin/sh\nNODE_COMPILE_CACHE='${docCommandEnv.NODE_COMPILE_CACHE}' exec ${program} "$@"\n`;
   writeFileSync(join(installation, 'bin/lockstep'), launcher, { mode: 0o755 });
   for (const name of ['docs', 'deploy']) symlinkSync(join(repositoryRoot, name), join(installation, name));

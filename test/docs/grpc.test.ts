@@ -34,7 +34,7 @@ test('every command of docs/reference/grpc.md does what the page says', async ()
   const env = {
     ...docCommandEnv,
     HOME: folder,
-    LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages/cli/src/main.ts'),
+    LOCKSTEP_PROGRAM: join(repositoryRoot, 'scripts/bundle/cli.cjs'),
     LOCKSTEP_ADDR: node.http,
     LOCKSTEP_TOKEN: node.rootToken,
     NODE: node.grpc.replace('127.0.0.1', 'localhost'),

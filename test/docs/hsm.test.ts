@@ -19,7 +19,7 @@ async function runScript(node: TestNode, cwd: string, script: string, variables:
     ...docCommandEnv,
     ...variables,
     HOME: cwd,
-    COMMAND_LINE: join(repositoryRoot, 'packages/cli/src/main.ts'),
+    COMMAND_LINE: join(repositoryRoot, 'scripts/bundle/cli.cjs'),
     LOCKSTEP_ADDR: node.http,
     LOCKSTEP_TOKEN: node.rootToken,
   };

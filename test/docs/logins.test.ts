@@ -48,7 +48,7 @@ beforeAll(async () => {
     ...docCommandEnv,
     PATH: `${folder}:${docCommandEnv.PATH}`,
     HOME: folder,
-    LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
+    LOCKSTEP_PROGRAM: join(repositoryRoot, 'scripts/bundle/cli.cjs'),
     LOCKSTEP_ADDR: node.http,
     LOCKSTEP_TOKEN: node.rootToken,
     OTHER_CLUSTER: api.url,

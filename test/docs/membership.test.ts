@@ -52,7 +52,7 @@ test('every command of docs/operations/membership.md works', async () => {
   const env = {
     ...docCommandEnv,
     HOME: cluster.directory,
-    LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
+    LOCKSTEP_PROGRAM: join(repositoryRoot, 'scripts/bundle/cli.cjs'),
     MACHINES: control.address,
     NODES: cluster.directory,
   };

@@ -69,7 +69,7 @@ test('the commands of docs/operations/migration.md do not disrupt a running appl
   const env = {
     ...docCommandEnv,
     HOME: folder,
-    LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
+    LOCKSTEP_PROGRAM: join(repositoryRoot, 'scripts/bundle/cli.cjs'),
     VAULT_TOKEN: source.rootToken,
     LOCKSTEP_TOKEN: node.rootToken,
   };

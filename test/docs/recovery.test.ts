@@ -47,7 +47,7 @@ test('every command of docs/operations/recovery.md does what the page says', asy
   const env = {
     ...docCommandEnv,
     HOME: cluster.directory,
-    LOCKSTEP_PROGRAM: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
+    LOCKSTEP_PROGRAM: join(repositoryRoot, 'scripts/bundle/cli.cjs'),
     LOCKSTEP_CACERT: survivor.caFile,
     LOCKSTEP_TOKEN: cluster.rootToken,
     MACHINES: control.address,

@@ -40,7 +40,7 @@ async function run(page: string): Promise<string> {
   const env = {
     ...docCommandEnv,
     HOME: directory,
-    COMMAND_LINE: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
+    COMMAND_LINE: join(repositoryRoot, 'scripts/bundle/cli.cjs'),
     LOCKSTEP_ADDR: node.http,
     LOCKSTEP_TOKEN: node.rootToken,
   };

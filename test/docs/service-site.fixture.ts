@@ -37,7 +37,7 @@ export class ServiceSite {
     this.issuer = `http://127.0.0.1:${ports.http}`;
     this.#httpsPort = ports.grpc;
     this.#issuerServer.listen(ports.http, '127.0.0.1');
-    const program = `'${process.execPath}' '${join(repositoryRoot, 'packages/cli/src/main.ts')}'`;
+    const program = `'${process.execPath}' '${join(repositoryRoot, 'scripts/bundle/cli.cjs')}'`;
     const launcher = `#!/bin/sh\nNODE_COMPILE_CACHE='${docCommandEnv.NODE_COMPILE_CACHE}' exec ${program} "$@"\n`;
     mkdirSync(join(this.folder, 'bin'));
     writeFileSync(join(this.folder, 'bin/lockstep'), launcher, { mode: 0o755 });

@@ -37,7 +37,7 @@ test('every command of docs/operations/snapshots.md does what the page says', as
   const env = {
     ...docCommandEnv,
     HOME: directory,
-    COMMAND_LINE: join(repositoryRoot, 'packages', 'cli', 'src', 'main.ts'),
+    COMMAND_LINE: join(repositoryRoot, 'scripts/bundle/cli.cjs'),
     LOCKSTEP_CACERT: caBundle,
     LOCKSTEP_TOKEN: old.rootToken,
     TOKEN_OF_THE_OLD_CLUSTER: old.rootToken,

@@ -15,7 +15,7 @@ test('the commands of docs/operations/troubleshooting.md work', async () => {
   const env = {
     ...docCommandEnv,
     HOME: cwd,
-    COMMAND_LINE: join(repositoryRoot, 'packages/cli/src/main.ts'),
+    COMMAND_LINE: join(repositoryRoot, 'scripts/bundle/cli.cjs'),
     LOCKSTEP_ADDR: node.http,
     LOCKSTEP_TOKEN: node.rootToken,
   };

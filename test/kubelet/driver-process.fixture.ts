@@ -58,7 +58,7 @@ export class DriverProcess {
     const [program, ...args] = command.map((word) => word.replace(/\$\((\w+)\)/g, (_, name) => variables[name] ?? ''));
     assert.equal(program, 'lockstep');
     const offset = this.log.length;
-    const main = [process.execPath, join(repositoryRoot, 'packages/cli/src/main.ts'), ...args];
+    const main = [process.execPath, join(repositoryRoot, 'scripts/bundle/cli.cjs'), ...args];
     const child = spawn('unshare', [...container, ...main], { env: { ...docCommandEnv, ...variables } });
     this.#child = child;
     for (const output of [child.stdout, child.stderr]) output.on('data', (text) => (this.log += text));

@@ -114,11 +114,7 @@ async function prepareSandbox(plane: ControlPlane, placement: Placement, folder:
     for (const { mountPath } of volumeMounts.filter(({ name }) => name === volume.name))
       mounts.push(isWritable ? '--bind' : '--ro-bind', source, mountPath);
   }
-  writeFile(
-    join(folder, 'lockstep'),
-    '#!/bin/sh\nexec /opt/bin/node /opt/lockstep/packages/cli/src/main.ts "$@"',
-    0o700,
-  );
+  writeFile(join(folder, 'lockstep'), '#!/bin/sh\nexec /opt/bin/node /opt/lockstep/scripts/bundle/cli.cjs "$@"', 0o700);
   writeFile(join(folder, 'nsswitch.conf'), 'hosts: files\n');
   const cache = join(plane.directory, 'compile-cache');
   mkdirSync(cache, { recursive: true });

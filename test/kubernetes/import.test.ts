@@ -8,7 +8,7 @@ import { startOpenBaoIfInstalled } from '../support/reference-server.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import { startControlPlane } from './control-plane.fixture.ts';
 
-const cli = join(import.meta.dirname, '../../packages/cli/src/main.ts');
+const cli = join(import.meta.dirname, '../../scripts/bundle/cli.cjs');
 const roles = {
   'any-audience': { bound_service_account_namespaces: 'shop' },
   'one-audience': { bound_service_account_namespaces: 'shop', audience: 'vault://issuer' },

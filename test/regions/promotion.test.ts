@@ -58,7 +58,7 @@ function lockstep(line: string): Promise<CliResult> {
     LOCKSTEP_CACERT: cluster.caFile,
     LOCKSTEP_TOKEN: cluster.rootToken,
   };
-  const command = [join(repositoryRoot, 'packages/cli/src/main.ts'), ...line.split(' ')];
+  const command = [join(repositoryRoot, 'scripts/bundle/cli.cjs'), ...line.split(' ')];
   return new Promise((resolve) => {
     execFile(
       process.execPath,

@@ -12,7 +12,7 @@ export type ListeningMachine = Machine & { readonly ports: { readonly grpc: numb
 /** The arguments of `node` that run `lockstep` on the machine in `MACHINE_ADDRESS`. */
 export const lockstepArguments: readonly string[] = [
   `--import=${new URL('machine.fixture.ts', import.meta.url).href}`,
-  join(repositoryRoot, 'packages/cli/src/main.ts'),
+  join(repositoryRoot, 'scripts/bundle/cli.cjs'),
 ];
 
 /** `RestartSec` and `RestartPreventExitStatus` of deploy/systemd/lockstep.service. */

@@ -139,7 +139,9 @@ describe('imports', () => {
         (browserBundledPackages.has(getWorkspaceMember(edge.from)) && name in devDependencies)
       )
         return false;
-      if (name in optionalDependencies && (edge.isType || edge.isLazy)) return false;
+      // The CEL interpreter loads on first use, in a process of its own.
+      const isLazy = edge.isLazy || edge.from === 'packages/engine-pki/src/cel/run-program.ts';
+      if (name in optionalDependencies && (edge.isType || isLazy)) return false;
       const isTestCode = isTestFile(edge.from) || getWorkspaceMember(edge.from) === 'test';
       return !isTestCode || !(dependenciesAllowedInTests.has(name) || name in devDependencies);
     });

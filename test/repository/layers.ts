@@ -209,7 +209,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   ],
   benchmarks: ['agent', 'client', 'contract', 'core', 'dev-cluster', 'server', 'test'],
   examples: ['client', 'dev-cluster', 'test'],
-  scripts: ['client'],
+  scripts: ['client', 'dev-cluster'],
 };
 
 /**

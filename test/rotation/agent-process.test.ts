@@ -23,7 +23,7 @@ beforeAll(async () => {
 afterAll(() => cluster.close());
 
 const getArguments = (machine: Machine, ...args: readonly string[]): string[] => [
-  join(repositoryRoot, 'packages/cli/src/main.ts'),
+  join(repositoryRoot, 'scripts/bundle/cli.cjs'),
   'agent',
   ...args,
   '-config',

@@ -98,7 +98,7 @@ function plan(leader: TestNode, policies: number, changed: number): void {
   };
   const file = join(leader.folder, 'cluster.yaml');
   writeFileSync(file, JSON.stringify(declared, null, 1));
-  const cli = join(import.meta.dirname, '../../../packages/cli/src/main.ts');
+  const cli = join(import.meta.dirname, '../../../scripts/bundle/cli.cjs');
   const { status, stdout, stderr } = spawnSync(process.execPath, [cli, 'plan', '-f', file], {
     env: {
       HOME: leader.folder,

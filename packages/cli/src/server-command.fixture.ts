@@ -2,5 +2,6 @@
 import { fileURLToPath } from 'node:url';
 
 const flags = process.argv.slice(2).filter((flag) => flag !== '--stop-with-stdin');
-process.argv = [process.execPath, fileURLToPath(new URL('main.ts', import.meta.url)), 'server', ...flags];
-await import('./main.ts');
+const launcher = fileURLToPath(new URL('../../../scripts/bundle/cli.cjs', import.meta.url));
+process.argv = [process.execPath, launcher, 'server', ...flags];
+await import(launcher);

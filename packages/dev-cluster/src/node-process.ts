@@ -1,10 +1,13 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { shutdownTimeoutMs } from '@lockstep/server/limits';
 import { nodeJsArguments, nodeJsEnvironment } from './runtime-options.ts';
 
-const program = fileURLToPath(import.meta.resolve('@lockstep/server/main'));
+const main = fileURLToPath(import.meta.resolve('@lockstep/server/main'));
+/** A bundle starts its own server. The sources start the checkout's launcher, which bundles them. */
+const program = main.endsWith('.ts') ? join(main, '../../../../scripts/bundle/server.cjs') : main;
 /** Grace period between SIGTERM and SIGKILL. */
 const stopTimeoutMs = shutdownTimeoutMs + 2_000;
 

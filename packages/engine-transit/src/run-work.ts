@@ -26,8 +26,7 @@ export async function runCryptoOperation<N extends keyof CryptoOperations>(
   if (microseconds <= eventLoopBlockingMicrosecondsMax && !usesRsaPrivateKey)
     return run(argument as never) as ReturnType<CryptoOperations[N]>;
   return await call.offload({
-    // Reuse this module's extension, so that the path resolves in both source and compiled builds.
-    module: new URL(import.meta.url.replace(/run-work(\.[a-z]+)$/, 'heavy-work$1')),
+    module: new URL('./heavy-work.ts', import.meta.url),
     exportName: name,
     argument,
     isSlow: isSlow(name, argument),

@@ -3,10 +3,12 @@ import { parseArgs } from 'node:util';
 import { registerModuleResolver } from './module-resolver.ts';
 
 const { values } = parseArgs({ options: { config: { type: 'string' }, 'stop-with-stdin': { type: 'boolean' } } });
-if (values.config === undefined) {
+const { config } = values;
+if (config === undefined) {
   process.stderr.write('usage: main.ts --config FILE\n');
   process.exit(2);
 }
 registerModuleResolver();
-const { exitAfterFailedStart, runServer } = await import('./run-server.ts');
-runServer(values.config, { stopsWithStdin: values['stop-with-stdin'] === true }).catch(exitAfterFailedStart);
+void import('./run-server.ts').then(({ exitAfterFailedStart, runServer }) =>
+  runServer(config, { stopsWithStdin: values['stop-with-stdin'] === true }).catch(exitAfterFailedStart),
+);

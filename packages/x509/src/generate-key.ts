@@ -45,8 +45,7 @@ export async function generateKey(call: Pick<Call, 'random' | 'offload'>, spec: 
 
 async function generateRsaKeyPair(call: Pick<Call, 'offload'>, bits: number): Promise<KeyPair> {
   const created = await call.offload<GeneratedRsaKey>({
-    // Give the worker module the same file extension as this one: .ts in the sources and .js in a build.
-    module: new URL(import.meta.url.replace(/generate-key(\.[a-z]+)$/, 'generate-rsa-key$1')),
+    module: new URL('./generate-rsa-key.ts', import.meta.url),
     exportName: 'generateRsaKey',
     argument: bits,
   });

@@ -33,7 +33,7 @@ assert(motoCommand !== undefined, 'moto_server is not on the PATH; see .ci/insta
 for (const installation of [vaultInstallation, pythonInstallation]) await installClient(installation);
 isolateNetwork();
 const vaultProgram = join(clientInstallDirectory, 'vault/bin/vault');
-const lockstepProgram = [process.execPath, join(repositoryRoot, 'packages/cli/src/main.ts')] as const;
+const lockstepProgram = [process.execPath, join(repositoryRoot, 'scripts/bundle/cli.cjs')] as const;
 const environment = { PATH: process.env['PATH'], HOME: clientInstallDirectory, AWS_EC2_METADATA_DISABLED: 'true' };
 
 await using cleanup = new AsyncDisposableStack();

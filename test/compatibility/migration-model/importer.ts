@@ -56,7 +56,7 @@ export async function runImporter(
     LOCKSTEP_ADDR: `http://127.0.0.1:${Reflect.get(Object(proxy.address()), 'port')}`,
     LOCKSTEP_TOKEN: node.rootToken,
   };
-  const main = join(repositoryRoot, 'packages/cli/src/main.ts');
+  const main = join(repositoryRoot, 'scripts/bundle/cli.cjs');
   const all = [main, 'import', 'vault', '--raw', '--json', ...args.split(' ').filter(Boolean)];
   const child = spawn(process.execPath, all, { env, stdio: ['ignore', 'pipe', 'pipe'] });
   let printed = '';

@@ -114,7 +114,7 @@ async function runCli(source: ReferenceServer, cluster: TestCluster, command: st
     LOCKSTEP_ADDR: cluster.nodes[0]?.http,
     LOCKSTEP_TOKEN: cluster.rootToken,
   };
-  const child = spawn(process.execPath, [join(repositoryRoot, 'packages/cli/src/main.ts'), ...command.split(' ')], {
+  const child = spawn(process.execPath, [join(repositoryRoot, 'scripts/bundle/cli.cjs'), ...command.split(' ')], {
     env,
     stdio: 'inherit',
   });

@@ -148,7 +148,7 @@ async function runImporter(
     LOCKSTEP_ADDR: `http://127.0.0.1:${Reflect.get(Object(proxy.address()), 'port')}`,
     LOCKSTEP_TOKEN: cluster.rootToken,
   };
-  const main = join(repositoryRoot, 'packages/cli/src/main.ts');
+  const main = join(repositoryRoot, 'scripts/bundle/cli.cjs');
   const child = spawn(process.execPath, [main, 'import', 'vault', ...args.split(' ')], { env });
   let output = '';
   for (const stream of [child.stdout, child.stderr])

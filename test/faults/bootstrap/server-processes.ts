@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
 
-const program = join(repositoryRoot, 'packages/cli/src/main.ts');
+const program = join(repositoryRoot, 'scripts/bundle/cli.cjs');
 
 /** Runs `lockstep server -f cluster.yaml` processes in a shared directory. */
 export class ServerProcesses {

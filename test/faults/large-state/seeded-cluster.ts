@@ -39,7 +39,7 @@ interface Seed {
   readonly records: SeededRecords;
 }
 
-const cliProgram = join(import.meta.dirname, '../../../packages/cli/src/main.ts');
+const cliProgram = join(import.meta.dirname, '../../../scripts/bundle/cli.cjs');
 
 /**
  * Starts the first node of an empty cluster with a seeded state.

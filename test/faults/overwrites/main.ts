@@ -22,7 +22,7 @@ const slowLink = { kind: 'delay', ms: 1_000, spreadMs: 0 } as const;
 const transferWritesMin = 100;
 /** A node that replaces its state from a peer would hide a wrong value. */
 const damagePattern = /^.*"event":"(?:state-(?:corrupt|differs|refetch)|scrub-failed|snapshot-failed).*$/gm;
-const cliProgram = join(import.meta.dirname, '../../../packages/cli/src/main.ts');
+const cliProgram = join(import.meta.dirname, '../../../scripts/bundle/cli.cjs');
 
 const { values } = parseArgs({ options: { seed: { type: 'string' } } });
 const seed = new BenchmarkArgs(values).count('seed', Date.now() % 2 ** 31, Number.MAX_SAFE_INTEGER);

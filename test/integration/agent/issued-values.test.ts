@@ -104,7 +104,7 @@ test("reloads a service once in an identity token's lifetime", async () => {
 test('replaces an identity token between refreshes, and fails agent status with an expired one', async () => {
   await cluster.write('identity/oidc/role/short', { key: 'web', ttl: '3s' });
   const machine = await start('short', { jwt: { from: 'identity/oidc/token/short', field: 'token' } }, 3_600_000);
-  const args = [join(repositoryRoot, 'packages/cli/src/main.ts'), 'agent', 'status', '--config', machine.configFile];
+  const args = [join(repositoryRoot, 'scripts/bundle/cli.cjs'), 'agent', 'status', '--config', machine.configFile];
   const readExitCode = async () => (await once(spawn(process.execPath, args, { stdio: 'ignore' }), 'exit'))[0];
   const readFile = () => machine.agent?.status().workloads[0]?.files[0];
   await cluster.write('identity/oidc/role/short', { key: 'web', ttl: '5m' });

@@ -63,7 +63,7 @@ afterAll(async () => {
 
 function lockstep(line: string, variables: NodeJS.ProcessEnv = {}) {
   const env = { ...docCommandEnv, HOME: folder, ...settings, ...variables };
-  const child = spawn('node', [join(repositoryRoot, 'packages/cli/src/main.ts'), ...line.split(' ')], {
+  const child = spawn('node', [join(repositoryRoot, 'scripts/bundle/cli.cjs'), ...line.split(' ')], {
     cwd: folder,
     env,
   });

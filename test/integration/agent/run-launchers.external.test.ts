@@ -17,7 +17,7 @@ let node: TestNode;
 
 /** Lays the launchers out as the packages do, with the sources in place of the bundle. */
 function installLaunchers(): void {
-  const main = `import(${JSON.stringify(join(repositoryRoot, 'packages/cli/src/main.ts'))});`;
+  const main = `import(${JSON.stringify(join(repositoryRoot, 'scripts/bundle/cli.cjs'))});`;
   for (const file of ['archive/node_modules/@lockstep/cli/lib/main.cjs', 'npm/lib/main.cjs']) {
     mkdirSync(dirname(join(folder, file)), { recursive: true });
     writeFileSync(join(folder, file), main);

@@ -24,7 +24,7 @@ import {
 } from './services.fixture.ts';
 
 const folder = createTemporaryFolder('lockstep-run-service-').path;
-const lockstep = `${process.execPath} ${join(repositoryRoot, 'packages/cli/src/main.ts')}`;
+const lockstep = `${process.execPath} ${join(repositoryRoot, 'scripts/bundle/cli.cjs')}`;
 const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 2_048 });
 const env = { API: 'secret/shop/api' };
 const repository = { repository: 'shop/orders', branch: 'main' };

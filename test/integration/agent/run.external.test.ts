@@ -15,7 +15,7 @@ import { shortWaitTimeoutMs } from '../../support/wait.ts';
 import { SecretsCluster } from './secrets-cluster.fixture.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-run-'));
-const cli = join(repositoryRoot, 'packages/cli/src/main.ts');
+const cli = join(repositoryRoot, 'scripts/bundle/cli.cjs');
 let cluster: SecretsCluster;
 beforeAll(async () => {
   cluster = await SecretsCluster.start();

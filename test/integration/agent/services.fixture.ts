@@ -69,7 +69,7 @@ export function runLockstep({ http, caFile, rootToken }: TestNode, line: string)
 }
 
 function runProgram(words: readonly string[], env: NodeJS.ProcessEnv): ReturnType<typeof runAgentCommand> {
-  const args = [join(repositoryRoot, 'packages/cli/src/main.ts'), ...words];
+  const args = [join(repositoryRoot, 'scripts/bundle/cli.cjs'), ...words];
   return new Promise((resolve) => {
     execFile(process.execPath, args, { env: { ...docCommandEnv, ...env } }, (error, out, err) =>
       resolve({ code: error?.code ?? 0, out: out + err }),

@@ -59,7 +59,7 @@ it('delivers a generated secret to a host of a new cluster, from one cluster fil
   const file = join(createTemporaryFolder('lockstep-cluster-file-').path, 'cluster.yaml');
   writeFileSync(file, input);
   const env = { ...docCommandEnv, LOCKSTEP_ADDR: fresh.http, LOCKSTEP_TOKEN: fresh.rootToken };
-  await promisify(execFile)(process.execPath, [join(repositoryRoot, 'packages/cli/src/main.ts'), 'apply', '-f', file], {
+  await promisify(execFile)(process.execPath, [join(repositoryRoot, 'scripts/bundle/cli.cjs'), 'apply', '-f', file], {
     env,
   });
   await using machine = await startHost(fresh, 'web-1', { services: ['shop-orders'] });

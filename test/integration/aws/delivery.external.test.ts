@@ -78,7 +78,7 @@ const sources = [
 test.each(sources)("run sets the SDK's variables from %s, in place of inherited ones", async (path, identity) => {
   const { http: LOCKSTEP_ADDR, caFile: LOCKSTEP_CACERT, rootToken: LOCKSTEP_TOKEN } = cluster.node;
   const inherited = { AWS_SESSION_TOKEN: 'stale', AWS_SECURITY_TOKEN: 'stale', AWS_ACCESS_KEY_ID: 'stale' };
-  const args = [join(repositoryRoot, 'packages/cli/src/main.ts'), 'run', '-env', `AWS=${path}`, '--', python, '-c'];
+  const args = [join(repositoryRoot, 'scripts/bundle/cli.cjs'), 'run', '-env', `AWS=${path}`, '--', python, '-c'];
   const script = `${application}\nassert session.get_credentials().token != 'stale'`;
   const running = promisify(execFile)(process.execPath, [...args, script], {
     env: { ...env, ...inherited, LOCKSTEP_ADDR, LOCKSTEP_CACERT, LOCKSTEP_TOKEN },

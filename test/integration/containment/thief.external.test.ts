@@ -45,7 +45,7 @@ async function setUpHost(name: string): Promise<Host> {
 async function lockstep(line: string): Promise<void> {
   const { folder, http, caFile, rootToken } = site.node;
   const env = { ...process.env, HOME: folder, LOCKSTEP_ADDR: http, LOCKSTEP_CACERT: caFile, LOCKSTEP_TOKEN: rootToken };
-  const cli = join(import.meta.dirname, '../../../packages/cli/src/main.ts');
+  const cli = join(import.meta.dirname, '../../../scripts/bundle/cli.cjs');
   await promisify(execFile)(process.execPath, [cli, ...line.split(' ')], { env });
 }
 

@@ -19,7 +19,7 @@ interface DevProcess {
 
 function startDev(): DevProcess {
   const options = ['--nodes', '3', '--dir', directory, '--base-port', basePort, '--json', join(home, 'run.json')];
-  const child = spawn(process.execPath, ['scripts/run.mjs', 'packages/cli/src/main.ts', 'dev', ...options], {
+  const child = spawn(process.execPath, ['scripts/run.mjs', 'scripts/bundle/cli.cjs', 'dev', ...options], {
     cwd: repositoryRoot,
     stdio: ['ignore', 'pipe', 'pipe'],
   });

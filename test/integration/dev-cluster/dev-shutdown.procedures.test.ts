@@ -11,7 +11,7 @@ import { waitUntil } from '../../support/wait.ts';
 
 // Tests how `lockstep dev` shuts down on Ctrl-C and on startup failure.
 const checkout = fileURLToPath(new URL('../../../', import.meta.url));
-const program = join(checkout, 'packages', 'cli', 'src', 'main.ts');
+const program = join(checkout, 'scripts/bundle/cli.cjs');
 const home = mkdtempSync(join(tmpdir(), 'lockstep-stopped-'));
 
 afterAll(() => rmSync(home, { recursive: true, force: true }));

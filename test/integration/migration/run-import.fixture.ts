@@ -18,7 +18,7 @@ export async function runImportProcess(
   args: string,
   onProgress?: (line: string, child: ChildProcess) => void,
 ): Promise<{ readonly code: number | null; readonly text: string; readonly json: JsonFields }> {
-  const main = join(repositoryRoot, 'packages/cli/src/main.ts');
+  const main = join(repositoryRoot, 'scripts/bundle/cli.cjs');
   const child = spawn(process.execPath, [main, 'import', ...args.split(' '), '--json'], {
     env: {
       VAULT_ADDR: source.address,

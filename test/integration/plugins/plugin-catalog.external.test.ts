@@ -24,8 +24,7 @@ async function run(line: string): Promise<void> {
   const [program, ...args] = line.split(' ');
   const env = { ...process.env, VAULT_ADDR: node.http, VAULT_CACERT: node.caFile, VAULT_TOKEN: node.rootToken };
   if (program === 'vault') await promisify(execFile)(program, args, { env });
-  else
-    await promisify(execFile)(process.execPath, [join(repositoryRoot, 'packages/cli/src/main.ts'), ...args], { env });
+  else await promisify(execFile)(process.execPath, [join(repositoryRoot, 'scripts/bundle/cli.cjs'), ...args], { env });
 }
 
 describe('a registration without a type', () => {

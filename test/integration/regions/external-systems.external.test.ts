@@ -61,7 +61,7 @@ beforeAll(async () => {
   await standby.waitUntilServing();
   expect(getOutcome(await oidc.app.readUserinfo(tokens))).toBe(200);
   await primary.process.kill();
-  const cli = join(import.meta.dirname, '../../../packages/cli/src/main.ts');
+  const cli = join(import.meta.dirname, '../../../scripts/bundle/cli.cjs');
   const args = [cli, 'region', 'promote', '--config', standby.configFile, '-yes-primary-is-stopped'];
   await standby.until('its promotion', () => promisify(execFile)(process.execPath, args));
   await standby.waitUntilServing();

@@ -23,7 +23,7 @@ async function run(node: TestNode, script: string): Promise<string> {
   const env = {
     ...docCommandEnv,
     HOME: lost.folder,
-    CLI: join(repositoryRoot, 'packages/cli/src/main.ts'),
+    CLI: join(repositoryRoot, 'scripts/bundle/cli.cjs'),
     LOCKSTEP_ADDR: node.http,
     LOCKSTEP_CACERT: node.caFile,
     LOCKSTEP_TOKEN: node.rootToken,

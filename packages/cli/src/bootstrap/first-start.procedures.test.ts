@@ -57,7 +57,7 @@ afterAll(async () => {
 
 function start(name: Name): void {
   const log = openSync(join(logs, `${name}.log`), 'a');
-  const program = fileURLToPath(new URL('../main.ts', import.meta.url));
+  const program = fileURLToPath(new URL('../../../../scripts/bundle/cli.cjs', import.meta.url));
   const child = spawn(process.execPath, [program, 'server', '-f', file, '--node', name], {
     stdio: ['ignore', log, log],
     env: { ...process.env, ...environment },

@@ -160,7 +160,10 @@ test('lockstep login and lockstep run log in through a plugin', async () => {
   await succeed('write kv/app port=5432');
   await node.data('POST', 'sys/policies/acl/web', { policy: 'path "kv/app" { capabilities = ["read"] }' });
   const line = 'run -login generic,mount=staff,path=login/ann,env.password=PASSWORD -env PORT=kv/app#port -- env';
-  const variables = await runProgram(process.execPath, [join(import.meta.dirname, '../main.ts'), ...line.split(' ')]);
+  const variables = await runProgram(process.execPath, [
+    join(import.meta.dirname, '../../../../scripts/bundle/cli.cjs'),
+    ...line.split(' '),
+  ]);
   expect(variables).toContain('PORT=5432');
   expect(variables).not.toContain('hunter2');
 });

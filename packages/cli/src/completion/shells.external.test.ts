@@ -21,7 +21,7 @@ beforeAll(async () => {
     secret: { keys: [hostileName, 'x\u001B[2J'] },
   };
   node = await openTestNode(({ path }) => ({ status: 200, body: bodies[path] ?? {} }));
-  const main = fileURLToPath(new URL('../main.ts', import.meta.url));
+  const main = fileURLToPath(new URL('../../../../scripts/bundle/cli.cjs', import.meta.url));
   const program = `#!/bin/sh
 case $1 in __complete | completion) exec '${process.execPath}' '${main}' "$@" ;; esac
 printf '<%s>' "$@"; echo`;

@@ -1,5 +1,6 @@
 // OpenBao's protobuf messages for CEL program output, limited to the fields valid for leaf certificates.
-import type { FileRegistry } from '@bufbuild/protobuf';
+import type { MessageInitShape } from '@bufbuild/protobuf';
+import type { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 
 /** Field type numbers from protobuf's `FieldDescriptorProto`. */
 const Kind = { INT64: 3, UINT64: 4, BOOL: 8, STRING: 9, MESSAGE: 11, BYTES: 12, UINT32: 13 } as const;
@@ -101,15 +102,12 @@ function defineMessage(name: string, fields: readonly FieldRow[], nestedType: Me
   return { name, field, nestedType };
 }
 
-/** Builds the message registry. Call it only in the CEL process, because it loads the protobuf package. */
-export async function loadCelMessageRegistry(): Promise<FileRegistry> {
-  const { create, createFileRegistry } = await import('@bufbuild/protobuf');
-  const { FileDescriptorSetSchema, file_google_protobuf_timestamp: timestamp } = await import('@bufbuild/protobuf/wkt');
-  const file = {
+export function describeCelMessages(): MessageInitShape<typeof FileDescriptorProtoSchema> {
+  return {
     name: 'cel.proto',
     package: celNamespace,
     syntax: 'proto3',
-    dependency: [timestamp.proto.name],
+    dependency: ['google/protobuf/timestamp.proto'],
     messageType: [
       defineMessage('PKIX', [], [defineMessage('Name', pkix)]),
       defineMessage('net', [], [defineMessage('IP', [['IP', 1, Kind.BYTES]])]),
@@ -132,5 +130,4 @@ export async function loadCelMessageRegistry(): Promise<FileRegistry> {
       },
     ],
   };
-  return createFileRegistry(create(FileDescriptorSetSchema, { file: [timestamp.proto, file] }));
 }

@@ -34,8 +34,7 @@ export async function evaluateCelProgram(
 async function runIsolated(call: Pick<Call, 'offload'>, work: CelTask): Promise<CelResult> {
   try {
     return await call.offload<CelResult>({
-      // Keep this file's extension, so that the path works for both source and compiled code.
-      module: new URL(import.meta.url.replace(/offload-program(\.[a-z]+)$/, 'run-program$1')),
+      module: new URL('./run-program.ts', import.meta.url),
       exportName: 'runCelProgram',
       argument: work,
       isIsolated: true,

@@ -1,17 +1,19 @@
-// Runs in a separate process with memory and time limits (see `isIsolated` in Call.offload).
+// Runs in a separate process with memory and time limits (see `isIsolated` in Call.offload). Only that process may
+// import this module, because the module needs optional dependencies.
 import { runInNewContext } from 'node:vm';
 import type { CelFunc, CelInput, CelType } from '@bufbuild/cel';
+import * as cel from '@bufbuild/cel';
+import { strings } from '@bufbuild/cel/ext';
+import { create, createFileRegistry, toJson } from '@bufbuild/protobuf';
+import { isReflectMessage } from '@bufbuild/protobuf/reflect';
+import { FileDescriptorSetSchema, timestampFromMs, TimestampSchema } from '@bufbuild/protobuf/wkt';
 import { checkCelReferences } from './check-references.ts';
-import { loadCelMessageRegistry, celNamespace } from './messages.ts';
+import { describeCelMessages, celNamespace } from './messages.ts';
 
-// Loaded on first use, because these packages are optional dependencies.
-const cel = await import('@bufbuild/cel');
-const { strings } = await import('@bufbuild/cel/ext');
-const { toJson } = await import('@bufbuild/protobuf');
-const { isReflectMessage } = await import('@bufbuild/protobuf/reflect');
-const { timestampFromMs, TimestampSchema } = await import('@bufbuild/protobuf/wkt');
 const { CelScalar } = cel;
-const messages = await loadCelMessageRegistry();
+const messages = createFileRegistry(
+  create(FileDescriptorSetSchema, { file: [TimestampSchema.file.proto, describeCelMessages()] }),
+);
 
 export interface CelProgram {
   readonly variables: readonly { readonly name: string; readonly expression: string }[];

@@ -1,5 +1,4 @@
 // Entry point of an IsolatedProcess. The argument is the limit on resident memory, in bytes.
-import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import {
   type OffloadedFunctionCall,
@@ -19,15 +18,17 @@ const watchdogSource = `
   }`;
 const busy = new Int32Array(new SharedArrayBuffer(4));
 const watchdog = new Worker(watchdogSource, { eval: true, workerData: { busy, bytesMax: Number(process.argv[2]) } });
-await once(watchdog, 'message');
-// Unreference the watchdog thread, so that the process exits when the node closes the IPC channel.
-watchdog.unref();
+watchdog.once('message', () => {
+  // Unreference the watchdog thread, so that the process exits when the node closes the IPC channel.
+  watchdog.unref();
+  process.on('message', runCall);
+});
 
-process.on('message', (call: OffloadedFunctionCall) => {
+function runCall(call: OffloadedFunctionCall): void {
   Atomics.store(busy, 0, 1);
   Atomics.notify(busy, 0);
   void runOffloadedFunction(call).then((response) => {
     Atomics.store(busy, 0, 0);
     process.send?.({ ...response, residentBytes: process.memoryUsage.rss() } satisfies IsolatedProcessResult);
   });
-});
+}

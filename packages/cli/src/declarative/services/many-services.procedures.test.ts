@@ -24,10 +24,14 @@ test('applies 1,000 services, and continues after the CLI is killed', { timeout:
   const file = join(folder, 'services.json');
   writeFileSync(file, JSON.stringify(content));
 
-  const child = spawn(process.execPath, [join(import.meta.dirname, '../../main.ts'), 'apply', '-f', file], {
-    env: { ...process.env, HOME: folder, VAULT_ADDR: node.http, VAULT_TOKEN: node.rootToken },
-    stdio: ['ignore', 'ignore', 'pipe'],
-  });
+  const child = spawn(
+    process.execPath,
+    [join(import.meta.dirname, '../../../../../scripts/bundle/cli.cjs'), 'apply', '-f', file],
+    {
+      env: { ...process.env, HOME: folder, VAULT_ADDR: node.http, VAULT_TOKEN: node.rootToken },
+      stdio: ['ignore', 'ignore', 'pipe'],
+    },
+  );
   onTestFinished(() => void child.kill('SIGKILL'));
   const exit = once(child, 'exit');
   const lines: string[] = [];

@@ -3,8 +3,10 @@ import { flushCompileCache } from 'node:module';
 import { parentPort, workerData } from 'node:worker_threads';
 import { registerModuleResolver } from '../../module-resolver.ts';
 
-if (parentPort === null) throw new Error('workers/main.ts runs only as a worker thread');
+const port = parentPort;
+if (port === null) throw new Error('workers/main.ts runs only as a worker thread');
 registerModuleResolver();
-const { RequestWorker } = await import('./request-worker.ts');
-flushCompileCache();
-new RequestWorker(parentPort, workerData, () => Date.now()).run();
+void import('./request-worker.ts').then(({ RequestWorker }) => {
+  flushCompileCache();
+  new RequestWorker(port, workerData, () => Date.now()).run();
+});

@@ -1,0 +1,189 @@
+import { execFile } from 'node:child_process';
+import { copyFileSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { dirname, join, relative, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { nodeJsArguments } from '@lockstep/dev-cluster/runtime-options';
+import { build, type BuildOptions, type OutputChunk, type Plugin } from 'rolldown';
+import { buildLineTable } from './line-table.ts';
+
+const root = join(import.meta.dirname, '../..');
+const packages = join(root, 'packages');
+
+/** Where the bundle finds the files that it does not contain. */
+export interface BundleLayout {
+  /** The folder that has a folder for each of Lockstep's packages. */
+  readonly packagesFolder: string;
+  /** The extension of the modules in that folder. Database plugins import them. */
+  readonly moduleExtension: '.ts' | '.js';
+}
+
+/**
+ * Bundles the CLI, the server and their threads into `folder`, as README.md describes. The programs are `cli-main.cjs`
+ * and `server-main.cjs`.
+ *
+ * @returns The absolute paths of the modules that the bundler read.
+ */
+export async function buildBundle(folder: string, layout: BundleLayout): Promise<readonly string[]> {
+  const inputs: string[] = [];
+  const programs = ['cli', 'server'].map((member) => join(packages, member, 'src/main.ts'));
+  const listInputs: Plugin = {
+    name: 'list-inputs',
+    buildEnd() {
+      // Unlike the chunks' lists, this one includes modules that were inlined or found to be unused.
+      inputs.push(...[...this.getModuleIds()].filter((id) => id.startsWith('/')));
+    },
+  };
+  const chunks = await generateChunks({
+    input: Object.fromEntries(programs.map((file) => [getEntryName(file), file])),
+    plugins: [excludeDependencies(), rewriteModuleUrls(layout, programs), omitModuleResolver, listInputs],
+    write: false,
+    output: {
+      dir: root,
+      comments: false,
+      sourcemap: 'hidden',
+      sourcemapExcludeSources: true,
+      dynamicImportInCjs: false,
+      // One character outside Latin-1 would double the memory of a chunk's source.
+      minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
+      postBanner: '(function (exports, require, module, __dirname, __locations) {',
+      postFooter: '})',
+    },
+  });
+  for (const name of ['chunks', 'lines']) mkdirSync(join(folder, name), { recursive: true });
+  for (const chunk of chunks) writeChunk(folder, chunk);
+  copyFileSync(join(import.meta.dirname, 'loader.cjs'), join(folder, 'loader.cjs'));
+  writeFileSync(
+    join(folder, 'bundle.json'),
+    JSON.stringify({ packagesFolder: relative(folder, layout.packagesFolder) }),
+  );
+  return inputs;
+}
+
+/** Writes a bundle's code caches for the running Node.js: one for commands, and one for the heap options of a node. */
+export async function writeCodeCaches(folder: string): Promise<void> {
+  const write = (options: readonly string[]): Promise<unknown> =>
+    promisify(execFile)(process.execPath, [...options, join(folder, 'loader.cjs')], { env: {} });
+  await Promise.all([write([]), write(nodeJsArguments)]);
+}
+
+/** Generates CommonJS, because importing Node's own modules from an ES module also loads their lazy parts, such as `fetch`. */
+export async function generateChunks(options: BuildOptions): Promise<readonly OutputChunk[]> {
+  const { output } = await build({
+    ...options,
+    cwd: root,
+    platform: 'node',
+    tsconfig: false,
+    checks: { pluginTimings: false, ineffectiveDynamicImport: false },
+    transform: {
+      ...options.transform,
+      // Keep ws from looking for its optional native modules.
+      define: { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' },
+    },
+    output: {
+      ...options.output,
+      format: 'cjs',
+      strict: true,
+      entryFileNames: '[name].cjs',
+      chunkFileNames: '[name].cjs',
+    },
+    onLog(level, log, handle) {
+      handle(log.code === 'UNRESOLVED_IMPORT' || log.code === 'EMPTY_IMPORT_META' ? 'error' : level, log);
+    },
+  });
+  return output.filter((file) => file.type === 'chunk');
+}
+
+function writeChunk(folder: string, { fileName, code, map, isEntry }: OutputChunk): void {
+  writeFileSync(join(folder, 'chunks', fileName), code);
+  if (isEntry)
+    writeFileSync(join(folder, fileName), `module.exports = require('./loader.cjs').loadChunk('${fileName}');\n`);
+  if (map === null) return;
+  writeFileSync(join(folder, 'lines', `${fileName}.bin`), buildLineTable(map.mappings));
+  writeFileSync(join(folder, 'lines', `${fileName}.json`), JSON.stringify(map.sources));
+}
+
+/** Returns a name such as `server-offload-worker-main`. */
+function getEntryName(file: string): string {
+  return relative(packages, file).replace('/src/', '/').replace(/\.ts$/, '').replaceAll('/', '-');
+}
+
+/** Dependencies that load from `node_modules`, as optional dependencies do. */
+const unbundledDependencies = [
+  // These find their native modules relative to their own files.
+  '@harperfast/rocksdb-js',
+  'level',
+  // patch-reader.ts changes the installed copy.
+  'pg',
+  // This is large, and loads on first use.
+  'mysql2',
+  '@grpc/reflection',
+];
+
+/** Replaces the import of an unbundled dependency with `dependency:PACKAGE:SPECIFIER`, which loader.cjs resolves. */
+function excludeDependencies(): Plugin {
+  const excluded = new Map(
+    globSync('*/package.json', { cwd: packages }).map((file) => {
+      const { optionalDependencies = {} } = JSON.parse(readFileSync(join(packages, file), 'utf8'));
+      return [dirname(file), [...unbundledDependencies, ...Object.keys(optionalDependencies)]];
+    }),
+  );
+  const pattern = new RegExp(`^(${[...new Set([...excluded.values()].flat())].join('|')})(/|$)`);
+  return {
+    name: 'exclude-dependencies',
+    resolveId: {
+      filter: { id: pattern },
+      handler(specifier, importer = root) {
+        const [member = ''] = relative(packages, importer).split('/');
+        if (excluded.get(member)?.includes(pattern.exec(specifier)?.[1] ?? '') !== true) return undefined;
+        return { id: `dependency:${member}:${specifier}`, external: true };
+      },
+    },
+  };
+}
+
+/**
+ * Makes each module that another names by its URL an entry of the bundle, because a thread or process will load it.
+ * Other uses of `import.meta` keep referring to the module's own package.
+ */
+function rewriteModuleUrls({ moduleExtension }: BundleLayout, programs: readonly string[]): Plugin {
+  const entries = new Set(programs);
+  return {
+    name: 'rewrite-module-urls',
+    transform: {
+      filter: { id: /\.ts$/, code: 'import.meta' },
+      handler(source, id) {
+        const locate = (method: string, path: string): string => `__locations.${method}('${relative(packages, path)}')`;
+        const addEntry = (file: string): string => {
+          // A plugin's process may read only two packages, whose modules it shares with the plugin.
+          if (file.startsWith(join(packages, 'database-plugin/')))
+            return locate('getSourceUrl', file.replace(/\.ts$/, moduleExtension));
+          const fileName = `${getEntryName(file)}.cjs`;
+          if (!entries.has(file)) this.emitFile({ type: 'chunk', id: file, fileName });
+          entries.add(file);
+          return `__locations.getEntryUrl('${fileName}')`;
+        };
+        const code = source
+          .replaceAll(/(?<=new URL\(\s*)(?:'([^']+\.ts)', )?import\.meta\.url(?=\))/g, (_, path = id) =>
+            addEntry(resolve(dirname(id), path)),
+          )
+          .replaceAll(/import\.meta\.resolve\('([^']+)'\)/g, (_, name) => addEntry(createRequire(id).resolve(name)))
+          .replaceAll(/(?<=(createRequire|fileURLToPath)\()import\.meta\.url/g, locate('getSourceUrl', id))
+          .replaceAll('import.meta.dirname', locate('getSourcePath', dirname(id)));
+        // Another form could name a source file, which a checkout has and a release lacks.
+        if (/(?<!`)import\.meta/.test(code))
+          this.error(`${id} uses import.meta in a form that scripts/bundle/README.md does not list`);
+        return { code, map: null };
+      },
+    },
+  };
+}
+
+/** The resolver speeds up imports between source files. In a bundle, it would only slow down `require`. */
+const omitModuleResolver: Plugin = {
+  name: 'omit-module-resolver',
+  load: {
+    filter: { id: /\/server\/src\/module-resolver\.ts$/ },
+    handler: () => 'export function registerModuleResolver() {}',
+  },
+};

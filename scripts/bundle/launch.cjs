@@ -1,0 +1,63 @@
+'use strict';
+const { accessSync, constants, existsSync, mkdirSync, readFileSync } = require('node:fs');
+const { join } = require('node:path');
+const { acquireBundle, bundlesFolder, root } = require('./checkout-bundles.cjs');
+
+/** If the sources change during this many builds in a row, the program runs from the sources. */
+const buildsMax = 3;
+
+/** Runs `packages/MEMBER/src/main.ts` in this process: from a current bundle if possible, and else from the sources. */
+function launch(member) {
+  const folder = listPreloads().some(mayPatchModules) ? undefined : ensureBundle();
+  if (folder === undefined) void import(`../../packages/${member}/src/main.ts`);
+  else require(join(folder, `${member}-main.cjs`));
+}
+
+function ensureBundle() {
+  try {
+    for (let builds = 0; ; builds++) {
+      const folder = acquireBundle();
+      if (folder !== undefined || builds === buildsMax) return folder;
+      runBuilder();
+    }
+  } catch (error) {
+    // The checkout is read-only, or belongs to another user.
+    if (error.code === 'EACCES' || error.code === 'EROFS') return undefined;
+    throw error;
+  }
+}
+
+function runBuilder() {
+  if (!existsSync(bundlesFolder)) mkdirSync(bundlesFolder, { recursive: true });
+  accessSync(bundlesFolder, constants.W_OK);
+  const options = { cwd: root, env: {}, stdio: ['ignore', 'ignore', 'inherit'] };
+  const { status } = require('node:child_process').spawnSync(
+    process.execPath,
+    [join(__dirname, 'update.mjs')],
+    options,
+  );
+  if (status !== 0) process.exit(1);
+}
+
+/** Lists the options that make Node.js run other code first, each with its value. */
+function listPreloads() {
+  const words = [...process.execArgv, ...(process.env.NODE_OPTIONS ?? '').split(' ')];
+  return words.flatMap((word, at) => {
+    const match = /^"?(--import|--require|-r|--(?:experimental[-_])?loader|--eval|-e)(?:=(.*))?$/s.exec(word);
+    return match === null ? [] : [{ option: match[1], value: match[2] ?? words[at + 1] ?? '' }];
+  });
+}
+
+/**
+ * Reports whether a preloaded module could change one of ours, which would have no effect on the bundle. Only a file that
+ * registers no hooks and imports nothing but Node's own modules cannot.
+ */
+function mayPatchModules({ option, value }) {
+  const file = value.startsWith('file:') ? new URL(value) : value;
+  if (option !== '--import' || !existsSync(file)) return true;
+  return /\bregister(Hooks)?\b|\b(createRequire|require|import)\(|\b(from|import)\s*['"](?!node:)/.test(
+    readFileSync(file, 'utf8'),
+  );
+}
+
+module.exports = { launch };

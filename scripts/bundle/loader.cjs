@@ -1,0 +1,123 @@
+// Loads the chunks of a bundle with their code caches, and makes stack traces name the sources. Each bundle has a copy
+// of this file. It is CommonJS, because starting the loader for ES modules would delay every command.
+'use strict';
+const { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } = require('node:fs');
+const { createRequire } = require('node:module');
+const { basename, dirname, join } = require('node:path');
+const { fileURLToPath, pathToFileURL } = require('node:url');
+const { Script } = require('node:vm');
+const { crc32 } = require('node:zlib');
+
+const packagesFolder = join(__dirname, require('./bundle.json').packagesFolder);
+const chunksFolder = join(__dirname, 'chunks');
+// V8 rejects a cache that was written with other heap options. It does not compare the architecture.
+const heapOptions = process.execArgv.filter((option) => /^--[a-z-]+-space-size=\d+$/.test(option)).join('');
+const cacheFolder = join(
+  __dirname,
+  'code-cache',
+  `${process.version}-${process.platform}-${process.arch}${heapOptions}`,
+);
+const checksumBytes = 4;
+const loadedChunks = new Map();
+
+/** The functions that replace `import.meta`; see `rewriteModuleUrls` in build-bundle.ts. */
+const locations = {
+  getEntryUrl: (name) => pathToFileURL(join(__dirname, name)).href,
+  getSourcePath: (path) => join(packagesFolder, path),
+  getSourceUrl: (path) => pathToFileURL(join(packagesFolder, path)).href,
+};
+
+/** Runs a chunk once in this thread, and returns its exports. */
+function loadChunk(name) {
+  if (loadedChunks.has(name)) return loadedChunks.get(name).exports;
+  const chunk = { exports: {} };
+  loadedChunks.set(name, chunk);
+  try {
+    compileChunk(name).runInThisContext()(chunk.exports, requireFromChunk, chunk, __dirname, locations);
+  } catch (error) {
+    loadedChunks.delete(name);
+    throw error;
+  }
+  return chunk.exports;
+}
+
+function requireFromChunk(specifier) {
+  if (specifier.startsWith('./')) return loadChunk(specifier.slice(2));
+  if (specifier.startsWith('file:')) return require(fileURLToPath(specifier));
+  const [, member, dependency] = /^dependency:([^:]+):(.+)$/.exec(specifier) ?? [];
+  if (member === undefined) return require(specifier);
+  return createRequire(join(packagesFolder, member, 'package.json'))(dependency);
+}
+
+function compileChunk(name) {
+  const filename = `${chunksFolder}/${name}`;
+  const source = readFileSync(filename);
+  return new Script(source.toString(), { filename, cachedData: readCodeCache(name, source) });
+}
+
+/** Returns the cache if it is intact and belongs to `source`. V8 itself compares only the length of the source. */
+function readCodeCache(name, source) {
+  const file = `${cacheFolder}/${name}.bin`;
+  if (!existsSync(file)) return undefined;
+  const content = readFileSync(file);
+  const cache = content.subarray(0, -checksumBytes);
+  return cache.length > 0 && content.readUInt32LE(cache.length) === crc32(cache, crc32(source)) ? cache : undefined;
+}
+
+/** Compiles every function without running it, and writes the caches for this Node.js and its heap options. */
+function writeCodeCaches() {
+  const { setFlagsFromString } = require('node:v8');
+  mkdirSync(cacheFolder, { recursive: true });
+  for (const name of readdirSync(chunksFolder)) {
+    const filename = join(chunksFolder, name);
+    const source = readFileSync(filename);
+    setFlagsFromString('--no-lazy');
+    const script = new Script(source.toString(), { filename });
+    // A cache records the options that are set when it is serialized.
+    setFlagsFromString('--lazy');
+    const cache = script.createCachedData();
+    const content = Buffer.concat([cache], cache.length + checksumBytes);
+    content.writeUInt32LE(crc32(cache, crc32(source)), cache.length);
+    writeFileSync(join(cacheFolder, `${name}.bin`), content);
+  }
+}
+
+const lineTables = new Map();
+
+/** Returns `FILE:LINE` for a position in a chunk, counted from 0. line-table.ts describes the table. */
+function findSourceLine(name, line, column) {
+  const base = join(__dirname, 'lines', name);
+  if (!lineTables.has(name)) lineTables.set(name, readFileSync(`${base}.bin`));
+  const table = lineTables.get(name);
+  const read = (row, field) => table.readUInt32LE(16 * row + 4 * field);
+  let [low, high] = [0, table.length / 16];
+  while (high - low > 1) {
+    const middle = (low + high) >>> 1;
+    if ((read(middle, 0) - line || read(middle, 1) - column) <= 0) low = middle;
+    else high = middle;
+  }
+  return `${require(`${base}.json`)[read(low, 2)]}:${read(low, 3) + 1}`;
+}
+
+function formatFrame(frame) {
+  const [text, file, line, column] = [
+    String(frame),
+    frame.getFileName(),
+    frame.getLineNumber(),
+    frame.getColumnNumber(),
+  ];
+  if (!file || dirname(file) !== chunksFolder) return text;
+  try {
+    return text.replace(`${file}:${line}:${column}`, () => findSourceLine(basename(file), line - 1, column - 1));
+  } catch {
+    // The table may be unreadable for the reason that the error reports, such as a lack of file descriptors.
+    return text;
+  }
+}
+
+// V8 calls this function when a program first reads the `stack` of an error.
+const formatStack = Error.prepareStackTrace;
+Error.prepareStackTrace = (error, frames) => formatStack(error, frames.map(formatFrame));
+
+module.exports = { loadChunk, compileChunk };
+if (require.main === module) writeCodeCaches();
