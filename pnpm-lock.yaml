@@ -822,18 +822,12 @@ importers:
 
   packages/server:
     dependencies:
-      '@bufbuild/protobuf':
-        specifier: 'catalog:'
-        version: 2.17.0
       '@grpc/grpc-js':
         specifier: 'catalog:'
         version: 1.14.7
       '@grpc/proto-loader':
         specifier: 'catalog:'
         version: 0.8.1
-      '@grpc/reflection':
-        specifier: 'catalog:'
-        version: 1.0.4(@grpc/grpc-js@1.14.7)
       '@lockstep/audit':
         specifier: workspace:*
         version: link:../audit
@@ -922,6 +916,9 @@ importers:
         specifier: 'catalog:'
         version: 4.6.7
     devDependencies:
+      '@grpc/reflection':
+        specifier: 'catalog:'
+        version: 1.0.4(@grpc/grpc-js@1.14.7)
       '@types/ws':
         specifier: 'catalog:'
         version: 8.18.2

@@ -1,9 +1,10 @@
-// Generates the files that derive from the protos of the gRPC API: the descriptor set, the service config, and the
-// client's types and schema.
+// Generates the files that derive from the protos of the gRPC API: the descriptor set, the service config, the
+// server's tables, and the client's types and schema.
 import { spawnSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
+import { generateApiSchema } from './generate-api-schema.ts';
 import { generateClientModules } from './generate-client.ts';
 import { listProtoFiles, loadProtos } from './proto-lock.ts';
 import { repositoryRoot } from './source-tree.ts';
@@ -28,11 +29,13 @@ export function checkProtoBackwardCompatibility(folder: string = join(repository
 
 /** Returns the content of each generated file, by path from the repository root. */
 export function generateApiFiles(): ReadonlyMap<string, string | Buffer> {
-  const services = listServices(loadProtos(listApiFiles())).filter(({ fullName }) => fullName.startsWith('.lockstep.'));
+  const served = listServices(loadProtos(listApiFiles()));
+  const services = served.filter(({ fullName }) => fullName.startsWith('.lockstep.'));
   const paths = listApiFiles().flatMap((file) => ['--path', file]);
   return new Map<string, string | Buffer>([
     [descriptorSetPath, runBuf(['build', '--as-file-descriptor-set', '--output', '-', ...paths])],
     ['protos/service-config.json', `${JSON.stringify(buildServiceConfig(services), undefined, 2)}\n`],
+    ['packages/server/src/listeners/grpc/api-schema.generated.ts', generateApiSchema(served)],
     ...generateClientModules(services),
   ]);
 }

@@ -143,7 +143,7 @@ function renderFieldSchema(field: protobuf.Field, names: MessageNames): string {
   const { id, resolvedType } = field;
   const type =
     resolvedType instanceof protobuf.Type ? nameOf(resolvedType, names) : resolvedType ? 'int32' : field.type;
-  const label = field.map ? 'map' : field.repeated ? 'repeated' : hasPresence(field) ? 'optional' : undefined;
+  const label = getFieldLabel(field);
   return label === undefined ? `[${id}, '${type}']` : `[${id}, '${type}', '${label}']`;
 }
 
@@ -168,7 +168,9 @@ function listTypedRpcs(service: protobuf.Service): readonly protobuf.Method[] {
   return service.methodsArray.filter(({ name }) => !untypedRpcs.has(name));
 }
 
-const isRequired = (field: protobuf.Field): boolean => field.comment?.startsWith('Required.') === true;
+export const getFieldLabel = (field: protobuf.Field): string | undefined =>
+  field.map ? 'map' : field.repeated ? 'repeated' : hasPresence(field) ? 'optional' : undefined;
+export const isRequired = (field: protobuf.Field): boolean => field.comment?.startsWith('Required.') === true;
 const hasPresence = (field: protobuf.Field): boolean => field.options?.['proto3_optional'] === true;
 const shortName = (service: protobuf.Service): string => service.name.replace(/Service$/, '');
 const lowerFirst = (name: string): string => name.charAt(0).toLowerCase() + name.slice(1);

@@ -117,7 +117,6 @@ const unbundledDependencies = [
   'pg',
   // This is large, and loads on first use.
   'mysql2',
-  '@grpc/reflection',
 ];
 
 /** Replaces the import of an unbundled dependency with `dependency:PACKAGE:SPECIFIER`, which loader.cjs resolves. */

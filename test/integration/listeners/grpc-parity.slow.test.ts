@@ -4,10 +4,10 @@ import { type DescField, type DescMessage, type DescMethod, ScalarType } from '@
 import { FeatureSet_FieldPresence, MethodOptions_IdempotencyLevel } from '@bufbuild/protobuf/wkt';
 import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { decodeInvalidField } from '@lockstep/client/error-code';
-import { isRequiredField } from '@lockstep/server/listeners/grpc/invalid-field';
-import { getServiceDefinition, listMethods, loadDescriptors, loadProtos } from '@lockstep/server/listeners/grpc/protos';
+import { getServiceDefinition, loadProtos } from '@lockstep/server/listeners/grpc/protos';
 import { type RpcRoute, rpcTable } from '@lockstep/server/listeners/grpc/rpc-table';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { isRequiredField, listMethods, loadDescriptors } from '../../support/api-descriptors.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { startGrpcTestNode } from './grpc-node.fixture.ts';
 

@@ -1,6 +1,5 @@
 // `SysService.Batch`. docs/reference/batches.md describes it.
-import { Metadata, type ServerWritableStream, status } from '@grpc/grpc-js';
-import type { MethodDefinition } from '@grpc/proto-loader';
+import { type MethodDefinition, Metadata, type ServerWritableStream, status } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import {

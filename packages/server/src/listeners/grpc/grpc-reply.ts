@@ -1,7 +1,7 @@
-import type { DescMessage } from '@bufbuild/protobuf';
 import type { Reply } from '@lockstep/contract/engine';
 import type { UnaryResponse } from '../../request/api-request.ts';
 import { formatAuth, formatWrapInfo } from '../../request/pipeline/5-respond/response-format.ts';
+import type { MessageSchema } from './api-schema.ts';
 import { type GrpcMessage, jsonSuffix } from './grpc-request.ts';
 
 type SuccessResponse = Exclude<UnaryResponse, { kind: 'error' }>;
@@ -12,12 +12,12 @@ type SuccessResponse = Exclude<UnaryResponse, { kind: 'error' }>;
  */
 export function createTypedResponseMapper(
   dataField: string | undefined,
-  output: DescMessage,
+  output: MessageSchema,
 ): (response: SuccessResponse) => GrpcMessage {
   const jsonFields = output.fields
     .filter(({ name }) => name.endsWith(jsonSuffix))
     .map(({ name }) => name.slice(0, -jsonSuffix.length));
-  const maps = new Set(output.fields.flatMap(({ name, fieldKind }) => (fieldKind === 'map' ? name : [])));
+  const maps = new Set(output.fields.flatMap(({ name, label }) => (label === 'map' ? name : [])));
   return (response) => {
     if (response.kind === 'flat') return response.body;
     const { data, auth, warnings, raw, lease, wrapped } = response.reply;

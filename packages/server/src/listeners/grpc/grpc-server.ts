@@ -1,6 +1,5 @@
 // The gRPC listener. It serves the RPCs defined in rpc-table.ts.
 import { randomUUID } from 'node:crypto';
-import type { DescMethod } from '@bufbuild/protobuf';
 import {
   logVerbosity,
   type sendUnaryData,
@@ -16,7 +15,6 @@ import {
   ServerInterceptingCall,
   type ServerInterceptingCallInterface,
 } from '@grpc/grpc-js';
-import type { ServiceDefinition } from '@grpc/proto-loader';
 import { withErrorHandler } from '@lockstep/core/peers/with-error-handler';
 import {
   requestBodyBytesMax,
@@ -32,6 +30,8 @@ import {
 import { rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
 import type { Listener, ListenerOptions } from '../listener.ts';
 import { type ClusterEpoch, epochHeader, formatEpochHeader } from '../epoch-header.ts';
+import { rpcSchemas } from './api-schema.generated.ts';
+import type { RpcSchema } from './api-schema.ts';
 import { type BatchableMethod, type GrpcBatchListener, serveGrpcBatch } from './grpc-batch.ts';
 import { serveGrpcEventStream } from './grpc-events.ts';
 import { startGrpcAcceptor } from './grpc-acceptor.ts';
@@ -42,7 +42,7 @@ import { answerUnaryCall, type UnaryMethod } from './grpc-unary.ts';
 import { HealthService } from './health.ts';
 import { createErrorFieldNameMapper } from './invalid-field.ts';
 import { createMessageLimitInterceptor } from './message-limits.ts';
-import { getServiceDefinition, listMethods, loadDescriptors, loadProtos } from './protos.ts';
+import { getServiceDefinition, loadProtos, type ServiceDefinition } from './protos.ts';
 import { addReflectionService } from './reflection.ts';
 import { type RpcRoute, rpcTable } from './rpc-table.ts';
 import { createTypedRequestParser } from './typed-request.ts';
@@ -89,11 +89,11 @@ export async function startGrpcListener(options: GrpcListenerOptions): Promise<L
     nowMs: options.nowMs,
     onFault: options.onFault,
   };
-  const descriptors = loadDescriptors();
   const protos = loadProtos();
   for (const name of Object.keys(rpcTable)) {
     const service = withStrictDecoding(getServiceDefinition(protos, name));
-    const handlers = listMethods(descriptors, name).map((rpc) => [rpc.name, createHandler(listener, rpc, service)]);
+    const rpcs = rpcSchemas.filter((rpc) => rpc.service === name);
+    const handlers = rpcs.map((rpc) => [rpc.name, createHandler(listener, rpc, service)]);
     server.addService(service, Object.fromEntries(handlers));
   }
   addReflectionService(server, { ...listener, threadCount: options.threadCount });
@@ -151,8 +151,8 @@ interface ListenerContext extends GrpcBatchListener {
 
 type Handler = UntypedServiceImplementation[string];
 
-function createHandler(listener: ListenerContext, rpc: DescMethod, service: ServiceDefinition): Handler {
-  if (rpc.methodKind !== 'unary') return createStreamingHandler(listener, rpc);
+function createHandler(listener: ListenerContext, rpc: RpcSchema, service: ServiceDefinition): Handler {
+  if (rpc.requestStream || rpc.responseStream) return createStreamingHandler(listener, rpc);
   const { input, output } = rpc;
   const method: UnaryMethod = {
     nameInvalidField: createErrorFieldNameMapper(input),
@@ -176,17 +176,17 @@ function createHandler(listener: ListenerContext, rpc: DescMethod, service: Serv
   );
 }
 
-function getRoute({ parent, name }: DescMethod): RpcRoute {
-  const route = rpcTable[parent.typeName]?.[name];
-  if (route === undefined) throw new Error(`the RPC table has no ${parent.typeName}.${name}`);
+function getRoute({ service, name }: RpcSchema): RpcRoute {
+  const route = rpcTable[service]?.[name];
+  if (route === undefined) throw new Error(`the RPC table has no ${service}.${name}`);
   return route;
 }
 
 /** Status sent if building the error response itself fails. */
 const fallbackStatus = { code: status.INTERNAL, details: 'internal error' };
 
-function createStreamingHandler(listener: ListenerContext, rpc: DescMethod): Handler {
-  const name = `${rpc.parent.typeName}.${rpc.name}`;
+function createStreamingHandler(listener: ListenerContext, rpc: RpcSchema): Handler {
+  const name = `${rpc.service}.${rpc.name}`;
   const path = 'sys/storage/raft/snapshot';
   const onFault = (error: unknown, call: ServerWritableStream<GrpcMessage, GrpcMessage>): void => {
     listener.onFault(error, '');

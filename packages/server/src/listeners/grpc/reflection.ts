@@ -1,13 +1,4 @@
-import {
-  type handleBidiStreamingCall,
-  type Server,
-  type ServerDuplexStream,
-  type ServiceDefinition,
-  status,
-} from '@grpc/grpc-js';
-import type { PackageDefinition } from '@grpc/proto-loader';
-import { ReflectionService } from '@grpc/reflection';
-import { message, repeatedBytes } from '@lockstep/contract/wire';
+import { type Server, type ServerDuplexStream, status } from '@grpc/grpc-js';
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
 import {
   reflectionRequestBytesMax,
@@ -17,70 +8,60 @@ import {
   reflectionStreamsPerNetworkMax,
 } from '../limits.ts';
 import { getThreadShare, type PortSharing } from '../port-sharing.ts';
-import { computeOnce } from './compute-once.ts';
 import type { GrpcClientOriginResolver } from './grpc-request.ts';
-import { readDescriptorSet } from './protos.ts';
+import {
+  createReflectionResponder,
+  type ReflectionRequest,
+  type ReflectionResponder,
+  reflectionRequest,
+} from './reflection-response.ts';
 
-type Call = ServerDuplexStream<object, object>;
-type Handler = handleBidiStreamingCall<object, object>;
+type Call = ServerDuplexStream<ReflectionRequest, Uint8Array>;
 
 interface ReflectionContext extends PortSharing {
   readonly resolveOrigin: GrpcClientOriginResolver;
   readonly nowMs: () => number;
 }
 
-/** google.protobuf.FileDescriptorSet, with its files left encoded. */
-const fileDescriptorSet = message({ file: repeatedBytes(1) });
-
-const loadReflectionService = computeOnce(() => {
-  const fileDescriptorProtos = fileDescriptorSet.decode(readDescriptorSet()).file.map((file) => Buffer.from(file));
-  // The other properties are placeholders, because the reflection library reads only `fileDescriptorProtos`.
-  const api: PackageDefinition = {
-    api: { format: 'Protocol Buffer 3 EnumDescriptorProto', type: {}, fileDescriptorProtos },
-  };
-  return new ReflectionService(api);
-});
-
 /**
  * Adds gRPC server reflection (v1 and v1alpha). It needs no token, because the descriptors are the same in every
  * cluster. The streams are rate-limited, because a request of a few bytes returns a whole file.
  */
 export function addReflectionService(server: Server, listener: ReflectionContext): void {
-  const limiter = new ReflectionLimiter(listener);
-  loadReflectionService().addToServer({
-    addService: (service, { ServerReflectionInfo: serve }) =>
-      server.addService(withRequestSizeLimit(service), {
-        ServerReflectionInfo: (call: Call) => limiter.serve(call, serve as Handler),
-      }),
-  });
+  const limiter = new ReflectionLimiter(listener, createReflectionResponder());
+  for (const version of ['v1', 'v1alpha']) {
+    const path = `/grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`;
+    server.register(
+      path,
+      (call: Call) => limiter.serve(call),
+      (bytes: Uint8Array) => Buffer.from(bytes),
+      decodeRequest,
+      'bidi',
+    );
+  }
 }
 
-function withRequestSizeLimit(service: ServiceDefinition): ServiceDefinition {
-  return Object.fromEntries(
-    Object.entries(service).map(([name, method]) => {
-      const requestDeserialize = (bytes: Buffer): unknown => {
-        if (bytes.length > reflectionRequestBytesMax)
-          throw new RangeError(`a reflection request must be at most ${reflectionRequestBytesMax} bytes`);
-        return method.requestDeserialize(bytes);
-      };
-      return [name, { ...method, requestDeserialize }];
-    }),
-  );
+function decodeRequest(bytes: Buffer): ReflectionRequest {
+  if (bytes.length > reflectionRequestBytesMax)
+    throw new RangeError(`a reflection request must be at most ${reflectionRequestBytesMax} bytes`);
+  return reflectionRequest.decode(bytes);
 }
 
 /** Bounds the open reflection streams and the rate of their requests. */
 class ReflectionLimiter {
   readonly #listener: ReflectionContext;
+  readonly #respond: ReflectionResponder;
   /** The client subnet of each open stream. */
   readonly #networks = new Map<Call, string>();
   #second = 0;
   #requestsInSecond = 0;
 
-  constructor(listener: ReflectionContext) {
+  constructor(listener: ReflectionContext, respond: ReflectionResponder) {
     this.#listener = listener;
+    this.#respond = respond;
   }
 
-  serve(call: Call, handler: Handler): void {
+  serve(call: Call): void {
     const network = getNetworkPrefix({ remoteAddress: this.#listener.resolveOrigin(call).address });
     const sameNetwork = [...this.#networks.values()].filter((other) => other === network).length;
     if (
@@ -92,11 +73,10 @@ class ReflectionLimiter {
     this.#networks.set(call, network);
     // grpc-js also emits `cancelled` when a call completes normally and its stream closes.
     call.once('cancelled', () => this.#networks.delete(call));
-    handler(call);
+    call.on('end', () => call.end());
     let requestCount = 0;
-    // The reflection library has already responded to the request when this callback runs. Exceeding a limit therefore
-    // ends the stream before its next request.
-    call.on('data', () => {
+    call.on('data', (request: ReflectionRequest) => {
+      call.write(this.#respond(request));
       requestCount += 1;
       if (requestCount >= reflectionRequestsPerStreamMax || !this.#admitRequest())
         reject(call, 'too many reflection requests');

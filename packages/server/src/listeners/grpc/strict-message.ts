@@ -1,9 +1,9 @@
-import type { ServiceDefinition } from '@grpc/proto-loader';
 import { LockstepError } from '@lockstep/contract/errors';
 import { message } from '@lockstep/contract/wire';
 import { createBatchTooLargeError } from '../batch.ts';
 import { batchBytesMax } from '../limits.ts';
 import type { GrpcMessage } from './grpc-request.ts';
+import type { ServiceDefinition } from './protos.ts';
 
 /** A message without known fields. Decoding skips every field, which verifies that none is truncated. */
 const anyMessage = message({});

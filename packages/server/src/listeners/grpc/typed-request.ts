@@ -1,16 +1,18 @@
 // Converts the message of a typed RPC to the request that the HTTP API receives for the same call.
-import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf';
-import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
 import { parseDuration } from '@lockstep/contract/duration';
 import { fieldError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import type { RequestFields } from '../../request/api-request.ts';
+import type { FieldSchema, MessageSchema } from './api-schema.ts';
 import { type GrpcMessage, jsonSuffix, parseJsonField, type RouteRequest } from './grpc-request.ts';
 import { compilePathTemplate } from './path-template.ts';
 import type { RpcRoute } from './rpc-table.ts';
 
 /** Returns a function that converts a message of the type `input` to a request for `route`. */
-export function createTypedRequestParser(route: RpcRoute, input: DescMessage): (message: GrpcMessage) => RouteRequest {
+export function createTypedRequestParser(
+  route: RpcRoute,
+  input: MessageSchema,
+): (message: GrpcMessage) => RouteRequest {
   const { operation, mount, reservedSegment } = route;
   const fillMount = mount && compilePathTemplate(mount.path);
   const fillPath = compilePathTemplate(route.path, reservedSegment);
@@ -30,7 +32,7 @@ export function createTypedRequestParser(route: RpcRoute, input: DescMessage): (
 }
 
 /** Returns the fields that the client set (see `isSent`), with bytes encoded as base64. */
-function collectSentFields(type: DescMessage, message: GrpcMessage): { [name: string]: unknown } {
+function collectSentFields(type: MessageSchema, message: GrpcMessage): { [name: string]: unknown } {
   const sent: { [name: string]: unknown } = {};
   for (const field of type.fields) {
     const value = message[field.name];
@@ -46,18 +48,18 @@ function collectSentFields(type: DescMessage, message: GrpcMessage): { [name: st
  * Returns whether the client set a field. A non-`optional` field with its default value counts as unset, because only
  * some protobuf encoders write such a value, and policy checks must not depend on the encoder.
  */
-export function isSent(field: DescField, value: unknown): boolean {
+export function isSent(field: FieldSchema, value: unknown): boolean {
   if (value === undefined) return false;
-  if (field.presence !== FeatureSet_FieldPresence.IMPLICIT) return true;
+  if (field.label === 'optional') return true;
   if (Array.isArray(value) || Buffer.isBuffer(value)) return value.length > 0;
   return value !== '' && value !== 0 && value !== false;
 }
 
-function convertValue(field: DescField, value: unknown): unknown {
-  if (field.fieldKind === 'map') return value;
-  if (field.message !== undefined && isObject(value))
-    return parseJsonFields(collectSentFields(field.message, value)).data;
-  const isBinary = field.scalar === ScalarType.BYTES && !field.name.endsWith(jsonSuffix);
+function convertValue(field: FieldSchema, value: unknown): unknown {
+  if (field.label === 'map') return value;
+  if (typeof field.type !== 'string' && 'fields' in field.type && isObject(value))
+    return parseJsonFields(collectSentFields(field.type, value)).data;
+  const isBinary = field.type === 'bytes' && !field.name.endsWith(jsonSuffix);
   return isBinary && Buffer.isBuffer(value) ? value.toString('base64') : value;
 }
 
@@ -65,14 +67,14 @@ function convertValue(field: DescField, value: unknown): unknown {
  * Sets each list or map field named in `empty_fields` to an empty value. Clients need this to clear such a field,
  * because protobuf encodes an empty list or map like an unset one.
  */
-function addEmptyFields(type: DescMessage, names: readonly unknown[], data: { [name: string]: unknown }): void {
+function addEmptyFields(type: MessageSchema, names: readonly unknown[], data: { [name: string]: unknown }): void {
   for (const name of names) {
     const field = type.fields.find((one) => one.name === name && one.name !== 'empty_fields');
-    if (field?.fieldKind !== 'list' && field?.fieldKind !== 'map')
+    if (field?.label !== 'repeated' && field?.label !== 'map')
       throw fieldError('empty_fields', 'must name only list and map fields of the request');
     if (field.name in data)
       throw fieldError('empty_fields', `names ${field.name} twice, or ${field.name} is not empty`);
-    data[field.name] = field.fieldKind === 'list' ? [] : {};
+    data[field.name] = field.label === 'repeated' ? [] : {};
   }
 }
 
