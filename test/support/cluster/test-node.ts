@@ -274,7 +274,7 @@ export class TestNode implements DevNodeFiles {
     await this.#waitForStatus('sys/health?standbyok=true');
   }
 
-  /** Waits until the node can query all members. Two followers can connect seconds after both serve requests. */
+  /** Waits until the node can query all members. Two followers can connect after both serve requests. */
   async waitForPeers(): Promise<void> {
     await this.until('its connections to all members', async () => {
       const { failed_nodes: failed } = await this.data('GET', 'sys/login-failures?all_nodes=true');

@@ -445,6 +445,19 @@ describe('gRPC peers', () => {
     await expectConnectivity(a, again);
   });
 
+  test('reconnect without the backoff when a restarted peer connects', async () => {
+    let failures = 0;
+    // The jitter is subtracted, so every backoff but the first lasts an hour.
+    const a = await start(n1, { random: () => (++failures > 1 ? -3_600_000 : 0) });
+    const b = await start(n2);
+    await b.peers.close();
+    a.peers.setPeers([at(n2, b.port)]);
+    await until(() => failures === 2);
+    const again = await start(n2, { listen: { host: '127.0.0.1', port: b.port } });
+    connectAll(a, again);
+    await expectConnectivity(a, again);
+  });
+
   test('detect a blackholed connection through keepalives', async () => {
     const a = await start(n1);
     const b = await start(n2);

@@ -166,6 +166,7 @@ class PeerConnections {
         return;
       }
       stream = this.#startSending(from);
+      this.#receiving.get(node)?.skipBackoff();
     });
     call.on('end', () => stream?.close('the peer ended the stream'));
     call.on('cancelled', () => {

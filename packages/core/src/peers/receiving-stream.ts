@@ -58,6 +58,16 @@ export class ReceivingStream {
     if (before.step === 'live') this.#options.events.onDisconnected(this.#node);
   }
 
+  /**
+   * Ends the backoff after a failed reconnection, because the peer is known to be running. The first delay after a broken
+   * stream remains, as does the delay after a refusal or a protocol violation, so two nodes cannot redial each other in a loop.
+   */
+  skipBackoff(): void {
+    if (this.#state.step !== 'waiting' || this.#attempts <= 1 || this.#attempts >= Number.MAX_SAFE_INTEGER) return;
+    clearTimeout(this.#state.timer);
+    this.#open();
+  }
+
   get #node(): NodeId {
     return this.#options.peer.node;
   }
