@@ -1,15 +1,17 @@
 // Sends requests through the HTTP listener's batch code, without a socket.
+import assert from 'node:assert/strict';
 import { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import { buildListQuery, buildRequestTarget } from '@lockstep/client/http-client';
+import { parseItemHeaders } from '@lockstep/server/listeners/batch';
 import { parseHttpBatch, serveHttpBatch } from '@lockstep/server/listeners/http/http-batch';
 import type { HttpReply } from '@lockstep/server/listeners/http/http-reply';
 import type { ApiListenerHooks } from '@lockstep/server/node/api-listeners';
 import type { ApiRequest } from '@lockstep/server/request/api-request';
-import { sleep, type VirtualProcess } from './platform/virtual-time.ts';
+import { loop, sleep, type VirtualProcess } from './platform/virtual-time.ts';
 
-/** Adds a call to the next batch for a node. The caller handles the death of the node's process. */
-export type BatchCollector = (call: BatchedCall) => Promise<void>;
+/** Adds a call to the next batch from an address to a node. The caller handles the death of the node's process. */
+export type BatchCollector = (address: string, call: BatchedCall) => Promise<void>;
 
 interface BatchedCall {
   readonly item: object;
@@ -27,20 +29,20 @@ const methods = { read: 'GET', list: 'GET', scan: 'GET', write: 'PUT', patch: 'P
 /** Returns the request as an item of a batch, or undefined if an item cannot express it. */
 export function toBatchItem(
   request: Pick<ApiRequest, 'operation' | 'path'> &
-    Partial<Pick<ApiRequest, 'namespace' | 'idempotencyKey' | 'wrapTtl'>>,
+    Partial<Pick<ApiRequest, 'namespace' | 'idempotencyKey' | 'wrapTtl' | 'remoteAddress'>>,
   data: object,
   token: string,
 ): object | undefined {
-  const { operation, path, namespace, idempotencyKey, wrapTtl, ...rest } = request;
+  const { operation, path, namespace, idempotencyKey, wrapTtl, remoteAddress: _, ...rest } = request;
   const takesBody = operation === 'write' || operation === 'patch';
-  if (Object.keys(rest).length > 0 || path.startsWith('sys/storage/')) return undefined;
+  if (Object.keys(rest).length > 0 || path.includes('sys/storage/') || path.includes('..')) return undefined;
   if (!takesBody && Object.values(data).some((value) => typeof value === 'object')) return undefined;
   const item = {
     method: methods[operation],
     path: buildRequestTarget(path, takesBody ? {} : { ...data, ...buildListQuery(operation) }),
     headers: {
       'content-type': 'application/merge-patch+json',
-      'x-vault-token': token,
+      ...(token && (loop.random.chance(0.8) ? { 'x-vault-token': token } : { Authorization: `Bearer ${token}` })),
       'x-vault-namespace': namespace,
       'x-vault-wrap-ttl': wrapTtl,
       'idempotency-key': idempotencyKey,
@@ -54,29 +56,33 @@ export function createBatchCollector(
   hooks: ApiListenerHooks,
   process: VirtualProcess & { readonly enter: <T>(run: () => T) => T },
 ): BatchCollector {
-  const unsent: BatchedCall[] = [];
-  return async (call) => {
+  const queues: { [address: string]: BatchedCall[] } = {};
+  return async (address, call) => {
+    const unsent = (queues[address] ??= []);
     if (unsent.push(call) === 1) await sleep(collectMs);
     else if (unsent.length < callsMax) return;
     const calls = unsent.splice(0);
-    if (calls.length > 0 && !process.isDead) await process.enter(() => sendBatch(hooks, calls));
+    if (calls.length > 0 && !process.isDead) await process.enter(() => sendBatch(hooks, address, calls));
   };
 }
 
-async function sendBatch(hooks: ApiListenerHooks, calls: readonly BatchedCall[]): Promise<void> {
+async function sendBatch(hooks: ApiListenerHooks, address: string, calls: readonly BatchedCall[]): Promise<void> {
   const envelope = new IncomingMessage(new Socket());
   envelope.headers = { 'content-type': 'application/json' };
   const body = Buffer.from(JSON.stringify({ requests: calls.map(({ item }) => item) }));
   const requestIds = calls.map(({ requestId }) => requestId);
   const listener = { ...hooks, stateIndex: undefined, newRequestId: () => requestIds.shift() ?? '' };
-  await serveHttpBatch(listener, parseHttpBatch(envelope, { address: '127.0.0.1' }, body), {
+  const unanswered = new Set(calls.keys());
+  if (loop.random.chance(0.02)) checkForbiddenHeaders(address, body);
+  await serveHttpBatch(listener, parseHttpBatch(envelope, { address }, body), {
     signal: new AbortController().signal,
     tryTakeExemption: () => undefined,
     reserve: () => ({ grow: () => undefined, [Symbol.dispose]: () => undefined }),
     authenticate: () => undefined,
-    write: (lines, _isLast, onSent) => {
+    write: (lines, isLast, onSent) => {
       for (const line of lines) {
         const { index, status, headers, body: text, body_base64: encoded } = JSON.parse(line);
+        assert(unanswered.delete(index), 'a batch has two results for one request');
         calls[index]?.resolve({
           status,
           contentType: headers['content-type'],
@@ -84,7 +90,20 @@ async function sendBatch(hooks: ApiListenerHooks, calls: readonly BatchedCall[])
           body: encoded === undefined ? text : Buffer.from(encoded, 'base64'),
         });
       }
+      assert.equal(isLast, unanswered.size === 0, 'a batch must end with its last result');
       onSent();
     },
   });
+  assert.equal(unanswered.size, 0, 'a batch has no result for a request');
+}
+
+/** The envelope cannot describe a call, and an item cannot describe the connection (docs/reference/batches.md). */
+function checkForbiddenHeaders(address: string, body: Buffer): void {
+  const envelope = new IncomingMessage(new Socket());
+  const name = loop.random.pick(['x-vault-token', 'x-vault-namespace', 'authorization', 'x-vault-wrap-ttl']);
+  envelope.headers = { 'content-type': 'application/json', [name]: 'a' };
+  assert.throws(() => parseHttpBatch(envelope, { address }, body));
+  assert.throws(() =>
+    parseItemHeaders({ [loop.random.pick(['X-Forwarded-For', 'Cookie', 'X-Lockstep-Console'])]: 'a' }),
+  );
 }

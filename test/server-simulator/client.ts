@@ -22,8 +22,11 @@ export interface Interval {
   readonly receivedMs: number;
 }
 
+/** Adds the true times, in milliseconds since the Unix epoch. */
+export type Timing = Interval & { readonly sentWallMs: number; readonly receivedWallMs: number };
+
 /** A response in Vault's HTTP format. Nothing checks that the fields of the body are present, or have their types. */
-export interface Response<Data = unknown> extends Interval {
+export interface Response<Data = unknown> extends Timing {
   readonly requestId: string;
   readonly ok: boolean;
   readonly status: number;
@@ -46,15 +49,16 @@ export interface Response<Data = unknown> extends Interval {
 }
 
 /** Sends one request to a node, without retries. If the node crashes meanwhile, the outcome is unknown. */
-export async function sendRequest<Data>(request: Request): Promise<Response<Data>> {
-  const [sentMs, requestId] = [performance.now(), randomUUID()];
+export async function sendRequest<Data>(request: Request, clock: { wallMs: number }): Promise<Response<Data>> {
+  const [sentMs, sentWallMs, requestId] = [performance.now(), clock.wallMs, randomUUID()];
   const { status, body = '{}', contentType, headers } = await callProcess(request, requestId);
   const [bytes, receivedMs] = [Buffer.from(body), performance.now()];
   loop.trace.update(`${receivedMs} ${request.path} ${status}`).update(bytes);
   const code = errorCodes.find((known) => known === getHeader({ headers }, 'x-lockstep-error'));
   const isRefused = code !== undefined && errorTable[code].refused;
   const fields = contentType === 'application/json' ? JSON.parse(bytes.toString()) : {};
-  return { ...fields, requestId, ok: status < 300, status, code, isRefused, headers, body: bytes, sentMs, receivedMs };
+  const timing = { sentMs, receivedMs, sentWallMs, receivedWallMs: clock.wallMs };
+  return { ...fields, ...timing, requestId, ok: status < 300, status, code, isRefused, headers, body: bytes };
 }
 
 /** Returns the value of a header, or an empty string. */
@@ -95,7 +99,7 @@ async function callProcess(sent: Request, requestId: string): Promise<HttpReply>
     enter(() => readResponse(handle, request))
       .then(toReply)
       .then(resolve, reject);
-  else addToBatch({ item, requestId, resolve }).catch(reject);
+  else addToBatch(request.remoteAddress, { item, requestId, resolve }).catch(reject);
   return await promise.finally(() => onDeath.delete(reset));
 }
 

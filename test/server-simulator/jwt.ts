@@ -13,28 +13,31 @@ const encode = (value: object): string => Buffer.from(JSON.stringify(value)).toS
 const decode = (part = '') => JSON.parse(Buffer.from(part, 'base64url').toString());
 
 /** Enables a JWT mount whose tokens have the policy with the mount's name. */
-export async function createJwtLogin({ call, read, write, cluster }: World, mount: string): Promise<JwtLogin> {
-  const { publicKey, privateKey } = generateKeyPairSync('ed25519');
-  const keys = {
-    jwt_validation_pubkeys: [publicKey.export({ type: 'spki', format: 'pem' })],
-    jwt_supported_algs: 'EdDSA',
-  };
-  const role = { role_type: 'jwt', user_claim: 'sub', groups_claim: 'groups', token_policies: mount, token_ttl: '24h' };
+export async function createJwtLogin(world: World, mount: string): Promise<JwtLogin> {
+  const [{ call, read, write }, issuer] = [world, createJwtIssuer(world)];
   await write(`sys/auth/${mount}`, { type: 'jwt' });
-  await write(`auth/${mount}/config`, { ...keys, bound_issuer: 'issuer' });
-  await write(`auth/${mount}/role/web`, {
-    ...role,
-    bound_audiences: 'api',
-    bound_claims: { team: 'web', ref: 'main' },
-  });
+  await write(`auth/${mount}/config`, issuer.config);
+  await write(`auth/${mount}/role/web`, { ...issuer.role, token_policies: mount, token_ttl: '24h' });
   return {
     accessor: (await read<{ accessor: string }>(`sys/auth/${mount}`)).data.accessor,
-    logIn: (sub, claims, key = privateKey) => {
+    logIn: (...args) => call('write', `auth/${mount}/login`, { role: 'web', jwt: issuer.sign(...args) }, anonymous),
+  };
+}
+
+type JwtIssuer = Record<'config' | 'role', object> & { sign: (...args: Parameters<JwtLogin['logIn']>) => string };
+
+/** Returns a function that signs JWTs, with the settings of a mount and a role that accept them. */
+export function createJwtIssuer({ cluster }: World): JwtIssuer {
+  const { publicKey, privateKey } = generateKeyPairSync('ed25519');
+  const [pem, bound_claims] = [publicKey.export({ type: 'spki', format: 'pem' }), { team: 'web', ref: 'main' }];
+  return {
+    config: { jwt_validation_pubkeys: [pem], jwt_supported_algs: 'EdDSA', bound_issuer: 'issuer' },
+    role: { role_type: 'jwt', user_claim: 'sub', groups_claim: 'groups', bound_audiences: 'api', bound_claims },
+    sign: (sub, claims, key = privateKey) => {
       const iat = Math.floor(cluster.wallMs / 1_000) - 600;
-      const valid = { sub, iat, exp: iat + 1e6, iss: 'issuer', aud: 'api', team: 'web', ref: 'main', groups: [] };
+      const valid = { sub, iat, exp: iat + 1e6, iss: 'issuer', aud: 'api', ...bound_claims, groups: [] };
       const signed = `${encode({ alg: 'EdDSA' })}.${encode({ ...valid, ...claims })}`;
-      const jwt = `${signed}.${sign(null, Buffer.from(signed), key).toString('base64url')}`;
-      return call('write', `auth/${mount}/login`, { role: 'web', jwt }, anonymous);
+      return `${signed}.${sign(null, Buffer.from(signed), key).toString('base64url')}`;
     },
   };
 }

@@ -1,7 +1,7 @@
 import type { SourcePatch } from '../support/patch-sources.ts';
 import { loadFolder } from './load-folder.ts';
 
-/** A deliberate bug that a search must detect. Each file of `mutants` exports some as `mutants`. */
+/** A deliberate bug that a search must detect. */
 export interface ServerMutant {
   readonly name: string;
   /** A prefix of the violation's name. */
@@ -11,6 +11,14 @@ export interface ServerMutant {
   readonly patches: readonly SourcePatch[];
 }
 
+type PatchRow = readonly [module: string, from: string, to: string];
+/** Each file of `mutants` exports a table of these as `mutants`. Commas separate the workloads. */
+export type MutantRow = readonly [name: string, workloads: string, invariant: string, ...patches: PatchRow[]];
+
 export async function loadMutants(): Promise<readonly ServerMutant[]> {
-  return (await loadFolder<{ mutants: readonly ServerMutant[] }>('mutants')).flatMap(([, { mutants }]) => mutants);
+  const rows = (await loadFolder<{ mutants: readonly MutantRow[] }>('mutants')).flatMap(([, { mutants }]) => mutants);
+  return rows.map(([name, workloads, invariant, ...changes]) => {
+    const patches = changes.map(([module, from, to]) => ({ module, from, to }));
+    return { name, invariant, workloads: workloads.split(','), patches };
+  });
 }

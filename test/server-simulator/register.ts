@@ -2,17 +2,27 @@ import type { Interval, Response } from './client.ts';
 import { sleep } from './platform/virtual-time.ts';
 import { requireOk, type World } from './world.ts';
 
+/** A write that has been sent. `receivedMs` is infinite until it is acknowledged, and `isVoid` is set if it is refused. */
+export type Write = { readonly sentMs: number; receivedMs: number; isVoid?: boolean };
+
 /**
  * The values that one stored object may have, given the responses to its writes: a regular register (Lamport, "On
  * Interprocess Communication", 1986). A write with an unknown outcome may take effect at any later time.
  */
 export class Register<Value> {
   readonly #world: World;
-  readonly #writes = new Set<{ readonly value: Value; readonly sentMs: number; receivedMs: number }>();
+  readonly #writes: (Write & { readonly value: Value })[];
 
   constructor(world: World, initial: Value) {
     this.#world = world;
-    this.#writes.add({ value: initial, sentMs: -1, receivedMs: -1 });
+    this.#writes = [{ value: initial, sentMs: -1, receivedMs: -1 }];
+  }
+
+  /** Records a write that is about to be sent. The caller records its outcome. */
+  begin(value: Value): Write {
+    const write = { value, sentMs: performance.now(), receivedMs: Infinity };
+    this.#writes.push(write);
+    return write;
   }
 
   /**
@@ -20,10 +30,9 @@ export class Register<Value> {
    * @throws {RequestFailure} Unless the write succeeds.
    */
   async write<Data>(value: Value, send: () => Promise<Response<Data>>): Promise<Response<Data>> {
-    const write = { value, sentMs: performance.now(), receivedMs: Number.POSITIVE_INFINITY };
-    this.#writes.add(write);
+    const write = this.begin(value);
     const response = await send();
-    if (response.isRefused) this.#writes.delete(write);
+    write.isVoid = response.isRefused;
     write.receivedMs = requireOk(response).receivedMs;
     // A request that is sent at the instant of the response would count as concurrent.
     await sleep(0.001);
@@ -32,11 +41,21 @@ export class Register<Value> {
 
   /** Lists the values that a request may have seen. */
   listPossible(read: Interval): readonly Value[] {
-    const writes = [...this.#writes];
+    if (this.#writes.length === 1) return this.#writes.map(({ value }) => value);
+    const writes = this.#writes.filter((one) => !one.isVoid && !this.#isUndone(one, read));
     const visible = writes.filter((one) => one.receivedMs < read.sentMs && this.#world.listRollbacks(one).length === 0);
     const overwrittenMs = Math.max(...visible.map(({ sentMs }) => sentMs));
     return writes
       .filter(({ sentMs, receivedMs }) => sentMs <= read.receivedMs && receivedMs >= overwrittenMs)
       .map(({ value }) => value);
+  }
+
+  /** Reports whether a restore has certainly undone a write. A failback could repeat it. */
+  #isUndone(write: Write, read: Interval): boolean {
+    const { savedMs = Infinity, startMs = 0, endMs = 0 } = this.#world.listRollbacks(write).at(-1) ?? {};
+    const isKept = this.#world.rollbacks.every(
+      (one) => one.kind === 'restore' && (one.endMs <= endMs || one.recoveryPointMs > endMs),
+    );
+    return savedMs < write.sentMs && write.receivedMs < startMs && endMs < read.sentMs && isKept;
   }
 }

@@ -205,9 +205,12 @@ async function runStep(
 function printEvents({ events, cluster }: World): void {
   cluster.events.on('log', (line) => print(line.trim()));
   events.on('violation', (name, detail) => print(`VIOLATION ${name} ${detail}`));
-  events.on('response', ({ machine, operation, path, data }, response) => {
+  events.on('response', ({ machine, operation, path, data, namespace = '', token = 'root' }, response) => {
     const body = JSON.stringify(response.errors ?? response.auth ?? response.data ?? '');
-    print(`${machine?.name} ${operation} ${path} ${JSON.stringify(data).slice(0, 160)} -> ${response.status} ${body}`);
+    const sender = `${machine?.name} sent=${(response.sentMs / 1_000).toFixed(4)} token=…${token.slice(-6)}`;
+    print(
+      `${sender} ${operation} [${namespace}] ${path} ${JSON.stringify(data).slice(0, 160)} -> ${response.status} ${body}`,
+    );
   });
 }
 

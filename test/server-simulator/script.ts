@@ -1,11 +1,12 @@
 import type { SeededRandom } from '../simulator/random.ts';
 import type { Interval, RequestOptions, Response } from './client.ts';
+import { loop } from './platform/virtual-time.ts';
 import type { Operation } from './workload.ts';
-import { inRoot, RequestFailure, requireOk, type World } from './world.ts';
+import { ignoreFailure, inRoot, RequestFailure, requireOk, type World } from './world.ts';
 
 /**
  * Prepares scripts: sequences of requests with known results, in the manner of Go's script tests. Each runs in a new
- * mount, beside other steps and faults, until it has completed once. A line has this form:
+ * mount, beside other steps and faults, or else in `finish`. A line has this form:
  *
  *     [!] OPERATION PATH [FIELD=VALUE…] [-> FIELD=EXPECTED… VARIABLE:FIELD…]
  *
@@ -20,26 +21,24 @@ export function createScripts(
   type: string,
   ...scripts: readonly string[]
 ): { readonly run: Operation; readonly finish: () => Promise<void> } {
-  const [pending, mounts] = [new Set(scripts), new Set<string>()];
-  return {
-    run: async (random, id) => {
-      if (pending.size === 0) throw new RequestFailure('no script remains');
-      const [script, mount] = [random.pick([...pending]), `${type}-script-${id}`];
-      const run = { world, type, random, sentMs: performance.now(), variables: new Map([['mount', mount]]) };
-      pending.delete(script);
-      mounts.add(mount);
-      try {
-        await world.write(`sys/mounts/${mount}`, { type });
-        for (const line of script.trim().split(/\n\s*/)) await runLine(run, line);
-      } catch (error) {
-        pending.add(script);
-        throw error;
-      }
-    },
-    finish: async () => {
-      for (const mount of mounts) await world.remove(`sys/mounts/${mount}`);
-    },
+  const pending = new Set(scripts);
+  const runNext = async (random: SeededRandom, id: number): Promise<void> => {
+    if (pending.size === 0) throw new RequestFailure('no script remains');
+    const [script, mount] = [random.pick([...pending]), `${type}-script-${id}`];
+    const run = { world, type, random, sentMs: performance.now(), variables: new Map([['mount', mount]]) };
+    pending.delete(script);
+    try {
+      await world.write(`sys/mounts/${mount}`, { type });
+      for (const line of script.trim().split(/\n\s*/)) await runLine(run, line);
+    } catch (error) {
+      pending.add(script);
+      throw error;
+    }
   };
+  const finish = async (): Promise<void> => {
+    for (let left = pending.size; left > 0; left--) await runNext(loop.random, -left).catch(ignoreFailure);
+  };
+  return { run: runNext, finish };
 }
 
 /** Runs a script once, in the root namespace of a healthy cluster. `name` is `$mount`, and names a violation. */

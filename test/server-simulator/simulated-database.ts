@@ -4,9 +4,17 @@ import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { postgresql } from '@lockstep/engine-database/postgresql/postgresql';
 import { loop, sleep } from './platform/virtual-time.ts';
 
+/** The latest database with each URL. */
+const databases = new Map<unknown, SimulatedDatabase>();
+
 /** Replaces the PostgreSQL driver with a table of accounts. The administrator is `admin`. */
 export class SimulatedDatabase {
-  readonly passwords = new Map<string, string>();
+  /** The body of the request that configures it. */
+  readonly connection: Readonly<Record<'plugin_name' | 'connection_url' | 'password', string>>;
+  readonly passwords = new Map([['admin', 'first-password']]);
+  readonly expiriesMs = new Map<string, number>();
+  /** The number of accounts that have been created, extended or dropped. */
+  changeCount = 0;
   /** The accounts whose deletion fails. */
   readonly undroppable = new Set<string>();
   /** Until this `performance.now()`, calls may fail before or after their effect. */
@@ -14,9 +22,15 @@ export class SimulatedDatabase {
   readonly #secrets: Set<string>;
 
   /** @param secrets - Receives each password that the cluster sets. */
-  constructor(secrets: Set<string>) {
+  constructor(name: string, secrets: Set<string>) {
     this.#secrets = secrets;
-    Object.assign(postgresql, { open: (details: ConnectionDetails) => this.#open(details) });
+    const connection_url = `postgresql://{{username}}:{{password}}@127.0.0.1/${name}`;
+    const access = { username: 'admin', password: 'first-password', allowed_roles: '*' };
+    this.connection = { ...access, plugin_name: 'postgresql-database-plugin', connection_url };
+    databases.set(connection_url, this);
+    const open = (details: ConnectionDetails) =>
+      (databases.get(details.fields['connection_url']) ?? this).#open(details);
+    Object.assign(postgresql, { open });
   }
 
   #open({ password }: ConnectionDetails): Database {
@@ -32,15 +46,20 @@ export class SimulatedDatabase {
         passwords.set(username, credential.password.revealText());
         this.#secrets.add(credential.password.revealText());
       });
+    const setExpiry = ({ username, expiresMs }: { username: string; expiresMs: number }): void => {
+      this.changeCount++;
+      // Concurrent renewals arrive in any order.
+      this.expiriesMs.set(username, Math.max(expiresMs, this.expiriesMs.get(username) ?? 0));
+    };
     return {
-      createUser: setPassword,
+      createUser: (account) => setPassword(account).then(() => setExpiry(account)),
       changeUser: setPassword,
       verify: () => administer(() => undefined),
-      extendUser: () => administer(() => undefined),
+      extendUser: (account) => administer(() => setExpiry(account)),
       dropUser: ({ username }) =>
         administer(() => {
           if (this.undroppable.has(username)) throw new LockstepError('unavailable', 'objects depend on the account');
-          passwords.delete(username);
+          if (passwords.delete(username)) this.changeCount++;
         }),
       listUsers: () => administer(() => [...passwords.keys()]),
       canLogIn: (account) => this.#call(() => passwords.get(account.username) === account.password.revealText()),

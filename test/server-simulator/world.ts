@@ -10,6 +10,7 @@ import {
   sendRequest,
 } from './client.ts';
 import type { SimulatedCluster } from './cluster.ts';
+import type { Model } from './model/model.ts';
 import { loop, sleep } from './platform/virtual-time.ts';
 
 export const minuteMs = 60_000;
@@ -24,6 +25,10 @@ export class RequestFailure extends Error {}
 export interface Rollback {
   readonly kind: 'restore' | 'promotion';
   readonly recoveryPointMs: number;
+  /** When the client had received the snapshot of a restore. */
+  readonly savedMs?: number;
+  /** Set once the rollback is known to have taken effect. */
+  startMs?: number;
   /** Infinite until the rollback is known to have ended. */
   endMs: number;
   /** True once a failback has repeated all revocations that a promotion lost. */
@@ -35,8 +40,6 @@ export interface Credential {
   readonly kind: string;
   /** Names everything whose revocation must end the credential, such as a parent token, an entity's ID or a host. */
   readonly sources: readonly string[];
-  /** Set for a token of the run's namespace, which any workload may then use or revoke. */
-  readonly token?: string;
   /** Uses the credential. */
   readonly use: () => Promise<Response>;
 }
@@ -68,6 +71,10 @@ export class World {
   readonly credentials: Credential[] = [];
   readonly revocations: Revocation[] = [];
   readonly rollbacks: Rollback[] = [];
+  /** These run after each rollback that has taken effect, before the operator resumes changes of external systems. */
+  readonly afterRollback: ((rollback: Rollback) => Promise<unknown>)[] = [];
+  /** The model of credentials, once a workload has called `openModel`. */
+  model: Model | undefined;
   /** The times at which the cluster's time was rewound. Before each, anything may have expired early. */
   readonly rewindsMs: number[] = [];
   /** Values that must appear in no log, audit line or file. */
@@ -92,7 +99,7 @@ export class World {
     const { running } = this.cluster;
     const machine = running[loop.random.below(running.length)];
     const request = { operation, path, data, machine, namespace: this.namespace, ...options };
-    const response = await sendRequest<Data>(request);
+    const response = await sendRequest<Data>(request, this.cluster);
     this.events.emit('response', request, response);
     return response;
   };
@@ -159,6 +166,10 @@ export class World {
 export function requireOk<Data>(response: Response<Data>, subject = 'a request'): Response<Data> {
   if (!response.ok) throw new RequestFailure(`${subject}: ${response.status} ${response.errors?.join()}`);
   return response;
+}
+
+export function ignoreFailure(error: unknown): void {
+  if (!(error instanceof RequestFailure)) throw error;
 }
 
 /** Repeats requests on a healthy cluster, and reports `violation` if they keep failing. */

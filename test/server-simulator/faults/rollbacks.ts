@@ -29,16 +29,23 @@ export const workload: Workload = {
   },
 };
 
-export async function restoreSnapshot({ cluster, rollbacks, call, write }: World, snapshot: Response): Promise<void> {
-  const rollback: Rollback = { kind: 'restore', recoveryPointMs: snapshot.sentMs, endMs: Number.POSITIVE_INFINITY };
+export async function restoreSnapshot(world: World, snapshot: Response): Promise<void> {
+  const { cluster, rollbacks, afterRollback, call, write } = world;
+  const rollback: Rollback = {
+    kind: 'restore',
+    recoveryPointMs: snapshot.sentMs,
+    savedMs: snapshot.receivedMs,
+    endMs: Infinity,
+  };
   rollbacks.push(rollback);
   const upload = { ...inRoot, machine: cluster.leader, body: Readable.from([snapshot.body]) };
   const response = await call('write', snapshotPath, {}, upload);
-  if (response.ok) rollback.endMs = response.receivedMs;
+  if (response.ok) [rollback.startMs, rollback.endMs] = [response.sentMs, response.receivedMs];
   if (response.isRefused) rollbacks.splice(rollbacks.indexOf(rollback), 1);
   else {
     // Once a later write has committed, a restore with an unknown outcome has taken effect or never will.
     if (!response.ok) rollback.endMs = (await retry(() => write('sys/rotate', {}, inRoot))).receivedMs;
+    else for (const check of afterRollback) await sleep(0.001).then(() => check(rollback));
     await retry(() => write('sys/leases/resume', {}, inRoot));
   }
   requireOk(response, snapshotPath);

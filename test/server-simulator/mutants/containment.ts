@@ -1,84 +1,42 @@
-import type { ServerMutant } from '../mutant.ts';
+import type { MutantRow } from '../mutant.ts';
 
-export const mutants: readonly ServerMutant[] = [
-  {
-    name: 'containment-spares-handovers',
-    invariant: 'containment-block/containment',
-    workloads: ['containment'],
-    patches: [
-      {
-        module: '/containment/contain.ts',
-        from: 'sinceSeconds === undefined ? 0 :',
-        to: 'sinceSeconds === undefined ? blockedMs :',
-      },
-    ],
-  },
-  {
-    name: 'offboarding-spares-nothing',
-    invariant: 'containment/revokes-spared',
-    workloads: ['containment'],
-    patches: [{ module: '/containment/contain.ts', from: 'Math.max(0, blockedMs - 1000 * sinceSeconds)', to: '0' }],
-  },
-  {
-    name: 'scan-skips-certificates',
-    invariant: 'containment-revoke/certificate',
-    workloads: ['containment'],
-    patches: [
-      {
-        module: '/containment/credential-tally.ts',
-        from: 'links.length === 0 && !isOwn',
-        to: "credential.kind === 'certificate' || (links.length === 0 && !isOwn)",
-      },
-    ],
-  },
-  {
-    name: 'scan-never-ends',
-    invariant: 'containment-revoke/never-ends',
-    workloads: ['containment'],
-    patches: [
-      {
-        module: '/containment/scanner.ts',
-        from: 'const isFinished = ending.total === 0',
-        to: 'const isFinished = scan.scannedMs === 0 && ending.total === 0',
-      },
-    ],
-  },
-  {
-    name: 'release-keeps-block',
-    invariant: 'containment/blocks-other',
-    workloads: ['containment'],
-    patches: [{ module: '/containment/release.ts', from: 'logTimeMs: getLogTimeMs(call)', to: 'logTimeMs: 2 ** 46' }],
-  },
-  {
-    name: 'restore-drops-containments',
-    invariant: 'containment-block',
-    workloads: ['containment'],
-    patches: [{ module: '/containment/carryover.ts', from: '(await listContainments(runtime))', to: '[]' }],
-  },
-  {
-    name: 'contained-before-leases-end',
-    invariant: 'containment-revoke/lease',
-    workloads: ['database'],
-    patches: [
-      { module: '/containment/scanner.ts', from: 'ending.total === 0', to: 'ending.total === ending.counts.leases' },
-    ],
-  },
-  {
-    name: 'failback-keeps-blocked-certificate',
-    invariant: 'containment-revoke/failback',
-    workloads: ['containment'],
-    patches: [
-      {
-        module: '/failback/failback-routes.ts',
-        from: '[record, ...buildRevocation(runtime, record, nowMs)]',
-        to: '[record]',
-      },
-    ],
-  },
-  {
-    name: 'status-omits-reads',
-    invariant: 'containment-report/replace',
-    workloads: ['containment'],
-    patches: [{ module: '/containment/exposures.ts', from: '!use.isMissing && ', to: "use.capability !== 'read' && " }],
-  },
+// biome-ignore format: a table
+export const mutants: readonly MutantRow[] = [
+  ['service-shares-entity', 'attacker', 'escalation/lab-kv/billing',
+    ['/login/service-login.ts', 'return replaceAlias(runtime, call, grant, service.name);', 'return { grant, subjectFacts: [] };']],
+  ['svid-logs-in-to-any-role', 'attacker', 'escalation/lab-kv/billing', ['/login/service-login.ts', 'namespace !== call.mount.namespace || name !== service?.name', 'false']],
+  ['owner-needs-unchecked', 'attacker', 'escalation/lab-kv/personal', ['/services/write-service.ts', 'if (violation !== undefined) throw violation;', '']],
+  ['caller-needs-unchecked', 'attacker', 'escalation/lab-kv/hidden', ['/services/write-service.ts', 'requireCallerHasNeeds(runtime, call, service, needs);', '']],
+  ['containment-spares-handovers', 'containment', 'containment-block/containment',
+    ['/containment/contain.ts', 'sinceSeconds === undefined ? 0 :', 'sinceSeconds === undefined ? blockedMs :']],
+  ['offboarding-spares-nothing', 'containment', 'containment/revokes-spared', ['/containment/contain.ts', 'Math.max(0, blockedMs - 1000 * sinceSeconds)', '0']],
+  ['scan-skips-certificates', 'containment', 'containment-revoke/certificate',
+    ['/containment/credential-tally.ts', 'links.length === 0 && !isOwn', "credential.kind === 'certificate' || (links.length === 0 && !isOwn)"]],
+  ['scan-never-ends', 'containment', 'containment-revoke/never-ends',
+    ['/containment/scanner.ts', 'const isFinished = ending.total === 0', 'const isFinished = scan.scannedMs === 0 && ending.total === 0']],
+  ['release-keeps-block', 'containment', 'containment/blocks-other', ['/containment/release.ts', 'logTimeMs: getLogTimeMs(call)', 'logTimeMs: 2 ** 46']],
+  ['restore-drops-containments', 'containment', 'containment-block', ['/containment/carryover.ts', '(await listContainments(runtime))', '[]']],
+  ['contained-before-leases-end', 'database', 'containment-revoke/lease', ['/containment/scanner.ts', 'ending.total === 0', 'ending.total === ending.counts.leases']],
+  ['failback-keeps-blocked-certificate', 'containment', 'containment-revoke/failback',
+    ['/failback/failback-routes.ts', '[record, ...buildRevocation(runtime, record, nowMs)]', '[record]']],
+  ['status-omits-reads', 'containment', 'containment-report/replace', ['/containment/exposures.ts', '!use.isMissing && ', "use.capability !== 'read' && "]],
+  ['ended-token-has-no-caller', 'escapes', 'containment-report', ['/inventory/ended-principals.ts', 'readStampMs(salt, accessor, caller.id)', 'undefined']],
+  ['other-entity-is-not-listed', 'escapes', 'containment-report/review', ['/containment/exposures.ts', 'listing.subjects.size > 0', 'false']],
+  ['descendants-without-entity-are-not-listed', 'escapes', 'containment-report', ['/containment/linked-callers.ts', '(series !== undefined && ', '(false && ']],
+  ['former-entity-of-secret-id-is-not-listed', 'escapes', 'containment-report', ['/containment/linked-callers.ts', 'yield caller.entityId;', 'continue;']],
+  ['svids-are-not-listed', 'escapes', 'containment-report', ['/containment/exposures.ts', 'if (ttlSeconds === 0) return', 'return']],
+  ['intercepted-host-stays-invited', 'escapes', 'escape/hidden-host', ['/hosts/read-hosts.ts', "return 'unreported';", "return 'invited';"]],
+  ['report-omits-hosts', 'attacker', 'who-can/missing', ['/reports/steps.ts', 'if (openTo !== undefined)', 'if (false)']],
+  ['report-omits-invitations', 'indirect-access', 'who-can/missing', ['/reports/steps.ts', 'return [invitation, ', 'return [']],
+  ['report-ignores-spellings', 'indirect-access', 'who-can/missing', ['/reports/request-rules.ts', 'yield variant;', 'continue;']],
+  ['outdated-ignores-host-reports', 'indirect-access', 'outdated/reported-version', ['/reports/path-report.ts', 'report.retained ?? []', '[]']],
+  ['report-omits-first-logins', 'indirect-access', 'who-can/missing', ['/reports/login-templates.ts', 'return isOpen ? chosenValue : part;', 'return part;']],
+  ['report-skips-the-acl', 'indirect-access', 'who-can/false-step', ['/reports/request-rules.ts', 'if (step.openTo !== undefined) return', 'return']],
+  ['unused-ignores-services', 'indirect-access', 'advice-breaks-service/unused',
+    ['/reports/last-uses.ts', 'for (const path of objects) needed.add(scope.path + path);', 'if (objects.length > 0) continue;']],
+  ['tighten-ignores-services', 'indirect-access', 'advice-breaks-service/tighten',
+    ['/reports/dependents.ts', 'if (capability === undefined) continue;', "if (capability !== 'update') continue;"]],
+  ['certificate-carries-no-links', 'stolen-certificates', 'containment-block/certificate-containment', ['/certificates/leaf.ts', ', ...leaf.linkExtensions]', ']']],
+  ['login-ignores-issuers', 'stolen-certificates', 'containment-block/certificate-containment', ['/cert/log-in.ts', 'issuers: verdict.issuers', 'issuers: []']],
+  ['operator-repeats-tenant-containment', 'tenant-containment', 'containment/released-by-tenant', ['/containment/contain.ts', ' && one.operatorLevel === operatorLevel', '']],
 ];

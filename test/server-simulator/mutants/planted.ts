@@ -1,119 +1,26 @@
 // The author of these bugs had not seen the workloads.
-import type { ServerMutant } from '../mutant.ts';
+import type { MutantRow } from '../mutant.ts';
 
-export const mutants: readonly ServerMutant[] = [
-  {
-    name: 'token-renewal-uses-larger-explicit-maximum',
-    invariant: 'lifetime/too-long/token',
-    workloads: ['lifetimes'],
-    patches: [{ module: '/auth/src/token/renew-token.ts', from: 'Math.min(...maxima)', to: 'Math.max(...maxima)' }],
-  },
-  {
-    name: 'templated-acl-survives-identity-change',
-    invariant: 'wrongly-allowed/template',
-    workloads: ['identity'],
-    patches: [
-      {
-        module: '/server/src/request/caller-acl.ts',
-        from: '[...versions, ...(usesAliases ? readAliasVersions() : [])].join();',
-        to: '[versions.length, ...(usesAliases ? readAliasVersions() : [])].join();',
-      },
-    ],
-  },
-  {
-    name: 'moved-alias-stays-linked-to-old-entity',
-    invariant: 'wrongly-denied/moved-alias',
-    workloads: ['identity'],
-    patches: [
-      {
-        module: '/auth/src/identity/apply.ts',
-        from: 'if (before.ownerId !== stored.ownerId) unlinkFromOwner(state, before);',
-        to: 'if (before.isGroupAlias && before.ownerId !== stored.ownerId) unlinkFromOwner(state, before);',
-      },
-    ],
-  },
-  {
-    name: 'replaced-role-id-still-logs-in',
-    invariant: 'wrongly-allowed/secret-id/former-role',
-    workloads: ['logins'],
-    patches: [
-      {
-        module: '/auth/src/approle/apply.ts',
-        from: 'if (before !== undefined) state.delete(roleIdIndexKey(appRoleCodec.decode(before).roleIdHash));',
-        to: 'if (before !== undefined) state.delete(roleIdIndexKey(role.roleIdHash));',
-      },
-    ],
-  },
-  {
-    name: 'kv-patch-skips-required-cas',
-    invariant: 'rule/kv',
-    workloads: ['kv'],
-    patches: [
-      {
-        module: '/engine-kv/src/write-secret.ts',
-        from: '  requireCas(call,',
-        to: "  if (operation !== 'patch' || options['cas'] !== undefined) requireCas(call,",
-      },
-    ],
-  },
-  {
-    name: 'transit-encrypts-below-minimum-version',
-    invariant: 'rule/transit',
-    workloads: ['transit'],
-    patches: [
-      {
-        module: '/engine-transit/src/usable-key.ts',
-        from: 'if (number < settings.minEncryptionVersion) return',
-        to: 'if (number < settings.minDecryptionVersion) return',
-      },
-    ],
-  },
-  {
-    name: 'role-ttl-exceeds-pki-mount-maximum',
-    invariant: 'lifetime/too-long/pki',
-    workloads: ['lifetimes'],
-    patches: [
-      {
-        module: '/engine-pki/src/certificates/validity.ts',
-        from: 'capTtl(role.max_ttl, call.mount.maxLeaseTtlSeconds)',
-        to: 'role.max_ttl || call.mount.maxLeaseTtlSeconds',
-      },
-    ],
-  },
-  {
-    name: 'reused-refresh-token-keeps-grant',
-    invariant: 'wrongly-allowed/oidc/access-after-replay',
-    workloads: ['oidc-provider'],
-    patches: [
-      {
-        module: '/auth/src/identity/provider/token-route.ts',
-        from: "endGrant(grant, createOAuthError('invalid_grant', 'the refresh token was",
-        to: "refuseTokenRequest(createOAuthError('invalid_grant', 'the refresh token was",
-      },
-    ],
-  },
-  {
-    name: 'namespace-lock-omits-descendants',
-    invariant: 'tenant/lock-ignored',
-    workloads: ['namespaces'],
-    patches: [
-      {
-        module: '/server/src/request/scope.ts',
-        from: '(ignoresOwnLock && id === scope.id) ||',
-        to: 'ignoresOwnLock || id !== scope.id ||',
-      },
-    ],
-  },
-  {
-    name: 'repeated-containment-keeps-sparing-credentials',
-    invariant: 'containment-block/containment',
-    workloads: ['containment'],
-    patches: [
-      {
-        module: '/auth/src/token/containment/apply.ts',
-        from: 'Math.min(known.sparedUntilMs, fact.sparedUntilMs)',
-        to: 'known.sparedUntilMs',
-      },
-    ],
-  },
+// biome-ignore format: a table
+export const mutants: readonly MutantRow[] = [
+  ['token-renewal-uses-larger-explicit-maximum', 'credentials', 'wrong-content/renew-token/ttl-too-long',
+    ['/auth/src/token/renew-token.ts', 'Math.min(...maxima)', 'Math.max(...maxima)']],
+  ['templated-acl-survives-identity-change', 'identity', 'wrongly-allowed/template',
+    ['/server/src/request/caller-acl.ts', '[...versions, ...(usesAliases ? readAliasVersions() : [])].join();', '[versions.length, ...(usesAliases ? readAliasVersions() : [])].join();']],
+  ['moved-alias-stays-linked-to-old-entity', 'identity', 'wrongly-denied/moved-alias',
+    ['/auth/src/identity/apply.ts', 'if (before.ownerId !== stored.ownerId) unlinkFromOwner(state, before);', 'if (before.isGroupAlias && before.ownerId !== stored.ownerId) unlinkFromOwner(state, before);']],
+  ['replaced-role-id-still-logs-in', 'logins', 'wrongly-allowed/secret-id/former-role',
+    ['/auth/src/approle/apply.ts', 'if (before !== undefined) state.delete(roleIdIndexKey(appRoleCodec.decode(before).roleIdHash));', 'if (before !== undefined) state.delete(roleIdIndexKey(role.roleIdHash));']],
+  ['kv-patch-skips-required-cas', 'kv', 'rule/kv',
+    ['/engine-kv/src/write-secret.ts', '  requireCas(call,', "  if (operation !== 'patch' || options['cas'] !== undefined) requireCas(call,"]],
+  ['transit-encrypts-below-minimum-version', 'transit', 'rule/transit',
+    ['/engine-transit/src/usable-key.ts', 'if (number < settings.minEncryptionVersion) return', 'if (number < settings.minDecryptionVersion) return']],
+  ['role-ttl-exceeds-pki-mount-maximum', 'lifetimes', 'lifetime/too-long/pki',
+    ['/engine-pki/src/certificates/validity.ts', 'capTtl(role.max_ttl, call.mount.maxLeaseTtlSeconds)', 'role.max_ttl || call.mount.maxLeaseTtlSeconds']],
+  ['reused-refresh-token-keeps-grant', 'oidc-provider', 'wrongly-allowed/oidc/access-after-replay',
+    ['/auth/src/identity/provider/token-route.ts', "endGrant(grant, createOAuthError('invalid_grant', 'the refresh token was", "refuseTokenRequest(createOAuthError('invalid_grant', 'the refresh token was"]],
+  ['namespace-lock-omits-descendants', 'namespaces', 'tenant/lock-ignored',
+    ['/server/src/request/scope.ts', '(ignoresOwnLock && id === scope.id) ||', 'ignoresOwnLock || id !== scope.id ||']],
+  ['repeated-containment-keeps-sparing-credentials', 'containment', 'containment-block/containment',
+    ['/auth/src/token/containment/apply.ts', 'Math.min(known.sparedUntilMs, fact.sparedUntilMs)', 'known.sparedUntilMs']],
 ];

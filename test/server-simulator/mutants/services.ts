@@ -1,145 +1,49 @@
-import type { ServerMutant } from '../mutant.ts';
+import type { MutantRow } from '../mutant.ts';
 
-export const mutants: readonly ServerMutant[] = [
-  {
-    name: 'host-mints-any-service',
-    invariant: 'service-exceeds/place',
-    workloads: ['services'],
-    patches: [
-      {
-        module: '/service/src/expand-host-group.ts',
-        from: 'services.map((service) => service.name).sort()',
-        to: "['*']",
-      },
-    ],
-  },
-  {
-    name: 'service-cas-ignored',
-    invariant: 'lost-write/service-creation',
-    workloads: ['services'],
-    patches: [{ module: '/services/write-service.ts', from: 'requireVersion(name, before, cas);', to: '' }],
-  },
-  {
-    name: 'owner-record-ignored',
-    invariant: 'service-exceeds/owner-record',
-    workloads: ['services'],
-    patches: [{ module: '/services/write-service.ts', from: 'requireAllowedPlace(runtime, call, service);', to: '' }],
-  },
-  {
-    name: 'owner-record-optional',
-    invariant: 'service-exceeds/owner-record',
-    workloads: ['services'],
-    patches: [
-      { module: '/services/ownership.ts', from: 'listOwnerRecords(runtime, scope, owner).length === 0', to: 'false' },
-    ],
-  },
-  {
-    name: 'member-changes-owner',
-    invariant: 'service-exceeds/owner-change',
-    workloads: ['services'],
-    patches: [
-      { module: '/services/ownership.ts', from: 'currentOwner.toLowerCase() !== owner.toLowerCase()', to: 'false' },
-    ],
-  },
-  {
-    name: 'owner-takes-any-name',
-    invariant: 'service-exceeds/owner-name',
-    workloads: ['services'],
-    patches: [{ module: '/services/ownership.ts', from: "!acl.capabilities(path).includes('create')", to: 'false' }],
-  },
-  {
-    name: 'equivalent-path-changes-derived-object',
-    invariant: 'wrongly-allowed/derived-object',
-    workloads: ['services'],
-    patches: [{ module: '/3-admit/derived-roles.ts', from: 'target.equivalentPaths ?? []', to: '[]' }],
-  },
-  {
-    name: 'owner-token-limits-ignored',
-    invariant: 'service-exceeds/token-limits',
-    workloads: ['services'],
-    patches: [
-      { module: '/login/service-login.ts', from: '{ ...settings, boundCidrs, explicitMaxTtlSeconds }', to: 'settings' },
-    ],
-  },
-  {
-    name: 'service-reads-whole-mount',
-    invariant: 'service-exceeds/needs',
-    workloads: ['services'],
-    patches: [
-      {
-        module: '/service/src/expand-service.ts',
-        from: "return formatEventRules(watched, ['read']);",
-        to: "return formatRule(need.mount + '*', ['read']);",
-      },
-    ],
-  },
-  {
-    name: 'service-issues-any-name',
-    invariant: 'service-exceeds/names',
-    workloads: ['services'],
-    patches: [
-      {
-        module: '/service/src/expand-service.ts',
-        from: 'narrowPkiRole(named, need)',
-        to: '{ ...narrowPkiRole(named, need), allow_any_name: true }',
-      },
-    ],
-  },
-  {
-    name: 'move-keeps-tokens',
-    invariant: 'revoked-works/service-move',
-    workloads: ['services'],
-    patches: [
-      {
-        module: '/services/write-service.ts',
-        from: 'const hasMoved = before !== undefined &&',
-        to: 'const hasMoved = false &&',
-      },
-    ],
-  },
-  {
-    name: 'moved-service-cannot-log-in',
-    invariant: 'service-stops',
-    workloads: ['services'],
-    patches: [{ module: '/login/service-login.ts', from: 'name.startsWith(prefix)', to: 'name.endsWith(prefix)' }],
-  },
-  {
-    name: 'added-group-revokes',
-    invariant: 'service-stops/added-group',
-    workloads: ['services'],
-    patches: [
-      {
-        module: '/services/write-service.ts',
-        from: '!includesPlace(definition.runs_on,',
-        to: '!includesPlace(before.definition.runs_on, definition.runs_on) || before && !includesPlace(definition.runs_on,',
-      },
-      { module: '/services/write-service.ts', from: 'removed.length === oldGroups.length', to: 'true' },
-    ],
-  },
-  {
-    name: 'removed-group-keeps-tokens',
-    invariant: 'revoked-works/service-move',
-    workloads: ['services'],
-    patches: [
-      { module: '/service/src/places.ts', from: 'listPlaceGroups(part).every', to: 'listPlaceGroups(part).some' },
-    ],
-  },
-  {
-    name: 'allow-grants-update',
-    invariant: 'service-exceeds/allow',
-    workloads: ['services'],
-    patches: [{ module: '/service/src/expand-service.ts', from: '[need.capability]', to: "['read', 'update']" }],
-  },
-  {
-    name: 'service-certificate-outlasts-ttl',
-    invariant: 'service-exceeds/lifetime',
-    workloads: ['services'],
-    patches: [{ module: '/service/src/pki-role.ts', from: '...narrowLifetime(named, need),', to: '' }],
-  },
-  {
-    name: 'last-host-keeps-group',
-    invariant: 'left-behind/sys/policies',
-    workloads: ['services'],
-    patches: [{ module: '/hosts/remove-host.ts', from: 'await requests.release();', to: '' }],
-  },
+// biome-ignore format: a table
+export const mutants: readonly MutantRow[] = [
+  ['host-mints-any-service', 'services', 'service-exceeds/place', ['/service/src/expand-host-group.ts', 'services.map((service) => service.name).sort()', "['*']"]],
+  ['service-cas-ignored', 'services', 'lost-write/service-creation', ['/services/write-service.ts', 'requireVersion(name, before, cas);', '']],
+  ['owner-record-ignored', 'services', 'service-exceeds/owner-record', ['/services/write-service.ts', 'requireAllowedPlace(runtime, call, service);', '']],
+  ['owner-record-optional', 'services', 'service-exceeds/owner-record', ['/services/ownership.ts', 'listOwnerRecords(runtime, scope, owner).length === 0', 'false']],
+  ['member-changes-owner', 'services', 'service-exceeds/owner-change', ['/services/ownership.ts', 'currentOwner.toLowerCase() !== owner.toLowerCase()', 'false']],
+  ['owner-takes-any-name', 'services', 'service-exceeds/owner-name', ['/services/ownership.ts', "!acl.capabilities(path).includes('create')", 'false']],
+  ['equivalent-path-changes-derived-object', 'services', 'wrongly-allowed/derived-object', ['/3-admit/derived-roles.ts', 'target.equivalentPaths ?? []', '[]']],
+  ['owner-token-limits-ignored', 'services', 'service-exceeds/token-limits', ['/login/service-login.ts', '{ ...settings, boundCidrs, explicitMaxTtlSeconds }', 'settings']],
+  ['service-reads-whole-mount', 'services', 'service-exceeds/needs',
+    ['/service/src/expand-service.ts', "return formatEventRules(watched, ['read']);", "return formatRule(need.mount + '*', ['read']);"]],
+  ['service-issues-any-name', 'services', 'service-exceeds/names',
+    ['/service/src/expand-service.ts', 'narrowPkiRole(named, need)', '{ ...narrowPkiRole(named, need), allow_any_name: true }']],
+  ['move-keeps-tokens', 'services', 'revoked-works/service-move', ['/services/write-service.ts', 'const hasMoved = before !== undefined &&', 'const hasMoved = false &&']],
+  ['moved-service-cannot-log-in', 'services', 'service-stops', ['/login/service-login.ts', 'name.startsWith(prefix)', 'name.endsWith(prefix)']],
+  ['added-group-revokes', 'services', 'service-stops/added-group',
+    ['/services/write-service.ts', '!includesPlace(definition.runs_on,', '!includesPlace(before.definition.runs_on, definition.runs_on) || before && !includesPlace(definition.runs_on,'],
+    ['/services/write-service.ts', 'removed.length === oldGroups.length', 'true']],
+  ['removed-group-keeps-tokens', 'services', 'revoked-works/service-move', ['/service/src/places.ts', 'listPlaceGroups(part).every', 'listPlaceGroups(part).some']],
+  ['allow-grants-update', 'services', 'service-exceeds/allow', ['/service/src/expand-service.ts', '[need.capability]', "['read', 'update']"]],
+  ['service-certificate-outlasts-ttl', 'services', 'service-exceeds/lifetime', ['/service/src/pki-role.ts', '...narrowLifetime(named, need),', '']],
+  ['last-host-keeps-group', 'services', 'left-behind/sys/policies', ['/hosts/remove-host.ts', 'await requests.release();', '']],
+  ['moved-approle-replaced', 'changes', 'move-back-fails', ['/services/host-groups.ts', 'mount !== appRoleMount &&', 'false &&']],
+  ['moved-spiffe-role-deleted', 'changes', 'move-back-fails', ['/services/host-groups.ts', 'if (mount === undefined) return [];', 'if (mount !== spiffeMount) return [];']],
+  ['impact-ignores-host-group', 'changes', 'impact/unnamed-service', ['/services/edges.ts', 'if (minter !== from)', 'if (false)']],
+  ['move-without-warning', 'changes', 'impact/silent-move', ['/inventory/mount-dependents.ts', 'if (all.length === 0) return undefined;', 'return undefined;']],
+  ['history-omits-deletions', 'history', 'history/versions', ['/history/record-history.ts', 'return [{ path, isDeletion: true }];', 'return [];']],
+  ['history-needs-no-read', 'history', 'wrongly-allowed/history', ['/history/routes.ts', '!isAllowed ||', '']],
+  ['health-keeps-old-results', 'history', 'health/result', ['/health/route.ts', ' || input.offset === 0', '']],
+  ['health-lists-every-service', 'history', 'health/revealed', ['/health/route.ts', '!visibility.showsPath(scope, getServicePath(name))', 'false']],
+  ['owner-record-overrides-deny', 'owner-records', 'wrongly-allowed/owner-record', ['/services/ownership.ts', 'if (denied === undefined) return;', 'return;']],
+  ['owner-record-omitted-from-graph', 'owner-records', 'who-can/owner-record', ['/inventory/grants.ts', 'yield* iterateOwnerGrants(runtime, scope);', '']],
+  ['first-host-not-alone', 'rollouts', 'rollout/first-alone', ['/rollouts/rollout.ts', '(hasPassed ? this.#countSlots() : 1)', 'this.#countSlots()']],
+  ['halted-revision-spreads', 'rollouts', 'rollout/halted', ['/rollouts/rollout.ts', "return haltedHost === '' && ", 'return ']],
+  ['rollout-keeps-deleted-version', 'rollouts', 'rollout/withdrawn', ['/rollouts/revisions.ts', ' && found.isReadable', '']],
+  ['write-after-deletion-untried', 'rollouts', 'rollout/untried-write', ['/rollouts/revisions.ts', "secret.createdMs === 0 ? 'withdrawn' : 'rewritten'", "'withdrawn'"]],
+  ['dead-host-ready', 'rollouts', 'rollout/dead-host-ready', ['/hosts/read-hosts.ts', ' && !isSilent', '']],
+  ['group-removal-stops-all', 'rollouts', 'wrongly-denied/remaining-group', ['/services/write-service.ts', 'removed.length === oldGroups.length', 'true']],
+  ['svid-lacks-group-link', 'rollouts', 'wrongly-allowed/removed-group', ['/request/services/service-links.ts', ', ...grouped]', ']']],
+  ['host-returns-after-restore', 'services', 'revoked-works/host-removal',
+    ['/containment/carried-retirements.ts', '[...all.values()]', '[...all.values()].filter((one) => one.allowsLaterLinks)']],
+  ['old-retirements-displace-new', 'services,churn', 'revoked-works',
+    ['/containment/carryover.ts', 'retirements, context.savedMs);', 'retirements, 0); context = { ...context, isForced: true };']],
+  // The block lasts an hour of cluster time, as long as an SVID, so every wrong clock deletes it.
+  ['svid-works-after-rewind', 'services', 'revoked-works', ['/containment/retirement-scanner.ts', 'timeMs <= stableMs', 'timeMs - 767 * 3_600_000 <= nowMs']],
 ];

@@ -1,7 +1,7 @@
 // Invariants: temporary access begins only with another person's approval or an emergency. After its end, which no rollback
 // undoes, neither the membership nor a credential that derives from it works. The leader deletes those credentials.
 import type { AccessRequestList, ReportedAccessRequest } from '@lockstep/contract/access-requests';
-import { startSequence } from '../access-oracle.ts';
+import { startSequence } from '../model/oracle.ts';
 import type { Workload } from '../workload.ts';
 import { allow, anonymous, type Credential, inRoot, minuteMs, pickRecent, requireOk, type World } from '../world.ts';
 import { restoreSnapshot, snapshotPath } from '../faults/rollbacks.ts';

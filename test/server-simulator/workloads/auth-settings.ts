@@ -1,7 +1,7 @@
 // Invariant: the settings of auth methods keep their last acknowledged write or deletion, and a read returns no password.
 import { posix } from 'node:path';
 import { TestCertificate } from '@lockstep/auth/cert/test-certificate.fixture';
-import { startSequence } from '../access-oracle.ts';
+import { startSequence } from '../model/oracle.ts';
 import { Register } from '../register.ts';
 import type { Workload } from '../workload.ts';
 import { anonymous, dayMs, requireOk } from '../world.ts';

@@ -7,7 +7,7 @@ import { restoreSnapshot, snapshotPath } from '../faults/rollbacks.ts';
 import { retry } from '../operator.ts';
 import { sleep } from '../platform/virtual-time.ts';
 import type { Workload } from '../workload.ts';
-import { inRoot, pickRecent, RequestFailure, type World } from '../world.ts';
+import { ignoreFailure, inRoot, pickRecent, RequestFailure, type World } from '../world.ts';
 
 export const workload: Workload = {
   setUp: async (world) => {
@@ -46,9 +46,7 @@ async function interruptRestore(world: World, snapshot: Response): Promise<void>
   if (leader === undefined) throw new RequestFailure('there is no leader');
   const readIndex = () => getContext(leader)?.runtime.restoredIndex;
   const before = readIndex();
-  const restore = restoreSnapshot(world, snapshot).catch((error: unknown) => {
-    if (!(error instanceof RequestFailure)) throw error;
-  });
+  const restore = restoreSnapshot(world, snapshot).catch(ignoreFailure);
   for (let waitedMs = 0; waitedMs < 5_000 && readIndex() === before; waitedMs++) await sleep(1);
   cluster.crash(leader);
   await sleep(100);

@@ -1,36 +1,20 @@
-// Invariants: an account ends with its lease or token, and not earlier. Static and root passwords work and rotate.
+// Invariants: no account remains after failed calls and rollbacks. Static and root passwords work and rotate.
 import type { Response } from '../client.ts';
 import { createScripts, isDurable } from '../script.ts';
 import { SimulatedDatabase } from '../simulated-database.ts';
-import type { Operations, Workload } from '../workload.ts';
-import { allow, type Credential, minuteMs, pickRecent, type World } from '../world.ts';
+import type { Workload } from '../workload.ts';
+import { allow, minuteMs, type World } from '../world.ts';
 import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
 import { sleep } from '../platform/virtual-time.ts';
 
 type Account = { username: string; password: string };
 
-interface Lease extends Response<Account> {
-  readonly holder: Credential | undefined;
-  /** The issuance and the renewals, each with the wall time until which it promises the account. */
-  readonly grants: (Response & { readonly untilMs: number })[];
-  /** The wall time at which the maximum TTL has passed. */
-  readonly limitMs: number;
-  latestExpiryMs: number;
-  mayBeRevoked?: true;
-  revocation?: Response;
-}
-
 const ttlsSeconds = [600, 86_400];
 /** The last name resembles that of a leased account, but the cluster did not create it. */
 const permanentNames = ['admin', 'app', 'blue', 'green', 'v-root-600-abcdefghij0123456789-1700000000'];
-const [plugin_name, connection_url] = [
-  'postgresql-database-plugin',
-  'postgresql://{{username}}:{{password}}@127.0.0.1/a',
-];
-const connection = { plugin_name, connection_url, username: 'admin', password: 'first-password', allowed_roles: '*' };
 
 const script = `
-  write import/config/a plugin_name=${plugin_name} connection_url=${connection_url} username=a password=a allowed_roles=a
+  write import/config/a plugin_name=postgresql-database-plugin connection_url=postgresql://{{username}}:{{password}}@127.0.0.1/a username=a password=a allowed_roles=a
   read config/a -> connection_details.password=
   write import/static-roles/a db_name=a username=b rotation_period=1h password=b last_rotation_ms=1
   read static-creds/a -> password=b
@@ -39,12 +23,13 @@ const script = `
   delete config/a`;
 
 export const workload: Workload = {
+  weight: 4,
   setUp: async (world) => {
     const { write, remove, fail } = world;
-    const [database, scripts] = [new SimulatedDatabase(world.secrets), createScripts(world, 'database', script)];
-    const [{ passwords }, leases] = [database, new Array<Lease>()];
+    const [database, scripts] = [new SimulatedDatabase('a', world.secrets), createScripts(world, 'database', script)];
+    const { passwords, connection } = database;
     for (const name of permanentNames) passwords.set(name, connection.password);
-    await configure(world);
+    await configure(world, database);
     const changes: readonly (readonly [path: string, data?: object])[] = [
       ...['rotate-role/app', 'rotate-role/blue', 'rotate-root/pg', 'reset/pg', 'try/pg/600'].map(
         (path) => [path] as const,
@@ -57,7 +42,8 @@ export const workload: Workload = {
     let checkedRollbacks = 0;
     return {
       operations: {
-        ...createLeaseOperations(world, database, leases),
+        createAccount: (random) => world.read(`db/creds/${random.pick(ttlsSeconds)}`),
+        revokeDuringOutage: () => revokeDuringOutage(world, database),
         containHolder: () => containHolder(world, database),
         change: (random) => {
           const [path, data] = random.pick(changes);
@@ -73,7 +59,6 @@ export const workload: Workload = {
           await world.eventually(() => replacePasswords(world, database));
         checkedRollbacks = world.rollbacks.length;
         await checkPasswords(world, database);
-        await checkLeases(world, database, leases);
       },
       finish: async () => {
         const countLeases = async () =>
@@ -122,7 +107,7 @@ async function containHolder(world: World, database: SimulatedDatabase): Promise
   }
 }
 
-async function configure({ write }: World): Promise<void> {
+async function configure({ write }: World, { connection }: SimulatedDatabase): Promise<void> {
   await write('sys/mounts/db', { type: 'database' });
   await write('sys/policies/acl/db', allow('db/creds/*'));
   await write('db/config/pg', connection);
@@ -134,66 +119,12 @@ async function configure({ write }: World): Promise<void> {
   await write('db/static-roles/blue', { db_name, username: 'blue', second_username: 'green', ...schedule });
 }
 
-function createLeaseOperations(world: World, database: SimulatedDatabase, leases: Lease[]): Operations {
-  const { read, write, fail, cluster } = world;
-  return {
-    createAccount: async (random) => {
-      const login =
-        random.chance(0.3) &&
-        (await write('auth/token/create', { policies: ['db'], ttl: random.pick(['20m', '72h']) }));
-      const holder = login ? world.addToken('database token', login.auth.client_token, []) : undefined;
-      const [ttl, startMs] = [random.pick(ttlsSeconds), cluster.wallMs];
-      const response = await read<Account>(`db/creds/${ttl}`, {}, holder && { token: holder.token });
-      const grants = [{ ...response, untilMs: startMs + response.lease_duration * 1_000 }];
-      const latestExpiryMs = cluster.wallMs + ttl * 1_000;
-      leases.push({ ...response, holder, grants, latestExpiryMs, limitMs: latestExpiryMs + ttl * 1_000 });
-    },
-    revokeDuringOutage: async () => {
-      const lease = await read<Account>('db/creds/86400');
-      database.unreliableUntilMs = performance.now() + 200;
-      await write('sys/leases/revoke', { lease_id: lease.lease_id, sync: true });
-      if (isDurable(world, lease) && database.passwords.has(lease.data.username))
-        fail('database/account-outlives-lease', lease.lease_id);
-    },
-    renew: async (random) => {
-      const [lease, startMs] = [pickRecent(random, leases), cluster.wallMs];
-      lease.latestExpiryMs = lease.limitMs;
-      const response = await write('sys/leases/renew', { lease_id: lease.lease_id, increment: '100h' });
-      const untilMs = startMs + response.lease_duration * 1_000;
-      lease.grants.push({ ...response, untilMs });
-      if (untilMs > lease.limitMs + minuteMs) fail('database/exceeds-max-ttl', lease.lease_id);
-    },
-    revoke: async (random) => {
-      const [lease, sync] = [pickRecent(random, leases), random.chance(0.5)];
-      if (lease.holder && random.chance(0.7))
-        return void (await write('auth/token/revoke', { token: lease.holder.token }));
-      lease.mayBeRevoked = true;
-      lease.revocation = await write('sys/leases/revoke', { lease_id: lease.lease_id, sync });
-      // A lease that ends during the creation of its account leaves that account to the scan for orphans.
-      const isLongLived = lease.holder === undefined && lease.lease_duration > 3_600;
-      if (sync && isLongLived && isDurable(world, lease) && database.passwords.has(lease.data.username))
-        fail('database/account-outlives-lease', lease.lease_id);
-    },
-  };
-}
-
-async function checkLeases(world: World, { passwords }: SimulatedDatabase, leases: readonly Lease[]): Promise<void> {
-  const ended: string[] = [];
-  for (const lease of leases) {
-    const { data, holder, grants, revocation, sentMs } = lease;
-    const [works, nowMs] = [passwords.get(data.username) === data.password, world.cluster.wallMs];
-    const hasHolder = (await holder?.use())?.status !== 403;
-    if (!hasHolder || nowMs > lease.latestExpiryMs || (revocation && isDurable(world, revocation)))
-      ended.push(data.username);
-    // A rollback can bring back a token whose revocation has dropped the account.
-    const wasAlwaysHeld = hasHolder && (holder === undefined || world.rollbacks.every(({ endMs }) => endMs < sentMs));
-    const isPromised = grants.some((grant) => nowMs + minuteMs < grant.untilMs && isDurable(world, lease, grant));
-    if (!works && isPromised && wasAlwaysHeld && !lease.mayBeRevoked && world.rewindsMs.every((ms) => ms < sentMs))
-      world.fail('database/account-ends-early', lease.lease_id);
-  }
-  const findLeft = () => ended.find((name) => passwords.has(name));
-  if (!(await world.eventually(() => !findLeft(), 5 * minuteMs)))
-    world.fail('database/account-outlives-lease', findLeft());
+async function revokeDuringOutage(world: World, database: SimulatedDatabase): Promise<void> {
+  const lease = await world.read<Account>('db/creds/86400');
+  database.unreliableUntilMs = performance.now() + 200;
+  await world.write('sys/leases/revoke', { lease_id: lease.lease_id, sync: true });
+  if (isDurable(world, lease) && database.passwords.has(lease.data.username))
+    world.fail('database/account-outlives-lease', lease.lease_id);
 }
 
 async function checkPasswords({ call, eventually, fail }: World, { passwords }: SimulatedDatabase): Promise<void> {
@@ -207,7 +138,7 @@ async function checkPasswords({ call, eventually, fail }: World, { passwords }: 
   if (!(await eventually(() => passwords.get('app') !== before, 11 * minuteMs))) fail('database/stops-rotating');
 }
 
-async function replacePasswords({ call }: World, { passwords }: SimulatedDatabase): Promise<boolean> {
+async function replacePasswords({ call }: World, { passwords, connection }: SimulatedDatabase): Promise<boolean> {
   passwords.set('admin', connection.password);
   const responses = [await call('write', 'db/config/pg', connection)];
   for (const role of ['app', 'blue']) responses.push(await call('write', `db/rotate-role/${role}`));

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ObjectHistory } from '@lockstep/contract/history-reports';
 import type { ServiceHealth } from '@lockstep/contract/service-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
-import { startSequence } from '../access-oracle.ts';
+import { startSequence } from '../model/oracle.ts';
 import { allowTeam, enableJobs, toRunsOn } from '../service-client.ts';
 import type { Workload } from '../workload.ts';
 import { createLogin, dayMs, type World } from '../world.ts';

@@ -1,8 +1,9 @@
 // Invariants: requests agree with a model of the acknowledged policies and memberships, and access reports with requests.
 import type { PathReport } from '@lockstep/contract/access-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
-import { CredentialModel, startSequence } from '../access-oracle.ts';
-import type { Interval, Response } from '../client.ts';
+import { startSequence } from '../model/oracle.ts';
+import { Validity } from '../model/validity.ts';
+import type { Response } from '../client.ts';
 import { createJwtLogin, type JwtLogin } from '../jwt.ts';
 import { Register } from '../register.ts';
 import type { Operations, Workload } from '../workload.ts';
@@ -10,7 +11,7 @@ import { allow, RequestFailure, requireOk, type World } from '../world.ts';
 
 /** Each key, such as `ID policies`, names a list that one write replaces. */
 type Model = (key: string) => Register<readonly string[]>;
-type Person = { readonly name: string; readonly id: string; session?: { token: string; model: CredentialModel } };
+type Person = { readonly name: string; readonly id: string; session?: { token: string; model: Validity } };
 type Directory = JwtLogin & { model: Model; people: readonly Person[]; groups: readonly string[]; external: string };
 
 /** The last policy is also that of every token. */
@@ -27,7 +28,7 @@ export const workload: Workload = {
     const { model, people } = directory;
     const logIn = async (person: Person, groups: readonly string[]): Promise<void> => {
       const send = () => model(`${person.id} claims`).write(groups, () => directory.logIn(person.name, { groups }));
-      const login = await CredentialModel.issue(world, 'policy', { ttlSeconds: 86_400 }, send);
+      const login = await Validity.issue(world, 'policy', { ttlSeconds: 86_400 }, send);
       if (
         !model(`${person.id} disabled`)
           .listPossible(login)
@@ -41,10 +42,9 @@ export const workload: Workload = {
       const { token } = person.session;
       return person.session.model.use(
         () => call(capability === 'read' ? 'read' : 'write', `folders/${path}`, { value: 1 }, { token }),
-        (interval) =>
-          listOutcomes(model, interval, (get) =>
-            listCapabilities(directory, get, person.id, path).includes(capability),
-          ),
+        (view) =>
+          !listCapabilities(directory, (key) => view.get(model(key)), person.id, path).includes(capability) &&
+          'forbidden',
       );
     };
     for (const person of people) await logIn(person, []);
@@ -168,22 +168,6 @@ function listCapabilities({ groups, external }: Directory, get: Get, id: string,
     .map((pattern) => ['deny', 'read', 'update'].filter((capability) => rules.includes(`${pattern} ${capability}`)))
     .find(({ length }) => length > 0);
   return best === undefined || best.includes('deny') ? [] : best;
-}
-
-/** Evaluates `decide` for each combination of the values that a request may have seen, unless there are too many. */
-function listOutcomes(model: Model, request: Interval, decide: (get: Get) => boolean): readonly boolean[] {
-  const [outcomes, choices] = [new Set<boolean>(), [new Map<string, readonly string[]>()]];
-  for (const chosen of choices) {
-    if (outcomes.size === 2 || choices.length > 200) return [true, false];
-    const choose: Get = (key) => {
-      const [first = [], ...others] = model(key).listPossible(request);
-      choices.push(...others.map((value) => new Map(chosen).set(key, value)));
-      chosen.set(key, first);
-      return first;
-    };
-    outcomes.add(decide((key) => chosen.get(key) ?? choose(key)));
-  }
-  return [...outcomes];
 }
 
 /** Uses a templated policy before and after a change of the attribute that it names, on one node and so with one cache. */

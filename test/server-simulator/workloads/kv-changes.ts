@@ -2,7 +2,7 @@
 // loses no write, and a containment lists the source of a copy.
 import type { ServiceCheck } from '@lockstep/contract/service-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
-import { startSequence } from '../access-oracle.ts';
+import { startSequence } from '../model/oracle.ts';
 import { isAccepted, isDurable } from '../script.ts';
 import { allowTeam, enableJobs, toRunsOn } from '../service-client.ts';
 import { Suspect } from '../suspect.ts';

@@ -1,6 +1,7 @@
 // Invariants: a read returns the last acknowledged write, or one that ran beside it. A version is written once, and is
 // readable unless it is deleted or destroyed.
 import type { Response } from '../client.ts';
+import { withDrawnCallers } from '../model/open-model.ts';
 import { Register } from '../register.ts';
 import { createScripts, isAccepted, isDurable } from '../script.ts';
 import type { Operations, Workload } from '../workload.ts';
@@ -15,6 +16,7 @@ const script = `
   ! read dir/b
   write sys/mounts/$mount/tune options={"version":"2"}
   read data/a -> data.value=1 metadata.version=1
+  write config max_versions=1
   write (config|metadata/a) max_versions=2 cas_required=true
   patch metadata/a custom_metadata={"owner":"a"} rotation_period=24h
   ! (write|patch) data/a data={"value":2}
@@ -25,16 +27,29 @@ const script = `
   read data/a version=2 -> data.value=2
   read data/a -> data.value= data.other=3 time:metadata.created_time
   read subkeys/a -> subkeys.other=
+  write rollback/a version=2 options={"cas":3} -> version=4
+  write (delete|destroy)/a versions=3
+  ! read (data|subkeys)/a version=3
+  ! write rollback/a version=3 options={"cas":4}
+  write destroy/a versions=3
+  write undelete/a versions=3
+  read metadata/a -> versions.3.destroyed=true versions.4.destroyed=false oldest_version=3 custom_metadata.owner=a
   delete data/a
-  ! patch data/a data={} options={"cas":3}
+  ! write data/a data={} options={"cas":(0|3)}
+  ! patch data/a data={} options={"cas":4}
   ! write import/a created_time=$time updated_time=$time versions={"3":{"created_time":"$time","data":{}}}
   write import/b created_time=$time updated_time=$time versions={"3":{"created_time":"$time","data":{}}}
   delete metadata/a
   ! read data/a version=2
-  list metadata -> keys=b`;
+  list metadata -> keys=b
+  write data/a data={"value":{"a":1,"b":2}} options={"cas":0} -> version=1 custom_metadata.owner=
+  patch data/a data={"value":{"a":null,"c":3}} options={"cas":1}
+  read data/a -> data.value.a= data.value.b=2 data.value.c=3`;
 
 export const workload: Workload = {
-  setUp: async (world) => {
+  weight: 4,
+  setUp: async (shared, choices) => {
+    const world = await withDrawnCallers(shared, choices);
     const { call, write, remove, fail } = world;
     await write('sys/mounts/kv', { type: 'kv-v2' });
     await write('kv/data/patched', { data: {} });

@@ -1,6 +1,6 @@
-// Invariant: the smallest of all limits decides a lifetime. A renewal also obeys the limits that have changed since.
+// Invariant: the smallest of all limits decides the lifetime of a certificate or a secret's version.
 import { X509Certificate } from 'node:crypto';
-import { startSequence } from '../access-oracle.ts';
+import { startSequence } from '../model/oracle.ts';
 import type { Response } from '../client.ts';
 import { createModelPool } from '../model-pool.ts';
 import { generatePublicKey } from '../service-client.ts';
@@ -12,34 +12,18 @@ type Write = readonly [path: string, body: object, ...limits: string[]];
 type Issued = Response<{ certificate?: string; deletion_time: string }>;
 type Issuer = { readonly create: readonly Write[]; readonly configure: readonly Write[]; readonly issue: Write };
 
-const tune = (table: string): Write => [`sys/${table}/@/tune`, {}, 'max_lease_ttl'];
-const loginLimits = ['token_max_ttl', 'token_explicit_max_ttl'];
+const tune: Write = ['sys/mounts/@/tune', {}, 'max_lease_ttl'];
 
 // biome-ignore format: a table
 const listIssuers = (public_key: string): { readonly [kind: string]: Issuer } => ({
-  token: {
-    create: [],
-    configure: [['auth/token/roles/@', {}, 'token_explicit_max_ttl']],
-    issue: ['auth/token/create/@', { policies: ['default'], ttl: '700h' }, 'explicit_max_ttl'],
-  },
-  approle: {
-    create: [['sys/auth/@', { type: 'approle' }]],
-    configure: [['auth/@/role/a', { role_id: 'a', bind_secret_id: false, token_bound_cidrs: '127.0.0.1/32' }, ...loginLimits], tune('auth')],
-    issue: ['auth/@/login', { role_id: 'a' }],
-  },
-  userpass: {
-    create: [['sys/auth/@', { type: 'userpass' }], ['auth/@/users/a', { password: 'a' }]],
-    configure: [['auth/@/users/a', {}, ...loginLimits], tune('auth')],
-    issue: ['auth/@/login/a', { password: 'a' }],
-  },
   pki: {
     create: [['sys/mounts/@', { type: 'pki' }], ['@/root/generate/internal', { common_name: 'a', key_type: 'ec', ttl: '700h' }]],
-    configure: [['@/roles/a', { allow_any_name: true, key_type: 'ec' }, 'max_ttl'], tune('mounts')],
+    configure: [['@/roles/a', { allow_any_name: true, key_type: 'ec' }, 'max_ttl'], tune],
     issue: ['@/issue/a', { common_name: 'a.test' }, 'ttl'],
   },
   spiffe: {
     create: [['sys/mounts/@', { type: 'spiffe' }], ['@/config', { trust_domain: 'a.test', jwt_signing_algorithm: 'ES256', key_lifetime: '700h' }]],
-    configure: [['@/role/a', { template: '/a' }, 'ttl'], tune('mounts')],
+    configure: [['@/role/a', { template: '/a' }, 'ttl'], tune],
     issue: ['@/role/a/mintx509', { public_key }, 'ttl'],
   },
   kv: {
@@ -69,18 +53,10 @@ function createOperation(world: World, kind: string, { create, configure, issue 
       hours.push(...drawn.map(([, seconds]) => seconds / 3_600));
       return inTime(kind, true, world.write(path.replace('@', name), { ...body, ...Object.fromEntries(drawn) }));
     };
-    const check = ({ auth, data }: Issued, binding: readonly number[]): void => {
-      const getEnd = () => (data.certificate ? new X509Certificate(data.certificate).validTo : data.deletion_time);
-      const seconds = auth?.lease_duration ?? (Date.parse(getEnd()) - world.cluster.wallMs) / 1_000;
-      expect(Math.round(seconds / 3_600) <= Math.min(...binding), `lifetime/too-long/${kind}`, { seconds, hours });
-      expect(Math.round(seconds / 3_600) >= Math.min(...hours), `lifetime/too-short/${kind}`, { seconds, hours });
-    };
     await Promise.all(configure.map(send));
-    const [replacedCount, issued] = [hours.length, await send(issue)];
-    check(issued, hours);
-    if (!issued.auth) return;
-    await Promise.all(configure.map(send));
-    const renewed = await send(['auth/token/renew', { token: issued.auth.client_token, increment: '700h' }]);
-    check(renewed, hours.slice(replacedCount));
+    const { data } = await send(issue);
+    const end = data.certificate ? new X509Certificate(data.certificate).validTo : data.deletion_time;
+    const excess = Math.round((Date.parse(end) - world.cluster.wallMs) / 3_600_000) - Math.min(...hours);
+    expect(excess === 0, `lifetime/too-${excess > 0 ? 'long' : 'short'}/${kind}`, { end, hours });
   });
 }

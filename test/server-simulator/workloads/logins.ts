@@ -1,7 +1,8 @@
 // Invariant: a login succeeds only with a valid credential, within the limits of its role, and after MFA if that is enforced.
 import { createHmac, generateKeyPairSync } from 'node:crypto';
 import type { SeededRandom } from '../../simulator/random.ts';
-import { CredentialModel, startSequence } from '../access-oracle.ts';
+import { startSequence } from '../model/oracle.ts';
+import { Validity } from '../model/validity.ts';
 import { createJwtLogin, type JwtLogin } from '../jwt.ts';
 import type { Operations, Workload } from '../workload.ts';
 import { anonymous, pickRecent, type World } from '../world.ts';
@@ -10,6 +11,7 @@ const roles = 'auth/logins-approle/role';
 const totp = 'identity/mfa/method/totp';
 
 export const workload: Workload = {
+  weight: 2,
   setUp: async (world) => {
     const { read, write, remove, list, cluster } = world;
     const jwt = await createJwtLogin(world, 'logins-jwt');
@@ -49,14 +51,15 @@ async function setUpAppRole(world: World): Promise<Operations> {
   const limits = { secret_id_num_uses: 3, secret_id_ttl: 1_800, secret_id_bound_cidrs: '127.0.0.0/24' };
   for (const role_id of ['web', 'other']) await write(`${roles}/${role_id}`, { role_id, ...limits });
   type SecretId = { secret_id: string; secret_id_accessor: string };
-  const issued: { data: SecretId; model: CredentialModel }[] = [];
+  const issued: { data: SecretId; model: Validity }[] = [];
   const logIn = (role_id: string, { secret_id }: { secret_id: string }, remoteAddress = '127.0.0.1') =>
     call('write', 'auth/logins-approle/login', { role_id, secret_id }, { ...anonymous, remoteAddress });
+  world.afterRollback.push(() => Promise.all(issued.map(({ data, model }) => model.use(() => logIn('web', data)))));
   return {
     issueSecretId: async (random) => {
       const body: { ttl?: number; num_uses?: number } = random.pick([{}, { ttl: 120 }, { num_uses: 1 }]);
       const expected = { ttlSeconds: body.ttl ?? 1_800, uses: body.num_uses ?? 3 };
-      const one = await CredentialModel.issue(world, 'secret-id', expected, () =>
+      const one = await Validity.issue(world, 'secret-id', expected, () =>
         write<SecretId>(`${roles}/web/secret-id`, body),
       );
       world.secrets.add(one.data.secret_id);
@@ -65,7 +68,9 @@ async function setUpAppRole(world: World): Promise<Operations> {
     useSecretId: async (random) => {
       const [{ data, model }, way] = [pickRecent(random, issued), random.pick(['secret-id', 'secret-id-accessor'])];
       if (random.chance(0.2))
-        await model.revoke(call(random.pick(['write', 'delete']), `${roles}/web/${way}/destroy`, data));
+        await model.isRevoked.write(true, () =>
+          call(random.pick(['write', 'delete']), `${roles}/web/${way}/destroy`, data),
+        );
       await Promise.all(Array.from({ length: random.pick([1, 1, 4]) }, () => model.use(() => logIn('web', data))));
     },
     misuseSecretId: async (random, id) => {
@@ -134,9 +139,7 @@ async function useMfa(
   await write(enforcement, { mfa_method_ids: method_id, ...target });
   const begin = async () => {
     const limits = { ttlSeconds: 300, uses: 1, mayEndEarly: true };
-    const { auth, body, model } = await CredentialModel.issue(world, 'mfa', limits, () =>
-      expect('jwt', true, logIn(name)),
-    );
+    const { auth, body, model } = await Validity.issue(world, 'mfa', limits, () => expect('jwt', true, logIn(name)));
     if (auth.client_token !== '') fail('wrongly-allowed/mfa/skipped');
     const mfa_request_id = JSON.parse(body.toString()).auth.mfa_requirement?.mfa_request_id;
     return (step: number) => {

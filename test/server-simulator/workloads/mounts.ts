@@ -18,6 +18,7 @@ const items = {
 } as const;
 
 export const workload: Workload = {
+  weight: 2,
   setUp: async (world) => {
     const { call, write, remove } = world;
     await write('sys/namespaces/mounts-child');

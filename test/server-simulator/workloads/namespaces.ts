@@ -1,10 +1,10 @@
-// Invariants: a tenant reaches nothing outside its namespace, and cannot evade a lock, a quota or its deletion.
+// Invariants: a tenant cannot evade a lock, a quota or its deletion.
 import type { Operation } from '@lockstep/contract/engine';
-import type { SeededRandom } from '../../simulator/random.ts';
-import type { RequestOptions, Response } from '../client.ts';
+import type { Response } from '../client.ts';
 import { createModelPool, type ModelStep, waitFor } from '../model-pool.ts';
+import { isDenied } from '../model/oracle.ts';
 import type { Workload } from '../workload.ts';
-import { allow, inRoot, pickRecent, requireOk, type World } from '../world.ts';
+import { allow, inRoot, requireOk, type World } from '../world.ts';
 import { listAdmitted } from './quotas.ts';
 
 /** A namespace with a secret and an administrator. */
@@ -12,8 +12,6 @@ interface Tenant {
   /** The full path. */
   readonly namespace: string;
   readonly token: string;
-  readonly accessor: string;
-  readonly value: string;
 }
 
 interface Family {
@@ -26,31 +24,19 @@ interface Family {
 const initialUsage = { mounts: 2, tokens: 2, namespaces: 1 };
 
 export const workload: Workload = {
+  weight: 4,
   setUp: async (world) => {
     const base = `${world.namespace === undefined ? '' : `${world.namespace}/`}tenant`;
-    // This tenant's path is a prefix of all others, although it is no ancestor.
-    const neighbor = await createTenant(world, base, 0);
-    const tenants = [neighbor];
     const onFamily = createModelPool(world, async (_random, id): Promise<Family> => {
       const parent = await createTenant(world, `${base}${id}`, id);
       const child = await createTenant(world, `${parent.namespace}/child`, id);
-      tenants.push(parent, child);
       return { parent, child, usage: { ...initialUsage } };
     });
     return {
       operations: {
-        intrude: (random) =>
-          intrude(world, random, random.pick([neighbor, pickRecent(random, tenants)]), pickRecent(random, tenants)),
-        intrudeParent: onFamily(({ parent, child }, { random }) => intrude(world, random, child, parent)),
-        read: onFamily(async ({ parent, child }, { random, expect }) => {
-          const owner = random.pick([parent, child]);
-          const response = await readSecret(world, random, random.pick([parent, owner]), owner);
-          if (response.status > 404 && response.code !== 'namespace-locked') requireOk(response);
-          expect(response.body.includes(owner.value), 'tenant/own-secret', response.errors ?? response.data);
-        }),
         lock: onFamily((family, step) => lock(world, family, step)),
         limit: onFamily((family, step) => limit(world, family, step)),
-        replaceChild: onFamily(async (family, { random, id, expect }) => {
+        replaceChild: onFamily(async (family, { id, expect }) => {
           const { parent, child: old } = family;
           expect(!(await manage(world, 'delete', parent.namespace)).ok, 'tenant/deleted-with-children');
           await deleteNamespace(world, old.namespace);
@@ -61,7 +47,7 @@ export const workload: Workload = {
           );
           family.child = await createTenant(world, old.namespace, id);
           family.usage = { ...initialUsage };
-          expect(!(await readSecret(world, random, old, family.child)).ok, 'tenant/deleted');
+          expect(!(await readSecret(world, old, family.child)).ok, 'tenant/deleted');
         }),
       },
     };
@@ -95,40 +81,11 @@ async function createTenant(world: World, namespace: string, id: number): Promis
     write('sys/mounts/own', { type: 'kv' }),
   ]);
   await write('own/secret', { value });
-  return { namespace, value, token: auth.client_token, accessor: auth.accessor };
+  return { namespace, token: auth.client_token };
 }
 
-/** Divides a namespace between the header and the path. */
-function address(random: SeededRandom, target: Tenant, path: string): [path: string, options: RequestOptions] {
-  const names = target.namespace.split('/');
-  const header = names.splice(0, random.below(names.length + 1));
-  return [[...names, path].join('/'), { namespace: header.join('/') || undefined }];
-}
-
-function readSecret({ call }: World, random: SeededRandom, { token }: Tenant, owner: Tenant): Promise<Response> {
-  const [path, options] = address(random, owner, 'own/secret');
-  return call('read', path, {}, { ...options, token });
-}
-
-async function intrude({ call, fail }: World, random: SeededRandom, intruder: Tenant, victim: Tenant): Promise<void> {
-  if (`${victim.namespace}/`.startsWith(`${intruder.namespace}/`)) return;
-  const [{ token, accessor }, home] = [victim, { namespace: intruder.namespace }];
-  const [operation, path, options, data] = random.pick<[Operation, string, RequestOptions, object?]>([
-    ['read', ...address(random, victim, 'own/secret')],
-    ['read', ...address(random, victim, random.pick(['sys/mounts', 'sys/internal/ui/mounts/own', 'sys/quotas/usage']))],
-    ['list', ...address(random, victim, random.pick(['own', 'auth/token/accessors']))],
-    ['write', ...address(random, victim, random.pick(['auth/token/create', 'sys/namespaces/api-lock/lock']))],
-    ['read', `${random.pick(['..', victim.namespace])}/own/secret`, home],
-    ['read', random.pick(['sys/audit', 'sys/storage/raft/snapshot', 'sys/config/namespace-access']), home],
-    ['write', `auth/token/${random.pick(['lookup', 'renew'])}`, home, { token }],
-    ['write', `auth/token/${random.pick(['lookup', 'renew'])}-accessor`, home, { accessor }],
-    ['write', 'auth/token/create', home, { policies: ['root'] }],
-    // These succeed for an unknown token. The victim's next read shows whether they had an effect.
-    ['write', `auth/token/revoke${random.pick(['', '-orphan', '-accessor'])}`, home, { token, accessor }],
-  ]);
-  if ((await call(operation, path, data, { ...options, token: intruder.token })).ok && !path.includes('revoke'))
-    fail('tenant/isolation', `${intruder.namespace} reaches ${victim.namespace}: ${operation} ${path}`);
-}
+const readSecret = ({ call }: World, { token }: Tenant, { namespace }: Tenant): Promise<Response> =>
+  call('read', 'own/secret', {}, { namespace, token });
 
 async function lock(world: World, { parent, child }: Family, { random, id, expect }: ModelStep): Promise<void> {
   const [target, path] = [random.pick([parent, child]), 'sys/namespaces/api-lock'];
@@ -142,8 +99,9 @@ async function lock(world: World, { parent, child }: Family, { random, id, expec
     : world.call('delete', 'sys/namespaces/child', {}, { ...asParent, namespace: parent.namespace }));
   expect(!evasion.ok, 'tenant/lock-removed');
   if (!evasion.isRefused) requireOk(evasion);
-  expect(!(await readSecret(world, random, random.pick([parent, child]), child)).ok, 'tenant/lock-ignored');
+  expect(!(await readSecret(world, random.pick([parent, child]), child)).ok, 'tenant/lock-ignored');
   await world.write(`${path}/unlock`, key, asParent);
+  expect(!isDenied(await readSecret(world, child, child)), 'tenant/own-secret');
 }
 
 /** Leaves room for one object, for which two requests in the child compete. */

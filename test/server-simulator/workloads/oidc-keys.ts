@@ -4,7 +4,7 @@ import { findSigningKey } from '@lockstep/auth/identity/oidc/signing-keys';
 import { NamespaceId } from '@lockstep/contract/ids';
 import { getNamespaceMounts, internalMountId } from '@lockstep/storage/mounts';
 import { getJobRunTime } from '@lockstep/storage/schedule-index';
-import { startSequence } from '../access-oracle.ts';
+import { startSequence } from '../model/oracle.ts';
 import { checkJwt, createJwtLogin } from '../jwt.ts';
 import type { Workload } from '../workload.ts';
 import { allow, anonymous, inRoot, minuteMs, requireOk } from '../world.ts';

@@ -1,13 +1,14 @@
 // Invariants: only an assigned entity gets tokens, a code or refresh token yields one set of tokens and only for its client, and ID
 // tokens verify. A refresh can be repeated only within its grace period.
 import { hash } from 'node:crypto';
-import { type CredentialLimits, CredentialModel, startSequence } from '../access-oracle.ts';
-import type { Interval, Response } from '../client.ts';
+import { listOutcomes, startSequence, type View } from '../model/oracle.ts';
+import { type Limits, Validity } from '../model/validity.ts';
+import type { Response } from '../client.ts';
 import { checkJwt, createJwtLogin, type JwtLogin } from '../jwt.ts';
 import { Register } from '../register.ts';
 import { sleep } from '../platform/virtual-time.ts';
 import type { Operation, Workload } from '../workload.ts';
-import { anonymous, pickRecent, RequestFailure, requireOk, type World } from '../world.ts';
+import { anonymous, ignoreFailure, pickRecent, RequestFailure, requireOk, type World } from '../world.ts';
 
 /** A code, refresh token or access token. */
 type Use = () => Promise<unknown>;
@@ -59,7 +60,7 @@ export const workload: Workload = {
         // The last two are usually unused. An earlier one is often a replay, which ends its grant.
         use: (random) => pickRecent(random, users.uses.slice(random.pick([-2, -2, 0])))(),
       },
-      check: () => Promise.all(users.uses.slice(-20).map((use) => use().catch(ignoreRequestFailure))),
+      check: () => Promise.all(users.uses.slice(-20).map((use) => use().catch(ignoreFailure))),
       finish: async () => {
         for (const path of ['identity/oidc/provider', 'identity/oidc/client'])
           for (const name of await world.list(path)) if (name.startsWith('app-')) await remove(`${path}/${name}`);
@@ -69,10 +70,6 @@ export const workload: Workload = {
     };
   },
 };
-
-function ignoreRequestFailure(error: unknown): void {
-  if (!(error instanceof RequestFailure)) throw error;
-}
 
 function readUser({ call }: World, path: string, accessToken: string): Promise<Response> {
   const headerValues = (name: string) => (name === 'authorization' ? [`Bearer ${accessToken}`] : []);
@@ -174,7 +171,7 @@ function endGrant(world: World, users: Users): Operation {
 
 function authorize(world: World, { logIn, assigned, uses }: Users): Operation {
   const { call, read, secrets } = world;
-  const results = new Map<CredentialModel, string>();
+  const results = new Map<Validity, string>();
   return async (random, id) => {
     const { client_token: token, entity_id: sub } = requireOk(await logIn(random.pick(['ann', 'bob']))).auth;
     const [code_verifier, nonce] = [`${id}`.padEnd(43, 'v'), `nonce-${id}`];
@@ -190,25 +187,23 @@ function authorize(world: World, { logIn, assigned, uses }: Users): Operation {
         { client_id: 'web', client_secret, redirect_uri, code_verifier, ...body },
         anonymous,
       );
-    const listOutcomes = (interval: Interval) => assigned.listPossible(interval).map((ids) => ids.includes(sub));
+    const refuses = ({ get }: View) => !get(assigned).includes(sub) && 'unassigned';
     // Any refused request may end the whole grant.
-    const issue = (kind: string, limits: CredentialLimits, pending: Promise<Response>) =>
-      CredentialModel.issue(world, `oidc-${kind}`, { ...limits, mayEndEarly: true }, () => pending);
-    const redeem = async (model: CredentialModel, body: object, grant?: CredentialModel): Promise<void> => {
+    const issue = (kind: string, limits: Limits, pending: Promise<Response>) =>
+      Validity.issue(world, `oidc-${kind}`, { ...limits, mayEndEarly: true }, () => pending);
+    const redeem = async (model: Validity, body: object, grant?: Validity): Promise<void> => {
       const expect = startSequence(world, 600);
       const wrong = random.pick([...wrongClients, ...(grant ? [] : wrongBindings)]);
       if (random.chance(0.25))
         await expect(`oidc/${Object.keys(wrong).join()}`, false, exchange({ ...body, ...wrong }));
-      const pending = model.use(() => exchange(body), listOutcomes);
+      const pending = model.use(() => exchange(body), refuses);
       const refresh = await issue('refresh', { ttlSeconds: 1_800, parent: grant }, pending);
       const access = await issue('access', { ttlSeconds: 900 }, pending);
       const { id_token, access_token, refresh_token } = parse(refresh);
       if (results.has(model) && results.get(model) !== describeTokens(refresh)) world.fail('oidc/repeat-differs');
       results.set(model, describeTokens(refresh));
       secrets.add(access_token).add(refresh_token);
-      uses.push(async () =>
-        requireOk(await access.model.use(() => readUser(world, provider, access_token), listOutcomes)),
-      );
+      uses.push(async () => requireOk(await access.model.use(() => readUser(world, provider, access_token), refuses)));
       uses.push(() => redeem(refresh.model, { grant_type: 'refresh_token', refresh_token }, grant ?? refresh.model));
       const claims = {
         sub,
@@ -221,9 +216,9 @@ function authorize(world: World, { logIn, assigned, uses }: Users): Operation {
     };
     await startSequence(world)('oidc/authorization', false, send(random.pick(wrongAuthorizations)));
     const code = await issue('code', { ttlSeconds: 300, uses: 1 }, send());
-    if (!listOutcomes(code).includes(true)) world.fail('wrongly-allowed/oidc/unassigned');
+    if (listOutcomes(code, refuses).every(Boolean)) world.fail('wrongly-allowed/oidc/unassigned');
     const use = () => redeem(code.model, { grant_type: 'authorization_code', code: parse(code).code });
     uses.push(use);
-    await Promise.all(Array.from({ length: random.pick([0, 1, 1, 2]) }, () => use().catch(ignoreRequestFailure)));
+    await Promise.all(Array.from({ length: random.pick([0, 1, 1, 2]) }, () => use().catch(ignoreFailure)));
   };
 }

@@ -2,7 +2,7 @@
 // `access` lists each member who can declare a service for a secret. See "Owner records" in docs/design/services.md.
 import type { PathReport } from '@lockstep/contract/access-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
-import { startSequence } from '../access-oracle.ts';
+import { startSequence } from '../model/oracle.ts';
 import { isDurable } from '../script.ts';
 import { allowTeam, enableJobs, toRunsOn } from '../service-client.ts';
 import type { Workload } from '../workload.ts';

@@ -2,6 +2,7 @@
 import { hash, X509Certificate } from 'node:crypto';
 import type { SeededRandom } from '../../simulator/random.ts';
 import type { Response } from '../client.ts';
+import { withDrawnCallers } from '../model/open-model.ts';
 import { Register } from '../register.ts';
 import { createScripts, isAccepted, isDurable } from '../script.ts';
 import type { Workload } from '../workload.ts';
@@ -15,7 +16,7 @@ const roleScript = `
   write root/generate/internal common_name=root key_type=ec ttl=700h -> private_key=
   write roles/a allowed_domains=a.test allow_subdomains=true key_type=ec ttl=90h max_ttl=99h allow_ip_sans=false
   patch roles/a allow_wildcard_certificates=false allow_localhost=false no_store=true
-  ! write issue/a common_name=(*.a.test|localhost)
+  ! write issue/a (common_name|common_name=w.a.test alt_names)=(*.a.test|localhost|a.test|wa.test)
   ! write issue/a common_name=w.a.test (ip_sans=127.0.0.1|uri_sans=spiffe://a.test/a)
   ! write issue/a common_name=w.a.test not_after=2999-01-01T00:00:00Z
   write (intermediate/generate|issuers/generate/intermediate)/internal common_name=w.a.test alt_names=b.test key_type=ec
@@ -67,7 +68,9 @@ const issuerScript = `
   delete root`;
 
 export const workload: Workload = {
-  setUp: async (world) => {
+  weight: 4,
+  setUp: async (shared, choices) => {
+    const world = await withDrawnCallers(shared, choices);
     const { call, write, remove } = world;
     await write('sys/mounts/pki', { type: 'pki', config: { max_lease_ttl: '87600h' } });
     const root = await write<Issued>('pki/root/generate/internal', {
@@ -82,6 +85,14 @@ export const workload: Workload = {
     await write('pki/config/auto-tidy', { ...tidy, enabled: true, interval_duration: '1h' });
     const [ca, role] = [new X509Certificate(root.data.certificate), new Register(world, initial)];
     const [scripts, leaves] = [createScripts(world, 'pki', roleScript, issuerScript), new Array<Leaf>()];
+    let highest = 0n;
+    // The number never decreases, even in a rollback. Its length is at offset 8 of the extension (RFC 5280, section 5.2.3).
+    const checkCrlNumber = async (): Promise<void> => {
+      const [before, { body }] = [highest, await world.read('pki/crl')];
+      const at = body.indexOf('0603551d14', 'hex') + 9;
+      highest = BigInt(`0x${body.toString('hex', at, at + body.readUInt8(at - 1))}`);
+      if (highest < before) world.fail('certificate/crl-number', `${highest} after ${before}`);
+    };
     return {
       operations: {
         writeRole: (random) => {
@@ -89,7 +100,8 @@ export const workload: Workload = {
           const next = { allowed_domains, max_ttl, generate_lease: random.chance(0.5) };
           return role.write(next, () => call('patch', 'pki/roles/web', next));
         },
-        issue: async (random) => leaves.push(await issue(world, random, role, ca)),
+        // The end of a drawn caller would revoke a leased certificate.
+        issue: async (random) => leaves.push(await issue(shared, random, role, ca)),
         revoke: async (random) => {
           const leaf = pickRecent(random, leaves);
           const { serial_number, certificate, private_key } = leaf.data;
@@ -100,12 +112,12 @@ export const workload: Workload = {
             hasLease ? ['sys/leases/revoke', { lease_id: leaf.lease_id, sync: true }] : ['pki/revoke', { certificate }],
           ]);
           await leaf.revoked.write(true, () => call('write', path, data));
-          await verifyStatus(world, ca, leaf);
+          await verifyStatus(world, ca, leaf).then(checkCrlNumber);
         },
         tidy: (random) => (random.chance(0.7) ? write('pki/tidy', tidy) : world.read('pki/crl/rotate')),
       },
       eachRound: { runScript: scripts.run },
-      check: () => Promise.all(leaves.map((leaf) => verifyStatus(world, ca, leaf))),
+      check: () => Promise.all([checkCrlNumber(), ...leaves.map((leaf) => verifyStatus(world, ca, leaf))]),
       finish: () => scripts.finish().then(() => remove('sys/mounts/pki')),
     };
   },

@@ -3,7 +3,7 @@
 // A silent host is not ready. See docs/design/rollouts.md.
 import type { RolloutAssignment, RolloutRequest } from '@lockstep/contract/rollout-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
-import { startSequence } from '../access-oracle.ts';
+import { startSequence } from '../model/oracle.ts';
 import { allowTeam, enableServiceMounts, enrollHost, mintSvid, removeHosts } from '../service-client.ts';
 import type { Workload } from '../workload.ts';
 import { RequestFailure, requireOk, type World } from '../world.ts';

@@ -1,6 +1,7 @@
 // Invariants: a ciphertext decrypts exactly if the key's minimum version allows it, signatures verify, and keys rotate.
 import { verify } from 'node:crypto';
 import type { Response } from '../client.ts';
+import { withDrawnCallers } from '../model/open-model.ts';
 import { Register } from '../register.ts';
 import { createScripts, isAccepted, isDurable } from '../script.ts';
 import type { Workload } from '../workload.ts';
@@ -14,6 +15,9 @@ const encryptionScript = `
   write encrypt/a plaintext=YQ== context=YQ== associated_data=YQ==
   ! write decrypt/a ciphertext=$ciphertext context=Yg== associated_data=YQ==
   ! write decrypt/a ciphertext=$ciphertext context=YQ== associated_data=Yg==
+  write encrypt/a batch_input=[{"plaintext":"YQ==","context":"YQ=="},{"plaintext":"Yg==","context":"Yg=="}] -> old:batch_results.1.ciphertext
+  write decrypt/a partial_failure_response_code=200 batch_input=[{"ciphertext":"$old","context":"YQ=="},{"ciphertext":"$old","context":"Yg=="}] -> batch_results.0.plaintext= batch_results.1.plaintext=Yg==
+  ! write decrypt/a batch_input=[{"ciphertext":"$old","context":"Yg=="},{"ciphertext":"$old"}]
   write datakey/wrapped/a context=YQ== -> plaintext=
   write datakey/plaintext/a context=YQ==
   write keys/a/rotate
@@ -31,13 +35,17 @@ const encryptionScript = `
   write keys/a/config exportable=true allow_plaintext_backup=true min_decryption_version=2
   write keys/a/config exportable=false deletion_allowed=true -> exportable=true
   read export/encryption-key/a -> keys.1=
+  ! read export/encryption-key/a/1
+  ! write (decrypt|rewrap)/a ciphertext=$old context=Yg==
+  ! write keys/a/config (min_encryption_version=1|min_decryption_version=3)
   read backup/a
   ! write restore backup=$backup
   delete keys/a
   write config/keys disable_upsert=true
   ! write encrypt/a plaintext=YQ== context=YQ==
   write restore(|/a) backup=$backup
-  write decrypt/a ciphertext=$ciphertext context=YQ== -> plaintext=$plaintext`;
+  write decrypt/a ciphertext=$ciphertext context=YQ== -> plaintext=$plaintext
+  ! write decrypt/a ciphertext=$old context=Yg==`;
 
 const signatureScript = `
   write keys/a type=(ed25519|ecdsa-p256)
@@ -56,7 +64,9 @@ const signatureScript = `
   write (|sys/tools/)random(|/8|/platform/8)`;
 
 export const workload: Workload = {
-  setUp: async (world) => {
+  weight: 4,
+  setUp: async (shared, choices) => {
+    const world = await withDrawnCallers(shared, choices);
     const { call, read, write, fail } = world;
     await write('sys/mounts/transit', { type: 'transit' });
     await write('transit/keys/cipher');

@@ -1,0 +1,157 @@
+// Changes of what credentials depend on: roles, mounts, policies, entities, groups and namespaces.
+import type { SeededRandom } from '../../simulator/random.ts';
+import { requireOk } from '../world.ts';
+import { drawSeconds } from './issue-tokens.ts';
+import { expectDropped } from './leases.ts';
+import type { Model } from './model.ts';
+import { findReason, type View } from './oracle.ts';
+import { findLock } from './permissions.ts';
+import {
+  changingPolicies,
+  formatCidrs,
+  formatPolicy,
+  type Issuer,
+  isWithin,
+  ordinaryCapabilities,
+  secretPath,
+  type Tenant,
+  type Terms,
+  type Token,
+} from './state.ts';
+
+/** The namespace of a change, and its caller unless the model draws one. */
+type Scope = { readonly tenant: Tenant; readonly caller?: Token };
+
+/** Writes the role of a mount, or deletes it if there are no terms. */
+export async function writeRole(model: Model, scope: Scope, issuer: Issuer, drawn: Terms | undefined): Promise<void> {
+  const batch = drawn?.type === 'batch' && { isOrphan: true, isRenewable: false };
+  const terms = drawn && { ...drawn, ...batch, maxTtl: drawn.maxTtl && Math.max(drawn.ttl, drawn.maxTtl) };
+  const [[path, fixed], isDatabase] = [findRole(scope.tenant, issuer), issuer === scope.tenant.issuers.database];
+  const data = terms && (isDatabase ? { default_ttl: terms.ttl, max_ttl: terms.maxTtl } : formatTokenSettings(terms));
+  await model.send('write-role', {
+    ...scope,
+    path: `${issuer.path}/${path}`,
+    ...(data ? { data: { ...fixed, ...data } } : { operation: 'delete' }),
+    writes: [issuer.role.begin(terms)],
+    // Some auth methods refuse a period that their mount does not allow.
+    refuses: ({ holds, get }) => holds(get(issuer.isRemoved), (terms?.period ?? 0) > get(issuer.maxTtl)) && 'no-mount',
+  });
+}
+
+function findRole({ issuers, login }: Tenant, issuer: Issuer): readonly [path: string, data: object] {
+  const database = { db_name: 'pg', creation_statements: `CREATE ROLE "{{name}}" PASSWORD '{{password}}'` };
+  return login && issuer === issuers.login ? login.role : ['roles/model', issuer === issuers.database ? database : {}];
+}
+
+/** Token roles and the roles of auth methods ignore each other's fields. */
+// biome-ignore format: a table
+const formatTokenSettings = (terms: Terms): object => ({
+  token_ttl: terms.ttl, token_max_ttl: terms.maxTtl, token_explicit_max_ttl: terms.explicitMaxTtl, token_period: terms.period,
+  token_type: terms.type, token_num_uses: terms.uses, token_bound_cidrs: formatCidrs(terms),
+  token_policies: terms.policies, token_no_default_policy: !terms.hasDefaultPolicy,
+  allowed_policies: terms.policies, orphan: terms.isOrphan, renewable: terms.isRenewable,
+});
+
+export async function tune(model: Model, random: SeededRandom, tenant: Tenant, issuer: Issuer): Promise<void> {
+  if (tenant.isShared && issuer === tenant.issuers.token) return;
+  const [path, data] = [`${getSystemPath(issuer)}/tune`, { max_lease_ttl: 2 * drawSeconds(random) }];
+  const refuses = (view: View) => view.get(issuer.isRemoved) && 'no-mount';
+  await model.send('tune', { tenant, path, data, refuses, writes: [issuer.maxTtl.begin(data.max_lease_ttl)] });
+}
+
+export async function unmount(model: Model, tenant: Tenant, issuer: Issuer): Promise<void> {
+  const leases = model.leases.filter((lease) => lease.tenant.issuers.database === issuer);
+  const request = { tenant, path: getSystemPath(issuer), writes: [issuer.isRemoved.begin(true)] };
+  expectDropped(model, requireOk(await model.send('unmount', { ...request, operation: 'delete' })), leases);
+}
+
+const getSystemPath = ({ path }: Issuer): string => (path.startsWith('auth/') ? `sys/${path}` : `sys/mounts/${path}`);
+
+/** Writes or deletes a policy, whose rules may name the paths of descendants. */
+export async function writePolicy(model: Model, random: SeededRandom, scope: Scope): Promise<void> {
+  const [name, register] = random.pick([...scope.tenant.policies]);
+  const prefixes = model.tenants
+    .filter((one) => isWithin(one, scope.tenant))
+    .map(({ path }) => path.slice(scope.tenant.path.length));
+  const rules = Array.from({ length: random.below(5) }, () => [
+    random.pick(prefixes) + random.pick(['*', 'model-*', 'model-kv/*', secretPath, 'auth/*', 'sys/*']),
+    random.pick([['deny'], ['read'], ['create', 'update'], ordinaryCapabilities, [...ordinaryCapabilities, 'sudo']]),
+  ]);
+  const [policy, path] = [Object.fromEntries(rules), `sys/policies/acl/${name}`];
+  const change = rules.length > 0 ? { data: formatPolicy(policy) } : ({ operation: 'delete' } as const);
+  await model.send('write-policy', { ...scope, ...change, path, writes: [register.begin(policy)] });
+}
+
+const drawPolicies = (random: SeededRandom) => ['model-user', ...changingPolicies].filter(() => random.chance(0.45));
+
+export async function writeEntity(
+  model: Model,
+  random: SeededRandom,
+  tenant: Tenant,
+  disabled: boolean,
+): Promise<void> {
+  const [path, data] = [`identity/entity/id/${tenant.ids.entity}`, { policies: drawPolicies(random), disabled }];
+  await model.send('write-entity', { tenant, path, data, writes: [tenant.entity.begin(data)] });
+}
+
+/** A group's members are of its own namespace or an ancestor. */
+export async function writeGroup(model: Model, random: SeededRandom, scope: Scope): Promise<void> {
+  const { tenant } = scope;
+  const draw = () => model.tenants.filter((one) => random.chance(isWithin(tenant, one) ? 0.5 : 0.04));
+  const [policies, entities, groups] = [drawPolicies(random), draw(), draw().filter((one) => one !== tenant)];
+  await model.send('write-group', {
+    ...scope,
+    path: `identity/group/id/${tenant.ids.group}`,
+    data: {
+      policies,
+      member_entity_ids: entities.map(({ ids }) => ids.entity),
+      member_group_ids: groups.map(({ ids }) => ids.group),
+    },
+    writes: [tenant.group.begin({ policies, entities, groups })],
+    refuses: () => [...entities, ...groups].some((one) => !isWithin(tenant, one)) && 'foreign-member',
+  });
+}
+
+export async function setLock(model: Model, target: Tenant, isLocked: boolean): Promise<void> {
+  await model.send('lock', {
+    tenant: model.root.tenant,
+    caller: model.root,
+    path: `sys/namespaces/api-lock/${isLocked ? 'lock' : 'unlock'}/${target.path.slice(0, -1)}`,
+    writes: [target.isLocked.begin(isLocked)],
+    refuses: (view) =>
+      findReason({
+        deleted: view.get(target.isRemoved),
+        state: findLock(view, target) !== (isLocked ? undefined : target),
+      }),
+  });
+}
+
+/** Deletes a namespace that has no children. Whether a lock prevents that depends on the caller's rank. */
+export async function deleteTenant(model: Model, target: Tenant): Promise<void> {
+  const tenant = target.ancestors.at(-1) ?? target;
+  const path = `sys/namespaces/${target.path.slice(tenant.path.length, -1)}`;
+  const writes = [target.isRemoved.begin(true)];
+  const refuses = (view: View) => view.holds(false, view.get(target.isLocked)) && 'locked';
+  requireOk(await model.send('delete-namespace', { tenant, path, operation: 'delete', writes, refuses }));
+}
+
+/** Sends a request that no caller may send below the root namespace, and one that leaves the caller's namespace. */
+export async function intrude(model: Model, random: SeededRandom): Promise<void> {
+  const caller = model.drawToken(random, ({ tenant, uses }) => tenant.path && uses === 0);
+  const other = random.pick(model.tenants.filter((one) => !isWithin(one, caller.tenant)));
+  const read = (...paths: string[]) => ({ operation: 'read', path: random.pick(paths) }) as const;
+  const creation = `auth/token/create${random.pick(['', '-orphan', '/model'])}`;
+  const forbidden = random.pick([
+    read('sys/audit', 'sys/storage/raft/snapshot', 'sys/config/namespace-access'),
+    read(`${other.path || '../'}${secretPath}`, `identity/entity/id/${other.ids.entity}`),
+    { path: creation, data: random.pick([{ id: 'chosen' }, { entity_alias: 'other' }, { policies: ['root'] }]) },
+    { path: 'sys/leases/revoke/authorized', data: { lease_id: 'other' } },
+  ]);
+  await model.send('intrude', { ...forbidden, tenant: caller.tenant, refuses: () => 'forbidden' });
+  const outside = read('sys/mounts', 'sys/internal/ui/mounts/model-kv', 'sys/quotas/usage', secretPath);
+  await model.send('intrude', {
+    ...(random.chance(0.8) ? outside : { path: 'sys/namespaces/api-lock/lock' }),
+    tenant: other,
+    caller,
+  });
+}

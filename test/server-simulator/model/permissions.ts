@@ -1,0 +1,112 @@
+// Who may send which request, according to docs/auth/policies.md and docs/operations/namespaces.md.
+import type { Operation } from '@lockstep/contract/engine';
+import type { Reason, View } from './oracle.ts';
+import { fixedPolicies, isWithin, ordinaryCapabilities, type Policy, type Tenant, type Token } from './state.ts';
+import type { Use } from './validity.ts';
+
+export interface Access {
+  /** The namespace that the request names. */
+  readonly tenant: Tenant;
+  readonly path: string;
+  /** The default is `write`. */
+  readonly operation?: Operation;
+  /** The namespace of the token or lease in the request. The request moves there if the caller can reach it. */
+  readonly owner?: Tenant | undefined;
+  /** Reports whether the cluster may have deleted that token or namespace, so that the request does not move. */
+  readonly isOwnerUnknown?: (view: View) => boolean;
+  readonly remoteAddress?: string;
+}
+
+/** The addresses of clients, each with the longest of the model's prefixes that contains it. */
+export const addresses: { readonly [address: string]: number } = { '127.0.0.1': 30, '127.0.0.9': 24, '127.0.1.1': 0 };
+const sudoPaths = /revoke-(orphan|prefix|force)|token\/accessors|leases\/lookup\/|^sys\/auth\//;
+const pathsExemptFromLocks = /^(auth\/token|sys(\/leases)?)\/(lookup|revoke|accessors)(?!-self)/;
+const defaultWrites = [
+  ...['renew-self', 'revoke-self'].map((path) => `auth/token/${path}`),
+  ...['capabilities-self', 'leases/lookup', 'leases/renew', 'renew', 'wrapping/wrap', 'wrapping/unwrap'].map(
+    (path) => `sys/${path}`,
+  ),
+];
+const constantPolicies: { readonly [name: string]: Policy } = {
+  ...fixedPolicies,
+  'response-wrapping': { 'cubbyhole/response': ['read'], 'sys/wrapping/unwrap': ['update'] },
+  default: {
+    ...Object.fromEntries(defaultWrites.map((path) => [path, ['update']])),
+    'auth/token/lookup-self': ['read'],
+    'cubbyhole/*': ordinaryCapabilities,
+  },
+};
+
+/** Returns why a request must be refused before its handler runs. */
+export function findDenial(view: View, caller: Token, access: Access, use: Use = {}): Reason {
+  const { path, operation = 'write', isOwnerUnknown } = access;
+  const tenant = isOwnerUnknown?.(view) && view.holds(false) ? access.tenant : resolveTenant(caller, access);
+  if (view.holds(view.get(tenant.isRemoved), view.get(access.tenant.isRemoved))) return 'namespace-deleted';
+  const locked = findLock(view, tenant);
+  if (locked && (isWithin(caller.tenant, locked) || !pathsExemptFromLocks.test(path))) return 'locked';
+  const reason = findInvalidity(view, caller, access, use) || (!isWithin(tenant, caller.tenant) && 'other-namespace');
+  if (reason) return reason;
+  const granted = listCapabilities(view, caller, { tenant, path });
+  if (path === 'sys/revalidate') return granted.includes('deny') && 'policy';
+  if (!granted.includes(operation === 'write' ? 'update' : operation)) return 'policy';
+  return sudoPaths.test(path) && !granted.includes('sudo') && 'sudo';
+}
+
+/** Returns why a token does not authenticate a request. */
+export function findInvalidity(
+  view: View,
+  token: Token,
+  { remoteAddress = '127.0.0.1' }: Access,
+  use: Use = {},
+): Reason {
+  if (token.token === '') return 'no-token';
+  if (token.cidrBits > (addresses[remoteAddress] ?? 0)) return 'address';
+  const isDisabled = ({ hasEntity, tenant, parent, validity }: Token): boolean =>
+    (hasEntity && view.get(tenant.entity).disabled) || (!!parent && validity.hasParent(view) && isDisabled(parent));
+  return token.validity.findEnd(view, use) || (isDisabled(token) && 'disabled-entity');
+}
+
+export function resolveTenant(caller: Token, { tenant, owner }: Access): Tenant {
+  return owner !== undefined && isWithin(owner, caller.tenant) ? owner : tenant;
+}
+
+export function findLock(view: View, tenant: Tenant): Tenant | undefined {
+  return [...tenant.ancestors, tenant].find(({ isLocked }) => view.get(isLocked));
+}
+
+/** In each namespace, the most specific pattern decides. The namespaces' results add up, unless one is `deny`. */
+export function listCapabilities(view: View, token: Token, { tenant, path }: Access): readonly string[] {
+  if (token.policies.includes('root')) return fixedPolicies['model-admin']['*'];
+  const levels = [...tenant.ancestors, tenant].filter((one) => isWithin(one, token.tenant) && !findLock(view, one));
+  const ownEntity = `identity/entity/id/${token.tenant.ids.entity}`;
+  const granted = levels.flatMap((level) => {
+    const relative = (tenant.path + path).slice(level.path.length);
+    const rules = [...(level === token.tenant ? token.policies : []), ...listIdentityPolicies(view, token, level)]
+      .flatMap((name) => {
+        if (name === 'default' && token.hasEntity && relative === ownEntity) return [[ownEntity, ['read']] as const];
+        const register = level.policies.get(name);
+        return Object.entries(register ? view.get(register) : (constantPolicies[name] ?? {}));
+      })
+      .filter(([pattern]) =>
+        pattern.endsWith('*') ? relative.startsWith(pattern.slice(0, -1)) : relative === pattern,
+      );
+    const rank = (pattern: string): number => (pattern === relative ? Infinity : pattern.length);
+    return rules.flatMap(([pattern, list]) => (rules.some(([other]) => rank(other) > rank(pattern)) ? [] : list));
+  });
+  return granted.includes('deny') ? ['deny'] : sortUnique(granted);
+}
+
+/** Lists the policies that a token's entity has in a namespace. */
+export function listIdentityPolicies(
+  view: View,
+  { hasEntity, tenant }: Token,
+  level: Tenant = tenant,
+): readonly string[] {
+  if (!hasEntity) return [];
+  const isMember = ({ group }: Tenant): boolean =>
+    view.get(group).entities.includes(tenant) || view.get(group).groups.some(isMember);
+  const own = level === tenant ? view.get(tenant.entity).policies : [];
+  return sortUnique([...own, ...(isMember(level) ? view.get(level.group).policies : [])]);
+}
+
+export const sortUnique = (names: readonly string[]): readonly string[] => [...new Set(names)].toSorted();

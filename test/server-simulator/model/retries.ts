@@ -1,0 +1,70 @@
+// Retries credentials as soon as the model's prediction for them changes, before a background job can hide a fault.
+import type { SeededRandom } from '../../simulator/random.ts';
+import { sleep } from '../platform/virtual-time.ts';
+import { ignoreFailure, minuteMs, type Rollback } from '../world.ts';
+import { checkValidAccounts, createLease, lookUpLease, renewLease, revokeLease } from './leases.ts';
+import type { Model } from './model.ts';
+import { findDenial, findInvalidity } from './permissions.ts';
+import { readSecret, unwrap } from './secrets.ts';
+import { changingPolicies, isWithin, secretPath, type Token } from './state.ts';
+import { lookUpToken } from './tokens.ts';
+
+/** @param share - The share of the other credentials to retry as well, because a change must not affect them. */
+export type Retry = (random: SeededRandom, share?: number) => Promise<void>;
+type Probe = readonly [key: string, prediction: string, send: () => Promise<unknown>];
+
+/** The requests are concurrent, so their batches mix callers and namespaces. */
+export function createRetry(model: Model): Retry {
+  const predictions = new Map<string, string>();
+  return async (random, share = 0) => {
+    const due = [...listProbes(model, random)].filter(
+      ([key, prediction]) => predictions.get(key) !== prediction || random.chance(share),
+    );
+    for (const [key, prediction] of due) predictions.set(key, prediction);
+    await Promise.all(due.map(([, , send]) => send().catch(ignoreFailure)));
+    checkValidAccounts(model);
+  };
+}
+
+function* listProbes(model: Model, random: SeededRandom): Generator<Probe> {
+  const { view } = model;
+  for (const token of model.tokens) {
+    const [{ validity, wrapped, uses }, isInvalid] = [token, !!findInvalidity(view, token, token)];
+    // Another caller looks a valid token up if that saves one of its uses.
+    const lookUp = () => lookUpToken(model, random, token, uses > 0 && !isInvalid ? '' : '-self');
+    const prediction = isInvalid ? 'invalid' : `${view.get(validity.expiry).max} ${validity.hasParent(view)}`;
+    yield [token.token, prediction, wrapped && isInvalid ? () => unwrap(model, random, token) : lookUp];
+  }
+  const mayChange = ({ hasEntity, policies }: Token) =>
+    hasEntity || policies.some((one) => changingPolicies.includes(one));
+  // Tokens with the same namespace, policies and entity have the same access, so one stands for all.
+  const valid = model.tokens.filter(
+    (token) => token.uses === 0 && mayChange(token) && !findInvalidity(view, token, token),
+  );
+  for (const [key, token] of new Map(valid.map((one) => [[one.tenant.path, one.policies, one.hasEntity].join(), one])))
+    for (const tenant of model.tenants.filter((one) => isWithin(one, token.tenant))) {
+      const denial = findDenial(view, token, { tenant, path: secretPath, operation: 'read' });
+      if (denial !== 'locked') yield [`${key} ${tenant.path}`, `${denial}`, () => readSecret(model, tenant, token)];
+    }
+  for (const lease of model.leases) {
+    const lookUp = () => lookUpLease(model, random, lease);
+    if (lease.validity.findEnd(view)) yield [lease.id, 'ended', () => renewLease(model, random, lease).finally(lookUp)];
+    else yield [lease.id, `${view.get(lease.validity.expiry).max}`, lookUp];
+  }
+}
+
+/** After a restore, the cluster changes no account until the operator resumes that, whatever expires or is requested. */
+export async function checkPause(model: Model, random: SeededRandom, { kind }: Rollback): Promise<void> {
+  const { world, database } = model;
+  // The operator of a concurrent promotion would resume the changes.
+  if (kind !== 'restore' || world.cluster.settings.regions !== undefined) return;
+  // Calls from before the restore may be in flight.
+  await sleep(1_000);
+  const before = database.changeCount;
+  world.cluster.suspendedMs += random.pick([0, 11 * minuteMs]);
+  const requests = [renewLease, revokeLease].map(async (send) =>
+    send(model, random, model.drawTarget(random, model.leases)),
+  );
+  await Promise.all([...requests, createLease(model, random), sleep(1_500)].map((one) => one.catch(ignoreFailure)));
+  if (database.changeCount > before) world.fail('account/changed-during-pause');
+}
