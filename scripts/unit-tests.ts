@@ -79,7 +79,9 @@ function countModule(module: TestModule): UnitTestCounts {
     failed > 0 ? `${failed} failed` : '',
     skipped.length > 0 ? `${skipped.length} skipped` : '',
   ];
-  const seconds = (module.diagnostic().duration / 1000).toFixed(1);
+  // Many files start their nodes while they are imported.
+  const { collectDuration, duration } = module.diagnostic();
+  const seconds = ((collectDuration + duration) / 1000).toFixed(1);
   console.log(
     `${failed > 0 ? 'FAIL' : 'ok  '}  ${file}  ${tally.filter((part) => part !== '').join(', ')}, ${seconds} s`,
   );

@@ -6,13 +6,21 @@ import type { Step } from './step.ts';
 
 export type Outcome = Pick<Result, 'passed' | 'failed' | 'excerpt'>;
 
+/** The wall time of one test file, while other files ran. */
+export interface FileDuration {
+  readonly file: string;
+  readonly seconds: number;
+}
+
+export type Execution = Outcome & { readonly files: readonly FileDuration[] };
+
 /** Time that a step's processes have to clean up after SIGTERM. */
 const stopGraceMs = 20_000;
 const excerptLinesMax = 40;
 const excerptColumnsMax = 200;
 
 /** Runs a step in its own process group, and prints its output. `signal` or the time limit stops the whole group. */
-export async function executeStep(step: Step, env: NodeJS.ProcessEnv, signal: AbortSignal): Promise<Outcome> {
+export async function executeStep(step: Step, env: NodeJS.ProcessEnv, signal: AbortSignal): Promise<Execution> {
   const child = spawn('/bin/sh', ['-c', step.command], { detached: true, stdio: ['ignore', 'pipe', 'pipe'], env });
   const lines: string[] = [];
   for (const input of [child.stdout, child.stderr])
@@ -44,7 +52,15 @@ export async function executeStep(step: Step, env: NodeJS.ProcessEnv, signal: Ab
   clearTimeout(grace);
   signalGroup(child, 'SIGKILL');
   if (failure !== undefined) lines.push(`FAIL  ${failure}`);
-  return countTests(lines, code === 0 && failure === undefined);
+  return { ...countTests(lines, code === 0 && failure === undefined), files: readFileDurations(lines) };
+}
+
+/** Reads the line that `unit-tests.ts` prints for each file. */
+function readFileDurations(lines: readonly string[]): readonly FileDuration[] {
+  return lines.flatMap((line) => {
+    const [, file, seconds] = /^(?:ok|FAIL) +(\S+\.test\.ts) .*, ([\d.]+) s$/.exec(line) ?? [];
+    return file === undefined ? [] : { file, seconds: Number(seconds) };
+  });
 }
 
 /**
