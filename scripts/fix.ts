@@ -1,4 +1,4 @@
-// `npm run fix` formats the code, applies lint fixes and adds new proto definitions to the proto lock file.
+// `npm run fix` formats the code, checks types, applies lint fixes and adds new proto definitions to the proto lock file.
 // `npm run fix -- FILE…` formats and lints only the given files.
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -24,7 +24,7 @@ function main(): number {
   writeProtoModules();
   // Update the `exports` field of each package.json first. The linter uses that field to resolve imports.
   updateExports();
-  const linted = run('oxlint', ['--type-aware', '-c', 'oxlint.json', '--fix', ...files]);
+  const linted = run('oxlint', ['--type-aware', '--type-check', '-c', 'oxlint.json', '--fix', ...files]);
   const formatted = run('biome', ['format', '--write', ...files]);
   return extendProtoLock() && linted && formatted ? 0 : 1;
 }

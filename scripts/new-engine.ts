@@ -79,11 +79,6 @@ export function listRegistrationEdits(kind: ScaffoldKind, name: string): readonl
       before: '    "@lockstep/engine-kv": "workspace:*",',
       text: `    "@lockstep/engine-${name}": "workspace:*",\n`,
     },
-    {
-      path: 'packages/server/tsconfig.json',
-      before: formatProjectReference('../../packages/engine-kv'),
-      text: formatProjectReference(`../../packages/engine-${name}`),
-    },
   ];
 }
 
@@ -97,9 +92,4 @@ export function isNameInUse(name: string): boolean {
     folders.some((folder) => existsSync(join(repositoryRoot, folder))) ||
     exported.some((names) => names.split(/\W+/).includes(name))
   );
-}
-
-/** Formats a tsconfig project reference, with a trailing comma. */
-function formatProjectReference(path: string): string {
-  return `    {\n      "path": "${path}"\n    },\n`;
 }

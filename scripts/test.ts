@@ -1,6 +1,6 @@
-// Runs the static checks, then the unit and integration suites or the given paths. With --suite, runs only tests.
+// Runs the static checks beside the unit and integration suites or the given paths. With --suite, runs only tests.
 import { chmodSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { availableParallelism, tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
 import { defaultSuites, suiteFolders } from './ci/steps.ts';
@@ -22,12 +22,13 @@ function toolPath(name: string): string {
 function checkSteps(env: NodeJS.ProcessEnv): readonly CommandStep[] {
   const check = { timeoutMs: checkTimeoutMs, env, output: 'onFailure' } as const;
   return [
-    { ...check, name: 'types', command: toolPath('tsc'), args: ['-b', '--pretty', 'false'] },
     {
       ...check,
-      name: 'lint',
+      name: 'types and lint',
       command: toolPath('oxlint'),
-      args: ['--type-aware', '-c', 'oxlint.json', '--deny-warnings'],
+      args: ['--type-aware', '--type-check', '-c', 'oxlint.json', '--deny-warnings'],
+      // Each thread of the checker computes the shared types again, and the tests need the other cores.
+      env: { GOMAXPROCS: String(Math.ceil(availableParallelism() / 2)), ...env },
     },
     { ...check, name: 'format', command: toolPath('biome'), args: ['format', '--colors=off', '--reporter=summary'] },
   ];
@@ -148,11 +149,13 @@ async function main(): Promise<number> {
   delete env['FORCE_COLOR'];
   if (workers !== undefined) env['LOCKSTEP_REQUEST_WORKERS'] = workers;
   try {
-    const checks: boolean[] = [];
-    if (hasChecks) for (const step of checkSteps(env)) checks.push(await runCheck(step));
-    const tests = await runTests(env, join(temporary, 'result.json'), runnerArgs);
+    const [tests, ...checks] = await Promise.all([
+      runTests(env, join(temporary, 'result.json'), runnerArgs),
+      ...(hasChecks ? checkSteps(env).map(runCheck) : []),
+    ]);
     const passed = tests.passed + checks.filter((passed) => passed).length;
     const failed = tests.failed + checks.filter((passed) => !passed).length;
+    if (checks.includes(false)) console.log('FAIL  a static check failed; its output is above');
     printSkips(tests.skipped);
     console.log(
       `${passed} passed, ${failed} failed${tests.skipped.length > 0 ? `, ${tests.skipped.length} skipped` : ''}`,

@@ -100,7 +100,6 @@ function compile(
     rootDir: '.',
     outDir,
     declaration: true,
-    composite: false,
     verbatimModuleSyntax: false,
   };
   const tsconfig = { extends: join(repositoryRoot, 'tsconfig.base.json'), compilerOptions };

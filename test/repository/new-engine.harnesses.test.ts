@@ -86,9 +86,9 @@ async function createRole(role: string): Promise<{ readonly [name: string]: unkn
 const logIn = async (body: { readonly [name: string]: unknown }): Promise<number> =>
   (await node.call('POST', 'auth/badge/login', { body, token: '' })).status;
 
-it('changes at most three files of the product outside its own folders and generated files', () => {
+it('changes at most two files of the product outside its own folders and generated files', () => {
   const pruneTest = 'packages/cli/src/declarative/prune/undeclared.slow.test.ts';
-  const server = ['package.json', 'src/engines.ts', 'tsconfig.json'].map((file) => `packages/server/${file}`);
+  const server = ['package.json', 'src/engines.ts'].map((file) => `packages/server/${file}`);
   expect(Object.fromEntries(changedFiles)).toEqual({
     engine: ['ARCHITECTURE.md', pruneTest, ...server],
     auth: [pruneTest, 'packages/server/src/engines.ts'],
@@ -117,7 +117,7 @@ it('refuses a name of two words', () => {
 });
 
 it('generates code that compiles and passes its tests and the repository rules', () => {
-  run('node_modules/typescript/bin/tsc', '-b', 'packages/engine-greeting', 'packages/auth');
+  run('node_modules/typescript/bin/tsc', '--checkers', '1');
   const generated = ['packages/engine-greeting', 'packages/auth/src/badge'];
   const rules = ['test/repository/layers.test.ts', 'test/repository/tidy.test.ts', 'canonical-routes.test.ts'];
   run('node_modules/vitest/vitest.mjs', 'run', '--reporter=dot', ...generated, ...rules);

@@ -7,9 +7,13 @@ const longNumber = /[:,[]-?(?:[\d.]{16}|[\d.]+[eE][+-]?\d{3})/;
  */
 export function parseResponseJson(text: string): unknown {
   if (!longNumber.test(text)) return JSON.parse(text);
-  return JSON.parse(text, (_key, value: unknown, { source }: { readonly source?: string } = {}) =>
-    typeof value === 'number' && source !== undefined && source !== String(value) && longNumber.test(`:${source}`)
+  return JSON.parse(text, (_key, value: unknown, context?: { readonly source?: string }) => {
+    const source = context?.source;
+    return typeof value === 'number' &&
+      source !== undefined &&
+      source !== String(value) &&
+      longNumber.test(`:${source}`)
       ? (JSON as JSON & { rawJSON(text: string): unknown }).rawJSON(source)
-      : value,
-  );
+      : value;
+  });
 }
