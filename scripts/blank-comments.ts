@@ -6,14 +6,15 @@ type Token = 'comment' | 'string' | 'regex';
  * mode also blanks strings, templates and regular expressions.
  */
 export function replaceCommentsWithSpaces(text: string, mode: 'comments' | 'comments-and-strings'): string {
-  const out = text.split('');
+  let out = '';
   const blank = (from: number, to: number): void => {
-    for (let i = from; i < to; i++) if (out[i] !== '\n') out[i] = ' ';
+    out += text.slice(out.length, from) + text.slice(from, to).replaceAll(/[^\n]+/g, (run) => ' '.repeat(run.length));
   };
   // Number of unclosed braces in each enclosing `${…}` of a template literal.
   const templates: number[] = [];
-  let offset = 0;
-  while (offset < text.length) {
+  const delimiter = /['"`/{}]/g;
+  for (let offset = 0; delimiter.test(text); delimiter.lastIndex = offset) {
+    offset = delimiter.lastIndex - 1;
     const found = detectToken(text, offset);
     if (found !== undefined) {
       const end = findTokenEnd(text, offset, found);
@@ -35,7 +36,7 @@ export function replaceCommentsWithSpaces(text: string, mode: 'comments' | 'comm
     if (depth !== undefined) templates.push(depth + (character === '{' ? 1 : character === '}' ? -1 : 0));
     offset += 1;
   }
-  return out.join('');
+  return out + text.slice(out.length);
 }
 
 function detectToken(text: string, offset: number): Token | undefined {

@@ -23,13 +23,19 @@ function listAnchors(file: string): readonly string[] {
 
 /** Lists the relative links and images whose file or heading does not exist. Links to websites are not checked. */
 function listDeadLinks(root: string, pages: readonly string[]): readonly string[] {
+  const anchorsByFile = new Map<string, readonly string[]>();
+  const hasAnchor = (file: string, anchor: string): boolean => {
+    const anchors = anchorsByFile.get(file) ?? listAnchors(file);
+    anchorsByFile.set(file, anchors);
+    return anchors.includes(anchor);
+  };
   return pages.flatMap((page) => {
     const text = readProse(join(root, page)).replaceAll(/`[^`\n]*`/g, '');
     const links = [...text.matchAll(/(?:\]\(| (?:src|srcset|href)=")(?!\w+:)([^)"\s]+)/g)].map(([, link = '']) => link);
     const isDead = (link: string): boolean => {
       const [path = '', anchor] = link.split('#');
       const file = path === '' ? join(root, page) : join(root, dirname(page), path);
-      return !existsSync(file) || (anchor !== undefined && file.endsWith('.md') && !listAnchors(file).includes(anchor));
+      return !existsSync(file) || (anchor !== undefined && file.endsWith('.md') && !hasAnchor(file, anchor));
     };
     return links.filter(isDead).map((link) => `${page}: ${link}`);
   });
