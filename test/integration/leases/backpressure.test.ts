@@ -206,6 +206,7 @@ test('limits the leases of a lagging mount only, and removes the limit once the 
     const done = jobs.counts.done;
     expect(await countAccepted(5, 'slow/creds/otp', request)).toBe(5);
     node.clock.advance(120_000);
+    runner.wake(jobs.intervalMs);
     await waitUntil(() => jobs.counts.done >= done + 5, 'the leases are removed');
     await backpressure.updateLimits();
   }
@@ -234,6 +235,7 @@ test('removes the other leases of a batch in which one cannot be revoked', async
   const facts = [{ mount, factVersion: node.runtime.factVersion, fact }];
   await node.runtime.recordFacts({ facts, expects: [] }, performance.now() + 10_000);
   node.clock.advance(31_000);
+  runner.wake(jobs.intervalMs);
   await expect.poll(() => ids.filter(read)).toEqual([]);
   await expect.poll(() => jobs.counts.failed).toBeGreaterThan(0);
   expect(read(broken.id)).toBeDefined();

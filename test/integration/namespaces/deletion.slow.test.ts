@@ -90,6 +90,7 @@ async function takeOneStep(): Promise<boolean> {
       onFault: (error) => expect.fail(String(error)),
     });
     const runner = startLeaderTasks(node, [worker]);
+    runner.wake(worker.intervalMs);
     await waitUntil(async () => commit !== undefined);
     await runner.close();
   }

@@ -1,4 +1,5 @@
 import type { ServiceHealth } from '@lockstep/contract/service-reports';
+import { monitorIntervalMs } from '@lockstep/server/features/workloads/services/health/limits';
 import { afterAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
@@ -50,7 +51,7 @@ test('covers child namespaces on request, but no sibling', async () => {
     expect((await read(session, query)).total).toBe(0);
 });
 
-test('the leader counts the services of all namespaces in a gauge', { timeout: 90_000 }, async () => {
+test('the leader counts the services of all namespaces in a gauge', async () => {
   const scrape = async () => {
     const response = await fetch(`${node.http}/v1/sys/metrics?format=prometheus`, {
       headers: { 'x-vault-token': node.rootToken },
@@ -59,9 +60,8 @@ test('the leader counts the services of all namespaces in a gauge', { timeout: 9
       ([, result, count]) => `${count} ${result}`,
     );
   };
-  await expect
-    .poll(scrape, { timeout: 80_000, interval: 1_000 })
-    .toEqual(['1 failed', '0 unchecked', '1 warning', '2 ok']);
+  node.server.context.features.wakeLeaderTasks(monitorIntervalMs);
+  await expect.poll(scrape).toEqual(['1 failed', '0 unchecked', '1 warning', '2 ok']);
 });
 
 test("follows each service's own report, and fails once the host is silent", async () => {

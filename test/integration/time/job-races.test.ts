@@ -185,6 +185,7 @@ async function runJobsUntil(condition: () => boolean): Promise<void> {
     onRemoved: () => undefined,
   });
   const runner = startLeaderTasks(node, [jobs]);
+  runner.wake(jobs.intervalMs);
   try {
     await waitUntil(condition);
   } finally {
