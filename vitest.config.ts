@@ -13,7 +13,7 @@ const otherSuites = Object.keys(suiteFolders).filter(
 );
 
 /** Files share a worker, which then loads the server once, unless they change the state of the process. */
-const changesProcess = /\bvi\.(mock|stub|useFake|spyOn)|setFlagsFromString|process\.(chdir|umask|env(\[.*\]|\.\w+) =)/;
+const changesProcess = /\bvi\.(mock|stub|useFake)|setFlagsFromString|process\.(chdir|umask|env(\[.*\]|\.\w+) =)/;
 const { shared = [], isolated = [] } = Object.groupBy(listSuiteTestFiles(sharingSuites), (file) =>
   changesProcess.test(readFileSync(join(import.meta.dirname, file), 'utf8')) ? 'isolated' : 'shared',
 );

@@ -1,19 +1,23 @@
 // Vitest runs this module before each test file, also in a worker that has run other files.
 import { flushCompileCache } from 'node:module';
 import { registerModuleResolver } from '@lockstep/server/module-resolver';
-import { afterAll, expect } from 'vitest';
+import { afterAll, expect, vi } from 'vitest';
 import { getTestLogFolder } from '../../scripts/test-suites.ts';
+import { reuseThreads } from './reuse-threads.ts';
 import { repeatedPolls } from './wait.ts';
 
 const registered = Symbol.for('lockstep.module-resolver');
 if (!Reflect.has(globalThis, registered)) {
   registerModuleResolver();
   publishRepeatedPolls();
+  reuseThreads();
 }
 Reflect.set(globalThis, registered, true);
 // Some commands restrict the umask of their process. A later file's check of a file mode could then not fail.
 process.umask(0o022);
 process.env['LOCKSTEP_TEST_LOGS'] = getTestLogFolder(expect.getState().testPath ?? '');
+// A spy must not outlive its file.
+afterAll(() => void vi.restoreAllMocks());
 // Write the compile cache explicitly. Node writes it only on a normal exit, and Vitest stops its workers with a signal.
 afterAll(() => flushCompileCache());
 

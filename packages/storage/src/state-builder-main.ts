@@ -89,6 +89,8 @@ function createCalls(): StateBuilderCalls {
   };
   return {
     begin: async (settings) => {
+      // Tests reuse the thread. If this call fails, `destroy` must not delete the previous database.
+      writer = undefined;
       await rm(settings.path, { recursive: true, force: true });
       await mkdir(settings.path, { recursive: true, mode: 0o700 });
       writer = new DatabaseWriter(settings, new StateDatabase(settings.path, 'bulk-load'));
