@@ -53,6 +53,21 @@ function including(nodes: readonly NodeId[], ...added: readonly NodeId[]): reado
   return [...new Set([...nodes, ...added])].toSorted((a, b) => a - b);
 }
 
+/** Compares two configurations without formatting them, because the checker does so after every turn. */
+export function isSameVotingConfig(a: VotingConfig, b: VotingConfig): boolean {
+  return (
+    a.autoLeave === b.autoLeave &&
+    isSameList(a.voters, b.voters) &&
+    isSameList(a.votersOutgoing, b.votersOutgoing) &&
+    isSameList(a.learners, b.learners) &&
+    isSameList(a.learnersNext, b.learnersNext)
+  );
+}
+
+function isSameList(a: readonly NodeId[], b: readonly NodeId[]): boolean {
+  return a.length === b.length && a.every((node, at) => node === b[at]);
+}
+
 /** Formats a configuration canonically, for comparisons and messages. */
 export function formatVotingConfig({
   voters,

@@ -2,7 +2,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import type { RaftNodeLoad } from '@lockstep/core/node-options';
 import type { Message, RaftStatus } from '@lockstep/core/raft/types';
 import { assertInvariant } from '../violation.ts';
-import { formatVotingConfig } from './membership-model.ts';
+import { formatVotingConfig, isSameVotingConfig } from './membership-model.ts';
 import type { ObservedNodeState } from './node-view.ts';
 
 /** Checks a node's log indexes, term, vote and membership after each event loop turn. */
@@ -12,7 +12,7 @@ export function assertRaftStateIsConsistent(node: ObservedNodeState, load: RaftN
   if (node.last !== undefined) checkMonotonic(node.last, status);
   assertInvariant(
     '17 the membership matches the log',
-    formatVotingConfig(status.membership) === formatVotingConfig(node.voting),
+    isSameVotingConfig(status.membership, node.voting),
     () => `node ${node.id} has ${formatVotingConfig(status.membership)}, expected ${formatVotingConfig(node.voting)}`,
   );
 }

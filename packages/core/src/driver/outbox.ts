@@ -43,7 +43,8 @@ export class PeerOutbox {
     for (const [to, message] of this.#deferredAcks)
       if (mode === 'all' || this.#waiting.has(to)) this.#push(to, message);
     for (const [to, messages] of this.#waiting) peers.send(to, messages);
-    this.#waiting.clear();
+    // Clearing a map allocates a new table, even if the map is empty.
+    if (this.#waiting.size > 0) this.#waiting.clear();
   }
 
   clear(): void {

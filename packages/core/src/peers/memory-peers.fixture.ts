@@ -2,7 +2,7 @@ import { assert, LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
 import { packFrames, requireMessagesMatchConnection } from './pack-frames.ts';
 import { snapshotChunkBytesMax } from './limits.ts';
-import { decodeMessages, encodeMessages } from './peer-codec.ts';
+import { decodeMessages, writeFrame } from './peer-codec.ts';
 import type { RemovedNodes, PeerAddress, PeerEvents, PeerMessage, PeerTransport, RejectionByPeer } from './peers.ts';
 import {
   toSnapshotChunk,
@@ -163,8 +163,9 @@ export class MemoryNetwork {
     sender.greeted.add(target);
     // Drop oversized messages, as the real transport does. Raft's and the driver's limits are far lower.
     const frames = packFrames([...first, ...messages], () => undefined);
-    for (const { messages: batch } of frames) {
-      const frame = encodeMessages(batch);
+    for (const { messages: batch, bytes } of frames) {
+      const frame = Buffer.allocUnsafe(bytes);
+      writeFrame(frame, batch);
       this.#deliverTo(target, { from: sender.node, kind: 'messages', frame }, () => {
         if (isStaleSender(sender, target) || !this.#isAdmitted(sender, target)) return;
         target.latestRuns.set(sender.node, sender.run);

@@ -57,11 +57,15 @@ export class EncryptedPeerChannel {
   }
 
   send(to: NodeId, messages: readonly PeerMessage[]): void {
-    const sent = messages.flatMap((message) => (this.#needsKeys(message) ? this.#seal(to, message) : [message]));
+    const sent: PeerMessage[] = [];
+    for (const message of messages) {
+      if (this.#needsKeys(message)) sent.push(...this.#seal(to, message));
+      else sent.push(message);
+    }
     // Prove possession of the cluster keys again with each status report. An earlier attempt may have failed, for
     // example because one of the nodes was sealed.
-    const greeting = sent.some(({ kind }) => kind === 'report') ? [...this.greeting(to), ...this.#vouch(to)] : [];
-    if (sent.length > 0) this.#options.send(to, [...sent, ...greeting]);
+    if (sent.some(({ kind }) => kind === 'report')) sent.push(...this.greeting(to), ...this.#vouch(to));
+    if (sent.length > 0) this.#options.send(to, sent);
   }
 
   /**
