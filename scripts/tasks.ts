@@ -7,6 +7,10 @@ export const generatorTasks: Tasks = {
   engine: { file: 'scripts/new.ts', args: ['engine'], summary: 'Create and register a new engine package' },
   auth: { file: 'scripts/new.ts', args: ['auth'], summary: 'Create and register a new auth method' },
   protos: { file: 'scripts/generate-protos.ts', summary: 'Update the files that are generated from protos/' },
+  'mutant-seeds': {
+    file: 'test/server-simulator/update-seeds.ts',
+    summary: "Find and store the seeds that detect the server simulation's mutants",
+  },
   'api-docs': {
     file: vitest,
     args: ['run', 'test/docs/api-page.integration.test.ts', '--update'],

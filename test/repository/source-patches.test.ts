@@ -35,7 +35,7 @@ test.each(patchModules)('the patches of %s match the current source', (file) => 
   expect(patches.filter(isOutdated)).toEqual([]);
 });
 
-test.each(await loadMutants())('server mutant $name matches the current source', ({ patches }) => {
+test.each(loadMutants())('server mutant $name matches the current source', ({ patches }) => {
   expect(patches.filter(isOutdated)).toEqual([]);
 });
 

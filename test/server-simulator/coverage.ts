@@ -9,6 +9,7 @@ import { nodeRoutes } from '@lockstep/server/node/node-routes';
 import { findNodeRoute } from '@lockstep/server/request/node-route';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { getContext } from './cluster.ts';
+import { loadModule } from './load-folder.ts';
 import type { World } from './world.ts';
 
 type Decode = (fact: Uint8Array) => { readonly type: string };
@@ -22,7 +23,7 @@ const codecNames = new Map<Decode, string>();
 for (const file of globSync(join(repositoryRoot, 'packages/*/src/**/facts.generated.ts'))) {
   const [, name, table = ''] = /const (\w+)Facts: .*createFactCodec\(\{([^}]+)/.exec(readFileSync(file, 'utf8')) ?? [];
   if (name === undefined) continue;
-  codecNames.set((await import(file))[`${name}Facts`].decode, name);
+  codecNames.set(loadModule(file)[`${name}Facts`].decode, name);
   for (const [, type] of table.matchAll(/(\w+): \[/g)) reachedFacts.set(`${name}: ${type}`, false);
 }
 

@@ -1,10 +1,11 @@
 import { readdirSync } from 'node:fs';
+import { createRequire } from 'node:module';
 
-/** Imports the modules of a folder beside this file. Returns them with their names, in the order of the names. */
-export async function loadFolder<Module>(folder: string): Promise<(readonly [name: string, module: Module])[]> {
-  const url = new URL(`${folder}/`, import.meta.url);
-  const modules: (readonly [string, Module])[] = [];
-  for (const file of readdirSync(url).toSorted())
-    if (/^[\w-]+\.ts$/.test(file)) modules.push([file.slice(0, -3), await import(new URL(file, url).href)]);
-  return modules;
+/** Each call of `import()` would walk the module's whole graph again. */
+export const loadModule = createRequire(import.meta.url);
+
+/** Loads the modules of a folder beside this file. Returns them with their names, in the order of the names. */
+export function loadFolder<Module>(folder: string): (readonly [name: string, module: Module])[] {
+  const files = readdirSync(new URL(folder, import.meta.url)).filter((file) => /^[\w-]+\.ts$/.test(file));
+  return files.toSorted().map((file) => [file.slice(0, -3), loadModule(`./${folder}/${file}`)]);
 }

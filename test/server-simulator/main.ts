@@ -13,13 +13,14 @@ async function main(): Promise<number> {
     process.stdout.write(usage);
     return 0;
   }
-  const mutants = await loadMutants();
+  // Node.js compares each cache entry with a hash of the patched source, so no run uses another's mutant.
+  enableCompileCache();
+  const mutants = loadMutants();
   const mutant = mutants.find(({ name }) => name === given.mutant);
   if (given.mutant !== mutant?.name)
     throw new LockstepError('invalid-input', `--mutant accepts ${mutants.map(({ name }) => name).join(', ')}`);
   if (mutant !== undefined) patchSources(mutant.patches);
   const options = { ...given, only: given.only ?? mutant?.workloads };
-  enableCompileCache();
   registerModuleResolver();
   (await import('./platform/install.ts')).installPlatform();
   const { search, searchMutant, shrink } = await import('./search.ts');

@@ -15,8 +15,8 @@ type PatchRow = readonly [module: string, from: string, to: string];
 /** Each file of `mutants` exports a table of these as `mutants`. Commas separate the workloads. */
 export type MutantRow = readonly [name: string, workloads: string, invariant: string, ...patches: PatchRow[]];
 
-export async function loadMutants(): Promise<readonly ServerMutant[]> {
-  const rows = (await loadFolder<{ mutants: readonly MutantRow[] }>('mutants')).flatMap(([, { mutants }]) => mutants);
+export function loadMutants(): readonly ServerMutant[] {
+  const rows = loadFolder<{ mutants: readonly MutantRow[] }>('mutants').flatMap(([, { mutants }]) => mutants);
   return rows.map(([name, workloads, invariant, ...changes]) => {
     const patches = changes.map(([module, from, to]) => ({ module, from, to }));
     return { name, invariant, workloads: workloads.split(','), patches };

@@ -1,9 +1,11 @@
 import { parseArgs } from 'node:util';
 import { parseIntegerOption } from '../simulator/arguments.ts';
+import { readMutantSeeds } from '../support/mutant-seeds.ts';
 
 /** Any range of this many seeds runs every workload. The gate runs one such range. */
 export const seedsPerCycle = 24;
 const seedsPerRangeMax = 100_000;
+const seedsPerMutantMax = 300;
 
 export const usage = `usage: npm run simulate -- server [OPTIONS]
 
@@ -21,7 +23,8 @@ Run whole nodes on virtual time, and check their invariants. Exit with 1 after a
   --shrink VIOLATION    remove steps from the first seed while this violation remains
   --keep ID,…           run only these steps
   --verbose             print each step, response and log line
-  --mutant NAME         add a deliberate bug, run its workloads, and succeed when a seed violates its invariant
+  --mutant NAME         add a deliberate bug, run its workloads, and succeed when a seed violates its invariant;
+                        without --seeds, try its stored seed and then 1-${seedsPerMutantMax}
   --complete            fail if an operation never succeeds, or a kind of fact is unreached without a reason
   --leaks               report asynchronous work that the seed does not control
 `;
@@ -61,11 +64,14 @@ export function readOptions(args: string[]): SearchOptions | 'help' {
     parseIntegerOption(name, value, { min, max });
   const parseOptional = (name: 'nodes' | 'rounds' | 'steps' | 'cpu-seconds', max?: number): number | undefined =>
     values[name] === undefined ? undefined : parse(name, values[name], 1, max);
-  const ranges = values.seeds ?? `1-${values['cpu-seconds'] === undefined ? seedsPerCycle : seedsPerRangeMax}`;
+  const count = values.mutant === undefined ? seedsPerCycle : seedsPerMutantMax;
+  const range = `1-${values['cpu-seconds'] === undefined ? count : seedsPerRangeMax}`;
+  const stored = readMutantSeeds('server-simulator')[values.mutant ?? ''];
+  const ranges = values.seeds ?? (stored === undefined ? range : `${stored},${range}`);
   const kept = Object.entries(values).flatMap(([name, value]) => (name in replayed ? [`--${name} ${value}`] : []));
   return {
-    seeds: ranges.split(',').flatMap((range) => {
-      const [from = '', to = from] = range.split('-');
+    seeds: ranges.split(',').flatMap((part) => {
+      const [from = '', to = from] = part.split('-');
       const first = parse('seeds', from);
       const last = parse('seeds', to, first, first + seedsPerRangeMax);
       return Array.from({ length: last - first + 1 }, (_, at) => first + at);

@@ -10,7 +10,7 @@ import { closeFiles } from './platform/files.ts';
 import { watchRealWork } from './platform/install.ts';
 import { diskEvents, tables } from './platform/memory-level.ts';
 import { createRandom } from './platform/random.ts';
-import { loop, runOnVirtualTime, sleep, stepRandom } from './platform/virtual-time.ts';
+import { loop, runAsClient, runOnVirtualTime, schedule, sleep, stepRandom } from './platform/virtual-time.ts';
 import type { Operation, Operations, Workload, WorkloadRun } from './workload.ts';
 import { inRoot, RequestFailure, World } from './world.ts';
 
@@ -44,32 +44,36 @@ interface Run {
 
 type Step = readonly [name: string, operation: Operation];
 
-const workloads = [
-  ...(await loadFolder<{ workload: Workload }>('faults')),
-  ...(await loadFolder<{ workload: Workload }>('workloads')),
-].map(([name, { workload }]) => ({ name, ...workload }));
+const workloads = ['faults', 'workloads']
+  .flatMap(loadFolder<{ workload: Workload }>)
+  .map(([name, { workload }]) => ({ name, ...workload }));
 export const optionalWorkloads = workloads.filter(({ isAlways }) => isAlways !== true);
 
-// Short seeds find the most faults for their CPU time. Both periods are prime, so each workload's turn meets both kinds.
+// Short seeds find the most faults for their CPU time. The periods are prime, so each workload's turn meets each kind.
+const countNodes = (seed: number): number => (seed % 5 === 0 ? 3 : 1);
 const isLong = (seed: number): boolean => seed % 13 === 0;
 const hasTwoRegions = (seed: number): boolean => seed % 11 === 0;
 
-/** Runs one seed. The result depends only on the source, the seed and the options. */
-export async function runSeed(seed: number, options: RunOptions): Promise<RunResult> {
+/** Runs one seed, or until a violation starts with `goal`. The result depends only on the source and the arguments. */
+export async function runSeed(seed: number, options: RunOptions, goal?: string): Promise<RunResult> {
   const chosen = chooseWorkloads(seed, options.only);
   const world = createWorld(seed, options);
   const run: Run = { seed, options, world, parts: new Map(), steps: [] };
   world.events.setMaxListeners(0);
   const violations = new Map<string, string>();
-  world.events.on('violation', (name, detail) => violations.set(name, violations.get(name) ?? detail));
+  const reached = Promise.withResolvers<void>();
+  world.events.on('violation', (name, detail) => {
+    violations.set(name, violations.get(name) ?? detail);
+    if (goal !== undefined && name.startsWith(goal)) runAsClient(schedule, 0, reached.resolve);
+  });
   if (options.isVerbose) printEvents(world);
   const onCrash = (error: unknown): void => world.fail('node-crash', inspect(error));
   world.cluster.events.on('fatal', onCrash);
   process.on('uncaughtException', onCrash);
   using _leaks = options.findsLeaks ? watchRealWork((stack) => world.fail('nondeterminism', stack)) : undefined;
   seedEntropy(seed);
-  await runOnVirtualTime(seed, () => runWorkloads(run, chosen)).catch((error: unknown) =>
-    world.fail('aborted', inspect(error)),
+  await runOnVirtualTime(seed, () => Promise.race([runWorkloads(run, chosen), reached.promise])).catch(
+    (error: unknown) => world.fail('aborted', inspect(error)),
   );
   const trace = loop.trace.copy().digest('hex').slice(0, 16);
   world.events.removeAllListeners();
@@ -102,12 +106,12 @@ function chooseWorkloads(seed: number, only: RunOptions['only']): typeof workloa
 
 function createWorld(seed: number, options: RunOptions): World {
   const random = createRandom('cluster', seed);
-  const [nodes, drawnNamespace] = [random.pick([1, 1, 3]), random.pick(['root', 'root', 'team'])];
+  const drawnNamespace = random.pick(['root', 'root', 'team']);
   // The regions are small, because each node costs CPU time.
   const regions = options.regions ?? ['east', 'west', ...createRandom('regions', seed).pick([[], ['west'], ['east']])];
   const hasRegions = options.regions !== undefined || (options.nodes === undefined && hasTwoRegions(seed));
   const cluster = new SimulatedCluster({
-    ...(hasRegions ? { nodes: regions.length, regions } : { nodes: options.nodes ?? nodes }),
+    ...(hasRegions ? { nodes: regions.length, regions } : { nodes: options.nodes ?? countNodes(seed) }),
     syncMs: random.pick([1, 5, 30, 100]),
     offloadMs: random.pick([1, 20, 300]),
     networkMs: random.pick([0.2, 2, 20]),
@@ -140,12 +144,12 @@ async function runRounds(run: Run): Promise<void> {
       .flatMap(([workload, part]) => listSteps(workload, part[kind]))
       .flatMap((step) => Array.from({ length: createRandom(kind, seed, step[0]).pick(weights) }, () => step));
   const [operations, faults] = [weigh('operations', [1, 2, 4]), weigh('faults', [0, 1])];
-  const [pauseMs, faultRate] = [random.pick([20, 100, 300]), faults.length > 0 ? random.pick([0.02, 0.05, 0.1]) : 0];
+  const [pauseMs, faultRate] = [random.pick([20, 100, 300]), faults.length > 0 ? random.pick([0, 0.02, 0.05, 0.1]) : 0];
   let count = 0;
   for (let round = 0; round < rounds; round++) {
     const pending: Promise<void>[] = [];
     const positions = new Map(weigh('eachRound', [1]).map((step) => [step, random.between(0.1, 0.7) * steps]));
-    while (pending.length < steps) {
+    while (pending.length < steps || positions.size > 0) {
       for (const [step, at] of positions)
         if (at <= pending.length && positions.delete(step)) pending.push(runStep(run, count++, step));
       const isFault = random.chance(faultRate);

@@ -65,7 +65,7 @@ function listUnexplainedFacts(): readonly string[] {
 export async function searchMutant(options: SearchOptions, { name, invariant }: ServerMutant): Promise<boolean> {
   for (const seed of options.seeds) {
     if (readCpuSeconds() >= options.cpuSeconds) break;
-    const { violations } = await runAndPrint(seed, options);
+    const { violations } = await runAndPrint(seed, options, invariant);
     const found = [...violations.keys()].find((one) => one.startsWith(invariant));
     if (found === undefined) continue;
     print(`seed ${seed} detects ${name}`);
@@ -79,7 +79,7 @@ export async function searchMutant(options: SearchOptions, { name, invariant }: 
 /** Removes ever smaller ranges of steps while the violation remains (Zeller and Hildebrandt's delta debugging, 2002). */
 export async function shrink(options: SearchOptions, violation: string): Promise<boolean> {
   const [seed = 1] = options.seeds;
-  let best = await runAndPrint(seed, options);
+  let best = await runAndPrint(seed, options, violation);
   if (!best.violations.has(violation)) {
     print(`seed ${seed} does not violate ${violation}`);
     return false;
@@ -87,10 +87,10 @@ export async function shrink(options: SearchOptions, violation: string): Promise
   print(`${best.steps.length} steps`);
   const tryWithout = async (removed: readonly StepResult[]): Promise<void> => {
     const keep = best.steps.map(({ id }) => id).filter((id) => !removed.some((step) => step.id === id));
-    const result = await runSeed(seed, { ...options, keep });
+    const result = await runSeed(seed, { ...options, keep }, violation);
     if (!result.violations.has(violation)) return;
     best = result;
-    print(`${keep.length} steps`);
+    print(`${best.steps.length} steps`);
   };
   for (const steps of Map.groupBy(best.steps, ({ name }) => name.split('.')[0]).values()) await tryWithout(steps);
   for (let size = best.steps.length >> 1; size > 0; size = Math.min(size >> 1, best.steps.length))
@@ -102,9 +102,9 @@ export async function shrink(options: SearchOptions, violation: string): Promise
   return true;
 }
 
-async function runAndPrint(seed: number, options: SearchOptions): Promise<RunResult> {
+async function runAndPrint(seed: number, options: SearchOptions, goal?: string): Promise<RunResult> {
   const start = readCpuSeconds();
-  const result = await runSeed(seed, options);
+  const result = await runSeed(seed, options, goal);
   const cost = `${(performance.now() / 1e3).toFixed()} virtual s, ${(readCpuSeconds() - start).toFixed(1)} CPU s`;
   print(`seed ${seed}: trace ${result.trace}, ${cost}, ${result.summary}`);
   for (const [name, detail] of result.violations) print(`  ${name}: ${detail.slice(0, 1_000)}`);

@@ -1,19 +1,22 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { LockstepError } from '@lockstep/contract/errors';
+import { readMutantSeeds, storeMutantSeed } from '../../support/mutant-seeds.ts';
 import { generateSeed, parseIntegerOption, runProgram } from '../arguments.ts';
 import { detectedMutantsMin, mutantSimulationSeconds, seedsPerMutantMax, seedMax } from '../limits.ts';
 import { getMutant } from '../load-mutant.ts';
 import { simulateSeeds } from '../seeds.ts';
-import type { SimulationResult } from '../simulate.ts';
+import { simulate, type SimulationResult } from '../simulate.ts';
 import type { Mutant } from './mutant.ts';
 import { mutants } from './mutants.ts';
 
-const usage = `usage: npm run test:system -- mutants [NAME … | --listed] [--seed N] [--seeds K] [--seconds S] [--threads T] [--json]
+const usage = `usage: npm run test:system -- mutants [NAME … | --listed] [OPTIONS]
 
 Injects known Raft bugs into the source at load time, one at a time. Simulates seeds until each bug is detected.
 The 28 numbered mutants are scored. Exits with 0 if all selected mutants, or at least ${detectedMutantsMin} of the 28, are detected.
   --listed       run only the 28 numbered mutants
+  --stored       try each mutant's seed from mutant-seeds.json before searching
+  --update       like --stored, and save each result in that file at once
   --seed N       the first seed; default: a fresh one, which is printed
   --seeds K      maximum seeds per mutant; default ${seedsPerMutantMax}
   --seconds S    simulated seconds with faults for each seed; default ${mutantSimulationSeconds}
@@ -24,6 +27,8 @@ The 28 numbered mutants are scored. Exits with 0 if all selected mutants, or at 
 interface Arguments {
   readonly mutants: readonly Mutant[];
   readonly isAll: boolean;
+  readonly usesStoredSeeds: boolean;
+  readonly storesSeeds: boolean;
   readonly seed: number;
   readonly seeds: number;
   readonly seconds: number;
@@ -52,6 +57,8 @@ function readArguments(): Arguments | 'help' {
       seconds: text,
       threads: text,
       listed: { type: 'boolean', default: false },
+      stored: { type: 'boolean', default: false },
+      update: { type: 'boolean', default: false },
       json: { type: 'boolean', default: false },
       help: { type: 'boolean', short: 'h', default: false },
     },
@@ -63,6 +70,8 @@ function readArguments(): Arguments | 'help' {
   return {
     mutants: positionals.length === 0 ? all : positionals.map(getMutant),
     isAll: positionals.length === 0,
+    usesStoredSeeds: values.stored || values.update,
+    storesSeeds: values.update,
     seed: parseIntegerOption('seed', values.seed ?? generateSeed(), { min: 0, max: seedMax }),
     seeds: parseIntegerOption('seeds', values.seeds ?? String(seedsPerMutantMax), { min: 1, max: 1e6 }),
     seconds: parseIntegerOption('seconds', values.seconds ?? String(mutantSimulationSeconds), { min: 1, max: 1e4 }),
@@ -72,12 +81,20 @@ function readArguments(): Arguments | 'help' {
 }
 
 async function testMutant(mutant: Mutant, args: Arguments): Promise<MutantResult> {
+  const seed = args.usesStoredSeeds ? readMutantSeeds('simulator')[mutant.name] : undefined;
+  const replayed = seed === undefined ? undefined : await searchSeeds(mutant, { ...args, seed, seeds: 1 });
+  const result = replayed?.seed === undefined ? await searchSeeds(mutant, args) : replayed;
+  if (args.storesSeeds) storeMutantSeed('simulator', mutants, mutant.name, result.seed);
+  return result;
+}
+
+async function searchSeeds(mutant: Mutant, args: Arguments): Promise<MutantResult> {
   const { name, listed } = mutant;
   for (let first = args.seed; first < args.seed + args.seeds; ) {
     const lowest = await findFirstFailure(mutant.name, first, args);
     if (lowest === undefined) break;
-    // Ignore seeds that also fail without the injected bug.
-    if (!(await failsWithoutMutant(lowest.seed, args)))
+    // Ignore seeds that also fail without the injected bug, which only the worker threads load.
+    if (simulate({ seed: lowest.seed, seconds: args.seconds }).failure === undefined)
       return { name, listed, seeds: lowest.seed - args.seed + 1, caught: lowest.failure?.rule, seed: lowest.seed };
     first = lowest.seed + 1;
   }
@@ -96,23 +113,6 @@ async function findFirstFailure(mutant: string, first: number, args: Arguments):
   await simulateSeeds({ remainingSeeds, seconds, threads, nodes: undefined, mutant, onResult });
   // Seeds start in order, so the lowest failing seed does not depend on thread timing.
   return failed.toSorted((a, b) => a.seed - b.seed)[0];
-}
-
-async function failsWithoutMutant(seed: number, { seconds }: Arguments): Promise<boolean> {
-  let isFailed = false;
-  const onResult = ({ failure }: SimulationResult): boolean => {
-    isFailed = failure !== undefined;
-    return true;
-  };
-  await simulateSeeds({
-    remainingSeeds: [seed].values(),
-    seconds,
-    threads: 1,
-    nodes: undefined,
-    mutant: undefined,
-    onResult,
-  });
-  return isFailed;
 }
 
 function formatResult({ name, listed, seeds, caught, seed }: MutantResult, description: string): string {
