@@ -29,7 +29,8 @@ export function reuseThreads(): void {
 }
 
 /** One owner's use of a thread. After `terminate`, its methods do nothing, because the thread may have another owner. */
-class PooledThread extends EventEmitter {
+class PooledThread {
+  readonly #events = new EventEmitter();
   readonly #idle: Worker[];
   readonly #listeners = new DisposableStack();
   #worker: Worker | undefined;
@@ -38,19 +39,22 @@ class PooledThread extends EventEmitter {
   #hasFailed = false;
 
   constructor(worker: Worker, idle: Worker[]) {
-    super();
     this.#idle = idle;
     this.#worker = worker;
     for (const event of ['message', 'error', 'exit']) {
       const forward = (value: { readonly reply?: { readonly kind: string } }): void => {
         if (event === 'message') this.#pendingCalls--;
         this.#hasFailed = event !== 'message' || value.reply?.kind === 'threw';
-        this.emit(event, value);
+        this.#events.emit(event, value);
       };
       worker.on(event, forward);
       this.#listeners.defer(() => void worker.off(event, forward));
     }
     worker.ref();
+  }
+
+  on(event: string, listener: (value: unknown) => void): void {
+    this.#events.on(event, listener);
   }
 
   /** Only the calls of a storage thread have a `name`. */

@@ -25,9 +25,9 @@ function publishRepeatedPolls(): void {
   const { poll } = expect;
   expect.poll = (read, options) => {
     let polls = 0;
-    return poll(() => {
+    return poll((context) => {
       if (polls++ > 0) repeatedPolls.publish(undefined);
-      return read();
+      return read(context);
     }, options);
   };
 }
