@@ -14,6 +14,7 @@ import {
   isWithin,
   ordinaryCapabilities,
   secretPath,
+  templatePath,
   type Tenant,
   type Terms,
   type Token,
@@ -74,7 +75,8 @@ export async function writePolicy(model: Model, random: SeededRandom, scope: Sco
     .filter((one) => isWithin(one, scope.tenant))
     .map(({ path }) => path.slice(scope.tenant.path.length));
   const rules = Array.from({ length: random.below(5) }, () => [
-    random.pick(prefixes) + random.pick(['*', 'model-*', 'model-kv/*', secretPath, 'auth/*', 'sys/*']),
+    random.pick(prefixes) +
+      random.pick(['*', 'model-*', 'model-kv/*', secretPath, templatePath, templatePath, 'auth/*', 'sys/*']),
     random.pick([['deny'], ['read'], ['create', 'update'], ordinaryCapabilities, [...ordinaryCapabilities, 'sudo']]),
   ]);
   const [policy, path] = [Object.fromEntries(rules), `sys/policies/acl/${name}`];
@@ -82,7 +84,8 @@ export async function writePolicy(model: Model, random: SeededRandom, scope: Sco
   await model.send('write-policy', { ...scope, ...change, path, writes: [register.begin(policy)] });
 }
 
-const drawPolicies = (random: SeededRandom) => ['model-user', ...changingPolicies].filter(() => random.chance(0.45));
+const drawPolicies = (random: SeededRandom) =>
+  [random.pick(['model-user', 'model-admin']), ...changingPolicies].filter(() => random.chance(0.45));
 
 export async function writeEntity(
   model: Model,
@@ -90,7 +93,10 @@ export async function writeEntity(
   tenant: Tenant,
   disabled: boolean,
 ): Promise<void> {
-  const [path, data] = [`identity/entity/id/${tenant.ids.entity}`, { policies: drawPolicies(random), disabled }];
+  const [path, data] = [
+    `identity/entity/id/${tenant.ids.entity}`,
+    { policies: drawPolicies(random), disabled, name: random.pick(['a', 'a', 'b']) },
+  ];
   await model.send('write-entity', { tenant, path, data, writes: [tenant.entity.begin(data)] });
 }
 

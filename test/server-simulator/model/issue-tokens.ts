@@ -1,10 +1,10 @@
 // The terms of a new token, according to docs/auth/tokens.md.
 import type { SeededRandom } from '../../simulator/random.ts';
-import { anonymous, dayMs, RequestFailure, requireOk } from '../world.ts';
+import { anonymous, dayMs, ignoreFailure, RequestFailure, requireOk } from '../world.ts';
 import type { Model, ModelRequest } from './model.ts';
 import { findDifference, findReason, listOutcomes, type View } from './oracle.ts';
 import { type Access, listCapabilities, sortUnique } from './permissions.ts';
-import { changingPolicies, formatCidrs, isWithin, type Tenant, type Terms, type Token } from './state.ts';
+import { changingPolicies, formatCidrs, isWithin, plainTerms, type Tenant, type Terms, type Token } from './state.ts';
 import { findLimit, Validity } from './validity.ts';
 
 export const drawSeconds = (random: SeededRandom): number => 600 * random.pick([2, 5, 9, 14, 20, 30, 100, 200]);
@@ -20,7 +20,7 @@ export function drawTerms(random: SeededRandom): Terms {
     ),
     ttl: drawSeconds(random),
     maxTtl: sometimes(0.6, 2 * drawSeconds(random)),
-    explicitMaxTtl: sometimes(0.35, drawSeconds(random)),
+    explicitMaxTtl: sometimes(0.5, drawSeconds(random)),
     period: sometimes(0.2, drawSeconds(random)),
     uses: sometimes(0.2, 1 + random.below(3)),
     cidrBits: random.chance(0.25) ? random.pick([24, 30]) : 0,
@@ -49,7 +49,26 @@ export function createRandomToken(model: Model, random: SeededRandom, creator?: 
   return createToken(model, caller, { tenant, path }, { ...terms, policies, ...(random.chance(0.2) && rare) });
 }
 
-export function createToken(model: Model, caller: Token, access: Access, asked: Terms): Promise<Token> {
+/** The root token requests a token with plain terms, apart from `terms`. */
+export function grantToken(model: Model, tenant: Tenant, terms: Partial<Terms>, route = 'create'): Promise<Token> {
+  return createToken(model, model.root, { tenant, path: `auth/token/${route}` }, { ...plainTerms, ...terms });
+}
+
+/** A token without `sudo` requests tokens that exceed its own terms in one respect each. */
+export async function escalate(model: Model, random: SeededRandom): Promise<unknown> {
+  const caller = await grantToken(model, model.drawTenant(random), {
+    cidrBits: 30,
+    hasDefaultPolicy: random.chance(0.5),
+  });
+  const excesses = [{ policies: ['model-user', 'model-x'] }, { cidrBits: 24 }, { isOrphan: true }, { period: 600 }, {}];
+  const send = (excess: Partial<Terms>) => {
+    const access = { tenant: caller.tenant, path: `auth/token/create${random.pick(['', '', '-orphan', '/model'])}` };
+    return createToken(model, caller, access, { ...plainTerms, type: drawTerms(random).type, ...excess });
+  };
+  return await Promise.all(excesses.map((excess) => send(excess).catch(ignoreFailure)));
+}
+
+function createToken(model: Model, caller: Token, access: Access, asked: Terms): Promise<Token> {
   const { policies, type, ttl, period, uses, explicitMaxTtl, isOrphan, isRenewable, hasDefaultPolicy } = asked;
   const limits = { ttl, period, num_uses: uses, explicit_max_ttl: explicitMaxTtl, bound_cidrs: formatCidrs(asked) };
   const data = {

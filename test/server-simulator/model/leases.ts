@@ -22,12 +22,8 @@ export async function createLease(model: Model, random: SeededRandom, caller?: T
   const response = await model.send<Lease['account']>('create-lease', {
     ...access,
     caller: holder,
-    refuses: (view) => {
-      // A lease that ends before the response is not delivered.
-      const mayEnd =
-        holder.uses > 0 || model.racesRevocation(access, view) || view.receivedWallMs > view.sentWallMs + minuteMs;
-      return view.holds(view.get(mount.isRemoved) || !view.get(mount.role), mayEnd) && 'no-role';
-    },
+    // The last use of a token ends the lease before the response.
+    refuses: (view) => view.holds(view.get(mount.isRemoved) || !view.get(mount.role), holder.uses > 0) && 'no-role',
     differs: (view, { lease_duration }) => {
       const ttl = findLimit(view.get(mount.role)?.ttl ?? 0, view.get(mount.role)?.maxTtl ?? 0, view.get(mount.maxTtl));
       return compareTtl(lease_duration, limitByHolder(view, holder, { min: ttl, max: ttl }));

@@ -5,7 +5,16 @@ import { loop, sleep } from '../platform/virtual-time.ts';
 import type { Write } from '../register.ts';
 import { SimulatedDatabase } from '../simulated-database.ts';
 import { pickRecent, requireOk, type World } from '../world.ts';
-import { createView, getNow, judge, listOutcomes, type Reason, type Rules, type View } from './oracle.ts';
+import {
+  createView,
+  getNow,
+  judge,
+  listOutcomes,
+  mayBeWithheld,
+  type Reason,
+  type Rules,
+  type View,
+} from './oracle.ts';
 import { type Access, addresses, findDenial } from './permissions.ts';
 import { createTenant, type Issued, type Lease, plainTerms, type Tenant, type Token } from './state.ts';
 import { addSeconds, compareTtl, type Range, type Use, Validity } from './validity.ts';
@@ -56,8 +65,8 @@ export class Model {
 
   /** Draws mostly a caller that is allowed, sometimes any valid token, and rarely an invalid one or none. */
   drawCaller(random: SeededRandom, access: Access, suits: (token: Token) => boolean = () => true): Token {
-    if (random.chance(0.02)) return { ...this.root, token: '' };
-    if (random.chance(0.15) && this.tokens.length > 0) return this.drawTarget(random, this.tokens);
+    if (random.chance(0.01)) return { ...this.root, token: '' };
+    if (random.chance(0.12) && this.tokens.length > 0) return this.drawTarget(random, this.tokens);
     const { view } = this;
     return random.pick([this.root, ...this.tokens.filter((token) => suits(token) && !findDenial(view, token, access))]);
   }
@@ -75,7 +84,7 @@ export class Model {
 
   /** Draws mostly `usual` if it is given, and otherwise mostly a namespace that exists. */
   drawTenant(random: SeededRandom, usual?: Tenant): Tenant {
-    if (usual !== undefined && random.chance(0.7)) return usual;
+    if (usual !== undefined && random.chance(0.75)) return usual;
     return random.pick(this.tenants.filter(({ isRemoved }) => !this.view.get(isRemoved) || random.chance(0.2)));
   }
 
@@ -92,7 +101,7 @@ export class Model {
     const caller = request.caller ?? this.drawCaller(random, request);
     const remoteAddress =
       request.remoteAddress ??
-      (random.chance(caller.cidrBits ? 0.3 : 0.05) ? random.pick(Object.keys(addresses)) : '127.0.0.1');
+      (random.chance(caller.cidrBits ? 0.2 : 0.05) ? random.pick(Object.keys(addresses)) : '127.0.0.1');
     const use: Use = {};
     if (caller.uses > 0) caller.validity.uses.add(use);
     // The header and the path each name a part of the namespace.
@@ -109,10 +118,14 @@ export class Model {
         refuses: (view) => denies(view) || (request.refuses?.(view) ?? false),
       });
     if (response.ok) request.beforeEffects?.(response);
-    const isCharged = () => response.status === 403 && listOutcomes(response, denies).every((one) => one === 'policy');
+    const isCharged = () =>
+      response.status === 403 && listOutcomes(response, denies).every((one) => one === 'policy' || one === 'sudo');
     if (caller.uses > 0 && (response.ok || isCharged())) use.response = response;
+    const mayHaveEffect = path.includes('renew')
+      ? mayBeWithheld(response)
+      : response.status !== 403 && stepwisePaths.test(path);
     for (const write of writes) {
-      write.isVoid = response.isRefused && (response.status === 403 || !stepwisePaths.test(path));
+      write.isVoid = response.isRefused && !mayHaveEffect;
       if (response.ok) write.receivedMs = response.receivedMs;
     }
     // A request that is sent at the instant of the response would count as concurrent.

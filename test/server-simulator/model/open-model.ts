@@ -3,10 +3,10 @@ import type { SeededRandom } from '../../simulator/random.ts';
 import { createJwtIssuer } from '../jwt.ts';
 import { inRoot, requireOk, type World } from '../world.ts';
 import { writeRole } from './administration.ts';
-import { createToken, drawTerms, logIn } from './issue-tokens.ts';
+import { drawTerms, grantToken, logIn } from './issue-tokens.ts';
 import { Model } from './model.ts';
 import { writeSecret } from './secrets.ts';
-import { fixedPolicies, formatPolicy, type Login, plainTerms, type Tenant } from './state.ts';
+import { fixedPolicies, formatPolicy, type Login, type Tenant } from './state.ts';
 
 /** Returns the world's model. The first call creates the namespaces, each with an administrator and a random token. */
 export async function openModel(world: World, random: SeededRandom): Promise<Model> {
@@ -18,14 +18,8 @@ export async function openModel(world: World, random: SeededRandom): Promise<Mod
     ...Object.entries(fixedPolicies).map(([name, policy]) =>
       world.write(`${tenant.path}sys/policies/acl/${name}`, formatPolicy(policy), inRoot),
     ),
-    ...[{ ...plainTerms, policies: ['model-admin'] }, drawTerms(random)].map((terms) =>
-      createToken(
-        model,
-        model.root,
-        { tenant, path: 'auth/token/create' },
-        { ...terms, policies: [...terms.policies, 'model-x'] },
-      ),
-    ),
+    grantToken(model, tenant, { policies: ['model-admin'], ttl: 1e6 }),
+    grantToken(model, tenant, { ...drawTerms(random), policies: ['model-user', 'model-x'] }),
   ]);
   await Promise.all(requests);
   return model;

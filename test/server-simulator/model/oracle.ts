@@ -36,7 +36,8 @@ export function judge<Data>({ fail }: World, name: string, response: Response<Da
     const difference = rules.differs?.(view, response);
     return difference && `wrong-content/${name}/${difference}`;
   });
-  const [first, { receivedMs, status, body }] = [violations.toSorted()[0], response];
+  const first = violations.find((one) => one && one.startsWith('wrong-content')) ?? violations[0];
+  const { receivedMs, status, body } = response;
   if (first && violations.every(Boolean))
     fail(first, `at ${(receivedMs / 1_000).toFixed(4)}: ${status} ${body.toString()}`);
 }
@@ -79,7 +80,8 @@ export function findReason(conditions: { readonly [reason: string]: boolean | un
 
 /** Returns the first field that lacks its expected value. Absent, empty and zero values are equal. */
 export function findDifference(actual: unknown, expected: object): Reason {
-  const differs = ([name, value]: [string, unknown]) => String(Object(actual)[name] || '') !== String(value || '');
+  const format = (value: unknown): string => JSON.stringify(value || []);
+  const differs = ([name, value]: [string, unknown]) => format(Object(actual)[name]) !== format(value);
   return Object.entries(expected).find(differs)?.[0] ?? false;
 }
 
@@ -102,10 +104,15 @@ export function startSequence(world: World, validSeconds: number = Infinity): Ex
   };
 }
 
-/** Reports whether a rule has refused the request, and not a fault, a lagging standby or the pause after a rollback. */
+/** Reports whether a rule has refused the request, and not a fault, the pause after a rollback or the request's duration. */
 export function isDenied({ code, status, errors }: Response): boolean {
-  if (/^standby region|lease resume/.test(errors?.join() ?? '')) return false;
+  if (/^standby region|lease resume|was in flight/.test(errors?.join() ?? '')) return false;
   return [400, 401, 403, 404].includes(status) || code === 'namespace-locked';
+}
+
+/** After a second, a node checks the credential in a response again, and may withhold it although the request has committed. */
+export function mayBeWithheld({ sentMs, receivedMs }: Timing): boolean {
+  return receivedMs - sentMs > 1_000;
 }
 
 export function hasGoneBack({ rollbacks, rewindsMs }: World, sinceMs: number): boolean {

@@ -79,14 +79,18 @@ export function listCapabilities(view: View, token: Token, { tenant, path }: Acc
   if (token.policies.includes('root')) return fixedPolicies['model-admin']['*'];
   const levels = [...tenant.ancestors, tenant].filter((one) => isWithin(one, token.tenant) && !findLock(view, one));
   const ownEntity = `identity/entity/id/${token.tenant.ids.entity}`;
+  // In the policies of a descendant, only `deny` rules see the entity's name.
+  const expandName = (level: Tenant, list: readonly string[]): string =>
+    token.hasEntity && (level === token.tenant || list.includes('deny')) ? view.get(token.tenant.entity).name : '';
   const granted = levels.flatMap((level) => {
     const relative = (tenant.path + path).slice(level.path.length);
     const rules = [...(level === token.tenant ? token.policies : []), ...listIdentityPolicies(view, token, level)]
-      .flatMap((name) => {
-        if (name === 'default' && token.hasEntity && relative === ownEntity) return [[ownEntity, ['read']] as const];
+      .flatMap((name): [string, readonly string[]][] => {
+        if (name === 'default' && token.hasEntity && relative === ownEntity) return [[ownEntity, ['read']]];
         const register = level.policies.get(name);
         return Object.entries(register ? view.get(register) : (constantPolicies[name] ?? {}));
       })
+      .map(([pattern, list]) => [pattern.replace(/{{.*}}/, () => expandName(level, list)), list] as const)
       .filter(([pattern]) =>
         pattern.endsWith('*') ? relative.startsWith(pattern.slice(0, -1)) : relative === pattern,
       );

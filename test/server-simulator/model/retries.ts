@@ -6,7 +6,7 @@ import { checkValidAccounts, createLease, lookUpLease, renewLease, revokeLease }
 import type { Model } from './model.ts';
 import { findDenial, findInvalidity } from './permissions.ts';
 import { readSecret, unwrap } from './secrets.ts';
-import { changingPolicies, isWithin, secretPath, type Token } from './state.ts';
+import { changingPolicies, isWithin, type Lease, secretPath, type Token } from './state.ts';
 import { lookUpToken } from './tokens.ts';
 
 /** @param share - The share of the other credentials to retry as well, because a change must not affect them. */
@@ -46,9 +46,12 @@ function* listProbes(model: Model, random: SeededRandom): Generator<Probe> {
       const denial = findDenial(view, token, { tenant, path: secretPath, operation: 'read' });
       if (denial !== 'locked') yield [`${key} ${tenant.path}`, `${denial}`, () => readSecret(model, tenant, token)];
     }
+  const hasAccount = ({ account }: Lease): boolean => model.database.passwords.has(account.username);
   for (const lease of model.leases) {
     const lookUp = () => lookUpLease(model, random, lease);
-    if (lease.validity.findEnd(view)) yield [lease.id, 'ended', () => renewLease(model, random, lease).finally(lookUp)];
+    const renew = () => Promise.all([renewLease(model, random, lease), hasAccount(lease) && lookUp()]);
+    if (lease.validity.findEnd(view))
+      yield [lease.id, 'ended', async () => (hasAccount(lease) || random.chance(0.3)) && renew()];
     else yield [lease.id, `${view.get(lease.validity.expiry).max}`, lookUp];
   }
 }
@@ -56,8 +59,8 @@ function* listProbes(model: Model, random: SeededRandom): Generator<Probe> {
 /** After a restore, the cluster changes no account until the operator resumes that, whatever expires or is requested. */
 export async function checkPause(model: Model, random: SeededRandom, { kind }: Rollback): Promise<void> {
   const { world, database } = model;
-  // The operator of a concurrent promotion would resume the changes.
-  if (kind !== 'restore' || world.cluster.settings.regions !== undefined) return;
+  // A lagging follower may still finish a request from before the restore.
+  if (kind !== 'restore' || world.cluster.machines.length > 1) return;
   // Calls from before the restore may be in flight.
   await sleep(1_000);
   const before = database.changeCount;

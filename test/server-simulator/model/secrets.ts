@@ -7,7 +7,7 @@ import type { Operation } from '../workload.ts';
 import { anonymous, requireOk } from '../world.ts';
 import { drawSeconds } from './issue-tokens.ts';
 import type { Model } from './model.ts';
-import { findDifference, findReason, hasGoneBack, judge, type Reason, type View } from './oracle.ts';
+import { findDifference, findReason, hasGoneBack, judge, mayBeWithheld, type Reason, type View } from './oracle.ts';
 import { addresses, findDenial, findInvalidity, findLock, resolveTenant } from './permissions.ts';
 import { plainTerms, secretPath, type Tenant, type Token } from './state.ts';
 import { type Use, Validity } from './validity.ts';
@@ -37,15 +37,16 @@ export async function revalidate(model: Model, random: SeededRandom, id: number)
   const owner = model.drawTenant(random);
   const tenant = random.pick([owner, ...owner.ancestors]);
   const held = requireOk(await readSecret(model, owner, model.root));
-  const [remoteAddress, changes] = [random.pick(Object.keys(addresses)), random.chance(0.5)];
+  const [remoteAddress, changes] = [random.pick(['127.0.0.1', ...Object.keys(addresses)]), random.chance(0.5)];
   const read = { tenant: owner, path: secretPath, operation: 'read', remoteAddress } as const;
-  if (changes && random.chance(0.6)) {
+  if (changes && random.chance(0.5)) {
     const path = random.pick([secretPath, 'model-kv/metadata/a']);
     await model.send('delete-secret', { tenant: owner, path, operation: 'delete', writes: [owner.secret.begin('')] });
   }
-  if (changes && random.chance(0.7)) await writeSecret(model, owner, id);
-  const tokens = [1, 2, 3, 4].flatMap(() => [random.pick(model.tokens), model.drawToken(random)]);
+  if (changes && random.chance(0.8)) await writeSecret(model, owner, id);
+  const tokens = [1, 2, 3, 4, 5].flatMap(() => [random.pick(model.tokens), model.drawCaller(random, read)]);
   const lease = model.drawTarget(random, model.leases);
+  if (tokens.some(({ token }) => token === '')) return;
   const reads = { [owner.path.slice(tenant.path.length) + secretPath]: getHeader(held, 'etag') };
   const data = { holders: tokens.map(({ token }) => ({ token, reads, leases: [lease.id] })) };
   const request = { tenant, path: 'sys/revalidate', data, remoteAddress };
@@ -90,14 +91,14 @@ export function createCubbyholeOperation(model: Model): Operation {
     const owner = model.drawToken(random, (one) => one.policies.includes('default'));
     const [tenant, value] = [model.drawTenant(random, owner.tenant), `cubbyhole-value-${id}`];
     model.world.secrets.add(value);
-    if (random.chance(0.8)) await send(owner, tenant, 'write', value);
-    if (random.chance(0.4)) await send(owner, tenant, 'delete');
+    await send(owner, tenant, 'write', value);
     await Promise.all([owner, owner.parent ?? model.drawToken(random)].map((one) => send(one, tenant, 'read')));
+    if (random.chance(0.6) && (await send(owner, tenant, 'delete')).ok) await send(owner, tenant, 'read');
   };
 }
 
-export async function wrap(model: Model, random: SeededRandom, id: number): Promise<Token> {
-  const [tenant, ttl, isRead] = [model.drawTenant(random), drawSeconds(random), random.chance(0.3)];
+export async function wrap(model: Model, random: SeededRandom, id: number, tenant: Tenant): Promise<Token> {
+  const [ttl, isRead] = [drawSeconds(random), random.chance(0.3)];
   const wrapped = isRead ? `secret-of-${tenant.path}-from` : `wrapped-${id}-value`;
   const read = { path: secretPath, operation: 'read', hasOwnOracle: true } as const;
   const source = isRead ? read : { path: 'sys/wrapping/wrap', data: { value: wrapped } };
@@ -123,8 +124,9 @@ async function addWrappingToken(
 
 /** A wrapping token returns its response or a new token once, in any namespace, unless its own is locked. */
 export async function unwrap(model: Model, random: SeededRandom, target: Token): Promise<unknown> {
-  const [{ token, validity, wrapped = '' }, tenant] = [target, model.drawTenant(random, target.tenant)];
+  const { token, validity, wrapped = '' } = target;
   const path = random.pick(['sys/wrapping/unwrap', 'sys/wrapping/rewrap', 'cubbyhole/response']);
+  const tenant = model.drawTenant(random, path === 'cubbyhole/response' ? target.tenant : undefined);
   const [isRewrap, caller] = [path.endsWith('rewrap'), model.drawCaller(random, { tenant, path })];
   const differs = (_: View, { body }: Response): Reason => body.includes(wrapped) === isRewrap && 'value';
   const own = { tenant, path, caller: target, differs };
@@ -135,7 +137,7 @@ export async function unwrap(model: Model, random: SeededRandom, target: Token):
   validity.uses.add(use);
   const refuses = (view: View): Reason => validity.findEnd(view, use) || (!!findLock(view, target.tenant) && 'locked');
   const response = await model.send('unwrap', { tenant, path, caller, data: { token }, refuses, differs });
-  if (response.isRefused) validity.uses.delete(use);
+  if (response.isRefused && !mayBeWithheld(response)) validity.uses.delete(use);
   if (response.ok) use.response = response;
   return response.ok && isRewrap && (await addWrappingToken(model, response, { ...target, tenant }));
 }

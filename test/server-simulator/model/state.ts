@@ -17,7 +17,11 @@ export interface Tenant {
   readonly isRemoved: Register<boolean>;
   readonly isLocked: Register<boolean>;
   readonly policies: ReadonlyMap<string, Register<Policy>>;
-  readonly entity: Register<{ readonly policies: readonly string[]; readonly disabled: boolean }>;
+  readonly entity: Register<{
+    readonly policies: readonly string[];
+    readonly disabled: boolean;
+    readonly name: string;
+  }>;
   /** The members are the entities and groups of the listed namespaces. */
   readonly group: Register<{ readonly policies: readonly string[] } & Record<'entities' | 'groups', readonly Tenant[]>>;
   readonly ids: { entity: string; group: string };
@@ -79,6 +83,8 @@ export interface Lease extends Issued {
 
 export const systemMaxTtl = 768 * 3_600;
 export const secretPath = 'model-kv/data/a';
+/** It equals `secretPath` for an entity with the name `a`. */
+export const templatePath = 'model-kv/data/{{identity.entity.name}}';
 export const ordinaryCapabilities = ['create', 'delete', 'list', 'patch', 'read', 'update'];
 export const fixedPolicies = {
   'model-admin': { '*': [...ordinaryCapabilities, 'sudo'] },
@@ -106,7 +112,7 @@ export function createTenant(world: World, path: string, ancestors: readonly Ten
     isRemoved: track(false),
     isLocked: track(false),
     policies: new Map(changingPolicies.map((name) => [name, track<Policy>({})])),
-    entity: track({ policies: [], disabled: false }),
+    entity: track({ policies: [], disabled: false, name: '' }),
     group: track({ policies: [], entities: [], groups: [] }),
     ids: { entity: '', group: '' },
     issuers: { token: mount('auth/token'), login: mount('auth/model'), database: mount('model-db') },

@@ -90,8 +90,8 @@ export function renewToken(model: Model, random: SeededRandom, target: Token, se
 }
 
 /** The revocation of a token that is unknown, or in another namespace, succeeds without an effect. */
-export async function revokeToken(model: Model, random: SeededRandom, target: Token): Promise<void> {
-  const suffix = random.chance(0.3) ? '-orphan' : drawSuffix(random, target);
+export async function revokeToken(model: Model, random: SeededRandom, target: Token, orphans = false): Promise<void> {
+  const suffix = orphans || random.chance(0.25) ? '-orphan' : drawSuffix(random, target);
   const [request, { validity }] = [address(model, random, target, `revoke${suffix}`), target];
   const [isApplied, isBatch] = [new Register(model.world, false), target.type === 'batch'];
   // Only a valid token releases its children.

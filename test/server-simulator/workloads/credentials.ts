@@ -1,9 +1,16 @@
 // Invariant: every response agrees with the model of credentials. Each operation draws its callers and targets from it.
 import type { SeededRandom } from '../../simulator/random.ts';
-import type { Response } from '../client.ts';
 import { restoreSnapshot, snapshotPath } from '../faults/rollbacks.ts';
 import * as administration from '../model/administration.ts';
-import { canCreateTokens, createRandomToken, drawTerms, logIn } from '../model/issue-tokens.ts';
+import {
+  canCreateTokens,
+  createRandomToken,
+  drawSeconds,
+  drawTerms,
+  escalate,
+  grantToken,
+  logIn,
+} from '../model/issue-tokens.ts';
 import * as leases from '../model/leases.ts';
 import type { Model } from '../model/model.ts';
 import { addMounts, openModel } from '../model/open-model.ts';
@@ -17,7 +24,7 @@ import type { Operation, Operations, Workload } from '../workload.ts';
 import { ignoreFailure, inRoot, minuteMs } from '../world.ts';
 
 export const workload: Workload = {
-  weight: 40,
+  weight: 60,
   setUp: async (world, choices) => {
     const model = await openModel(world, choices);
     const [retry, { tenants, root }] = [createRetry(model), model];
@@ -28,25 +35,25 @@ export const workload: Workload = {
     world.afterRollback.push((rollback) => Promise.all([retry(choices, 0.15), checkPause(model, choices, rollback)]));
     const [uses, changes, ends] = [createUses(model), createChanges(model, retry), createEnds(model)];
     const run = (operation: Operation, random: SeededRandom, id: number) =>
-      Promise.try(operation, random, id).finally(() => retry(random));
+      repeat(1, () => operation(random, id)).then(() => retry(random));
     const runAny = (group: Operations, random: SeededRandom, id: number) =>
       run(random.pick(Object.values(group)), random, id);
     // Without faults and concurrent steps, almost every prediction is certain, even that of a restore.
-    const runEach: Operation = async (random, id) => {
-      const pending = Object.values({ ...uses, ...changes, ...ends });
-      const savedAt = random.below(1.5 * pending.length);
-      let snapshot: Response | undefined;
-      while (pending.length > 0) {
-        if (pending.length === savedAt) snapshot = await world.read(snapshotPath, {}, inRoot);
-        for (const next of pending.splice(random.below(pending.length), 1))
-          await run(next, random, id + pending.length / 100).catch(ignoreFailure);
-      }
+    const runEach = async (random: SeededRandom, id: number): Promise<void> => {
+      const runAll = async (group: Operations): Promise<void> => {
+        for (const operation of Object.values(group)) await run(operation, random, id + random.fraction());
+      };
+      await runAll(uses);
+      const snapshot = random.chance(0.7) && (await world.read(snapshotPath, {}, inRoot));
+      await runAll({ ...changes, ...ends, ...(snapshot && { remove: () => remove(model, random) }) });
       await leases.checkEndedAccounts(model);
-      if (snapshot !== undefined) await restoreSnapshot(world, snapshot);
+      if (snapshot) await restoreSnapshot(world, snapshot);
     };
+    // On one node, a second pass costs much less than another seed.
+    const runTwice: Operation = (random, id) => runEach(random, id).then(() => runEach(random, id));
     return {
       operations: { use: runAny.bind(null, uses), change: runAny.bind(null, changes), end: runAny.bind(null, ends) },
-      betweenRounds: { runEach },
+      betweenRounds: { runEach: world.cluster.machines.length === 1 ? runTwice : runEach },
       check: async () => {
         for (const tenant of tenants)
           if (model.view.get(tenant.isLocked)) await administration.setLock(model, tenant, false);
@@ -70,13 +77,14 @@ async function createFamily(model: Model, random: SeededRandom, parent?: Token, 
   return token;
 }
 
-function repeat(length: number, send: () => Promise<unknown>): Promise<unknown> {
-  return Promise.all(Array.from({ length }, () => Promise.try(send).catch(ignoreFailure)));
+function repeat(length: number, send: (at: number) => unknown): Promise<unknown> {
+  return Promise.all(Array.from({ length }, (_, at) => Promise.resolve(at).then(send).catch(ignoreFailure)));
 }
 
 function createUses(model: Model): Operations {
   return {
     createTokens: (random) => repeat(2, () => createFamily(model, random)),
+    escalate: (random) => escalate(model, random),
     renewTokens: (random) => repeat(4, () => renewToken(model, random, model.drawToken(random))),
     renewLeases: async (random) => {
       await repeat(2, () => leases.createLease(model, random));
@@ -91,17 +99,20 @@ function createUses(model: Model): Operations {
         leases.listCredentials(model, random),
         repeat(2, () => administration.intrude(model, random)),
       ]),
-    useUp: (random) => {
-      const caller = model.drawToken(random, ({ uses }) => uses > 0);
+    useUp: async (random) => {
+      const caller = await grantToken(model, model.drawTenant(random), { uses: 1 + random.below(3) });
       const { tenant, uses } = caller;
       // `sys/revalidate` needs no capability, and still spends a use.
       const ask = () => model.send('use', { caller, tenant, path: 'sys/revalidate', data: { holders: [] } });
-      return repeat(uses + random.below(2), random.pick([ask, () => readSecret(model, tenant, caller)]));
+      const read = () => readSecret(model, tenant, caller);
+      const denied = () => model.send('use', { caller, tenant, path: 'auth/token/accessors', operation: 'list' });
+      const lease = () => leases.createLease(model, random, caller);
+      await repeat(uses + random.pick([-1, 0, 0, 1]), () => random.pick([ask, ask, read, lease, denied])());
     },
     useCubbyhole: createCubbyholeOperation(model),
-    revalidate: (random, id) => revalidate(model, random, id),
+    revalidate: (random, id) => revalidate(model, random, id).then(() => revalidate(model, random, id + 0.1)),
     wrap: async (random, id) => {
-      await Promise.all([id, id + 0.001].map((one) => wrap(model, random, one).catch(ignoreFailure)));
+      await repeat(2, (at) => wrap(model, random, id + at / 10, model.drawTenant(random)));
       const target = model.drawToken(random, ({ wrapped }) => wrapped);
       await repeat(random.pick([1, 3]), () => unwrap(model, random, target));
     },
@@ -134,12 +145,13 @@ function createChanges(model: Model, retry: Retry): Operations {
     await repeat(2, renew);
     if (change === 'delete') await administration.writeRole(model, { tenant, caller: model.root }, issuer, terms);
   };
-  const changeTokenIssuer = (random: SeededRandom, kind: 'token' | 'login') => {
-    const token = model.drawToken(random, (one) => one.issuer === one.tenant.issuers[kind] && one.isRenewable);
-    return changeIssuer(random, token.tenant, token.tenant.issuers[kind], () => renewToken(model, random, token));
+  const changeTokenIssuer = async (random: SeededRandom, kind: 'token' | 'login') => {
+    const [tenant, terms] = [model.drawTenant(random), { explicitMaxTtl: drawSeconds(random), policies: [] }];
+    const token = await (kind === 'login' ? logIn(model, tenant) : grantToken(model, tenant, terms, 'create/model'));
+    return changeIssuer(random, tenant, tenant.issuers[kind], () => renewToken(model, random, token));
   };
   return {
-    changeTokenRole: (random) => changeTokenIssuer(random, 'token'),
+    changeTokenRole: (random) => repeat(2, () => changeTokenIssuer(random, 'token')),
     changeLoginRole: (random) => changeTokenIssuer(random, 'login'),
     changeDatabaseRole: (random) => {
       const lease = model.drawTarget(random, model.leases);
@@ -150,20 +162,22 @@ function createChanges(model: Model, retry: Retry): Operations {
     changePolicy: (random) => administration.writePolicy(model, random, { tenant: model.drawTenant(random) }),
     changeGroup: (random) => administration.writeGroup(model, random, { tenant: model.drawTenant(random) }),
     disableEntity: async (random) => {
-      const { tenant } = model.drawToken(random, ({ hasEntity }) => hasEntity);
+      const member = model.drawToken(random, (one) => one.hasEntity && canCreateTokens(one));
+      const { tenant } = member;
+      await repeat(2, () => createRandomToken(model, random, member));
       await administration.writeEntity(model, random, tenant, true);
       await retry(random);
       await administration.writeEntity(model, random, tenant, false);
     },
-    lock: async (random) => {
+    lock: async (random, id) => {
       const tenant = random.pick(model.tenants.filter(({ isShared }) => !isShared));
-      const draw = (isWrapping: boolean) =>
-        model.drawToken(random, (one) => one.tenant === tenant && !!one.wrapped === isWrapping);
+      const draw = () => model.drawToken(random, (one) => one.tenant === tenant);
+      const wrapping = await wrap(model, random, id, tenant);
       await administration.setLock(model, tenant, true);
       await Promise.all([
         ...model.tenants.map((one) => readSecret(model, one, model.drawToken(random))),
-        repeat(3, () => random.pick([lookUpToken, lookUpToken, renewToken])(model, random, draw(false))),
-        repeat(1, () => unwrap(model, random, draw(true))),
+        repeat(3, () => random.pick([lookUpToken, lookUpToken, renewToken])(model, random, draw())),
+        repeat(2, () => unwrap(model, random, wrapping)),
       ]);
       await administration.setLock(model, tenant, false);
     },
@@ -186,7 +200,12 @@ function createEnds(model: Model): Operations {
       const beside = repeat(random.below(2), () => race(model, random, target));
       return Promise.all([beside, revokeToken(model, random, target)]);
     },
-    revokeFamily: async (random) => revokeToken(model, random, await createFamily(model, random)),
+    revokeFamily: async (random) => {
+      const first = await createFamily(model, random);
+      await revokeToken(model, random, first);
+      const child = model.tokens.find(({ parent }) => parent?.parent === first)?.parent;
+      if (child !== undefined) await revokeToken(model, random, child, random.chance(0.7));
+    },
     revokeLease: async (random) => {
       const [lease, { undroppable }] = [model.drawTarget(random, model.leases), model.database];
       const outage = random.chance(0.3) && undroppable.add(lease.account.username) && sleep(1_200);
@@ -203,16 +222,18 @@ function createEnds(model: Model): Operations {
       if (target.isRenewable) await renewToken(model, random, target, 60);
       const leftMs = model.view.get(target.validity.expiry).max + clockErrorMsMax + 1 - cluster.wallMs;
       if (leftMs > 0 && leftMs < 29 * minuteMs) cluster.suspendedMs += leftMs;
-      if (random.chance(0.5)) await random.pick([renewToken, revokeToken])(model, random, target);
+      await (random.chance(0.5) ? renewToken(model, random, target) : revokeToken(model, random, target, true));
     },
-    // Nothing but a restore brings a mount or namespace back, so many of these steps do nothing.
-    remove: async (random) => {
-      const [{ tenant }, kind] = [drawAny(random), random.pick(['login', 'database', 'namespace'] as const)];
-      if (random.chance(0.5)) return;
-      const beside = [repeat(1, () => logIn(model, tenant)), repeat(2, () => leases.createLease(model, random))];
-      if (kind === 'namespace') await administration.deleteTenant(model, random.pick(model.tenants.slice(2)));
-      else await administration.unmount(model, tenant, tenant.issuers[kind]);
-      await Promise.all(beside);
-    },
+    // Only a restore brings a mount or namespace back.
+    remove: (random) => random.chance(0.15) && remove(model, random),
   };
+}
+
+async function remove(model: Model, random: SeededRandom): Promise<void> {
+  const kind = random.pick(['login', 'database', 'namespace'] as const);
+  const tenant = random.pick(model.tenants.slice(kind === 'namespace' ? 2 : 0));
+  const issue = () => repeat(1, async () => leases.createLease(model, random, await logIn(model, tenant)));
+  await issue();
+  if (kind === 'namespace') await Promise.all([issue(), administration.deleteTenant(model, tenant)]);
+  else await Promise.all([issue(), administration.unmount(model, tenant, tenant.issuers[kind])]);
 }
