@@ -4,6 +4,7 @@ import type { DevCluster } from '@lockstep/dev-cluster/dev-cluster';
 import { openServiceClients, pollUntil, toText } from './clients.ts';
 
 const requestsPerClient = 40;
+const certificatesPerBulkRequest = 50;
 /** Pause after a failed request, and between the requests of a light load. */
 const pauseMs = 200;
 
@@ -18,12 +19,33 @@ export class CertificateLoad {
   /** The time of each acknowledgement, from `performance.now()`. */
   readonly #acknowledgedMs: number[] = [];
   readonly #clients: readonly Client[];
-  readonly #workers: readonly Promise<void>[];
+  #workers: readonly Promise<void>[] = [];
   #sentCount = 0;
   #isStopped = false;
 
   constructor(cluster: DevCluster) {
     this.#clients = openServiceClients(cluster);
+  }
+
+  /** Issues at least `count` certificates, many in each request. Throws if one is refused. */
+  async issueInBulk(count: number): Promise<void> {
+    const lastNumber = this.#sentCount + count;
+    const issue = async (client: Client): Promise<void> => {
+      while (this.#sentCount < lastNumber) {
+        const requests = Array.from({ length: certificatesPerBulkRequest }, () => this.#buildRequest());
+        const { results } = requireApplied(await client.request('write', 'pki/issue-many/service', { requests }));
+        for (const result of [results].flat()) {
+          if (!(result instanceof Object && 'certificate' in result))
+            throw new Error(`a certificate was refused: ${JSON.stringify(result)}`);
+          this.certificates.set(toText(result['serial_number']), toText(result['certificate']));
+        }
+      }
+    };
+    await Promise.all(this.#clients.map(issue));
+  }
+
+  /** Starts requesting single certificates. */
+  start(): void {
     this.#workers = this.#clients.flatMap((client) =>
       Array.from({ length: requestsPerClient }, (_, index) => this.#work(client, index)),
     );
@@ -51,12 +73,15 @@ export class CertificateLoad {
     for (const client of this.#clients) client.close();
   }
 
+  #buildRequest(): { readonly common_name: string; readonly ttl: string } {
+    return { common_name: `service-${++this.#sentCount}.demo.example.com`, ttl: '1h' };
+  }
+
   async #work(client: Client, index: number): Promise<void> {
     while (!this.#isStopped) {
       if (this.isLight) await sleep(pauseMs);
       if (this.isLight && index > 0) continue;
-      const common_name = `service-${++this.#sentCount}.demo.example.com`;
-      const outcome = await client.issueCertificate({ role: 'service', common_name, ttl: '1h' });
+      const outcome = await client.issueCertificate({ role: 'service', ...this.#buildRequest() });
       if (outcome.kind !== 'applied') {
         this.errorCount += 1;
         await sleep(pauseMs);

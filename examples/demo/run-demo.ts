@@ -19,9 +19,10 @@ export interface DemoResult extends Findings {
 }
 
 // Each phase lasts for a number of certificates, not for a time, so that a slow machine runs the same checks.
-/** Certificates that are issued before the rate is measured, while V8 is still optimizing the nodes' code. */
-const warmUpCount = 1_500;
-const measuredCount = 1_000;
+const bulkCount = 1_500;
+/** Single certificates before the rate is measured. V8 keeps optimizing the nodes' code for many thousands more. */
+const warmUpCount = 500;
+const measuredCount = 500;
 /** Maximum number of failures of one kind to print. */
 const failuresMax = 5;
 const sabotageUrl = new URL('../../test/faults/chaos/ack-before-quorum.mjs', import.meta.url).href;
@@ -71,14 +72,17 @@ export async function runDemo(options: DemoOptions, report: (line: string) => vo
   }
 }
 
-/** Measures the steady rate, and then kills the leader once in each round. */
+/** Measures the rate, and then kills the leader once in each round. */
 async function runLoad(
   cluster: DevCluster,
   load: CertificateLoad,
   rounds: number,
   report: (line: string) => void,
 ): Promise<Findings['rows']> {
-  report(`issuing ${warmUpCount} certificates to warm up, then measuring ${measuredCount}`);
+  report(`issuing ${bulkCount} certificates in bulk`);
+  await load.issueInBulk(bulkCount);
+  report(`issuing ${warmUpCount} single certificates, then measuring ${measuredCount}`);
+  load.start();
   await load.measure(warmUpCount);
   const { perSecond } = await load.measure(measuredCount);
   const firstLeader = (await cluster.waitForLeader()).name;
@@ -86,7 +90,10 @@ async function runLoad(
   for (let round = 0; round < rounds; round++) kills.push(await killLeader(cluster, load, report));
   const longestGapMs = Math.max(...kills.map((kill) => kill.longestGapMs));
   return [
-    ['rate after warm-up', `${Math.round(perSecond)} a second; nodes and clients share ${availableParallelism()} CPUs`],
+    [
+      'rate during warm-up',
+      `${Math.round(perSecond)} a second; nodes and clients share ${availableParallelism()} CPUs`,
+    ],
     ['leader before and after', `${firstLeader} → ${kills.at(-1)?.leader}${rounds > 1 ? `, ${rounds} kills` : ''}`],
     ['longest wait, for the new leader', `${(longestGapMs / 1_000).toFixed(1)} s`],
   ];
