@@ -5,6 +5,7 @@ import { dirname, join, relative, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { nodeJsArguments } from '@lockstep/dev-cluster/runtime-options';
 import { build, type BuildOptions, type OutputChunk, type Plugin } from 'rolldown';
+import { getEntryName } from './entry-name.ts';
 import { buildLineTable } from './line-table.ts';
 
 const root = join(import.meta.dirname, '../..');
@@ -38,6 +39,8 @@ export async function buildBundle(folder: string, layout: BundleLayout): Promise
     input: Object.fromEntries(programs.map((file) => [getEntryName(file), file])),
     plugins: [excludeDependencies(), rewriteModuleUrls(layout, programs), omitModuleResolver, listInputs],
     write: false,
+    // Upgrade tests change constants in a release.
+    optimization: { inlineConst: false },
     output: {
       dir: root,
       comments: false,
@@ -94,18 +97,33 @@ export async function generateChunks(options: BuildOptions): Promise<readonly Ou
   return output.filter((file) => file.type === 'chunk');
 }
 
-function writeChunk(folder: string, { fileName, code, map, isEntry }: OutputChunk): void {
-  writeFileSync(join(folder, 'chunks', fileName), code);
+function writeChunk(folder: string, { fileName, code, map, isEntry, exports }: OutputChunk): void {
+  writeFileSync(join(folder, 'chunks', fileName), exportConstantsDirectly(code));
+  // `import()` finds only the exports that a file assigns by name.
+  const assignments = exports.map((name) => `exports.${name} = chunk.${name};\n`).join('');
   if (isEntry)
-    writeFileSync(join(folder, fileName), `module.exports = require('./loader.cjs').loadChunk('${fileName}');\n`);
+    writeFileSync(
+      join(folder, fileName),
+      `const chunk = require('./loader.cjs').loadChunk('${fileName}');\n${assignments}`,
+    );
   if (map === null) return;
   writeFileSync(join(folder, 'lines', `${fileName}.bin`), buildLineTable(map.mappings));
   writeFileSync(join(folder, 'lines', `${fileName}.json`), JSON.stringify(map.sources));
 }
 
-/** Returns a name such as `server-offload-worker-main`. */
-function getEntryName(file: string): string {
-  return relative(packages, file).replace('/src/', '/').replace(/\.ts$/, '').replaceAll('/', '-');
+/**
+ * Replaces the getters at the end of a chunk with assignments, for constants and functions. Otherwise every call into the
+ * chunk would call a getter first.
+ */
+function exportConstantsDirectly(code: string): string {
+  const constants = new Set(
+    Array.from(code.matchAll(/\n(?:const|(?:async )?function\*?) ([\w$]+)/g), ([, name]) => name),
+  );
+  const getter =
+    /^Object\.defineProperty\(exports, "([\w$]+)", \{\s+enumerable: true,\s+get: function\(\) \{\s+return ([\w$]+);\s+\}\s+\}\);/gm;
+  return code.replace(getter, (whole, key: string, name: string) =>
+    constants.has(name) ? `exports.${key} = ${name};` : whole,
+  );
 }
 
 /** Dependencies that load from `node_modules`, as optional dependencies do. */

@@ -9,24 +9,22 @@ const currentFile = join(bundlesFolder, 'current.json');
 /** How long a process in another PID namespace, which cannot be looked up, is assumed to run. */
 const foreignProcessLifetimeMs = 24 * 3_600_000;
 
-const readCurrent = () => (existsSync(currentFile) ? readFileSync(currentFile, 'utf8') : '');
 const getPidNamespace = () => statSync('/proc/self/ns/pid', { throwIfNoEntry: false })?.ino ?? 0;
 
-/** Returns the folder of a bundle of the present sources, if there is one. The folder stays until this process ends. */
+/** Returns the folder of a usable bundle of the present sources, if there is one. It stays until this process ends. */
 function acquireBundle() {
-  const current = readCurrent();
-  if (current === '') return undefined;
-  const { name, inputs } = JSON.parse(current);
-  if (inputs.some(([path, changedMs]) => readChangeTimeMs(path) !== changedMs)) return undefined;
-  const userFile = join(bundlesFolder, name, 'users', `${getPidNamespace()}-${process.pid}`);
   try {
-    writeFileSync(userFile, '');
+    const current = readFileSync(currentFile, 'utf8');
+    const { name, inputs } = JSON.parse(current);
+    if (inputs.some(([path, changedMs]) => readChangeTimeMs(path) !== changedMs)) return undefined;
+    writeFileSync(join(bundlesFolder, name, 'users', `${getPidNamespace()}-${process.pid}`), '');
+    // A builder publishes its bundle before it lists the users of the others. If none has published, it will see this user.
+    return readFileSync(currentFile, 'utf8') === current ? join(bundlesFolder, name) : undefined;
   } catch (error) {
-    if (error.code === 'ENOENT') return undefined;
+    // A power cut can leave an empty file.
+    if (error instanceof SyntaxError || ['ENOENT', 'EACCES', 'EROFS'].includes(error.code)) return undefined;
     throw error;
   }
-  // A builder publishes its bundle before it lists the users of the others. If none has published, it will see this one.
-  return readCurrent() === current ? join(bundlesFolder, name) : undefined;
 }
 
 /**
@@ -43,9 +41,11 @@ function publishBundle(name, inputs) {
   const draft = join(bundlesFolder, name, 'current.json');
   writeFileSync(draft, JSON.stringify({ name, inputs }));
   renameSync(draft, currentFile);
-  for (const other of readdirSync(bundlesFolder))
-    if (other.startsWith('bundle-') && other !== name && !isInUse(join(bundlesFolder, other, 'users')))
-      rmSync(join(bundlesFolder, other), { recursive: true, force: true, maxRetries: 3 });
+  for (const other of readdirSync(bundlesFolder).filter((entry) => entry.startsWith('bundle-') && entry !== name)) {
+    const folder = join(bundlesFolder, other);
+    const mayDelete = [0, statSync(folder).uid].includes(process.getuid());
+    if (mayDelete && !isInUse(join(folder, 'users'))) rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
+  }
 }
 
 function isInUse(usersFolder) {

@@ -49,15 +49,21 @@ function listPreloads() {
 }
 
 /**
- * Reports whether a preloaded module could change one of ours, which would have no effect on the bundle. Only a file that
+ * Reports whether a preloaded module could change one of ours, which would have no effect on the bundle. Only a module that
  * registers no hooks and imports nothing but Node's own modules cannot.
  */
 function mayPatchModules({ option, value }) {
-  const file = value.startsWith('file:') ? new URL(value) : value;
-  if (option !== '--import' || !existsSync(file)) return true;
-  return /\bregister(Hooks)?\b|\b(createRequire|require|import)\(|\b(from|import)\s*['"](?!node:)/.test(
-    readFileSync(file, 'utf8'),
+  const source = option === '--import' ? readPreload(value) : undefined;
+  return (
+    source === undefined ||
+    /\bregister(Hooks)?\b|\b(createRequire|require|import)\(|\b(from|import)\s*['"](?!node:)/.test(source)
   );
+}
+
+function readPreload(specifier) {
+  if (specifier.startsWith('data:text/javascript,')) return require('node:querystring').unescape(specifier);
+  const file = specifier.startsWith('file:') ? new URL(specifier) : specifier;
+  return existsSync(file) ? readFileSync(file, 'utf8') : undefined;
 }
 
 module.exports = { launch };

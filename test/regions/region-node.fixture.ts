@@ -11,6 +11,7 @@ export type ListeningMachine = Machine & { readonly ports: { readonly grpc: numb
 
 /** The arguments of `node` that run `lockstep` on the machine in `MACHINE_ADDRESS`. */
 export const lockstepArguments: readonly string[] = [
+  `--import=${new URL('../support/cluster/dial-from.ts', import.meta.url).href}`,
   `--import=${new URL('machine.fixture.ts', import.meta.url).href}`,
   join(repositoryRoot, 'scripts/bundle/cli.cjs'),
 ];

@@ -4,11 +4,13 @@ import { registerModuleResolver } from '@lockstep/server/module-resolver';
 import { afterAll, expect, vi } from 'vitest';
 import { getTestLogFolder } from '../../scripts/test-suites.ts';
 import { reuseThreads } from './reuse-threads.ts';
+import { useBundledThreads } from './bundled-threads.ts';
 import { repeatedPolls } from './wait.ts';
 
 const registered = Symbol.for('lockstep.module-resolver');
 if (!Reflect.has(globalThis, registered)) {
   registerModuleResolver();
+  useBundledThreads();
   publishRepeatedPolls();
   reuseThreads();
 }

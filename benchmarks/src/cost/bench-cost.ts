@@ -1,9 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { type BenchmarkArgs, UsageError } from '@lockstep/test/support/benchmark-args';
 import { readPreciseCpuSeconds } from '@lockstep/test/support/cpu-time';
-import { installRevision, serverProgramPath } from '@lockstep/test/support/install-revision';
+import { getServerProgram, installRevision } from '@lockstep/test/support/install-revision';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
@@ -84,9 +84,9 @@ async function benchCost(args: BenchmarkArgs, report: Report): Promise<object> {
   return { bench: 'cost', ...settings, machine: describeMachine(), scenarios: results, losses };
 }
 
-/** Returns the server's `main.ts` in a checkout, or installs a commit in a temporary folder. */
+/** Returns the server's program in a checkout, or installs a commit in a temporary folder. */
 export function findServerProgram(against: string, report: Report): string {
-  const program = resolve(against, serverProgramPath);
+  const program = getServerProgram(against);
   if (existsSync(program)) return program;
   if (spawnSync('git', ['cat-file', '-e', `${against}^{commit}`], { cwd: import.meta.dirname }).status !== 0)
     throw new UsageError(`${against} is neither a commit of this repository nor a checkout of Lockstep`);

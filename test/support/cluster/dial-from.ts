@@ -1,12 +1,14 @@
 import { Socket } from 'node:net';
 import { isMainThread } from 'node:worker_threads';
 
-// `node --import dial-from.ts?source=ADDRESS` applies this module to a process.
+// `node --import dial-from.ts?source=ADDRESS` applies this module to a process. The default address is MACHINE_ADDRESS.
 const preloadedSource = new URL(import.meta.url).searchParams.get('source');
 if (preloadedSource !== null && isMainThread) dialFrom(preloadedSource);
+const machineSource = process.env['MACHINE_ADDRESS'];
+if (preloadedSource === null && machineSource !== undefined) dialFrom(machineSource);
 
 /** Binds all outbound loopback connections to the address `source`. */
-export function dialFrom(source: string): void {
+function dialFrom(source: string): void {
   // oxlint-disable-next-line typescript/unbound-method -- it is called with the socket that it was called on
   const connect = Socket.prototype.connect;
   Socket.prototype.connect = function connectFrom(this: Socket, ...args: never[]): Socket {
