@@ -3,7 +3,6 @@ import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import {
   cpSync,
-  existsSync,
   globSync,
   mkdirSync,
   mkdtempDisposableSync,
@@ -15,9 +14,9 @@ import {
 import { findPackageJSON, stripTypeScriptTypes } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { buildBundle, writeCodeCaches } from '../bundle/build-bundle.ts';
 import { listFilesByExtension, listImports, isTestFile, repositoryRoot, parseSourceFile } from '../source-tree.ts';
 import { createArchive } from './archive.ts';
-import { bundleCliForServer } from './bundle-cli.ts';
 import { copyDocs } from './copy-docs.ts';
 import {
   listInstalledPackages,
@@ -28,14 +27,16 @@ import {
 } from './manifests.ts';
 
 const pnpm = ['--yes', '--prefer-offline', 'pnpm@12.21.0'];
+/** The bundle's folder in an archive. */
+export const bundlePath = 'node_modules/@lockstep/cli/lib';
 /**
- * Packages shipped with their TypeScript sources, which `lockstep plugin new` needs for its example and for editor type
- * checking.
+ * Packages whose files are shipped in addition to the bundle. Database plugins import the first two, and `lockstep plugin
+ * new` needs their TypeScript sources for its example and for editor type checking.
  */
-const withTypes = ['packages/contract', 'packages/database-plugin'];
+const unbundledPackages = ['@lockstep/contract', '@lockstep/database-plugin', '@lockstep/protos'];
 
 export interface ServerArchiveOptions {
-  /** Values of `process.arch`. The archives differ only in Node.js, because each has the native modules for all of them. */
+  /** Values of `process.arch`. The archives differ only in Node.js and its code cache. Each has all native modules. */
   readonly architectures: readonly string[];
   /** Leaves out the optional dependencies. */
   readonly isMinimal: boolean;
@@ -56,6 +57,9 @@ export async function buildServerArchives(
     const name = `${base}-linux-${architecture}`;
     const node = `node-linux-${architecture}@${readNodeVersion()}`;
     installLockedPackage(node, join(folder, 'node'), work.path, ['package/bin/node', 'package/LICENSE']);
+    // Only the Node.js that reads a code cache can write it.
+    rmSync(join(folder, bundlePath, 'code-cache'), { recursive: true, force: true });
+    if (process.platform === 'linux' && architecture === process.arch) await writeCodeCaches(join(folder, bundlePath));
     renameSync(folder, join(work.path, name));
     createArchive(join(work.path, name), join(out, `${name}.tar.gz`));
     renameSync(join(work.path, name), folder);
@@ -90,11 +94,16 @@ async function buildProgramDirectory(folder: string, isMinimal: boolean): Promis
   installDependencies(workspace, isMinimal);
   renameSync(join(workspace, 'node_modules'), join(folder, 'node_modules'));
   for (const member of listRequiredPackages()) {
-    const target = join(folder, 'node_modules', readManifest(join(repositoryRoot, member)).name);
+    const { name } = readManifest(join(repositoryRoot, member));
+    const target = join(folder, 'node_modules', name);
     cpSync(join(workspace, member), target, { recursive: true });
-    if (member === 'packages/cli') await bundleCliForServer(join(target, 'lib'));
-    else copyCode(member, target);
+    if (unbundledPackages.includes(name)) copyCode(member, target);
   }
+  const packagesFolder = join(folder, 'node_modules/@lockstep');
+  cpSync(join(repositoryRoot, 'packages/console/dist/site'), join(packagesFolder, 'console/dist/site'), {
+    recursive: true,
+  });
+  await buildBundle(join(folder, bundlePath), { packagesFolder, moduleExtension: '.js' });
   rmSync(workspace, { recursive: true });
   for (const installed of listInstalledPackages(folder)) adaptManifest(installed, isMinimal);
   cpSync(join(import.meta.dirname, 'lockstep.sh'), join(folder, 'bin/lockstep'));
@@ -173,10 +182,8 @@ function copyCode(member: string, target: string): void {
     const copy = join(target, path.slice(member.length));
     mkdirSync(dirname(copy), { recursive: true });
     if (path.endsWith('.ts')) writeFileSync(copy.replace(/\.ts$/, '.js'), toJavaScript(path, content.toString()));
-    if (!path.endsWith('.ts') || withTypes.includes(member)) writeFileSync(copy, content);
+    writeFileSync(copy, content);
   }
-  const site = join(repositoryRoot, member, 'dist/site');
-  if (existsSync(site)) cpSync(site, join(target, 'dist/site'), { recursive: true });
 }
 
 /**
@@ -206,7 +213,7 @@ function adaptManifest(folder: string, isMinimal: boolean): void {
     description,
     exports: Object.fromEntries(
       Object.entries(manifest.exports ?? {})
-        .filter(([, file]) => !isTestFile(file))
+        .filter(([, file]) => unbundledPackages.includes(name) && !isTestFile(file))
         .map(([subpath, file]) => [subpath, file.replace(/\.ts$/, '.js')]),
     ),
     dependencies: resolveVersions(folder, {

@@ -12,7 +12,7 @@ if [ ! -x "$node" ]; then
   *) echo 'lockstep: Node 24.21 or later (but not 25) is required, and none was found' >&2 && exit 1 ;;
   esac
 fi
-set -- "$here/node_modules/@lockstep/cli/lib/main.cjs" "$@"
+set -- "$here/node_modules/@lockstep/cli/lib/cli-main.cjs" "$@"
 # Only nodes get these settings. V8 options slow down the start, and `lockstep run` would pass the variable to its child.
 case ${2-} in
 server | dev)

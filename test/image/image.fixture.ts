@@ -1,6 +1,6 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { buildServerArchives } from '../../scripts/package/build-server.ts';
+import { provideServerArchive } from '../support/server-archive.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { bash } from '../install/release.fixture.ts';
 
@@ -13,7 +13,7 @@ export const sudo: string = process.env['SUDO'] ?? '';
 export async function buildImage(folder: string): Promise<void> {
   const buildah = getBuildahCommand(folder);
   mkdirSync(join(folder, 'release'));
-  await buildServerArchives(join(folder, 'release'), { architectures: [process.arch], isMinimal: true });
+  await provideServerArchive(join(folder, 'release'), 'minimal');
   for (const script of [
     `${sudo} debootstrap --variant=minbase bookworm base; ${sudo} cp ${process.execPath} base/usr/local/bin/node`,
     `${buildah} from --name base scratch; ${buildah} add base base /; ${buildah} commit --rm base localhost/base`,

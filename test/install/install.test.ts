@@ -10,7 +10,8 @@ import { beforeAll, describe, expect, inject, test } from 'vitest';
 import { extractShellScript } from '../docs/page-commands.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { listInstalledPackages, readManifest } from '../../scripts/package/manifests.ts';
-import { buildServerArchives } from '../../scripts/package/build-server.ts';
+import { bundlePath } from '../../scripts/package/build-server.ts';
+import { provideServerArchive } from '../support/server-archive.ts';
 import { bash, readInstallSection } from './release.fixture.ts';
 
 const folder = inject('installFolder');
@@ -18,7 +19,7 @@ const read = (page: string): string => readFileSync(join(repositoryRoot, 'docs',
 
 beforeAll(async () => {
   const minimal = mkdtempSync(join(folder, 'minimal-'));
-  await buildServerArchives(minimal, { architectures: [process.arch], isMinimal: true });
+  await provideServerArchive(minimal, 'minimal');
   await bash(readInstallSection('From the archive').replaceAll('/opt/', `${folder}/minimal/`), minimal);
 });
 
@@ -56,11 +57,21 @@ describe.each([
     await node.data('POST', 'sys/auth/userpass', { type: 'userpass' });
     await node.data('POST', 'auth/userpass/users/ann', { password: 'ann-password' });
     await node.data('POST', 'auth/userpass/login/ann', { password: 'ann-password' });
+    // The CEL interpreter is an optional dependency, and runs in a process of its own.
+    const cel = await node.call('POST', 'pki/cel/roles/none', { body: { cel_program: { expression: '"refused"' } } });
+    expect(cel.text).toContain(hasCloudSdks ? '"expression"' : 'install the server with its optional packages');
     expect(JSON.stringify(await callClusterRpc(node, 'Members', {}))).toContain('node-1');
     const script = /src="(\/ui\/[^"]+\.js)"/.exec((await node.call('GET', '../ui/')).text)?.[1];
     expect((await node.call('GET', `..${script}`)).status).toBe(200);
     server.kill('SIGTERM');
     expect(await once(server, 'exit')).toEqual([0, null]);
+  });
+
+  test.each(['version', 'server --help'])('has a code cache that V8 accepts in `lockstep %s`', async (command) => {
+    const probe = join(mkdtempSync(join(folder, 'probe-')), 'probe.cjs');
+    const script = `require('${installed}/${bundlePath}/loader.cjs').compileChunk('cli-main.cjs')`;
+    writeFileSync(probe, `console.log('rejected: ' + ${script}.cachedDataRejected);`);
+    expect(await bash(`NODE_OPTIONS=--require=${probe} lockstep ${command}`, folder, env)).toContain('rejected: false');
   });
 
   test('writes a database plugin in TypeScript, and runs it', async () => {
@@ -84,7 +95,11 @@ describe.each([
       .filter((entry) => entry.isFile())
       .map((entry) => relative(installed, join(entry.parentPath, entry.name)));
     const ours = files.filter((file) => /^node_modules\/@lockstep\/(?!.*node_modules)/.test(file));
-    expect(ours).toContain('node_modules/@lockstep/server/src/main.js');
+    for (const list of globSync(join(installed, bundlePath, 'lines/*.json')))
+      ours.push(
+        ...JSON.parse(readFileSync(list, 'utf8')).filter((source: string) => !source.startsWith('node_modules/')),
+      );
+    expect(ours).toContain('packages/server/src/main.ts');
     const testCode = /\.(test|fixture)\.|\/(test[-/]|testdata|simulator|etcd-cases|memory-(log|peers))/;
     expect(ours.filter((file) => testCode.test(file))).toEqual([]);
     // Match the PEM header only if key data follows. The header alone also appears in the source code of PEM parsers.

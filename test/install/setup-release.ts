@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestProject } from 'vitest/node';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
+import { buildAndCache } from '../support/server-archive.ts';
 import { bash, goModule, readInstallSection } from './release.fixture.ts';
 
 export async function setup(project: TestProject): Promise<() => void> {
@@ -27,8 +28,8 @@ async function installRelease(folder: string): Promise<void> {
 
   await bash('cosign generate-key-pair', folder, env);
   const options = `--out ${folder}/release --key ${folder}/cosign.key --go-module ${goModule} --image registry.example.com/lockstep`;
-  await bash(`npm run release -- ${options}`, repositoryRoot, env);
   const release = join(folder, 'release');
+  await buildAndCache(release, 'full', () => bash(`npm run release -- ${options}`, repositoryRoot, env));
   writeFileSync(join(release, 'cosign.pub'), readFileSync(join(folder, 'cosign.pub')));
   await bash(readInstallSection('Verify the files'), release, env);
   await bash(readInstallSection('From the archive').replaceAll('/opt/', `${folder}/opt/`), release);

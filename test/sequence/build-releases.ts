@@ -1,10 +1,9 @@
-import assert from 'node:assert/strict';
-import { globSync, mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
+import { globSync, mkdirSync, mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { buildCliPackage } from '../../scripts/package/build-cli.ts';
-import { buildServerArchives } from '../../scripts/package/build-server.ts';
+import { provideServerArchive, replaceConstant } from '../support/server-archive.ts';
 import { readManifest, readReleaseVersion, writeManifest } from '../../scripts/package/manifests.ts';
 import { bash } from '../install/release.fixture.ts';
 
@@ -20,7 +19,7 @@ export async function buildReleases(folder: string): Promise<void> {
   const [current, next] = [join(folder, 'lockstep-release'), join(folder, 'lockstep-next')];
   for (const path of [current, next]) mkdirSync(path, { recursive: true });
   await buildCliPackage(current);
-  await buildServerArchives(current, { architectures: [process.arch], isMinimal: false });
+  await provideServerArchive(current, 'full');
   for (const name of globSync('*gz', { cwd: current }))
     await buildNextArchive(join(current, name), join(next, name.replace(version, nextVersion)));
   const sign = `unshare --net cosign generate-key-pair
@@ -37,15 +36,10 @@ async function buildNextArchive(from: string, to: string): Promise<void> {
   await bash(`tar -xzf '${from}' --transform 's/^lockstep-${version}/lockstep-${nextVersion}/'`, work.path);
   for (const file of globSync(`${work.path}/*/{,node_modules/@lockstep/*/}package.json`))
     writeManifest(dirname(file), { ...readManifest(dirname(file)), version: nextVersion });
-  const changes = [
-    ['contract/src/fact-version.js', `newestFactVersion = ${newestFactVersion}`, '$& + 1'],
-    ['server/src/version.js', `'${version}'`, `'${nextVersion}'`],
-  ] as const;
-  for (const [module, before, after] of changes)
-    for (const file of globSync(`${work.path}/*/node_modules/@lockstep/${module}`)) {
-      const source = readFileSync(file, 'utf8');
-      assert(source.includes(before), `${module} lacks ${before}`);
-      writeFileSync(file, source.replace(before, after));
-    }
+  // The CLI package unpacks to another folder, and has no server.
+  for (const server of globSync(`${work.path}/lockstep-*`)) {
+    replaceConstant(server, 'newestFactVersion', newestFactVersion, newestFactVersion + 1);
+    replaceConstant(server, 'version', version, nextVersion);
+  }
   await bash(`tar -I 'gzip -1' -cf '${to}' *`, work.path);
 }

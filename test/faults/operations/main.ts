@@ -2,7 +2,7 @@
 import { mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { buildServerArchives } from '../../../scripts/package/build-server.ts';
+import { provideServerArchive } from '../../support/server-archive.ts';
 import { haproxyProgram } from '../../support/haproxy.fixture.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { runOperatorProcedureTests } from './run-operations.ts';
@@ -37,7 +37,7 @@ try {
   if (built === undefined) {
     report('building the packages');
     mkdirSync(packages);
-    await buildServerArchives(packages, { architectures: [process.arch], isMinimal: false });
+    await provideServerArchive(packages, 'full');
   }
   await runOperatorProcedureTests({ packages, directory: folder.path, report });
   folder.remove();

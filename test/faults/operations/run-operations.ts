@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
+import { replaceConstant } from '../../support/server-archive.ts';
 import { waitUntil } from '../../support/wait.ts';
 import { type AcknowledgedWrite, type WriteTarget, WriteWorkload } from '../upgrade/write-load.ts';
 import type { Machine } from './machine.ts';
@@ -100,10 +101,7 @@ async function install(site: TestInfrastructure, packages: string): Promise<stri
     machine.installation = folder;
     await site.run(machine, `cd '${packages}'\n${readCodeBlocks('install.md', 'From the archive').join('')}`);
   }
-  const file = join(current, 'node_modules/@lockstep/contract/src/fact-version.js');
-  const [text, declaration] = [readFileSync(file, 'utf8'), `newestFactVersion = ${newestFactVersion};`];
-  assert(text.includes(declaration));
-  writeFileSync(file, text.replace(declaration, `newestFactVersion = ${newestFactVersion + 1};`));
+  replaceConstant(current, 'newestFactVersion', newestFactVersion, newestFactVersion + 1);
   for (const one of site.machines) one.installation = previous;
   return current;
 }

@@ -15,10 +15,10 @@ const hasPidNamespaces = spawnSync('unshare', ['-rpf', '--mount-proc', 'true']).
 const idle = 'for i in $(seq 3000); do sleep 0.05; done 2>/dev/null';
 let node: TestNode;
 
-/** Lays the launchers out as the packages do, with the sources in place of the bundle. */
+/** Lays the launchers out as the packages do, with the checkout's bundle in place of their own. */
 function installLaunchers(): void {
   const main = `import(${JSON.stringify(join(repositoryRoot, 'scripts/bundle/cli.cjs'))});`;
-  for (const file of ['archive/node_modules/@lockstep/cli/lib/main.cjs', 'npm/lib/main.cjs']) {
+  for (const file of ['archive/node_modules/@lockstep/cli/lib/cli-main.cjs', 'npm/lib/main.cjs']) {
     mkdirSync(dirname(join(folder, file)), { recursive: true });
     writeFileSync(join(folder, file), main);
   }
