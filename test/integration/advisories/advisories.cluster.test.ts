@@ -50,11 +50,11 @@ describe.each([
   ['the leader', () => cluster.waitForLeader()],
   ['a follower', findFollower],
   ['the new leader after a failover', failOverOnce],
-])('on %s', (_, node) => {
-  test.each(advisories.map((advisory) => [advisory.name, advisory] as const))(
-    '%s',
-    async (_name, { run: outcome, expected }) => {
-      expect(await outcome(createAdvisoryTestClient(cluster, await node()))).toEqual(expected);
-    },
-  );
+])('on %s', (_, findNode) => {
+  // The failover must precede the concurrent cases, or each of them would kill a leader.
+  beforeAll(async () => void (await findNode()));
+  for (const { name, isExclusive, run, expected } of advisories)
+    test(name, { concurrent: isExclusive !== true }, async () => {
+      expect(await run(createAdvisoryTestClient(cluster, await findNode()))).toEqual(expected);
+    });
 });

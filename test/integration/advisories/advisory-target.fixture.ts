@@ -3,6 +3,7 @@ import { isObject } from '@lockstep/contract/fields';
 import { type AdminResponse, type AdminRequest, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import type { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import { waitTimeoutMs } from '../../support/wait.ts';
 
 type Body = { readonly [name: string]: unknown };
 type RequestOptions = Pick<AdminRequest, 'body' | 'headers' | 'localAddress' | 'withinMs'> & {
@@ -25,6 +26,8 @@ export interface AdvisoryTestClient {
 /** A regression test for a security advisory. `run` must return `expected`. */
 export interface AdvisoryTestCase {
   readonly name: string;
+  /** Whether no other case may run meanwhile, because this one measures time, counts all tokens or kills a node. */
+  readonly isExclusive?: boolean;
   readonly run: (target: AdvisoryTestClient) => Promise<readonly unknown[]>;
   readonly expected: readonly unknown[];
 }
@@ -41,6 +44,7 @@ export function createAdvisoryTestClient(cluster: TestCluster, node: TestNode): 
       caFile: cluster.caFile,
       method,
       path,
+      withinMs: waitTimeoutMs,
       ...credentials,
       ...options,
     });

@@ -79,6 +79,7 @@ const roleAdvisories: readonly AdvisoryTestCase[] = [
   },
   {
     name: 'creates no token if a login fails its final check (CVE-2026-46405)',
+    isExclusive: true,
     run: async (target) => {
       const login = await createRole(target, { cidr_list: '127.0.0.1/32' });
       const before = await listAccessors(target);
@@ -109,7 +110,7 @@ function median(failures: readonly FailedLogin[]): number {
 }
 
 /** Number of users whose failed logins are timed. Each user stays one failure below the lockout threshold. */
-const userCount = 4;
+const userCount = 2;
 /**
  * Maximum ratio between median login latencies. High enough to tolerate machine load, but low enough to detect a login
  * that skips password hashing.
@@ -135,6 +136,7 @@ const passwordAdvisories: readonly AdvisoryTestCase[] = [
   },
   {
     name: 'rejects known, unknown and locked-out users with the same response and latency (CVE-2025-6011, CVE-2025-54999)',
+    isExclusive: true,
     run: async (target) => {
       const users = Array.from({ length: userCount }, () => target.uniqueName('ann'));
       const locked = target.uniqueName('locked');

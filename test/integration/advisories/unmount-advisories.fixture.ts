@@ -32,11 +32,13 @@ async function mountWithLeases(
     allowed_roles: '*',
     ...database.admin,
   });
+  await database.query('CREATE TABLE revocation_delay AS SELECT 0.5 AS seconds');
+  await database.query('GRANT SELECT ON revocation_delay TO PUBLIC');
   await target.requestOk('POST', `${engine}/roles/app`, {
     db_name: 'main',
     creation_statements: [`CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}'`],
     // Slow down revocation so that the leader can be killed partway through.
-    revocation_statements: ['SELECT pg_sleep(0.2)', 'DROP ROLE IF EXISTS "{{name}}"'],
+    revocation_statements: ['SELECT pg_sleep(seconds) FROM revocation_delay', 'DROP ROLE IF EXISTS "{{name}}"'],
   });
   await target.requestOk('POST', `sys/auth/${method}`, { type: 'approle' });
   const role = { role_id: method, bind_secret_id: false, secret_id_bound_cidrs: '127.0.0.0/8' };
@@ -61,6 +63,7 @@ async function getMountStatus(
 export const unmountAdvisories: readonly AdvisoryTestCase[] = [
   {
     name: 'revokes all leases before removing a mount, even if the leader is killed (CVE-2020-7220, CVE-2026-42186)',
+    isExclusive: true,
     run: async (target) => {
       const database = await startPostgresql();
       try {
@@ -85,6 +88,8 @@ export const unmountAdvisories: readonly AdvisoryTestCase[] = [
         const restart = await target.killLeader();
         const isHalfDone = (await countUsers()) > 0;
         await restart();
+        // Some revocations are still slow under the new leader, so a mount that is removed too early leaves users.
+        await database.query('UPDATE revocation_delay SET seconds = 0.02');
         await waitUntil(async () => (await getMountStatus(target, engine)) === 'gone');
         const usersAfterUnmount = await countUsers();
         await unmounted;

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseEnvFile } from '@lockstep/agent/format/env-file';
 import type { JsonObject } from '@lockstep/client';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, it } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
@@ -19,6 +19,7 @@ import {
   waitForService,
 } from './services.fixture.ts';
 
+// The tests wait for the agents' timers, so most run concurrently. Each has its own service and host group.
 const folder = createTemporaryFolder('lockstep-rollouts-').path;
 let cluster: SecretsCluster;
 let node: TestNode;
@@ -39,38 +40,104 @@ const readLoaded = (machine: HostMachine) =>
   );
 const listKeys = (machines: readonly HostMachine[]) => machines.map((one) => readLoaded(one)['KEY']);
 const put = (name: string, data: JsonObject, at = node) => at.data('POST', `secret/data/shop/${name}`, { data });
+/** For polls that send requests, which would otherwise use more CPU time than the agents. */
+const slowly = { interval: 250 };
 const readRollout = (name: string, at = node) => at.data('GET', `sys/services/${name}/rollout`);
-const waitForHalt = (name: string) =>
-  expect.poll(() => readRollout(name)).toMatchObject({ state: 'halted', updating: [] });
+const waitForHalt = (name: string, at = node) =>
+  waitUntil(async () => {
+    const { state, updating } = await readRollout(name, at);
+    return state === 'halted' && Array.isArray(updating) && updating.length === 0;
+  }, `the rollout of ${name} to halt`);
 
-async function startHosts(name: string, count: number, settings: JsonObject = {}, at = node): Promise<HostMachine[]> {
+/** Starts hosts that run one service. Disposing of the list stops their agents. */
+async function startHosts(
+  name: string,
+  count: number,
+  settings: JsonObject = {},
+  at = node,
+): Promise<HostMachine[] & AsyncDisposable> {
+  await using starting = new AsyncDisposableStack();
   const start = async (_: unknown, index: number): Promise<HostMachine> => {
     const host = `${name}-${index}`;
-    const machine = await startHost(at, host, {
-      refresh_interval: '1s',
-      services: { [name]: { reload } },
-      ...settings,
-    });
-    onTestFinished(async () => {
-      await machine.agent?.stop();
-      if (at === node) await at.call('POST', 'sys/hosts/groups/web/remove', { body: { name: host } });
-    });
+    const config = { refresh_interval: '1s', services: { [name]: { reload } }, ...settings };
+    const machine = starting.use(await startHost(at, host, config, name));
     await waitForService(machine, name, isReady);
     await waitUntil(async () => (await findHost(at, host))?.services[0]?.ready);
     return machine;
   };
-  return await Promise.all(Array.from({ length: count }, start));
+  const machines = await Promise.all(Array.from({ length: count }, start));
+  const started = starting.move();
+  return Object.assign(machines, { [Symbol.asyncDispose]: () => started.disposeAsync() });
 }
 
-async function declare(name: string, env: JsonObject = {}, more: JsonObject = {}): Promise<void> {
-  await declareService(node, name, { env: { KEY: `secret/shop/${name}#key`, ...env }, ...more });
+async function declare(name: string, env: JsonObject = {}, more: JsonObject = {}, at = node): Promise<void> {
+  await declareService(at, name, {
+    runs_on: { hosts: name },
+    env: { KEY: `secret/shop/${name}#key`, ...env },
+    ...more,
+  });
 }
 
-it('keeps the last good value of a secret that loses a field, and still replaces a revoked account', async () => {
+it.concurrent('restarts at most max_parallel hosts together while the leader and a slot holder are killed', async ({
+  expect,
+}) => {
+  await using three = await TestCluster.start({ nodes: 3 });
+  const leader = await three.waitForLeader();
+  await prepareForServices(leader);
+  await put('kill', { key: 'one' }, leader);
+  await declare('kill', {}, { rollout: { max_parallel: 2 } }, leader);
+  // A restart with the new value lasts until the test creates the host's file `started`.
+  const script = `cd "$LOCKSTEP_DIRECTORY"; grep -q =two env || exit 0; cd ../..
+    echo "+$PWD" >> ${folder}/log; until [ -e started ]; do sleep 0.1; done; echo "-$PWD" >> ${folder}/log`;
+  const settings = {
+    address: three.nodes.map(({ http }) => http),
+    services: { kill: { reload: ['sh', '-c', script] } },
+  };
+  await using machines = await startHosts('kill', 5, settings, leader);
+  let peak = 0;
+  const listRestarting = (): readonly HostMachine[] => {
+    const open = new Set<string>();
+    for (const line of existsSync(`${folder}/log`) ? readFileSync(`${folder}/log`, 'utf8').split('\n') : []) {
+      if (line.startsWith('+')) peak = Math.max(peak, open.add(line.slice(1)).size);
+      else open.delete(line.slice(1));
+    }
+    return machines.filter((one) => open.has(one.folder));
+  };
+  const finish = (some: readonly HostMachine[]): void => {
+    for (const one of some) writeFileSync(join(one.folder, 'started'), '');
+  };
+  await put('kill', { key: 'two' }, leader);
+  await expect.poll(listRestarting).toHaveLength(1);
+  finish(listRestarting());
+  await expect.poll(listRestarting).toHaveLength(2);
+  const [killed, ...others] = listRestarting();
+  // A stopped agent kills its command and reports no result.
+  await Promise.all([leader.process.kill(), killed?.agent?.stop()]);
+  finish(others);
+  const next = await three.waitForLeader();
+  for (const updated of [2, 3]) {
+    await expect
+      .poll(() => readRollout('kill', next), slowly)
+      .toMatchObject({ updated: { length: updated }, updating: { length: 2 } });
+    await expect.poll(listRestarting).toHaveLength(2);
+    finish(listRestarting().filter((one) => one !== killed));
+  }
+  finish(machines);
+  await killed?.startAgent();
+  await expect
+    .poll(() => readRollout('kill', next), slowly)
+    .toMatchObject({ state: 'complete', updated: { length: 5 } });
+  expect([listRestarting(), peak]).toEqual([[], 2]);
+});
+
+it.concurrent('keeps the last good value of a secret that loses a field, and still replaces a revoked account', async ({
+  expect,
+}) => {
   const DB = await cluster.createRole('typo');
   await put('typo', { key: 'one' });
   await declare('typo', { DB });
-  for (const machine of await startHosts('typo', 1, { services: ['typo'] })) {
+  await using machines = await startHosts('typo', 1, { services: ['typo'] });
+  for (const machine of machines) {
     const read = () => Object.fromEntries(parseEnvFile(machine.read('run/typo/env')));
     await put('typo', { kye: 'two' });
     await waitForService(machine, 'typo', ({ items }) =>
@@ -87,11 +154,78 @@ it('keeps the last good value of a secret that loses a field, and still replaces
   }
 });
 
-it('stops a bad value at one host, and replaces a revoked account on every host during the halt', async () => {
+it.concurrent('follows a failed health check, a correction and a destroyed version without a poll', async ({
+  expect,
+}) => {
+  // The other tests' events must not wake these agents.
+  await using own = await TestCluster.start({ isInProcess: true, hasTls: true });
+  const quiet = own.first;
+  await prepareForServices(quiet);
+  await put('events', { key: 'one' }, quiet);
+  await declare('events', {}, {}, quiet);
+  const health = ['sh', '-c', '! grep -q =sick "$LOCKSTEP_DIRECTORY/env"'];
+  const services = { events: { reload, health, health_timeout: '8s' } };
+  await using machines = await startHosts('events', 2, { refresh_interval: '1h', services }, quiet);
+  await put('events', { key: 'sick' }, quiet);
+  await waitForHalt('events', quiet);
+  await put('events', { key: 'three' }, quiet);
+  await expect.poll(() => readRollout('events', quiet), slowly).toMatchObject({ state: 'complete' });
+  expect(listKeys(machines)).toEqual(['three', 'three']);
+  await put('events', { key: 'bad' }, quiet);
+  await waitForHalt('events', quiet);
+  await quiet.data('POST', 'secret/destroy/shop/events', { versions: [3] });
+  await expect.poll(() => listKeys(machines)).toEqual(['bad', 'bad']);
+});
+
+it.concurrent.for(['data', 'metadata'])(
+  'stops a bad value at one host after a deletion of the %s',
+  async (name, { expect }) => {
+    const { created_time: time } = await put(name, { key: 'one' });
+    await declare(name);
+    await using machines = await startHosts(name, 2);
+    const listReported = () =>
+      Promise.all([0, 1].map(async (index) => (await findHost(node, `${name}-${index}`))?.services[0]?.retained));
+    const first = [`1:${Date.parse(time as string)}:secret/shop/${name}`];
+    expect(await listReported()).toEqual([first, first]);
+    await node.call('DELETE', `secret/${name}/shop/${name}`);
+    await put(name, { key: 'bad' });
+    await waitForHalt(name);
+    expect(listKeys(machines)).toEqual(['one', 'one']);
+    expect(machines.filter((one) => one.read('loaded').includes('=bad'))).toHaveLength(1);
+    expect(await listReported()).toEqual([first, first]);
+    await put(name, { key: 'three' });
+    await expect.poll(() => readRollout(name), slowly).toMatchObject({ state: 'complete' });
+    expect(listKeys(machines)).toEqual(['three', 'three']);
+  },
+);
+
+it.concurrent('keeps an earlier definition without its removed peers, until its account cannot be replaced', async ({
+  expect,
+}) => {
+  const [DB, other] = [await cluster.createRole('old'), await cluster.createRole('new')];
+  await put('moved', { key: 'one' });
+  await declare('moved', { DB }, { peers: ['kept', 'removed'] });
+  await using machines = await startHosts('moved', 2);
+  await put('wrong', { key: 'bad' });
+  await declare('moved', { DB, KEY: 'secret/shop/wrong#key' }, { peers: ['kept'] });
+  await waitForHalt('moved');
+  expect(listKeys(machines)).toEqual(['one', 'one']);
+  for (const one of machines)
+    await expect.poll(() => one.read('run/moved/peers')).toBe('spiffe://example.org/service/kept\n');
+  await declare('moved', { DB: other, KEY: 'secret/shop/wrong#key' });
+  await waitForHalt('moved');
+  await cluster.write(`sys/leases/revoke-prefix/${DB}`);
+  for (const one of machines) await expect.poll(() => readLoaded(one)['DB_USERNAME']).toContain('-new-');
+});
+
+// The remaining tests request access reports, which can time out while many agents share the node's event loop.
+it('stops a bad value at one host, and replaces a revoked account on every host during the halt', async ({
+  expect,
+}) => {
   const DB = await cluster.createRole('halt');
   await put('halt', { key: 'one' });
   await declare('halt', { DB });
-  const machines = await startHosts('halt', 3);
+  await using machines = await startHosts('halt', 3);
   const listHeldBack = () =>
     Promise.all(
       machines.map(async ({ configFile }) =>
@@ -102,7 +236,7 @@ it('stops a bad value at one host, and replaces a revoked account on every host 
   await put('halt', { key: 'bad' });
   await waitForHalt('halt');
   expect(listKeys(machines)).toEqual(['one', 'one', 'one']);
-  await expect.poll(listHeldBack).toEqual([true, true, true]);
+  await expect.poll(listHeldBack, slowly).toEqual([true, true, true]);
   expect(await runLockstep(node, 'service rollout halt')).toMatchObject({
     code: 2,
     out: expect.stringMatching(/sh exited with status 1.*kv rollback --version=1 secret\/shop\/halt/s),
@@ -128,128 +262,31 @@ it('stops a bad value at one host, and replaces a revoked account on every host 
 
   expect(await runLockstep(node, 'service rollout -now halt')).toMatchObject({ code: 0 });
   await expect.poll(() => listKeys(machines)).toEqual(['bad', 'bad', 'bad']);
-  await expect.poll(listHeldBack).toEqual([false, false, false]);
+  await expect.poll(listHeldBack, slowly).toEqual([false, false, false]);
 });
 
-it('follows a failed health check, a correction and a destroyed version without a poll', async () => {
-  await put('events', { key: 'one' });
-  await declare('events');
-  const health = ['sh', '-c', '! grep -q =sick "$LOCKSTEP_DIRECTORY/env"'];
-  const services = { events: { reload, health, health_timeout: '8s' } };
-  const machines = await startHosts('events', 2, { refresh_interval: '1h', services });
-  await put('events', { key: 'sick' });
-  await waitForHalt('events');
-  await put('events', { key: 'three' });
-  await expect.poll(() => readRollout('events')).toMatchObject({ state: 'complete' });
-  expect(listKeys(machines)).toEqual(['three', 'three']);
-  await put('events', { key: 'bad' });
-  await waitForHalt('events');
-  await cluster.write('secret/destroy/shop/events', { versions: [3] });
-  await expect.poll(() => listKeys(machines)).toEqual(['bad', 'bad']);
-});
-
-it.each([
+it.for([
   ['files', { kye: 'two' }, {}],
   ['revision', { kye: 'two' }, { reload }],
   ['program', { key: 'bad' }, { reload }],
-])('lists a host as outdated while an exposed value remains in its %s', async (name, data, settings) => {
-  await put(name, { key: 'one' });
-  await declare(name);
-  const [stolen] = await startHosts(name, 2, { services: { [name]: settings } });
-  await stolen?.agent?.stop();
-  const operator = new Client({ node });
-  await operator.contain(`${name}-0`);
-  const read = async () => ({
-    version: (await node.data('GET', `sys/access/path?path=secret/shop/${name}`))['current_version'],
-  });
-  await put(name, data);
-  await cluster.write(`secret/destroy/shop/${name}`, { versions: [1] });
-  await waitUntil(async () => (await findHost(node, `${name}-1`))?.services[0]?.ready === false);
-  expect(await read()).toMatchObject({ version: { not_read_by: { total: 1 } } });
-  await put(name, { key: 'three' });
-  await expect.poll(read).toMatchObject({ version: { not_read_by: { total: 0 } } });
-});
-
-it.each(['data', 'metadata'])('stops a bad value at one host after a deletion of the %s', async (name) => {
-  const { created_time: time } = await put(name, { key: 'one' });
-  await declare(name);
-  const machines = await startHosts(name, 2);
-  const listReported = () =>
-    Promise.all([0, 1].map(async (index) => (await findHost(node, `${name}-${index}`))?.services[0]?.retained));
-  const first = [`1:${Date.parse(time as string)}:secret/shop/${name}`];
-  expect(await listReported()).toEqual([first, first]);
-  await node.call('DELETE', `secret/${name}/shop/${name}`);
-  await put(name, { key: 'bad' });
-  await waitForHalt(name);
-  expect(listKeys(machines)).toEqual(['one', 'one']);
-  expect(machines.filter((one) => one.read('loaded').includes('=bad'))).toHaveLength(1);
-  expect(await listReported()).toEqual([first, first]);
-  await put(name, { key: 'three' });
-  await expect.poll(() => readRollout(name)).toMatchObject({ state: 'complete' });
-  expect(listKeys(machines)).toEqual(['three', 'three']);
-});
-
-it('keeps an earlier definition without its removed peers, until its account cannot be replaced', async () => {
-  const [DB, other] = [await cluster.createRole('old'), await cluster.createRole('new')];
-  await put('moved', { key: 'one' });
-  await declare('moved', { DB }, { peers: ['kept', 'removed'] });
-  const machines = await startHosts('moved', 2);
-  await put('wrong', { key: 'bad' });
-  await declare('moved', { DB, KEY: 'secret/shop/wrong#key' }, { peers: ['kept'] });
-  await waitForHalt('moved');
-  expect(listKeys(machines)).toEqual(['one', 'one']);
-  for (const one of machines)
-    await expect.poll(() => one.read('run/moved/peers')).toBe('spiffe://example.org/service/kept\n');
-  await declare('moved', { DB: other, KEY: 'secret/shop/wrong#key' });
-  await waitForHalt('moved');
-  await cluster.write(`sys/leases/revoke-prefix/${DB}`);
-  for (const one of machines) await expect.poll(() => readLoaded(one)['DB_USERNAME']).toContain('-new-');
-});
-
-it('restarts at most max_parallel hosts together while the leader and a slot holder are killed', async () => {
-  await using three = await TestCluster.start({ nodes: 3 });
-  const leader = await three.waitForLeader();
-  await prepareForServices(leader);
-  await put('kill', { key: 'one' }, leader);
-  await declareService(leader, 'kill', { env: { KEY: 'secret/shop/kill#key' }, rollout: { max_parallel: 2 } });
-  // A restart with the new value lasts until the test creates the host's file `started`.
-  const script = `cd "$LOCKSTEP_DIRECTORY"; grep -q =two env || exit 0; cd ../..
-    echo "+$PWD" >> ${folder}/log; until [ -e started ]; do sleep 0.1; done; echo "-$PWD" >> ${folder}/log`;
-  const settings = {
-    address: three.nodes.map(({ http }) => http),
-    services: { kill: { reload: ['sh', '-c', script] } },
-  };
-  const machines = await startHosts('kill', 5, settings, leader);
-  let peak = 0;
-  const listRestarting = (): readonly HostMachine[] => {
-    const open = new Set<string>();
-    for (const line of existsSync(`${folder}/log`) ? readFileSync(`${folder}/log`, 'utf8').split('\n') : []) {
-      if (line.startsWith('+')) peak = Math.max(peak, open.add(line.slice(1)).size);
-      else open.delete(line.slice(1));
-    }
-    return machines.filter((one) => open.has(one.folder));
-  };
-  const finish = (some: readonly HostMachine[]): void => {
-    for (const one of some) writeFileSync(join(one.folder, 'started'), '');
-  };
-  await put('kill', { key: 'two' }, leader);
-  await expect.poll(listRestarting).toHaveLength(1);
-  finish(listRestarting());
-  await expect.poll(listRestarting).toHaveLength(2);
-  const [killed, ...others] = listRestarting();
-  // A stopped agent kills its command and reports no result.
-  await Promise.all([leader.process.kill(), killed?.agent?.stop()]);
-  finish(others);
-  const next = await three.waitForLeader();
-  for (const updated of [2, 3]) {
-    await expect
-      .poll(() => readRollout('kill', next))
-      .toMatchObject({ updated: { length: updated }, updating: { length: 2 } });
-    await expect.poll(listRestarting).toHaveLength(2);
-    finish(listRestarting().filter((one) => one !== killed));
-  }
-  finish(machines);
-  await killed?.startAgent();
-  await expect.poll(() => readRollout('kill', next)).toMatchObject({ state: 'complete', updated: { length: 5 } });
-  expect([listRestarting(), peak]).toEqual([[], 2]);
-});
+] as const)(
+  'lists a host as outdated while an exposed value remains in its %s',
+  async ([name, data, settings], { expect }) => {
+    await put(name, { key: 'one' });
+    await declare(name);
+    await using machines = await startHosts(name, 2, { services: { [name]: settings } });
+    const [stolen] = machines;
+    await stolen?.agent?.stop();
+    const operator = new Client({ node });
+    await operator.contain(`${name}-0`);
+    const read = async () => ({
+      version: (await node.data('GET', `sys/access/path?path=secret/shop/${name}`))['current_version'],
+    });
+    await put(name, data);
+    await cluster.write(`secret/destroy/shop/${name}`, { versions: [1] });
+    await waitUntil(async () => (await findHost(node, `${name}-1`))?.services[0]?.ready === false);
+    expect(await read()).toMatchObject({ version: { not_read_by: { total: 1 } } });
+    await put(name, { key: 'three' });
+    await expect.poll(read, slowly).toMatchObject({ version: { not_read_by: { total: 0 } } });
+  },
+);

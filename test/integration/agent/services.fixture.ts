@@ -47,9 +47,14 @@ export function configureAgent({ configFile }: HostMachine, settings: JsonObject
   writeFileSync(configFile, JSON.stringify({ ...parseYaml(readFileSync(configFile, 'utf8')), ...settings }));
 }
 
-/** Enrolls a host of the group `web`, and starts its agent. */
-export async function startHost(node: TestNode, name: string, settings: JsonObject): Promise<HostMachine> {
-  const machine = await HostMachine.enroll(node, name);
+/** Enrolls a host, and starts its agent. */
+export async function startHost(
+  node: TestNode,
+  name: string,
+  settings: JsonObject,
+  group = 'web',
+): Promise<HostMachine> {
+  const machine = await HostMachine.enrollIn(node, group, name);
   configureAgent(machine, settings);
   await machine.startAgent();
   return machine;
