@@ -10,7 +10,9 @@ import { openClusterFileHarness } from '../cluster-file.fixture.ts';
 
 const folder = createTemporaryFolder('lockstep-many-services-').path;
 const serviceCount = 1_000;
-const groupCount = 4;
+/** Each write derives the objects of its whole host group again, so only one group is large. */
+const largeGroupSize = 250;
+const selectGroup = (at: number): number => (at % (serviceCount / largeGroupSize) === 0 ? 0 : 1 + (at % 100));
 
 test('applies 1,000 services, and continues after the CLI is killed', { timeout: 600_000 }, async () => {
   const { node, lockstep, close } = await openClusterFileHarness();
@@ -18,7 +20,7 @@ test('applies 1,000 services, and continues after the CLI is killed', { timeout:
   await prepareForServices(node);
   const services = Array.from({ length: serviceCount }, (_, at) => [
     `shop-${at}`,
-    { owner: 'shop', runs_on: { hosts: `web-${at % groupCount}` }, env: { API: `secret/shop/${at}` } },
+    { owner: 'shop', runs_on: { hosts: `web-${selectGroup(at)}` }, env: { API: `secret/shop/${at}` } },
   ]);
   const content = { services: Object.fromEntries(services) };
   const file = join(folder, 'services.json');
@@ -51,5 +53,5 @@ test('applies 1,000 services, and continues after the CLI is killed', { timeout:
   expect(pruned.out).not.toMatch(/service-|hosts-/);
   expect(await lockstep('apply', content)).toEqual({ code: 0, out: 'Nothing differs.\n', err: '' });
   const { allowed_workloads: workloads } = await node.data('GET', 'spiffe/role/hosts-web-0');
-  expect(workloads).toHaveLength(serviceCount / groupCount);
+  expect(workloads).toHaveLength(largeGroupSize);
 });
