@@ -1,3 +1,3 @@
 import { defineReportProperties } from './report-properties.fixture.ts';
 
-defineReportProperties({ whoCan: 40, impact: 100, tighten: 40 });
+defineReportProperties({ whoCan: 40, impact: 0, tighten: 40 });

@@ -118,8 +118,7 @@ describe('three nodes, one with a request worker', () => {
   let other: TestNode;
 
   beforeAll(async () => {
-    const nodeArguments = ['--import', new URL('../workers/fault-routes.fixture.ts', import.meta.url).href];
-    cluster = await TestCluster.create({ nodes: 3, workers: 0, hasKv: true, nodeArguments });
+    cluster = await TestCluster.create({ nodes: 3, workers: 0, hasKv: true });
     [node, other] = [cluster.first, cluster.getNode(1)];
     node.configure({ request_workers: 1 });
     await cluster.start();
@@ -156,7 +155,10 @@ describe('three nodes, one with a request worker', () => {
   test('a clean stop leaves no gap', async () => {
     await writeSecret(node, 'stopped');
     await node.stop();
-    await node.start();
+    // The next test needs these routes. They make the node start from the sources, which is slow.
+    await node.start({
+      nodeArguments: ['--import', new URL('../workers/fault-routes.fixture.ts', import.meta.url).href],
+    });
     await other.waitUntilServing();
     await expect.poll(() => listGapReasons(other)).toEqual([]);
     expect(await listCapabilities(other, 'secret/stopped')).toEqual(['create']);

@@ -11,7 +11,7 @@ import { waitUntil } from '../../support/wait.ts';
 let cluster: TestCluster;
 
 beforeAll(async () => {
-  cluster = await TestCluster.start({ nodes: 3, hasTls: true });
+  cluster = await TestCluster.start({ nodes: 3, hasTls: true, isInProcess: true });
 });
 afterAll(() => cluster.close());
 
@@ -39,7 +39,7 @@ test("an attacker with a stopped node's disk cannot write", async () => {
 });
 
 test('a node joins a statically configured cluster with a token, becomes a voter and replaces a member', async () => {
-  const joiningNode = await cluster.createNode('node-4');
+  const joiningNode = await cluster.createNode('node-4', { isInProcess: false });
   await joiningNode.joinThrough(cluster.getNode(1));
   await joiningNode.waitUntilVoter(joiningNode);
   expect(await cluster.getNode(0).data('POST', 'sys/cluster/leave', { dry_run: true })).toMatchObject({

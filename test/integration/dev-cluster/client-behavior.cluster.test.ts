@@ -2,7 +2,6 @@ import { request } from 'node:https';
 import { readFileSync } from 'node:fs';
 import { isObject } from '@lockstep/contract/fields';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 
@@ -28,8 +27,7 @@ async function requestAs(
   path: string,
   body?: Body,
 ): Promise<{ status: number; body: Body }> {
-  const address = anyNode().http;
-  return await sendAdminRequest({ address, caFile: cluster.caFile, method, path, token, ...(body && { body }) });
+  return await anyNode().call(method, path, { token, body });
 }
 
 async function requestOk(method: string, path: string, body?: Body): Promise<Body> {
@@ -132,12 +130,6 @@ test('sweeps expired tokens and the data of disabled mounts', async () => {
 
 async function countSweptKeys(node: TestNode): Promise<number> {
   const token = cluster.metricsToken;
-  const { text } = await sendAdminRequest({
-    address: node.http,
-    caFile: cluster.caFile,
-    method: 'GET',
-    path: 'sys/metrics?format=prometheus',
-    token,
-  });
+  const { text } = await node.call('GET', 'sys/metrics?format=prometheus', { token });
   return Number(/^lockstep_swept_keys_total (\d+)$/m.exec(text)?.[1] ?? 0);
 }

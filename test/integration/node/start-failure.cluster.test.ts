@@ -72,10 +72,10 @@ describe('startup on a full disk', () => {
     if (!hasPrlimit) context.skip('prlimit is not installed');
     const files = await openClusterFiles({ directory, nodes: 1, basePort: nextBasePort(), plainHttp: true });
     const configFile = files.nodes[0]?.configFile ?? '';
-    // Ignore SIGXFSZ, which would otherwise kill the process before the write returns an error.
-    const ignoreSignal = `data:text/javascript,process.on('SIGXFSZ', () => undefined)`;
-    const main = join(import.meta.dirname, '../../../packages/server/src/main.ts');
-    const node = [process.execPath, '--import', ignoreSignal, main, '--config', configFile];
+    // The launcher could not write a bundle under the limit.
+    const scripts = join(import.meta.dirname, '../../../scripts/bundle');
+    expect(spawnSync(process.execPath, [join(scripts, 'update.mjs')]).status).toBe(0);
+    const node = [process.execPath, join(scripts, 'server.cjs'), '--config', configFile];
     const run = spawnSync('prlimit', [`--fsize=${bytes}`, ...node], { encoding: 'utf8', timeout: waitTimeoutMs });
     expect(run.stderr).toMatch(/^lockstep: .*the disk is full or failing: /m);
     expect(run.status).toBe(74);

@@ -1,3 +1,4 @@
+import { keyRotationCheckIntervalMs } from '@lockstep/server/limits';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import type { TestNode } from '../../support/cluster/test-node.ts';
@@ -219,6 +220,9 @@ describe('the keyring', () => {
     });
     const { term } = Object((await callOk('GET', 'sys/key-status'))['data']);
     node.advance(25 * 3_600_000);
+    // A read updates the node's estimate of the cluster time.
+    await callOk('GET', 'sys/mounts');
+    node.server.context.features.wakeLeaderTasks(keyRotationCheckIntervalMs);
     await waitUntil(async () => Object((await callOk('GET', 'sys/key-status'))['data']).term === term + 1);
     expect(node.audited).toContain('autopilot');
   });

@@ -188,7 +188,7 @@ describe('a cluster', () => {
 
   test('keeps the restored state after all nodes are killed and restarted', async () => {
     await Promise.all(cluster.nodes.map((node) => node.process.kill()));
-    for (const node of cluster.nodes) await node.open();
+    await cluster.open();
     await Promise.all(cluster.nodes.map((node) => node.waitUntilReady()));
     expect(await readFromAllNodes('since')).toEqual(['there', 'there', 'there']);
     expect(new Set(await readFromAllNodes('kept')).size).toBe(1);
@@ -198,7 +198,7 @@ describe('a cluster', () => {
 test("another cluster's snapshot requires force, and unseals with its original seal", async () => {
   await put(cluster, 'moved', 'along');
   const file = await save(cluster, await cluster.waitForLeader());
-  await using other = await TestCluster.start({ hasTls: true, hasKv: true });
+  await using other = await TestCluster.start({ hasTls: true, hasKv: true, isInProcess: true });
   await put(other, 'own', 'of the other');
   const refused = await restore(other, file);
   expect([refused.status, refused.text]).toEqual([400, expect.stringMatching(/restore it by force/)]);
@@ -210,7 +210,7 @@ test("another cluster's snapshot requires force, and unseals with its original s
   expect(await readValue(other.nodes[0]!, 'own')).toBe('of the other');
 
   // Give the new cluster the same seal key, as if both used one KMS key.
-  await using destination = await TestCluster.create({ hasTls: true, hasKv: true });
+  await using destination = await TestCluster.create({ hasTls: true, hasKv: true, isInProcess: true });
   copyFileSync(join(cluster.directory, 'seal.key'), join(destination.directory, 'seal.key'));
   await destination.start();
   const accepted = await restore(destination, file, true);

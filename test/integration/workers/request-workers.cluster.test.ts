@@ -94,10 +94,10 @@ async function blockFirstWorker(ms: number): Promise<{ readonly response: Promis
 
 beforeAll(async () => {
   const settings = { audit_by_api: { directory: '.' } };
-  const nodeArguments = ['--import', new URL('./fault-routes.fixture.ts', import.meta.url).href];
-  cluster = await TestCluster.create({ nodes: 3, workers: 0, hasTls: true, hasKv: true, settings, nodeArguments });
+  cluster = await TestCluster.create({ nodes: 3, workers: 0, hasTls: true, hasKv: true, settings });
   node = cluster.first;
   node.configure({ request_workers: 2 });
+  node.preloads.push(new URL('./fault-routes.fixture.ts', import.meta.url).href);
   await cluster.start();
   await makeLeader(node);
   await connectToBothWorkers();

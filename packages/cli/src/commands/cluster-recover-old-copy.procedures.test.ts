@@ -7,7 +7,7 @@ import { type CliResult, createTerminal, runCli } from '../run-cli.fixture.ts';
 
 // Tests `cluster recover` on an old copy of a disk that can unseal itself. The tests share state and run in order.
 const init = { recovery_shares: 1, recovery_threshold: 1 };
-const cluster = await TestCluster.create({ nodes: 3, hasTls: true, init });
+const cluster = await TestCluster.create({ nodes: 3, hasTls: true, isInProcess: true, init });
 const { directory, nodes } = cluster;
 const copy = join(directory, 'copy');
 const confirm = '-yes-lose-unreplicated-writes';
@@ -32,7 +32,7 @@ const refusal = (text: string): unknown => expect.objectContaining({ code: 1, er
 beforeAll(async () => {
   await cluster.start();
   await waitForStatus(204, nodeAt(0), 'POST', 'sys/mounts/kv', { type: 'kv' });
-  await nodeAt(0).process.stop();
+  await nodeAt(0).stop();
   cpSync(nodeAt(0).dataDirectory, copy, { recursive: true });
   await nodeAt(0).open();
   await waitForStatus(204, nodeAt(0), 'POST', 'kv/newer', { word: 'plover' });
@@ -53,7 +53,7 @@ test('refuses while the cluster has a leader, and leaves the peer connections al
 });
 
 test('fences the majority if it did not answer the probe', async () => {
-  await Promise.all(nodes.map((node) => node.process.kill()));
+  await cluster.stop();
   rmSync(nodeAt(0).dataDirectory, { recursive: true });
   renameSync(copy, nodeAt(0).dataDirectory);
   expect(await recover('--config', nodeAt(0).configFile, confirm)).toMatchObject({ code: 0, err: '' });
@@ -65,12 +65,12 @@ test('fences the majority if it did not answer the probe', async () => {
 
 test('recovers the newer writes from a fenced node, with a flag', async () => {
   const target = ['--config', nodeAt(1).configFile, '-surviving', nodeAt(2).name, confirm];
-  await nodeAt(1).process.stop();
+  await nodeAt(1).stop();
   expect(await recover(...target)).toEqual(refusal('add --allow-fenced'));
   expect(await recover(...target, '-allow-fenced')).toEqual(
     refusal(`${nodeAt(0).http} is the leader. To undo the recovery`),
   );
-  await nodeAt(0).process.stop();
+  await nodeAt(0).stop();
   expect(await recover(...target, '-allow-fenced')).toMatchObject({ code: 0, err: '' });
   expect(await recover(...target, '-allow-fenced')).toEqual(refusal('no recovery is needed'));
   await nodeAt(1).open();

@@ -7,13 +7,13 @@ import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type CliResult, createTerminal, runCli } from '../run-cli.fixture.ts';
 
-// Tests the API and commands of regions against node processes. Faults during a switch are tested in the simulator.
+// Tests the API and commands of regions. Faults during a switch are tested in the simulator.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-regions-'));
 let cluster: TestCluster;
 
 beforeAll(async () => {
   const regions = ['east', 'east', 'west', 'west'];
-  const config = { directory, nodes: regions.length, regions, hasTls: true, hasKv: true };
+  const config = { directory, nodes: regions.length, regions, hasTls: true, hasKv: true, isInProcess: true };
   cluster = await TestCluster.start(config);
 });
 afterAll(async () => {
@@ -100,7 +100,7 @@ describe('a cluster in two regions', () => {
   });
 
   test('reports the lag of a stopped standby, and refuses to switch to it', async () => {
-    await Promise.all([3, 4].map((number) => getNode(number).process.kill()));
+    await Promise.all([3, 4].map((number) => getNode(number).stop()));
     expect(await lockstep('kv put secret/app a=1')).toMatchObject({ code: 0 });
     const readMetrics = async (): Promise<string> =>
       (await (await cluster.waitForLeader()).call('GET', 'sys/metrics')).text;
