@@ -124,5 +124,8 @@ function fail(message) {
 if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
   if (process.argv[2] === '--change-lock') installAndUpdateLockfile();
   ensureSetup();
+  // Otherwise the first node or command builds the bundle. A failure is reported again then.
+  if (process.argv[2] === undefined)
+    spawnSync(findNodeExecutable(), [join(root, 'scripts/bundle/update.mjs')], { stdio: 'inherit' });
   process.stdout.write(`ready: ${findNodeExecutable()}\n`);
 }
