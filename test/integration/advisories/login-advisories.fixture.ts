@@ -110,7 +110,7 @@ function median(failures: readonly FailedLogin[]): number {
 }
 
 /** Number of users whose failed logins are timed. Each user stays one failure below the lockout threshold. */
-const userCount = 2;
+const userCount = 4;
 /**
  * Maximum ratio between median login latencies. High enough to tolerate machine load, but low enough to detect a login
  * that skips password hashing.

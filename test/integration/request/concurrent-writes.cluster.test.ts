@@ -1,4 +1,4 @@
-// Many clients write through three nodes, and never retry. The rows run in order, and later ones use what earlier ones created.
+// 64 clients write through three nodes, and never retry. The rows run in order, and later ones use what earlier ones created.
 import { HttpClient } from '@lockstep/dev-cluster/admin-call';
 import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -16,9 +16,7 @@ import {
   prepareNamespace,
 } from '../services/team.fixture.ts';
 
-const clientCount = 32;
-/** Competing writes commit one at a time, so only one test has this many clients. */
-const patchingClientCount = 64;
+const clientCount = 64;
 const agent = new HttpClient();
 let cluster: TestCluster;
 let database: PostgresqlTestServer;
@@ -63,8 +61,8 @@ function openSession(node: TestNode): Session {
   );
 }
 
-function runClients<T>(run: (client: Session, at: number) => Promise<T>, length = clientCount): Promise<T[]> {
-  return Promise.all(Array.from({ length }, (_, at) => run(openSession(cluster.getNode(at % 3)), at)));
+function runClients<T>(run: (client: Session, at: number) => Promise<T>): Promise<T[]> {
+  return Promise.all(Array.from({ length: clientCount }, (_, at) => run(openSession(cluster.getNode(at % 3)), at)));
 }
 
 async function countConflicts(): Promise<number> {
@@ -185,7 +183,7 @@ test.for(rows)('%s writes succeed: %s', async ([kind, request, body]) => {
     all.map((response) => response.body),
   );
   expect(all.filter(({ status }) => status >= 300).map(({ text }) => text)).toEqual([]);
-  // The count includes the leader's background jobs. Immediate retries would cause about 16 conflicts for each client.
+  // The count includes the leader's background jobs. Immediate retries would cause about 32 conflicts for each client.
   expect((await countConflicts()) - before).toBeLessThan(clientCount * (kind === 'independent' ? 0.5 : 8));
 });
 
@@ -193,10 +191,10 @@ test('repeated patches of different fields keep every field', async () => {
   await admin.write('secret/data/patched', { data: {} });
   await runClients(async (client, at) => {
     for (const round of [1, 2, 3]) await client.send('PATCH', 'secret/data/patched', { data: { [`f${at}`]: round } });
-  }, patchingClientCount);
-  const expected = Object.fromEntries(Array.from({ length: patchingClientCount }, (_, at) => [`f${at}`, 3]));
+  });
+  const expected = Object.fromEntries(Array.from({ length: clientCount }, (_, at) => [`f${at}`, 3]));
   expect(await admin.read('data.data', 'secret/data/patched')).toEqual(expected);
-  expect(await admin.read('data.current_version', 'secret/metadata/patched')).toBe(1 + 3 * patchingClientCount);
+  expect(await admin.read('data.current_version', 'secret/metadata/patched')).toBe(1 + 3 * clientCount);
 });
 
 test('a patch succeeds on each node while all other clients keep overwriting the secret', async () => {
