@@ -70,7 +70,9 @@ export function renewToken(model: Model, random: SeededRandom, target: Token, se
   return model.renew('renew-token', target, { ...request, data: { ...request.data, increment } }, (view) => {
     const role = issuer ? view.get(issuer.role) : target;
     const mountMax = view.get((issuer ?? tenant.issuers.token).maxTtl);
-    if (role === undefined) return 'former-role';
+    // Some auth methods distinguish a role from a deleted one with the same name.
+    const roles = isLogin ? tenant.issuers.login.role.listPossible({ ...view, sentMs: validity.issued.sentMs }) : [];
+    if (role === undefined || view.holds(false, roles.includes(undefined))) return 'former-role';
     const exceeds = (one: typeof role, other: typeof role) =>
       one.policies.some((name) => name !== 'default' && !other.policies.includes(name));
     const reason = findReason({

@@ -17,7 +17,7 @@ import { addMounts, openModel } from '../model/open-model.ts';
 import { clockErrorMsMax, startSequence } from '../model/oracle.ts';
 import { checkPause, createRetry, type Retry } from '../model/retries.ts';
 import { createCubbyholeOperation, readSecret, revalidate, unwrap, wrap, writeSecret } from '../model/secrets.ts';
-import type { Issued, Issuer, Tenant, Token } from '../model/state.ts';
+import { type Issued, type Issuer, plainTerms, type Tenant, type Token } from '../model/state.ts';
 import { lookUpToken, renewToken, revokeToken } from '../model/tokens.ts';
 import { sleep } from '../platform/virtual-time.ts';
 import type { Operation, Operations, Workload } from '../workload.ts';
@@ -233,6 +233,9 @@ async function remove(model: Model, random: SeededRandom): Promise<void> {
   const kind = random.pick(['login', 'database', 'namespace'] as const);
   const tenant = random.pick(model.tenants.slice(kind === 'namespace' ? 2 : 0));
   const issue = () => repeat(1, async () => leases.createLease(model, random, await logIn(model, tenant)));
+  await issue();
+  // No revocation reaches a batch token, so its end depends on the check of its mount and namespace.
+  await administration.writeRole(model, { tenant }, tenant.issuers.login, { ...plainTerms, type: 'batch' });
   await issue();
   if (kind === 'namespace') await Promise.all([issue(), administration.deleteTenant(model, tenant)]);
   else await Promise.all([issue(), administration.unmount(model, tenant, tenant.issuers[kind])]);
