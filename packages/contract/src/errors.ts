@@ -8,7 +8,8 @@ export type ErrorCode = keyof typeof errorTable;
 
 /**
  * Maps each error code to its gRPC status, HTTP status and CLI exit code. `refused` is true if the request is
- * guaranteed to have had no effect.
+ * guaranteed to have had no effect. The exception is a slow request whose credential `finalizeResponse` withholds: a
+ * renewal has then extended the token or lease.
  */
 export const errorTable = {
   'invalid-input': { grpc: 'INVALID_ARGUMENT', http: 400, exit: 2, refused: true },
