@@ -99,7 +99,7 @@ function chooseWorkloads(seed: number, only: RunOptions['only']): typeof workloa
   const drawn = optionalWorkloads
     .map(({ name, weight = 1 }) => ({ name, key: due.includes(name) ? 0 : random.exponential(1 / weight) }))
     .toSorted((a, b) => a.key - b.key);
-  const count = Math.max(due.length, isLong(seed) ? 5 : random.pick([1, 2, 2, 3, 3]));
+  const count = Math.max(due.length, isLong(seed) ? 5 : random.pick([1, 2, 3, 3, 3]));
   const chosen = only ?? drawn.slice(0, count).map(({ name }) => name);
   return [...workloads.filter(({ isAlways }) => isAlways), ...workloads.filter(({ name }) => chosen.includes(name))];
 }

@@ -10,7 +10,6 @@ import {
   sendRequest,
 } from './client.ts';
 import type { SimulatedCluster } from './cluster.ts';
-import type { Model } from './model/model.ts';
 import { loop, sleep } from './platform/virtual-time.ts';
 
 export const minuteMs = 60_000;
@@ -73,8 +72,6 @@ export class World {
   readonly rollbacks: Rollback[] = [];
   /** These run after each rollback that has taken effect, before the operator resumes changes of external systems. */
   readonly afterRollback: ((rollback: Rollback) => Promise<unknown>)[] = [];
-  /** The model of credentials, once a workload has called `openModel`. */
-  model: Model | undefined;
   /** The times at which the cluster's time was rewound. Before each, anything may have expired early. */
   readonly rewindsMs: number[] = [];
   /** Values that must appear in no log, audit line or file. */

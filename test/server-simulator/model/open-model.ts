@@ -8,10 +8,14 @@ import { Model } from './model.ts';
 import { writeSecret } from './secrets.ts';
 import { fixedPolicies, formatPolicy, type Login, type Tenant } from './state.ts';
 
+const modelsByCluster = new WeakMap<World['cluster'], Model>();
+
 /** Returns the world's model. The first call creates the namespaces, each with an administrator and a random token. */
 export async function openModel(world: World, random: SeededRandom): Promise<Model> {
-  if (world.model !== undefined) return world.model;
-  const model = (world.model = new Model(world));
+  const opened = modelsByCluster.get(world.cluster);
+  if (opened !== undefined) return opened;
+  const model = new Model(world);
+  modelsByCluster.set(world.cluster, model);
   for (const { path, isShared } of model.tenants)
     if (!isShared) await world.write(path.replace(/([^/]+)\/$/, 'sys/namespaces/$1'), {}, inRoot);
   const requests = model.tenants.flatMap((tenant) => [
