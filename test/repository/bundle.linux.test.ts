@@ -178,3 +178,16 @@ test('rejects a module URL that only a checkout could load', async () => {
   writeModule(main, `console.log(new URL(process.argv[2], LOAD.meta.url));`);
   await expect(run()).rejects.toThrow('in a form that scripts/bundle/README.md does not list');
 });
+
+test('keeps the build folder out of the code caches', async () => {
+  await run();
+  const caches = globSync(`${listBundles()[0]}/code-cache/*/*`);
+  expect(caches).not.toEqual([]);
+  expect(caches.filter((file) => readFileSync(file).includes(root))).toEqual([]);
+});
+
+test('takes the lock of a killed process that had the same PID, as in a restarted container', async () => {
+  const script = `fs.mkdirSync('lock'); fs.writeFileSync('lock/' + process.pid, '');
+    require('./scripts/lock.mjs').takeLock('lock', () => assert.fail('waits for itself')); 'locked'`;
+  expect(await run(['-p', script])).toBe('locked');
+});
