@@ -69,10 +69,10 @@ function writeCodeCaches() {
   const { setFlagsFromString } = require('node:v8');
   mkdirSync(cacheFolder, { recursive: true });
   for (const name of readdirSync(chunksFolder)) {
-    const filename = join(chunksFolder, name);
-    const source = readFileSync(filename);
+    const source = readFileSync(join(chunksFolder, name));
     setFlagsFromString('--no-lazy');
-    const script = new Script(source.toString(), { filename });
+    // A cache would record the file name, which is a path of the build machine.
+    const script = new Script(source.toString());
     // A cache records the options that are set when it is serialized.
     setFlagsFromString('--lazy');
     const cache = script.createCachedData();
