@@ -34,8 +34,9 @@ function tryLock(folder) {
   } catch (error) {
     rmSync(draft, { recursive: true });
     if (error.code !== 'ENOTEMPTY' && error.code !== 'EEXIST') throw error;
+    // A process in a restarted container can have the PID of the previous owner.
     for (const owner of readdirSync(folder))
-      if (!isRunning(Number(owner))) rmSync(join(folder, owner), { force: true });
+      if (Number(owner) === process.pid || !isRunning(Number(owner))) rmSync(join(folder, owner), { force: true });
     return false;
   }
 }
