@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import {
   cpSync,
+  existsSync,
   globSync,
   mkdirSync,
   mkdtempDisposableSync,
@@ -103,7 +104,8 @@ async function buildProgramDirectory(folder: string, isMinimal: boolean): Promis
   cpSync(join(repositoryRoot, 'packages/console/dist/site'), join(packagesFolder, 'console/dist/site'), {
     recursive: true,
   });
-  await buildBundle(join(folder, bundlePath), { packagesFolder, moduleExtension: '.js' });
+  const modules = await buildBundle(join(folder, bundlePath), { packagesFolder, moduleExtension: '.js' });
+  requireLockedModules(modules, folder);
   rmSync(workspace, { recursive: true });
   for (const installed of listInstalledPackages(folder)) adaptManifest(installed, isMinimal);
   cpSync(join(import.meta.dirname, 'lockstep.sh'), join(folder, 'bin/lockstep'));
@@ -124,6 +126,24 @@ async function buildProgramDirectory(folder: string, isMinimal: boolean): Promis
     bundleDependencies: ['@lockstep/cli'],
   });
   writeSbom(folder);
+}
+
+/**
+ * Throws unless each bundled module of a dependency equals a copy in `folder`. The bundler reads the checkout's
+ * `node_modules`, which may have been edited, while the SBOM describes the copies that were installed from the lock file.
+ */
+function requireLockedModules(modules: readonly string[], folder: string): void {
+  const parents = [folder, ...listInstalledPackages(folder)];
+  const changed = modules.filter((file) => {
+    const start = file.lastIndexOf('/node_modules/');
+    if (start === -1) return false;
+    const copies = parents.map((parent) => join(parent, file.slice(start)));
+    return !copies.some((copy) => existsSync(copy) && readFileSync(copy).equals(readFileSync(file)));
+  });
+  if (changed.length > 0)
+    throw new Error(
+      `bundled modules must match the locked production dependencies: ${changed.join(', ')}; delete node_modules, and build again`,
+    );
 }
 
 /** Lists the installed packages and Node.js. `npm sbom` also fails if a dependency is missing or has the wrong version. */
