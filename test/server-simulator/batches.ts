@@ -4,7 +4,7 @@ import { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import { buildListQuery, buildRequestTarget } from '@lockstep/client/http-client';
 import { parseItemHeaders } from '@lockstep/server/listeners/batch';
-import { parseHttpBatch, serveHttpBatch } from '@lockstep/server/listeners/http/http-batch';
+import { type HttpBatch, parseHttpBatch, serveHttpBatch } from '@lockstep/server/listeners/http/http-batch';
 import type { HttpReply } from '@lockstep/server/listeners/http/http-reply';
 import type { ApiListenerHooks } from '@lockstep/server/node/api-listeners';
 import type { ApiRequest } from '@lockstep/server/request/api-request';
@@ -62,19 +62,23 @@ export function createBatchCollector(
     if (unsent.push(call) === 1) await sleep(collectMs);
     else if (unsent.length < callsMax) return;
     const calls = unsent.splice(0);
-    if (calls.length > 0 && !process.isDead) await process.enter(() => sendBatch(hooks, address, calls));
+    if (calls.length > 0 && !process.isDead) await process.enter(() => sendBatch(hooks, { address }, calls));
   };
 }
 
-async function sendBatch(hooks: ApiListenerHooks, address: string, calls: readonly BatchedCall[]): Promise<void> {
+export async function sendBatch(
+  hooks: Pick<ApiListenerHooks, 'handle' | 'onRefused' | 'onFault'>,
+  origin: HttpBatch['origin'],
+  calls: readonly BatchedCall[],
+): Promise<void> {
   const envelope = new IncomingMessage(new Socket());
   envelope.headers = { 'content-type': 'application/json' };
   const body = Buffer.from(JSON.stringify({ requests: calls.map(({ item }) => item) }));
   const requestIds = calls.map(({ requestId }) => requestId);
   const listener = { ...hooks, stateIndex: undefined, newRequestId: () => requestIds.shift() ?? '' };
   const unanswered = new Set(calls.keys());
-  if (loop.random.chance(0.02)) checkForbiddenHeaders(address, body);
-  await serveHttpBatch(listener, parseHttpBatch(envelope, { address }, body), {
+  if (loop.random.chance(0.02)) checkForbiddenHeaders(origin.address, body);
+  await serveHttpBatch(listener, parseHttpBatch(envelope, origin, body), {
     signal: new AbortController().signal,
     tryTakeExemption: () => undefined,
     reserve: () => ({ grow: () => undefined, [Symbol.dispose]: () => undefined }),

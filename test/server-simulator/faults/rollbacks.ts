@@ -1,5 +1,6 @@
 // Restores and rewinds. Oracles accept more after them, so many seeds have none.
 import { Readable } from 'node:stream';
+import type { SeededRandom } from '../../simulator/random.ts';
 import type { Response } from '../client.ts';
 import { retry, writeLocally } from '../operator.ts';
 import { sleep } from '../platform/virtual-time.ts';
@@ -28,6 +29,14 @@ export const workload: Workload = {
     };
   },
 };
+
+/** Saves a snapshot, runs `change`, and restores the snapshot. A second restore must keep what the first one has kept. */
+export async function restoreAfter(world: World, random: SeededRandom, change: () => Promise<unknown>): Promise<void> {
+  const snapshot = await world.read(snapshotPath, {}, inRoot);
+  await change();
+  await restoreSnapshot(world, snapshot);
+  if (random.chance(0.5)) await restoreSnapshot(world, snapshot);
+}
 
 export async function restoreSnapshot(world: World, snapshot: Response): Promise<void> {
   const { cluster, rollbacks, afterRollback, call, write } = world;

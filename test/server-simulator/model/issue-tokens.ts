@@ -68,7 +68,7 @@ export async function escalate(model: Model, random: SeededRandom): Promise<unkn
   return await Promise.all(excesses.map((excess) => send(excess).catch(ignoreFailure)));
 }
 
-function createToken(model: Model, caller: Token, access: Access, asked: Terms): Promise<Token> {
+export function createToken(model: Model, caller: Token, access: Access, asked: Terms): Promise<Token> {
   const { policies, type, ttl, period, uses, explicitMaxTtl, isOrphan, isRenewable, hasDefaultPolicy } = asked;
   const limits = { ttl, period, num_uses: uses, explicit_max_ttl: explicitMaxTtl, bound_cidrs: formatCidrs(asked) };
   const data = {

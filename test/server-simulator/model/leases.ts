@@ -8,15 +8,19 @@ import { drawSeconds } from './issue-tokens.ts';
 import type { Model, ModelRequest } from './model.ts';
 import { getNow, hasGoneBack, listOutcomes, type View } from './oracle.ts';
 import { resolveTenant } from './permissions.ts';
-import { type Issued, isWithin, type Lease, type Token } from './state.ts';
+import { type Issued, isWithin, type Lease, type Tenant, type Token } from './state.ts';
 import { compareTtl, findLimit, type Range, takeSmaller, Validity } from './validity.ts';
 
 export const accountPath = 'model-db/creds/model';
 
-export async function createLease(model: Model, random: SeededRandom, caller?: Token): Promise<Lease> {
-  const tenant = caller
+export async function createLease(
+  model: Model,
+  random: SeededRandom,
+  caller?: Token,
+  tenant: Tenant = caller
     ? random.pick(model.tenants.filter((one) => isWithin(one, caller.tenant)))
-    : model.drawTenant(random);
+    : model.drawTenant(random),
+): Promise<Lease> {
   const [access, mount] = [{ tenant, path: accountPath, operation: 'read' } as const, tenant.issuers.database];
   const holder = caller ?? model.drawCaller(random, access);
   const response = await model.send<Lease['account']>('create-lease', {

@@ -6,7 +6,7 @@ import { checkValidAccounts, createLease, lookUpLease, renewLease, revokeLease }
 import type { Model } from './model.ts';
 import { findDenial, findInvalidity } from './permissions.ts';
 import { readSecret, unwrap } from './secrets.ts';
-import { changingPolicies, isWithin, type Lease, secretPath, type Token } from './state.ts';
+import { changingPolicies, type Issued, isWithin, type Lease, secretPath, type Token } from './state.ts';
 import { lookUpToken } from './tokens.ts';
 
 /** @param share - The share of the other credentials to retry as well, because a change must not affect them. */
@@ -28,11 +28,16 @@ export function createRetry(model: Model): Retry {
 
 function* listProbes(model: Model, random: SeededRandom): Generator<Probe> {
   const { view } = model;
+  // The end of a credential must not affect its other relatives, so it changes their predictions too.
+  const findFamily = (one: Issued): Issued => (one.parent && one.parent !== model.root ? findFamily(one.parent) : one);
+  const ended = [...model.tokens, ...model.leases].filter(({ validity }) => validity.findEnd(view)).map(findFamily);
+  const predict = (one: Issued): string =>
+    `${view.get(one.validity.expiry).max} ${ended.filter((family) => family === findFamily(one)).length}`;
   for (const token of model.tokens) {
     const [{ validity, wrapped, uses }, isInvalid] = [token, !!findInvalidity(view, token, token)];
     // Another caller looks a valid token up if that saves one of its uses.
     const lookUp = () => lookUpToken(model, random, token, uses > 0 && !isInvalid ? '' : '-self');
-    const prediction = isInvalid ? 'invalid' : `${view.get(validity.expiry).max} ${validity.hasParent(view)}`;
+    const prediction = isInvalid ? 'invalid' : `${predict(token)} ${validity.hasParent(view)}`;
     yield [token.token, prediction, wrapped && isInvalid ? () => unwrap(model, random, token) : lookUp];
   }
   const mayChange = ({ hasEntity, policies }: Token) =>
@@ -52,7 +57,7 @@ function* listProbes(model: Model, random: SeededRandom): Generator<Probe> {
     const renew = () => Promise.all([renewLease(model, random, lease), hasAccount(lease) && lookUp()]);
     if (lease.validity.findEnd(view))
       yield [lease.id, 'ended', async () => (hasAccount(lease) || random.chance(0.3)) && renew()];
-    else yield [lease.id, `${view.get(lease.validity.expiry).max}`, lookUp];
+    else yield [lease.id, predict(lease), lookUp];
   }
 }
 

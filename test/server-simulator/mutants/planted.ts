@@ -23,4 +23,12 @@ export const mutants: readonly MutantRow[] = [
     ['/server/src/request/scope.ts', '(ignoresOwnLock && id === scope.id) ||', 'ignoresOwnLock || id !== scope.id ||']],
   ['repeated-containment-keeps-sparing-credentials', 'containment', 'containment-block/containment',
     ['/auth/src/token/containment/apply.ts', 'Math.min(known.sparedUntilMs, fact.sparedUntilMs)', 'known.sparedUntilMs']],
+  ['tombstone-ends-with-first-child', 'credentials', 'wrongly-denied',
+    ['/auth/src/token/apply.ts', 'if (count !== 1) return;\n  state.delete(key);', 'else state.delete(key);']],
+  ['lease-age-counts-from-renewal', 'credentials', 'wrong-content/renew-lease/ttl-too-long',
+    ['/leases/renew-lease.ts', 'call.now - lease.issuedMs', 'call.now - (lease.renewedMs || lease.issuedMs)']],
+  ['batch-loses-exact-numbers', 'kv', 'batch-item/readExactData',
+    ['/http/http-batch.ts', '...parseRequestFields(head, body),', 'data: parseRequestFields(head, body).data,']],
+  ['restore-forgets-released-containment', 'containment', 'containment-block',
+    ['/containment/carryover.ts', 'containments.push(containment);', 'if (containment.release === undefined) containments.push(containment);']],
 ];

@@ -5,6 +5,7 @@ import * as administration from '../model/administration.ts';
 import {
   canCreateTokens,
   createRandomToken,
+  createToken,
   drawSeconds,
   drawTerms,
   escalate,
@@ -17,7 +18,7 @@ import { addMounts, openModel } from '../model/open-model.ts';
 import { clockErrorMsMax, startSequence } from '../model/oracle.ts';
 import { checkPause, createRetry, type Retry } from '../model/retries.ts';
 import { createCubbyholeOperation, readSecret, revalidate, unwrap, wrap, writeSecret } from '../model/secrets.ts';
-import { type Issued, type Issuer, plainTerms, type Tenant, type Token } from '../model/state.ts';
+import { type Issued, type Issuer, plainTerms, type Tenant, type Terms, type Token } from '../model/state.ts';
 import { lookUpToken, renewToken, revokeToken } from '../model/tokens.ts';
 import { sleep } from '../platform/virtual-time.ts';
 import type { Operation, Operations, Workload } from '../workload.ts';
@@ -33,7 +34,7 @@ export const workload: Workload = {
       await Promise.all(tenants.map((tenant) => write(model, choices, { tenant, caller: root })));
     await Promise.all(tenants.map(() => createFamily(model, choices).catch(ignoreFailure)));
     world.afterRollback.push((rollback) => Promise.all([retry(choices, 0.15), checkPause(model, choices, rollback)]));
-    const [uses, changes, ends] = [createUses(model), createChanges(model, retry), createEnds(model)];
+    const [uses, changes, ends] = [createUses(model), createChanges(model, retry), createEnds(model, retry)];
     const run = (operation: Operation, random: SeededRandom, id: number) =>
       repeat(1, () => operation(random, id)).then(() => retry(random));
     const runAny = (group: Operations, random: SeededRandom, id: number) =>
@@ -90,6 +91,7 @@ function createUses(model: Model): Operations {
       await repeat(2, () => leases.createLease(model, random));
       await repeat(4, () => leases.renewLease(model, random, model.drawTarget(random, model.leases)));
     },
+    renewPastMaximum: (random) => renewPastMaximum(model, random),
     mixRequests: (random, id) =>
       Promise.all([
         repeat(3, () => lookUpToken(model, random, model.drawToken(random))),
@@ -118,6 +120,36 @@ function createUses(model: Model): Operations {
     },
     repeatRequest: (random, id) => repeatRequest(model, random, `credentials-${id}`),
   };
+}
+
+/** Renews a lease and each kind of token every 80 seconds, until they are older than their maximum of 270 seconds. */
+async function renewPastMaximum(model: Model, random: SeededRandom): Promise<void> {
+  const tenant = model.drawTenant(random);
+  const limits = {
+    ttl: 120,
+    maxTtl: 270,
+    ...random.pick([{}, { explicitMaxTtl: 270, period: random.pick([0, 120]) }]),
+  };
+  const writeRoles = (draw: () => Terms) =>
+    Promise.all(
+      Object.values(tenant.issuers).map((one) =>
+        administration.writeRole(model, { tenant, caller: model.root }, one, draw()).catch(ignoreFailure),
+      ),
+    );
+  await writeRoles(() => ({ ...plainTerms, ...limits }));
+  const [lease, ...tokens] = await Promise.all([
+    leases.createLease(model, random, model.root, tenant),
+    logIn(model, tenant),
+    grantToken(model, tenant, { ...limits, explicitMaxTtl: 270 }),
+    grantToken(model, tenant, { ttl: 120 }, 'create/model'),
+  ]);
+  for (let count = 0; count < 4; count++) {
+    model.world.cluster.suspendedMs += 80_000;
+    const renewals = tokens.map((token) => renewToken(model, random, token, random.pick([120, 900])));
+    renewals.push(leases.renewLease(model, random, lease));
+    await Promise.all(renewals.map((one) => one.catch(ignoreFailure)));
+  }
+  await writeRoles(() => drawTerms(random));
 }
 
 /** A request with the same idempotency key replaces the first token, but only for the same caller and namespace. */
@@ -184,7 +216,7 @@ function createChanges(model: Model, retry: Retry): Operations {
   };
 }
 
-function createEnds(model: Model): Operations {
+function createEnds(model: Model, retry: Retry): Operations {
   const drawAny = (random: SeededRandom): Issued =>
     model.drawTarget(random, random.pick<readonly Issued[]>([model.tokens, model.leases]));
   /** Prefers tokens on which other credentials depend. */
@@ -201,10 +233,14 @@ function createEnds(model: Model): Operations {
       return Promise.all([beside, revokeToken(model, random, target)]);
     },
     revokeFamily: async (random) => {
-      const first = await createFamily(model, random);
-      await revokeToken(model, random, first);
-      const child = model.tokens.find(({ parent }) => parent?.parent === first)?.parent;
-      if (child !== undefined) await revokeToken(model, random, child, random.chance(0.7));
+      const first = await grantToken(model, model.drawTenant(random), {});
+      const access = { tenant: first.tenant, path: 'auth/token/create' };
+      await repeat(2, async () => createFamily(model, random, await createToken(model, first, access, plainTerms), 1));
+      const descendants = model.tokens.filter(({ parent }) => parent === first || parent?.parent === first);
+      for (const member of [first, ...descendants.filter(() => random.chance(0.7))]) {
+        await revokeToken(model, random, member, random.chance(0.5)).catch(ignoreFailure);
+        await retry(random);
+      }
     },
     revokeLease: async (random) => {
       const [lease, { undroppable }] = [model.drawTarget(random, model.leases), model.database];

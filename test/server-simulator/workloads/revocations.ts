@@ -1,19 +1,18 @@
 // Invariant: a revoked credential never works again, unless a rollback may have lost its revocation.
-import type { Workload } from '../workload.ts';
+import type { Operation, Workload } from '../workload.ts';
 import { type Credential, pickRecent, type Revocation, type World } from '../world.ts';
 
 export const workload: Workload = {
   isAlways: true,
-  setUp: async (world) => ({
-    operations: {
-      useRevoked: async (random) => {
-        if (world.revocations.length === 0) return;
-        const revocation = pickRecent(random, world.revocations);
-        await tryCredential(world, pickRecent(random, revocation.credentials), revocation);
-      },
-    },
-    check: () => checkRevocations(world),
-  }),
+  setUp: async (world) => {
+    const useRevoked: Operation = async (random) => {
+      if (world.revocations.length === 0) return;
+      const revocation = pickRecent(random, world.revocations);
+      await tryCredential(world, pickRecent(random, revocation.credentials), revocation);
+    };
+    world.afterRollback.push(() => checkRevocations(world));
+    return { operations: { useRevoked }, check: () => checkRevocations(world) };
+  },
 };
 
 /** Tries every revoked credential once. */

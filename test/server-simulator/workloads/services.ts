@@ -4,6 +4,7 @@
 import { randomUUID, X509Certificate } from 'node:crypto';
 import type { SeededRandom } from '../../simulator/random.ts';
 import type { Interval, Response } from '../client.ts';
+import { restoreAfter } from '../faults/rollbacks.ts';
 import { Register } from '../register.ts';
 import {
   allowTeam,
@@ -91,6 +92,7 @@ export const workload: Workload = {
       await declare(site, service, { place: 'shop-web', secret: 'shop-kv/a', form: choices.pick(forms) });
     return {
       operations: { ...manageServices(site), ...runServices(site) },
+      betweenRounds: { restoreRetirements: (random, id) => restoreRetirements(site, random, id) },
       check: async () => {
         for (const service of services) await checkDelivery(site, service);
       },
@@ -114,7 +116,7 @@ export const workload: Workload = {
 
 function manageServices(site: Site): Operations {
   const { world, services, hosts, removed, allowed } = site;
-  const { call, read, write, revoke } = world;
+  const { call, read, write } = world;
   return {
     declare: (random) => {
       const service = random.pick(services);
@@ -123,14 +125,7 @@ function manageServices(site: Site): Operations {
     },
     delete: async (random) => {
       const service = random.pick(services);
-      const path = `sys/services/${service.name}`;
-      await revoke(service.name, { kind: 'service-deletion', survivesRestore: true }, async () => {
-        // Deleting a service that a rollback has lost succeeds, but revokes nothing.
-        const found = await read(path);
-        const response = await service.definition.write(undefined, () => call('delete', path));
-        if (world.rollbacks.some(({ endMs }) => endMs >= found.sentMs)) throw new RequestFailure('a rollback ran');
-        return response;
-      });
+      await deleteService(world, service);
       if (random.chance(0.7))
         await declare(site, service, { place: service.place, secret: random.pick(secrets), form: random.pick(forms) });
     },
@@ -144,16 +139,49 @@ function manageServices(site: Site): Operations {
       const [group, name] = [random.pick(groups), random.pick([`shop-${id}`, ...removed.slice(-1)])];
       return random.chance(0.2) ? write(`sys/hosts/groups/${group}/invite`, { name }) : addHost(site, group, name);
     },
-    removeHost: (random) => {
-      const { name, group, entityId } = pickRecent(random, hosts);
-      removed.push(name);
-      return revoke(entityId, { kind: 'host-removal', survivesRestore: true }, async () => {
-        const response = await write<{ entity_id: string }>(`sys/hosts/groups/${group}/remove`, { name });
-        if (response.data.entity_id !== entityId) throw new RequestFailure('another host had the name');
-        return response;
-      });
-    },
+    removeHost: (random) => removeHost(site, pickRecent(random, hosts)),
   };
+}
+
+async function deleteService({ call, read, revoke, rollbacks }: World, service: Service): Promise<void> {
+  const path = `sys/services/${service.name}`;
+  await revoke(service.name, { kind: 'service-deletion', survivesRestore: true }, async () => {
+    // Deleting a service that a rollback has lost succeeds, but revokes nothing.
+    const found = await read(path);
+    const response = await service.definition.write(undefined, () => call('delete', path));
+    if (rollbacks.some(({ endMs }) => endMs >= found.sentMs)) throw new RequestFailure('a rollback ran');
+    return response;
+  });
+}
+
+function removeHost({ world: { revoke, write }, removed }: Site, { name, group, entityId }: Host): Promise<Response> {
+  removed.push(name);
+  return revoke(entityId, { kind: 'host-removal', survivesRestore: true }, async () => {
+    const response = await write<{ entity_id: string }>(`sys/hosts/groups/${group}/remove`, { name });
+    if (response.data.entity_id !== entityId) throw new RequestFailure('another host had the name');
+    return response;
+  });
+}
+
+/** Between a save and its restore, a host is removed, one service is deleted and the other moves. Each may then return. */
+async function restoreRetirements(site: Site, random: SeededRandom, id: number): Promise<void> {
+  const [{ world, services, allowed }, origin] = [site, random.pick(['shop-web', 'acme/shop@main'])];
+  const move = (service: Service, place: string) =>
+    declare(site, service, { place, secret: 'shop-kv/a', form: random.pick(forms) });
+  await allowed.write(places, () => world.call('write', recordPath, toRecord(places)));
+  for (const service of services) {
+    await move(service, origin);
+    for (const isX509 of [true, false]) await logInService(site, service, origin, isX509);
+  }
+  const host = await addHost(site, 'shop-batch', `shop-${id}`);
+  await restoreAfter(world, random, async () => {
+    await removeHost(site, host);
+    if (random.chance(0.5)) await addHost(site, host.group, host.name);
+    for (const [at, service] of services.entries()) {
+      await (at === 0 ? deleteService(world, service) : move(service, 'shop-batch'));
+      if (random.chance(0.5)) await move(service, origin);
+    }
+  });
 }
 
 function runServices(site: Site): Operations {

@@ -1,8 +1,10 @@
 // Invariant: a tenant's own containment and releases do not end an operator's containment of the same principal.
+// A block also returns with a deleted namespace that a restore brings back.
 import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
+import { restoreAfter } from '../faults/rollbacks.ts';
 import { sleep } from '../platform/virtual-time.ts';
 import type { Operation, Workload } from '../workload.ts';
-import { allow, inRoot } from '../world.ts';
+import { allow, inRoot, requireOk } from '../world.ts';
 import { deleteNamespace } from './namespaces.ts';
 
 const namespace = 'suspects';
@@ -25,6 +27,21 @@ export const workload: Workload = {
       if ((await call('write', 'sys/containment/release', { principal }, tenant)).ok)
         world.fail('containment/released-by-tenant', principal);
     };
-    return { operations: { release }, finish: () => deleteNamespace(world, namespace) };
+    const restoreDeleted: Operation = async (random) => {
+      const principal = (await write('auth/token/create', { policies: ['admin'] }, { namespace })).auth.client_token;
+      const use = () => call('read', 'auth/token/lookup-self', {}, { namespace, token: principal });
+      requireOk(await use());
+      world.credentials.push({ kind: 'tenant token', sources: [principal], use });
+      await restoreAfter(world, random, async () => {
+        const contain = () => write('sys/containment/contain', { principal }, { namespace });
+        await world.revoke(principal, { kind: 'deleted-namespace', survivesRestore: true }, contain);
+        await deleteNamespace(world, namespace);
+      });
+    };
+    return {
+      operations: { release },
+      betweenRounds: { restoreDeleted },
+      finish: () => deleteNamespace(world, namespace),
+    };
   },
 };
