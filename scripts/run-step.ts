@@ -45,7 +45,8 @@ export function runStep(step: CommandStep): Promise<StepResult> {
   child.stdout.on('data', onOutput);
   child.stderr.on('data', onOutput);
   const heartbeat = setInterval(() => {
-    if (performance.now() - lastLineMs < silenceMaxMs) return;
+    const isBesideAnother = step.output === 'onFailure' && running.size > 1;
+    if (isBesideAnother || performance.now() - lastLineMs < silenceMaxMs) return;
     lastLineMs = performance.now();
     console.log(`      ${step.name} still running, ${seconds()} s`);
   }, 1_000);
