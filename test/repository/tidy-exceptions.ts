@@ -48,6 +48,11 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'mocks',
+    path: 'test/integration/leases/logins.test.ts',
+    because: 'lengthens a fixed timer, so that the test asserts no speed',
+  },
+  {
+    rule: 'mocks',
     path: 'test/integration/namespaces/deletion.slow.test.ts',
     because: 'injects a fault: every commit after the first fails, as if the leader had died',
   },

@@ -1,10 +1,10 @@
 import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
 import { tokenReviewLimits } from '@lockstep/auth/kubernetes/limits';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestCallOptions, TestNode } from '../../support/cluster/test-node.ts';
-import { waitUntil } from '../../support/wait.ts';
+import { waitTimeoutMs, waitUntil } from '../../support/wait.ts';
 
 // Tests that an auth method issues and renews login tokens, and that disabling it revokes them.
 let node: TestNode;
@@ -136,17 +136,23 @@ test('a hung Kubernetes API server blocks only Kubernetes logins', async () => {
   expect(await logInAsPod()).toBe(200);
 
   api.hang();
+  // On a busy machine, the first reviews would time out before the last ones have connected.
+  const timeout = AbortSignal.timeout.bind(AbortSignal);
+  using _timeouts = vi.spyOn(AbortSignal, 'timeout').mockImplementation((ms) => timeout(Math.max(ms, waitTimeoutMs)));
   const before = api.requestedPaths.length;
   let ended = 0;
-  const waiting = Array.from({ length: tokenReviewLimits.inFlightMax + 10 }, async () => {
+  const startLogin = async (): Promise<number> => {
     const status = await logInAsPod();
     ended += 1;
     return status;
-  });
+  };
+  const waiting = Array.from({ length: tokenReviewLimits.inFlightMax }, startLogin);
   await waitUntil(async () => api.requestedPaths.length === before + tokenReviewLimits.inFlightMax);
+  waiting.push(...Array.from({ length: 10 }, startLogin));
   expect((await logIn()).policies).toContain('web');
   expect((await node.call('GET', 'auth/kubernetes/role/web')).status).toBe(200);
   expect(ended).toBe(0);
+  expect(api.requestedPaths).toHaveLength(before + tokenReviewLimits.inFlightMax);
   await api.close();
   expect(new Set(await Promise.all(waiting))).toEqual(new Set([503]));
 });
