@@ -11,6 +11,8 @@ import type { NetworkLinks } from './network-links.ts';
 const clockJumpMsMax = 120_000;
 /** Size of a step that all nodes take together, as with a wrong time source. */
 const sharedClockStepMs = 365 * 86_400_000;
+/** Mean time for which a node stays sick. It spans several membership changes and transfers. */
+const sicknessMs = 6_000;
 
 export interface FaultInjectorOptions {
   readonly scheduler: EventScheduler;
@@ -105,9 +107,21 @@ export class FaultInjector {
         return;
       case 'campaign':
         return this.#pickCandidate(random).campaign();
+      case 'sickness':
+        return this.#makeSick(random.pick(nodes), random);
       default:
         kind satisfies never;
     }
+  }
+
+  #makeSick(node: SimulatedNode, random: SeededRandom): void {
+    const sickness = random.pick(['full', 'exhausted', 'corrupt'] as const);
+    if (sickness === 'corrupt') node.setCorrupt(true);
+    else node.freeSpace = sickness;
+    this.#scheduleRecovery(random, sicknessMs, () => {
+      node.setCorrupt(false);
+      node.freeSpace = 'ok';
+    });
   }
 
   #jumpClocks(target: SimulatedNode, random: SeededRandom): void {

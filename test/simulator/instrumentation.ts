@@ -4,12 +4,14 @@ import type { PeerEvents, PeerMessage, PeerTransport } from '@lockstep/core/peer
 import type { StateMachine } from '@lockstep/core/port';
 import type { Role } from '@lockstep/core/raft/types';
 import type { InvariantChecker } from './check/checker.ts';
+import type { SickVoterChecker } from './check/sick-voters.ts';
 import { describeMessage } from './describe.ts';
 
 /** Hooks for observing a node's I/O and injecting crashes. */
 export interface InstrumentationHooks {
   readonly id: NodeId;
   readonly checker: InvariantChecker;
+  readonly sickVoters: SickVoterChecker;
   /** Returns the node's current Raft role. */
   readonly role: () => Role;
   /** Called before and after each network or disk operation. May throw to simulate a crash. */
@@ -25,7 +27,7 @@ export interface InstrumentationHooks {
  */
 export function instrumentPeers(
   peers: PeerTransport,
-  { id, checker, effect, withFrameKind, annotate }: InstrumentationHooks,
+  { id, checker, sickVoters, effect, withFrameKind, annotate }: InstrumentationHooks,
 ): PeerTransport {
   return {
     ...peers,
@@ -33,8 +35,10 @@ export function instrumentPeers(
       effect('send');
       for (const message of messages) annotate(() => `  n${id} → n${to}  ${describeMessage(message)}`);
       for (const message of messages) if (message.kind === 'raft') checker.onSend(id, message.message);
+      sickVoters.onSend(id, messages);
       const raft = messages.filter(isRaft);
-      const driver = messages.filter((message) => !isRaft(message));
+      // Requests for a peer's state are lost, so that a state stays corrupt until its fault ends.
+      const driver = messages.filter((message) => !isRaft(message) && message.kind !== 'state-request');
       if (raft.length > 0) withFrameKind('raft', () => peers.send(to, raft));
       if (driver.length > 0) withFrameKind('driver', () => peers.send(to, driver));
       effect('sent');
@@ -42,12 +46,16 @@ export function instrumentPeers(
   };
 }
 
-export function instrumentPeerEvents(events: PeerEvents, { id, checker, annotate }: InstrumentationHooks): PeerEvents {
+export function instrumentPeerEvents(
+  events: PeerEvents,
+  { id, checker, sickVoters, annotate }: InstrumentationHooks,
+): PeerEvents {
   return {
     ...events,
     onMessages: (from, messages) => {
       for (const message of messages) annotate(() => `  n${id} ← n${from}  ${describeMessage(message)}`);
       for (const message of messages) if (message.kind === 'raft') checker.onReceive(id, message.message);
+      sickVoters.onReceive(id, from, messages);
       events.onMessages(from, messages);
     },
   };
@@ -94,6 +102,7 @@ export function instrumentStateMachine(machine: StateMachine, { effect }: Instru
   return {
     encoder: () => machine.encoder(),
     memberSealer: () => machine.memberSealer(),
+    isCorrupt: () => machine.isCorrupt?.() ?? false,
     isAuthentic: (entry) => machine.isAuthentic(entry),
     isBootstrapEntry: (control) => machine.isBootstrapEntry(control),
     lastTimeMs: () => machine.lastTimeMs(),

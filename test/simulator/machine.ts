@@ -68,6 +68,8 @@ const memberSealer: PeerMessageCipher = {
 /** The key-value state machine of one simulated node. */
 export class SimulatedStateMachine implements StateMachine {
   isSealed = false;
+  isStateCorrupt = false;
+  canTakeSnapshots = true;
   readonly #options: StateMachineOptions;
   readonly #disk: StateMachineDisk;
   #state: KeyValueState;
@@ -99,6 +101,10 @@ export class SimulatedStateMachine implements StateMachine {
     return this.isSealed ? undefined : memberSealer;
   }
 
+  isCorrupt(): boolean {
+    return this.isStateCorrupt;
+  }
+
   isAuthentic(): boolean {
     return true;
   }
@@ -116,7 +122,7 @@ export class SimulatedStateMachine implements StateMachine {
   }
 
   apply(entries: readonly CommittedEntry[]): boolean {
-    if (this.isSealed || this.#restoring !== undefined) return false;
+    if (this.isSealed || this.isStateCorrupt || this.#restoring !== undefined) return false;
     for (const entry of entries) {
       // Skip entries that are redelivered after a restore.
       if (entry.index <= this.#state.index) continue;
@@ -177,6 +183,7 @@ export class SimulatedStateMachine implements StateMachine {
     const bytes = encodeKeyValueState(this.#state);
     const index = LogIndex(this.#state.index);
     this.#options.scheduleIo(() => {
+      if (!this.canTakeSnapshots) return done(undefined);
       this.#snapshots.set(id, { bytes, sentBytes: 0, progressMs: this.#options.nowMs() });
       done({ id, index, isOpen: () => this.#isSnapshotOpen(id), close: () => this.#snapshots.delete(id) });
     });

@@ -1,8 +1,10 @@
 import { NodeId } from '@lockstep/contract/ids';
+import type { NodeOptions } from '@lockstep/core/node-options';
 import { MemoryNetwork } from '@lockstep/core/peers/memory-peers.fixture';
 import { EventScheduler } from './event-scheduler.ts';
 import { InvariantChecker } from './check/checker.ts';
 import { type RaftObserver, observeRaftInstances } from './check/observe-core.ts';
+import { SickVoterChecker } from './check/sick-voters.ts';
 import { SimulatedClients } from './clients.ts';
 import { formatRaftReady } from './describe.ts';
 import { FaultInjector } from './faults.ts';
@@ -35,6 +37,8 @@ export interface SimulationOptions {
   readonly simplified?: FaultAndLoadOverrides;
   /** Overrides the configuration derived from the seed. */
   readonly swarm?: FaultAndLoadConfig;
+  /** More options for every node's driver. */
+  readonly nodeOptions?: Partial<NodeOptions>;
   /** Called with each trace line. */
   readonly watch?: (line: string) => void;
   /** Enables tracing for etcd's TLA+ specification. Called with each JSON line. */
@@ -91,6 +95,7 @@ export class SimulatedCluster {
   readonly #faults: FaultInjector;
   readonly #restores: RestoreWorkload | undefined;
   readonly #context: SimulationContext;
+  readonly #sickVoters = new SickVoterChecker(this);
   #activeNode: NodeId | undefined;
   #frameKind: NetworkFrameKind = 'driver';
   #events = 0;
@@ -116,7 +121,7 @@ export class SimulatedCluster {
     this.links = new NetworkLinks({ scheduler, random: this.random.fork(), trace, swarm, arrived });
     const network = new MemoryNetwork((delivery) => this.links.transmit(delivery, this.#frameKind));
     this.regions = swarm.regionSwitchMs === undefined ? undefined : new SimulatedRegions(this, this.random.fork());
-    this.#context = this.#createContext(network, options.stateTrace);
+    this.#context = this.#createContext(network, options);
     const { committed } = this.checker;
     this.#bootstrap(swarm.nodes);
     const nodes = (): readonly SimulatedNode[] => this.nodes;
@@ -159,6 +164,8 @@ export class SimulatedCluster {
         });
         this.checker.onReady(id, ready);
       },
+      onMembershipProposed: (leader, change) => this.#sickVoters.checkChange(leader, change),
+      onTransfer: (leader, to) => this.#sickVoters.checkTransfer(leader, to),
       onReadRequest: (id) => {
         if (this.#activeNode !== undefined) this.checker.onReadRequest(this.#activeNode, id);
       },
@@ -254,7 +261,7 @@ export class SimulatedCluster {
     return new SimulatedNode(id, { context: this.#context, incarnation: 1 + this.random.below(2 ** 40), ...params });
   }
 
-  #createContext(network: MemoryNetwork, stateTrace: SimulationOptions['stateTrace']): SimulationContext {
+  #createContext(network: MemoryNetwork, { stateTrace, nodeOptions }: SimulationOptions): SimulationContext {
     const { scheduler, trace, checker } = this;
     return {
       scheduler,
@@ -263,11 +270,13 @@ export class SimulatedCluster {
       checker,
       network,
       swarm: () => this.swarm,
-      regions: this.regions,
+      sickVoters: this.#sickVoters,
+      buildNodeOptions: (id, machine) => ({ ...this.regions?.buildNodeOptions(id, machine), ...nodeOptions }),
       newRaft: stateTrace === undefined ? undefined : createTracedRaftFactory(stateTrace, () => scheduler.nowMs),
       runTurn: (id, turn) => {
         this.#activeNode = id;
         turn();
+        this.#sickVoters.onTurnEnd(id);
         this.#activeNode = undefined;
       },
       withFrameKind: (kind, send) => {

@@ -109,6 +109,7 @@ export class SimulatedNode {
     });
     const machine = this.#newMachine(run);
     this.#contacts = this.#members();
+    this.#context.sickVoters.onStart(this.id);
     checker.onStart(this.id, { image: this.#image, applied: machine.state.index, isJoining: this.isJoining });
     this.#running = { node: this.#startDriver(run, log, machine), machine, log };
     this.#syncState(run);
@@ -222,6 +223,14 @@ export class SimulatedNode {
     this.#running.node.resumeApply();
   }
 
+  /** Makes the state corrupt, or intact again. A restart also ends the fault, but no peer's state does. */
+  setCorrupt(isCorrupt: boolean): void {
+    if (this.#running === undefined || this.#running.machine.isStateCorrupt === isCorrupt) return;
+    this.#running.machine.isStateCorrupt = isCorrupt;
+    if (isCorrupt) this.#running.node.refetchState();
+    else this.#running.node.resumeApply();
+  }
+
   /** Clears all faults and restarts the node if it is down. */
   heal(): void {
     this.#isHealed = true;
@@ -232,6 +241,7 @@ export class SimulatedNode {
     this.freeSpace = 'ok';
     this.resume();
     this.unseal();
+    this.setCorrupt(false);
     this.start();
   }
 
@@ -269,10 +279,11 @@ export class SimulatedNode {
   }
 
   #createHooks(run: number): InstrumentationHooks {
-    const { checker, withFrameKind, trace, scheduler } = this.#context;
+    const { checker, sickVoters, withFrameKind, trace, scheduler } = this.#context;
     return {
       id: this.id,
       checker,
+      sickVoters,
       withFrameKind,
       annotate: (format) => trace.annotate(scheduler.nowMs, format),
       effect: (name) => this.#effect(run, name),

@@ -7,6 +7,7 @@ import type { RaftOptions } from '@lockstep/core/raft/core';
 import type { Raft } from '@lockstep/core/raft/raft';
 import type { EventScheduler } from './event-scheduler.ts';
 import type { InvariantChecker } from './check/checker.ts';
+import type { SickVoterChecker } from './check/sick-voters.ts';
 import type { AppliedTransaction } from './key-value.ts';
 import type { SeededRandom } from './random.ts';
 import type { SimulatedNode } from './simulated-node.ts';
@@ -22,9 +23,10 @@ export interface SimulationContext {
   readonly random: SeededRandom;
   readonly trace: SimulationTrace;
   readonly checker: InvariantChecker;
+  readonly sickVoters: SickVoterChecker;
   readonly network: MemoryNetwork;
   readonly swarm: () => FaultAndLoadConfig;
-  readonly regions: { buildNodeOptions(id: NodeId, machine: StateMachine): Partial<NodeOptions> } | undefined;
+  readonly buildNodeOptions: (id: NodeId, machine: StateMachine) => Partial<NodeOptions>;
   /** Custom Raft core factory, or undefined for the production default. */
   readonly newRaft: ((options: RaftOptions) => Raft) | undefined;
   /** Runs one turn of a node's event loop and reports its core's output to the checker. */

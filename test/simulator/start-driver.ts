@@ -76,7 +76,7 @@ export function startSimulatedRaftDriver(options: SimulatedRaftDriverOptions): C
       return endpoint.pullSnapshot(...call);
     },
     machine: instrumented,
-    ...context.regions?.buildNodeOptions(node.id, instrumented),
+    ...context.buildNodeOptions(node.id, instrumented),
     log: (event) => trace.record(scheduler.nowMs, event, node.id),
     onFatal: options.onFatal,
     timings: { tickMs, heartbeatTicks, electionTicks, snapshotOfferMs: 3_000, readResendMs: 500 },

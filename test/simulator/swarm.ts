@@ -35,6 +35,7 @@ export interface FaultAndLoadConfig {
     readonly seal: number;
     readonly transfer: number;
     readonly campaign: number;
+    readonly sickness: number;
   };
   /** Mean interval between membership changes. 0 disables them. */
   readonly membershipMs: number;
@@ -72,7 +73,9 @@ export function getRaftLimits({ raft }: FaultAndLoadConfig): RaftLimits {
 }
 
 export function generateFaultAndLoadConfig(random: SeededRandom, nodes: number | undefined): FaultAndLoadConfig {
-  const config = generateSingleRegionConfig(random, nodes);
+  const base = generateSingleRegionConfig(random, nodes);
+  // This setting is generated after the others, so that recorded seeds keep them.
+  const config = { ...base, every: { ...base.every, sickness: random.pick([0, 0, 0, 4_000, 10_000]) } };
   if (nodes !== 2 * nodesPerRegion) return config;
   // An election timeout must cover several round trips between the regions. Only autopilot changes the membership.
   return { ...config, tickMs: 50, membershipMs: 0, regionSwitchMs: random.pick([300, 1_500, 5_000]) };
@@ -110,6 +113,7 @@ function generateSingleRegionConfig(random: SeededRandom, nodes: number | undefi
       seal: maybe(0.25, 1_000, 10_000),
       transfer: maybe(0.3, 500, 5_000),
       campaign: maybe(0.3, 500, 5_000),
+      sickness: 0,
     },
     membershipMs: maybe(0.5, 400, 5_000),
     ...skipRetiredSetting(random),
@@ -156,6 +160,7 @@ export function withoutFaults(swarm: FaultAndLoadConfig): FaultAndLoadConfig {
     seal: 0,
     transfer: 0,
     campaign: 0,
+    sickness: 0,
   };
   return {
     ...swarm,

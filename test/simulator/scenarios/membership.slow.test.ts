@@ -1,8 +1,7 @@
 import { NodeId } from '@lockstep/contract/ids';
-import type { Member, MembershipStep } from '@lockstep/core/raft/types';
+import type { MembershipStep } from '@lockstep/core/raft/types';
 import { describe, expect, test } from 'vitest';
-import type { SimulatedNode } from '../simulated-node.ts';
-import { ScenarioHarness } from './scenario-harness.fixture.ts';
+import { ScenarioHarness, toMember } from './scenario-harness.fixture.ts';
 
 const addVoter = (node: number): MembershipStep => ({ kind: 'add-voter', node: NodeId(node) });
 const addLearner = (node: number): MembershipStep => ({ kind: 'add-learner', node: NodeId(node) });
@@ -18,11 +17,6 @@ function addLearners(harness: ScenarioHarness): void {
   }
   // Wait for one more membership change, in which the leader records the new nodes' data directory IDs.
   harness.advance(1_000);
-}
-
-function toMember({ id, address, incarnation }: SimulatedNode): Member {
-  const texts = { name: `n${id}`, peerAddress: address, apiAddress: '', grpcAddress: '', pin: '' };
-  return { node: id, incarnation, ...texts };
 }
 
 describe('replacing two voters at once', () => {

@@ -1,4 +1,6 @@
+import type { NodeOptions } from '@lockstep/core/node-options';
 import type { MembershipOutcome, MembershipRequest } from '@lockstep/core/port';
+import type { Member } from '@lockstep/core/raft/types';
 import { observeRaftInstances } from '../check/observe-core.ts';
 import type { ReadResult, WriteResult } from '../servers.ts';
 import { SimulatedCluster, getFaultAndLoadConfig } from '../simulate.ts';
@@ -16,8 +18,12 @@ export class ScenarioHarness {
   readonly #unobserve: () => void;
   #attempts = 0;
 
-  constructor(nodes: number, swarm: Partial<FaultAndLoadConfig> = {}) {
-    this.cluster = new SimulatedCluster({ seed: nodes, swarm: { ...createFaultFreeConfig(nodes), ...swarm } });
+  constructor(nodes: number, swarm: Partial<FaultAndLoadConfig> = {}, nodeOptions: Partial<NodeOptions> = {}) {
+    this.cluster = new SimulatedCluster({
+      seed: nodes,
+      swarm: { ...createFaultFreeConfig(nodes), ...swarm },
+      nodeOptions,
+    });
     this.#unobserve = observeRaftInstances(this.cluster.observer);
     this.cluster.start();
   }
@@ -142,6 +148,11 @@ export class ScenarioHarness {
 /** Returns a configuration without faults or client load. */
 export function createFaultFreeConfig(nodes: number): FaultAndLoadConfig {
   return { ...withoutFaults(getFaultAndLoadConfig({ seed: nodes, nodes })), ...timings, clients: 0 };
+}
+
+export function toMember({ id, address, incarnation }: SimulatedNode): Member {
+  const texts = { name: `n${id}`, peerAddress: address, apiAddress: '', grpcAddress: '', pin: '' };
+  return { node: id, incarnation, ...texts };
 }
 
 export function getRaftRole(node: SimulatedNode): string | undefined {
