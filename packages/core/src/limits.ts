@@ -164,6 +164,15 @@ export const stallTransferBackoffElectionTimeouts = 60;
  */
 export const hungDiskElectionTimeouts = 10;
 
+/**
+ * Length of a stall after which a voter counts as unable to store, as a number of election timeouts. A silent voter
+ * counts as unreachable after the same time.
+ */
+export const unresponsiveDiskElectionTimeouts = 2;
+
+/** Maximum number of members that a refusal names, so that its text fits `leaderErrorMessageBytesMax`. */
+export const membersPerRefusalMax = 3;
+
 /** How long a disk is treated as unhealthy after a stall, as a number of election timeouts. */
 export const diskStallCooldownElectionTimeouts = 5;
 

@@ -183,7 +183,7 @@ describe('membership change planning', () => {
     });
     for (const verb of ['Remove', 'Demote'])
       await expect(callClusterRpc(first, verb, { node: 'node-2' })).rejects.toThrow(
-        'only 1 of 2 voters would be reachable, and the quorum is 2',
+        'only 1 of 2 voters would be able to store writes, and the quorum is 2: node-3 has been unreachable',
       );
     expect(await first.listMembers()).toEqual(['node-1 voter', 'node-2 voter', 'node-3 voter']);
     expect(await callClusterRpc(first, 'Remove', { node: 'node-3' })).toMatchObject({ allowed: true });

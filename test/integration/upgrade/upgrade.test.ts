@@ -19,7 +19,16 @@ function buildReply(
 ): ReturnType<typeof buildUpgradeReply> {
   const nodes = builds.map((_, index) => NodeId(index + 1));
   const [voters, learners] = [nodes.slice(0, 2), nodes.slice(2)];
-  const report = { term: 1, lastIndex: 0, floor: 0, disk: 'ok', freeBytes: 0, stopBytes: 0, checkpoint: undefined };
+  const report = {
+    term: 1,
+    lastIndex: 0,
+    floor: 0,
+    disk: 'ok',
+    freeBytes: 0,
+    stopBytes: 0,
+    problems: [],
+    checkpoint: undefined,
+  };
   const reports = new Map<NodeId, MemberStatusReport>();
   for (const [index, build] of builds.entries())
     if (build !== undefined) reports.set(NodeId(index + 1), { ...report, disk: 'ok', build });

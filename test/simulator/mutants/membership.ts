@@ -89,6 +89,28 @@ export const membershipMutants: readonly Mutant[] = [
     ],
   },
   {
+    name: 'full-voters-counted',
+    description: 'counts a voter with a full disk toward the quorum after a change',
+    edits: [
+      {
+        file: 'packages/core/src/members/plan-change.ts',
+        from: '    if (count >= quorum) return [];',
+        to: '    if (after.reachable >= after.quorum) return [];',
+      },
+    ],
+  },
+  {
+    name: 'corruption-unreported',
+    description: 'does not report a corrupt state, so that the node is offered leadership',
+    edits: [
+      {
+        file: 'packages/core/src/members/problem-tracker.ts',
+        from: "    if (isCorrupt()) problems.push('corrupt');",
+        to: '',
+      },
+    ],
+  },
+  {
     name: 'membership-unsaved',
     description: 'loses applied membership changes on restart',
     edits: [

@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { gapBetweenAutopilotChecksMsMax } from '../limits.ts';
 import type { LeaderClusterView } from '../members/members-view.ts';
 import { getDefaultMembershipChangeRules } from '../members/plan-change.ts';
+import { listSpaceProblems } from '../peers/node-report.ts';
 import { changeMembership } from '../raft/membership.ts';
 import { buildMember } from '../members/test-members.fixture.ts';
 import type { MemberStatusReport } from '../members/member-reports.ts';
@@ -68,15 +69,16 @@ function buildView({ voters, learners = [], outgoing = [], seen = {}, ...more }:
       match: LogIndex(lastIndex - (seen[node]?.lag ?? 0)),
       silentMs: node === 1 ? 0 : 'silentMs' in (seen[node] ?? {}) ? seen[node]?.silentMs : 50,
       isBehindLog: seen[node]?.isBehindLog ?? false,
+      problems: listSpaceProblems(seen[node]?.disk ?? 'ok'),
     })),
   };
 }
 
 /** Returns the health history after observing unchanged members for `watchedMs`. */
 function observeFor(spec: ClusterSpec, watchedMs: number, settings: AutopilotRules = rules): HealthHistory {
-  const getReport = (node: number): Pick<MemberStatusReport, 'term' | 'disk'> | undefined => {
-    const { term = 3, disk = 'ok', hasNoReport = false } = spec.seen?.[node] ?? {};
-    return hasNoReport ? undefined : { term, disk };
+  const getReport = (node: number): Pick<MemberStatusReport, 'term'> | undefined => {
+    const { term = 3, hasNoReport = false } = spec.seen?.[node] ?? {};
+    return hasNoReport ? undefined : { term };
   };
   const input = { view: buildView(spec), getReport, rules: settings };
   const first = updateHealthHistory(undefined, input, nowMs - watchedMs);
@@ -190,7 +192,7 @@ describe('plans one step', () => {
 
 describe('the health history resets', () => {
   const spec: ClusterSpec = { ...four, seen: { 3: dead } };
-  const input = { view: buildView(spec), getReport: () => ({ term: 3, disk: 'ok' as const }), rules };
+  const input = { view: buildView(spec), getReport: () => ({ term: 3 }), rules };
   const before = observeFor(spec, 50 * hourMs);
 
   test('only after a gap longer than the limit', () => {

@@ -1,5 +1,5 @@
 import type { NodeId, Term } from '@lockstep/contract/ids';
-import { findMostUpToDateVoter } from '../driver/leadership.ts';
+import type { NodeProblemTracker } from '../members/problem-tracker.ts';
 import {
   clockPollIntervalMs,
   leaderClockSkewMsMax,
@@ -30,7 +30,7 @@ export interface MemberClockTrackerOptions {
   readonly machine: WallClockFilterOptions['machine'];
   readonly membership: () => Membership;
   readonly send: (to: NodeId, message: PeerMessage) => void;
-  readonly transferLeader: (to: NodeId) => void;
+  readonly problems: Pick<NodeProblemTracker, 'findSuccessor'>;
   readonly log: (event: string, fields: Readonly<Record<string, string | number | boolean>>) => void;
 }
 
@@ -182,7 +182,7 @@ export class MemberClockTracker {
   /** If the leader's clock is skewed, transfers leadership to the most up-to-date voter with an accurate clock. */
   #checkSkew(): void {
     if (!this.isKnown()) return;
-    const { core, transferLeader, log, clock } = this.#options;
+    const { core, problems, log, clock } = this.#options;
     const { offsetMs } = this;
     // Treat the leader's clock as skewed only after two consecutive polls show it. If all nodes' clocks are adjusted
     // together, outdated readings can cause one false alarm.
@@ -196,8 +196,8 @@ export class MemberClockTracker {
       const reading = this.#readings.get(node);
       return reading !== undefined && Math.abs(reading.aheadMs - medianAheadMs) <= leaderClockSkewMsMax;
     };
-    const target = findMostUpToDateVoter(core, isAccurate);
-    if (target !== undefined) transferLeader(target);
+    const target = problems.findSuccessor(isAccurate);
+    if (target !== undefined) core.transferLeader(target);
   }
 
   #wallMs(): number {

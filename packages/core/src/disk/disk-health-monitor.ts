@@ -2,7 +2,8 @@ import type { NodeId } from '@lockstep/contract/ids';
 import { DiskStallDetector } from './disk-stall.ts';
 import { StallTransferPolicy } from './stall-transfer-policy.ts';
 import { PersistedTermTracker } from './durable-term.ts';
-import { findMostUpToDateVoter } from '../driver/leadership.ts';
+import type { NodeProblem } from '../members/node-problems.ts';
+import type { NodeProblemTracker } from '../members/problem-tracker.ts';
 import {
   type PeerTermAndCommitIndex,
   StatusReportExchange,
@@ -10,7 +11,7 @@ import {
 } from '../members/member-reports.ts';
 import type { MembershipHistory } from '../members/membership-history.ts';
 import type { NodeStatusWithMetrics, NodeOptions } from '../node-options.ts';
-import type { NodeStatusReport } from '../peers/node-report.ts';
+import { listSpaceProblems, type NodeStatusReport } from '../peers/node-report.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import { getVoters } from '../raft/core.ts';
 import type { Raft } from '../raft/raft.ts';
@@ -22,6 +23,7 @@ import { DiskFullWriteGuard } from '../proposals/write-gate.ts';
 export interface DiskHealthMonitorOptions {
   readonly node: NodeOptions;
   readonly core: Raft;
+  readonly problems: Pick<NodeProblemTracker, 'listOwn' | 'findSuccessor'>;
   readonly timings: RaftTimings;
   readonly memberships: MembershipHistory;
   readonly send: (to: NodeId, message: PeerMessage) => void;
@@ -41,6 +43,7 @@ export class DiskHealthMonitor {
   readonly #reports: StatusReportExchange;
   readonly #gate: DiskFullWriteGuard;
   readonly #durableTerm: PersistedTermTracker;
+  #reportedProblems = '';
 
   constructor(options: DiskHealthMonitorOptions) {
     this.#options = options;
@@ -70,7 +73,7 @@ export class DiskHealthMonitor {
       voters: () => getVoters(memberships.current),
       reports: this.#reports,
       ownLevel: () => node.diskSpace?.().level ?? 'ok',
-      transferLeader: (to) => core.transferLeader(to),
+      problems: options.problems,
     });
   }
 
@@ -89,11 +92,6 @@ export class DiskHealthMonitor {
     return this.#gate.isExhausted;
   }
 
-  /** Whether the disk has space for client writes and has not stalled recently. */
-  get isHealthy(): boolean {
-    return this.#stall.isStable && !this.#gate.isFull;
-  }
-
   /** Whether client writes are refused for lack of disk space. */
   get refusesWrites(): boolean {
     return this.#gate.refusesWrites;
@@ -101,22 +99,26 @@ export class DiskHealthMonitor {
 
   /** Runs the disk checks and transfers leadership after a sustained stall. Call once per tick. */
   tick(): void {
-    const { core } = this.#options;
-    this.#reports.maybeBroadcast();
+    const { core, problems } = this.#options;
     this.quarantine.tick();
     this.#stall.tick();
+    const ownProblems = problems.listOwn().join();
+    this.#reports.maybeBroadcast(ownProblems !== this.#reportedProblems);
+    this.#reportedProblems = ownProblems;
     this.#gate.tick();
     if (!this.#transfers.tick(this.#stall.isStalled) && !this.#stall.isHung) return;
-    const target = this.successor();
+    const target = problems.findSuccessor();
     if (core.role !== 'leader' || target === undefined) return;
     this.#transfers.recordTransfer();
     core.transferLeader(target);
   }
 
-  /** Returns the best target for a leadership transfer, preferring voters with free disk space. */
-  successor(): NodeId | undefined {
-    const { core } = this.#options;
-    return findMostUpToDateVoter(core, (node) => this.#gate.hasRoom(node)) ?? findMostUpToDateVoter(core);
+  /** Lists the problems of the local disk. */
+  listProblems(): NodeProblem[] {
+    const problems = listSpaceProblems(this.#options.node.diskSpace?.().level ?? 'ok');
+    if (this.#stall.isUnresponsive) problems.push('disk-unresponsive');
+    if (!this.#stall.isStable) problems.push(this.#stall.isStalled ? 'disk-stalled' : 'disk-slow');
+    return problems;
   }
 
   /** Returns a member's latest status report, or undefined if it is missing, stale or untrusted. */
@@ -217,7 +219,8 @@ export class DiskHealthMonitor {
       build: node.build ?? { supportedVersion: 0, program: '' },
       spaceShortage: node.machine.spaceShortage?.(),
       checkpoint: node.machine.checkpoint?.(),
-      ...(node.region === undefined ? {} : { region: node.region, isSealed: node.machine.encoder() === undefined }),
+      region: node.region,
+      problems: this.#options.problems.listOwn(),
     };
   }
 }

@@ -1,4 +1,8 @@
-import { diskStallCooldownElectionTimeouts, hungDiskElectionTimeouts } from '../limits.ts';
+import {
+  diskStallCooldownElectionTimeouts,
+  hungDiskElectionTimeouts,
+  unresponsiveDiskElectionTimeouts,
+} from '../limits.ts';
 import type { LogStore } from '../log/log-store.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
 
@@ -32,6 +36,11 @@ export class DiskStallDetector {
   /** Whether a pending write has exceeded the stall threshold. */
   get isStalled(): boolean {
     return this.#isStalled;
+  }
+
+  /** Whether the current stall has lasted for `unresponsiveDiskElectionTimeouts`. */
+  get isUnresponsive(): boolean {
+    return this.#ticksWithoutProgress > this.#options.timings.electionTicks * unresponsiveDiskElectionTimeouts;
   }
 
   /** Whether the current stall has lasted for `hungDiskElectionTimeouts`. */

@@ -14,6 +14,8 @@ import { MemberClockTracker } from '../clocks/member-clocks.ts';
 import { buildBootstrapMembership } from '../members/bootstrap.ts';
 import { MemberListAnnouncer } from '../members/member-list-announcer.ts';
 import { AppliedMembershipTracker } from '../members/local-membership.ts';
+import { describeInability, omitSealProblems } from '../members/node-problems.ts';
+import { NodeProblemTracker } from '../members/problem-tracker.ts';
 import type { PeerEvents, PeerMessage, PeerTransport } from '../peers/peers.ts';
 import { collectRaftDriverCounters } from './node-load.ts';
 import type { NodeStatusWithMetrics, NodeOptions } from '../node-options.ts';
@@ -49,12 +51,13 @@ export class Driver {
   readonly #timings: RaftTimings;
   readonly #commits: GroupCommit;
   readonly membership: AppliedMembershipTracker;
-  readonly #campaignPolicy: CampaignPolicy;
+  readonly #campaignPolicy = new CampaignPolicy(() => this.#getCampaignConditions());
   readonly clocks: MemberClockTracker;
   readonly #offers: FollowerSnapshotProvider;
   readonly #install: SnapshotInstaller;
   readonly #peers: PeerTransport;
   readonly #disk: DiskHealthMonitor;
+  readonly #problems: NodeProblemTracker;
   readonly #messenger: PeerMessenger;
   readonly #applyMembership: (entry: Entry) => void;
   readonly #roles: RoleTracker;
@@ -73,7 +76,6 @@ export class Driver {
     this.loop = this.#newLoop();
     const enter = (run: () => void): void => this.loop.enter(run);
     this.#roles = new RoleTracker(options.log);
-    this.#campaignPolicy = new CampaignPolicy(() => this.#getCampaignConditions());
     this.core = createRaftCore(options, this.#timings, start, () => this.#campaignPolicy.isElectable());
     this.membership = new AppliedMembershipTracker({ ...options, stored, core: this.core });
     this.#commits = new GroupCommit(store, (durable) => enter(() => this.#handleDurable(durable)));
@@ -81,6 +83,7 @@ export class Driver {
     const onApplied = (entries: readonly Entry[]): void => this.compaction.applied(entries);
     this.feed = new EntryApplier({ store, machine, stored, applied, known, enter, onApplied });
     this.#messenger = this.#newPeerMessenger();
+    this.#problems = this.#newProblemTracker();
     this.clocks = this.#newClocks();
     this.#disk = this.#newDiskMonitor();
     const parts = {
@@ -101,6 +104,7 @@ export class Driver {
       acceptsRaftFrom: (peer: NodeId) => !this.#isFenced && this.#disk.isTrusted(peer),
       log: options.log,
       disk: this.#disk,
+      problems: this.#problems,
       hasProvenKeys: (peer: NodeId) => this.#messenger.hasProvenKeys(peer),
       onStateReplaced: (index: LogIndex) => this.compaction.stateReplaced(index),
     };
@@ -141,8 +145,11 @@ export class Driver {
   }
 
   transferLeader(to: NodeId | undefined): void {
-    const target = to ?? this.#disk.successor();
-    if (this.core.role === 'leader' && target !== undefined) this.core.transferLeader(target);
+    const target = to ?? this.#problems.findSuccessor();
+    if (this.core.role !== 'leader' || target === undefined) return;
+    // A peer that was just unsealed can send a request before its next report.
+    const problems = omitSealProblems(this.#problems.list(target));
+    if (describeInability(problems, 'campaign') === undefined) this.core.transferLeader(target);
   }
 
   get quarantine(): string | undefined {
@@ -246,7 +253,7 @@ export class Driver {
       machine,
       membership: () => this.membership.current,
       send: (to, message) => this.#messenger.outbox.add(to, message),
-      transferLeader: (to) => this.transferLeader(to),
+      problems: this.#problems,
       log,
     });
   }
@@ -262,9 +269,22 @@ export class Driver {
     return new RaftLogTimestampSource(findClocks, this.#options.machine, this.#options.clock);
   }
 
+  #newProblemTracker(): NodeProblemTracker {
+    return new NodeProblemTracker({
+      ...this.#options,
+      core: this.core,
+      disk: () => this.#disk,
+      isFenced: () => this.#isFenced,
+      isCorrupt: () => this.state.isRefetching,
+      isInstalling: () => this.#install.isInstalling,
+      hasProvenKeys: (peer) => this.#messenger.hasProvenKeys(peer),
+    });
+  }
+
   #newDiskMonitor(): DiskHealthMonitor {
     return new DiskHealthMonitor({
       node: this.#options,
+      problems: this.#problems,
       core: this.core,
       timings: this.#timings,
       memberships: this.membership.history,
@@ -399,7 +419,7 @@ export class Driver {
    * it must be unsealed.
    */
   #transferIfSealed(to: NodeId): void {
-    if (this.core.role === 'leader' && this.#options.machine.encoder() === undefined) this.core.transferLeader(to);
+    if (this.core.role === 'leader' && this.#options.machine.encoder() === undefined) this.transferLeader(to);
   }
 
   #disconnected(from: NodeId): void {
@@ -421,15 +441,8 @@ export class Driver {
   }
 
   #getCampaignConditions(): CampaignConditions {
-    return {
-      isSealed: this.#options.machine.encoder() === undefined,
-      isLogEmpty: this.core.lastIndex === 0,
-      isDiskStalled: this.#disk.isStalled,
-      isDiskHealthy: this.#disk.isHealthy,
-      isInstalling: this.#install.isInstalling || this.state.isRefetching,
-      isMember: this.membership.membershipStatus === 'member',
-      isFenced: this.#isFenced,
-    };
+    const isMember = this.membership.membershipStatus === 'member';
+    return { problems: this.#problems.listOwn(), isLogEmpty: this.core.lastIndex === 0, isMember };
   }
 
   #stop(): void {

@@ -1,4 +1,4 @@
-import type { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
+import type { LogIndex, Term } from '@lockstep/contract/ids';
 import { LogIndex as asLogIndex, Term as asTerm } from '@lockstep/contract/ids';
 import type { Raft } from '../raft/raft.ts';
 
@@ -37,16 +37,4 @@ export class LeaderReadiness {
     }
     return this.#appliedIndex() >= this.#termStartIndex && this.#isTimeKnown();
   }
-}
-
-/** Returns the voter with the most complete log, among the other voters that are eligible and recently active. */
-export function findMostUpToDateVoter(
-  core: Raft,
-  isEligible: (node: NodeId) => boolean = () => true,
-): NodeId | undefined {
-  const { id, progress } = core.status();
-  const eligible = progress.filter(
-    (peer) => peer.node !== id && !peer.isLearner && peer.isRecentlyActive && isEligible(peer.node),
-  );
-  return eligible.toSorted((a, b) => b.match - a.match)[0]?.node;
 }

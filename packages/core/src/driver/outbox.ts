@@ -13,8 +13,6 @@ type AppendReply = Extract<Message, { type: 'append-reply' }>;
  * are deferred to the next frame, for at most one tick. This is safe because Raft tolerates message loss and delay.
  */
 export class PeerOutbox {
-  /** While true, all messages stay queued. */
-  isHeld = false;
   readonly #waiting = new Map<NodeId, PeerMessage[]>();
   /** Last acknowledgement sent to each peer. */
   readonly #acknowledged = new Map<NodeId, AppendReply>();
@@ -37,7 +35,6 @@ export class PeerOutbox {
    * message.
    */
   flush(peers: Pick<PeerTransport, 'send'>, mode: 'urgent' | 'all'): void {
-    if (this.isHeld) return;
     for (const [to, message] of this.#deferredCommits)
       if (mode === 'all' || this.#waiting.has(to)) this.#push(to, message);
     for (const [to, message] of this.#deferredAcks)

@@ -45,7 +45,6 @@ export class AppliedMembershipTracker {
   /** Member list received from a peer, if it is newer than the local one. */
   #announcedMemberList: MemberList | undefined;
   #isMemberListProven = false;
-  #arePeersHeld = false;
   #status: MembershipStatus;
 
   constructor(options: AppliedMembershipTrackerOptions) {
@@ -94,12 +93,6 @@ export class AppliedMembershipTracker {
     this.history.changed(index, membership);
     const { voters, learners } = membership;
     this.#options.log('membership', { index, voters: voters.join(' '), learners: learners.join(' ') });
-    this.#refresh();
-  }
-
-  /** Keeps the transport's peers unchanged while `isHeld` is true, unless this node is fenced. */
-  holdPeers(isHeld: boolean): void {
-    this.#arePeersHeld = isHeld;
     this.#refresh();
   }
 
@@ -178,7 +171,6 @@ export class AppliedMembershipTracker {
       !isNewerMemberList(this.#announcedMemberList, this.current.memberList)
     )
       this.#announcedMemberList = undefined;
-    if (this.#arePeersHeld && !this.isFenced) return;
     const known = listPeerAddresses(this.current, { id, contacts: members });
     const peers = this.isFenced
       ? []

@@ -11,6 +11,7 @@ const own: MemberStatusReport = {
   disk: 'ok',
   freeBytes: 0,
   stopBytes: 0,
+  problems: [],
   build: { supportedVersion: 2, program: 'test' },
   checkpoint: undefined,
 };

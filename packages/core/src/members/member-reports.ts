@@ -71,11 +71,11 @@ export class StatusReportExchange {
     this.#highWaterMarks = new Map(options.memory?.highWaterMarks);
   }
 
-  /** Sends this node's status report to all peers if the report interval has elapsed. Call once per tick. */
-  maybeBroadcast(): void {
+  /** Sends this node's status report to all peers if its problems have changed or the interval has elapsed. Call once per tick. */
+  maybeBroadcast(haveProblemsChanged: boolean = false): void {
     const { id, clock, membership, contacts, send } = this.#options;
     const nowMs = clock.nowMs();
-    if (nowMs - this.#lastSentMs < statusReportIntervalMs) return;
+    if (!haveProblemsChanged && nowMs - this.#lastSentMs < statusReportIntervalMs) return;
     this.#lastSentMs = nowMs;
     const message = this.#buildMessage();
     const members = listMemberIds(membership());

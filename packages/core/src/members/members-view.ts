@@ -1,5 +1,8 @@
 import type { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
+import { membersPerRefusalMax } from '../limits.ts';
+import { findMemberById } from '../raft/member-list.ts';
 import type { Membership } from '../raft/types.ts';
+import { describeInability, type NodeAbility, type NodeProblem } from './node-problems.ts';
 
 /** The leader's current view of the cluster. All membership decisions are based on it. */
 export interface LeaderClusterView {
@@ -27,6 +30,8 @@ export interface MemberHealth {
   readonly silentMs: number | undefined;
   /** Whether the member needs or is receiving a snapshot. */
   readonly isBehindLog: boolean;
+  /** The leader does not send these. The node that receives a view adds them from the reports that it has. */
+  readonly problems?: readonly NodeProblem[];
 }
 
 /** The committed entries that a member is not known to have on its disk. */
@@ -43,4 +48,44 @@ export function findMemberHealth(view: LeaderClusterView, node: NodeId): MemberH
 /** Returns the number of entries by which a member trails the leader. */
 export function getReplicationLag(view: LeaderClusterView, node: NodeId): number {
   return view.lastIndex - (findMemberHealth(view, node)?.match ?? 0);
+}
+
+/** Returns whether the leader has heard from a member in the last `silentMsMax`. */
+export function isMemberReachable(view: LeaderClusterView, node: NodeId, silentMsMax: number): boolean {
+  return node === view.leader || (findMemberHealth(view, node)?.silentMs ?? Number.POSITIVE_INFINITY) <= silentMsMax;
+}
+
+/**
+ * Returns why a member lacks an ability, as a phrase that follows its name, or undefined if it has the ability.
+ *
+ * @param silentMsMax - Time without contact after which a member is unreachable.
+ */
+export function findMemberProblem(
+  view: LeaderClusterView,
+  node: NodeId,
+  ability: NodeAbility,
+  silentMsMax: number,
+): string | undefined {
+  if (!isMemberReachable(view, node, silentMsMax)) return `has been unreachable for over ${silentMsMax} ms`;
+  const { problems = [], isBehindLog = false } = findMemberHealth(view, node) ?? {};
+  return describeInability(problems, ability) ?? (isBehindLog ? 'is still being sent a snapshot' : undefined);
+}
+
+/** Names the first few of `nodes` that lack an ability, each with its reason. */
+export function describeUnableMembers(
+  view: LeaderClusterView,
+  nodes: readonly NodeId[],
+  ability: NodeAbility,
+  silentMsMax: number,
+): string {
+  const clauses = nodes.flatMap((node) => {
+    const problem = findMemberProblem(view, node, ability, silentMsMax);
+    return problem === undefined ? [] : `${getMemberName(view, node)} ${problem}`;
+  });
+  return clauses.slice(0, membersPerRefusalMax).join(', and ');
+}
+
+/** Returns a member's name, or `node ID` if it has none. */
+export function getMemberName({ membership }: LeaderClusterView, node: NodeId): string {
+  return findMemberById(membership, node)?.name || `node ${node}`;
 }

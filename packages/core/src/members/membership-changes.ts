@@ -1,14 +1,16 @@
 import { LogIndex, type NodeId, type Term } from '@lockstep/contract/ids';
-import { findMostUpToDateVoter } from '../driver/leadership.ts';
 import { pendingAdminRequestsMax } from '../limits.ts';
 import type { LeaderResponse, LeaderRequest } from '../peers/leader-messages.ts';
+import type { LeaderClient } from '../proposals/leader-client.ts';
 import { isJointConfiguration } from '../raft/membership.ts';
 import type { Raft } from '../raft/raft.ts';
 import { decodeMemberListUpdate } from '../raft/member-list-codec.ts';
-import type { Entry, Membership, MembershipChange, ProposeResult } from '../raft/types.ts';
+import type { Entry, Membership, MembershipChange, MembershipStep, ProposeResult } from '../raft/types.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
 import type { LeaderClusterView } from './members-view.ts';
+import type { NodeProblemTracker } from './problem-tracker.ts';
 import {
+  buildMembershipChange,
   getDefaultMembershipChangeRules,
   getMembershipIndex,
   planMembershipChange,
@@ -32,6 +34,9 @@ export interface MembershipChangesOptions {
   readonly membership: () => Membership;
   readonly clock: Clock;
   readonly timings: RaftTimings;
+  readonly problems: Pick<NodeProblemTracker, 'annotate' | 'findSuccessor'>;
+  /** Sends a request to the current leader, which may be this node. */
+  readonly requestLeader: LeaderClient['request'];
   /** Returns the monotonic time of the last contact with a node, if any. */
   readonly lastContactAtMs: (node: NodeId) => number | undefined;
   readonly log: (event: string, fields: Readonly<Record<string, string | number | boolean>>) => void;
@@ -53,8 +58,8 @@ export class MembershipChanges {
 
   /** Returns the current view of the cluster. Valid only on the leader. */
   view(): LeaderClusterView {
-    const { core, membership, clock, lastContactAtMs, id } = this.#options;
-    const { leader, term, commit, lastIndex, progress } = core.status();
+    const { core, membership, clock, lastContactAtMs, id, problems } = this.#options;
+    const { leader, term, commit, firstIndex, lastIndex, progress } = core.status();
     const nowMs = clock.nowMs();
     const silentMs = (node: NodeId): number | undefined => {
       const contactMs = node === id ? nowMs : lastContactAtMs(node);
@@ -64,14 +69,15 @@ export class MembershipChanges {
       node,
       match,
       silentMs: silentMs(node),
-      isBehindLog: state === 'snapshot',
+      isBehindLog: state === 'snapshot' || (state === 'probe' && match > 0 && match + 1 < firstIndex),
     }));
     const { hasCommittedInTerm: isReady, isMembershipPending: isChangePending } = core;
-    return { leader, term, commit, lastIndex, membership: membership(), isReady, isChangePending, health };
+    const view = { leader, term, commit, lastIndex, membership: membership(), isReady, isChangePending, health };
+    return problems.annotate(view);
   }
 
   change(request: LeaderRequest & { readonly kind: 'change' }, done: Done): void {
-    const { core } = this.#options;
+    const { core, problems } = this.#options;
     const { change, ifMembershipIndex, votersMin } = request;
     const wanted = { steps: change.steps, ...decodeMemberListUpdate(change.context) };
     const plan = planMembershipChange(this.view(), wanted, {
@@ -83,18 +89,42 @@ export class MembershipChanges {
     if (refusal !== undefined) return done(toRefusal(refusal));
     if (plan.isLeaderLeaving) {
       // A leader does not remove itself. It transfers leadership, and the request is retried on the new leader.
-      const next = findMostUpToDateVoter(core, (node) => plan.after.voters.includes(node));
+      const next = problems.findSuccessor((node) => plan.after.voters.includes(node));
       if (next !== undefined) core.transferLeader(next);
       // Tell the caller to retry, even if no successor was found. One may be available soon, because Raft's periodic
       // quorum check briefly marks all peers as inactive.
-      const to = next === undefined ? 'the first reachable remaining voter' : `node ${next}`;
+      const to = next === undefined ? 'the first remaining voter that is ready' : `node ${next}`;
       return done({
         kind: 'refused',
         reason: 'transferring',
         text: `leadership moves to ${to} before the leader leaves`,
       });
     }
+    const { voters, quorum } = plan.before;
+    const removals = change.steps.filter(({ kind, node }) => kind === 'remove' && voters.includes(node));
+    if (voters.length - removals.length < quorum) return this.#removeNeededVoters(change, removals, done);
     return this.append(change, done);
+  }
+
+  /**
+   * Removes voters without which the current membership has no quorum, by demoting them first.
+   *
+   * A removed node may be stopped at once. A remaining voter that lost the commit index in a crash would then wait for
+   * its vote forever. With two changes, each node that stores the removal also stores that the demotion is committed.
+   */
+  #removeNeededVoters(change: MembershipChange, removals: readonly MembershipStep[], done: Done): void {
+    const steps = change.steps.map(
+      (step): MembershipStep => (removals.includes(step) ? { ...step, kind: 'add-learner' } : step),
+    );
+    this.append({ ...change, steps }, (demotion) => {
+      if (demotion.kind !== 'changed') return done(demotion);
+      const removal = buildMembershipChange({ steps: removals, members: [] });
+      const request = { kind: 'change', change: removal, ifMembershipIndex: demotion.index, votersMin: 1 } as const;
+      this.#options.requestLeader(request, (outcome) => {
+        // A refusal would claim that nothing has changed. Without a response, the caller's outcome is unknown.
+        if (outcome.kind === 'changed') done(outcome);
+      });
+    });
   }
 
   /** Appends a change without the checks of `planMembershipChange`. */
@@ -133,8 +163,7 @@ export class MembershipChanges {
   /**
    * Sends the responses for membership changes up to `index`, which are now durable.
    *
-   * Responding earlier is unsafe, because the caller may stop a removed node as soon as it gets the response. If this
-   * node then crashed and forgot that the removal had committed, it could wait forever for the stopped node's vote.
+   * After an earlier response, a crash could return this node to the previous membership until the next election.
    */
   saved(index: LogIndex): void {
     const durable = this.#unsaved.filter((unsaved) => unsaved.index <= index);

@@ -62,7 +62,7 @@ describe('refuses a membership change', () => {
     expect(runMembershipChange(nodes, leader, { steps: [buildRemoveStep(alive)] })).toEqual({
       kind: 'refused',
       reason: 'quorum-lost',
-      text: 'only 1 of 2 voters would be reachable, and the quorum is 2',
+      text: `only 1 of 2 voters would be able to store writes, and the quorum is 2: node ${dead} has been unreachable for over 2000 ms`,
     });
     const few = runMembershipChange(nodes, leader, { steps: [buildRemoveStep(dead)], votersMin: 3 });
     expect(few).toMatchObject({ reason: 'voters-min', text: '2 voters would be left, but at least 3 are required' });
@@ -339,6 +339,7 @@ describe('a leader', () => {
     // A learner that knows of the removal would refuse the next status report of the node.
     nodes.time.pass(1_200);
     expect(request.outcome).toBeUndefined();
+    log.saveMembership = save;
     for (const args of delayed) save(...args);
     nodes.until(() => request.outcome !== undefined);
     expect(request.outcome).toMatchObject({ kind: 'changed' });

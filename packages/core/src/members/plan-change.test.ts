@@ -30,6 +30,7 @@ interface ClusterSpec {
   readonly neverContacted?: readonly number[];
   readonly behind?: { readonly [node: number]: number };
   readonly snapshotting?: readonly number[];
+  readonly full?: readonly number[];
   readonly removed?: readonly number[];
   readonly isReady?: boolean;
   readonly isChangePending?: boolean;
@@ -67,6 +68,7 @@ function buildView(spec: ClusterSpec): LeaderClusterView {
       match: LogIndex(lastIndex - (behind[node] ?? 0)),
       silentMs: node === 1 ? 0 : silent(node),
       isBehindLog: snapshotting.includes(node),
+      problems: spec.full?.includes(node) === true ? ['disk-full'] : [],
     })),
   };
 }
@@ -175,13 +177,31 @@ describe('refuses a change', () => {
       'that loses the quorum',
       plan({ ...three, dead: [3] }, [buildRemoveStep(2)]),
       'quorum-lost',
-      'only 1 of 2 voters would be reachable, and the quorum is 2',
+      'only 1 of 2 voters would be able to store writes, and the quorum is 2: n3 has been unreachable for over 2000 ms',
     ],
     [
       'that loses the quorum through a demotion',
       plan({ ...three, dead: [3] }, [buildAddLearnerStep(2)]),
       'quorum-lost',
-      'only 1 of 2 voters would be reachable, and the quorum is 2',
+      'only 1 of 2 voters would be able to store writes, and the quorum is 2: n3 has been unreachable for over 2000 ms',
+    ],
+    [
+      'that promotes a full learner',
+      plan({ ...three, learners: [4], full: [4] }, [buildPromoteStep(4)]),
+      'not-caught-up',
+      'node 4 has a full disk',
+    ],
+    [
+      'that removes a full voter beside a dead one',
+      plan({ ...three, full: [2], dead: [3] }, [buildRemoveStep(2)]),
+      'quorum-lost',
+      'only 1 of 2 voters would be able to store writes, and the quorum is 2: n3 has been unreachable for over 2000 ms',
+    ],
+    [
+      'that relies on a voter without its snapshot',
+      plan({ ...three, snapshotting: [3] }, [buildRemoveStep(2)]),
+      'quorum-lost',
+      'only 1 of 2 voters would be able to store writes, and the quorum is 2: n3 is still being sent a snapshot',
     ],
     [
       'that replaces an incarnation',
@@ -204,6 +224,7 @@ describe('refuses a change', () => {
       'not-ready',
       'not-member',
       'quorum-lost',
+      'no-target',
     ]);
   });
 });
@@ -214,6 +235,8 @@ describe('allows a change', () => {
     ['that removes a dead voter of three', { ...three, dead: [3] }, [buildRemoveStep(3)], {}],
     ['that removes a dead voter of two', { voters: [1, 2], dead: [2] }, [buildRemoveStep(2)], {}],
     ['that removes a dead voter of five', { voters: [1, 2, 3, 4, 5], dead: [4, 5] }, [buildRemoveStep(5)], {}],
+    ['that removes a dead voter beside a full one', { ...three, full: [2], dead: [3] }, [buildRemoveStep(3)], {}],
+    ['that adds a voter to full ones', { ...three, learners: [4], full: [1, 2, 3] }, [buildPromoteStep(4)], {}],
     ['that leaves exactly votersMin voters', three, [buildRemoveStep(3)], { votersMin: 2 }],
     ['that adds a learner while below votersMin', three, [buildAddLearnerStep(4)], { votersMin: 5 }],
     [

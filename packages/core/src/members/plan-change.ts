@@ -6,7 +6,15 @@ import { isRemovedMember } from '../raft/member-list.ts';
 import type { Membership, MembershipChange, MembershipStep } from '../raft/types.ts';
 import { getMemberRegion, isStandbyMember } from '../regions/regions.ts';
 import type { RaftTimings } from '../clocks/timings.ts';
-import { findMemberHealth, getReplicationLag, type LeaderClusterView } from './members-view.ts';
+import {
+  describeUnableMembers,
+  findMemberHealth,
+  findMemberProblem,
+  getReplicationLag,
+  isMemberReachable,
+  type LeaderClusterView,
+} from './members-view.ts';
+import type { NodeAbility } from './node-problems.ts';
 
 /** Reason for refusing a membership change. A refused change has no effect. */
 export type MembershipRefusalReason =
@@ -17,6 +25,8 @@ export type MembershipRefusalReason =
   /** The leader is new and has not yet committed an entry in its term. */
   | 'not-ready'
   | 'quorum-lost'
+  /** No voter can take over from the leader. */
+  | 'no-target'
   | 'not-caught-up'
   | 'voters-min'
   | 'last-voter'
@@ -60,7 +70,7 @@ export interface QuorumHealth {
   readonly reachable: number;
   /** Number of failures tolerated when all voters are reachable. */
   readonly failuresTolerated: number;
-  /** Number of additional failures tolerated now. Negative if the quorum is lost. */
+  /** Number of additional failures tolerated now. Negative if no quorum can store writes. */
   readonly failuresLeft: number;
 }
 
@@ -105,8 +115,9 @@ export function planMembershipChange(
   const refusals = [
     ...checkPreconditions(view, rules),
     ...requested.steps.flatMap((step) => checkStep(view, step, rules)),
-    ...checkQuorum(states, rules),
-    ...checkSuccessor(view, after),
+    ...checkVoterCount(states, rules),
+    ...checkQuorum(view, states, rules),
+    ...checkSuccessor(view, after, rules),
     ...checkRegions(membership, requested, after),
   ];
   if (outcome.kind === 'refused' && refusals.length === 0) refusals.push({ reason: 'invalid', text: outcome.rule });
@@ -171,20 +182,24 @@ function computeQuorumState(
   const halves = [membership.voters, membership.votersOutgoing].filter((half, at) => at === 0 || half.length > 0);
   const states = halves.map((voters): QuorumHealth => {
     const quorum = Math.floor(voters.length / 2) + 1;
-    const reachable = voters.filter((node) => isReachable(view, node, rules)).length;
+    const reachable = voters.filter((node) => isMemberReachable(view, node, rules.silentMsMax)).length;
+    const failuresLeft = countAble(view, voters, 'store', rules) - quorum;
     const failuresTolerated = Math.max(0, voters.length - quorum);
     const { learners } = membership;
-    return { voters, learners, quorum, reachable, failuresTolerated, failuresLeft: reachable - quorum };
+    return { voters, learners, quorum, reachable, failuresTolerated, failuresLeft };
   });
   const [worst] = states.toSorted((a, b) => a.failuresLeft - b.failuresLeft);
   if (worst === undefined) throw new Error('invariant broken: a membership has an incoming half');
   return worst;
 }
 
-function isReachable(view: LeaderClusterView, node: NodeId, rules: MembershipChangeRules): boolean {
-  if (node === view.leader) return true;
-  const silentMs = findMemberHealth(view, node)?.silentMs;
-  return silentMs !== undefined && silentMs <= rules.silentMsMax;
+function countAble(
+  view: LeaderClusterView,
+  nodes: readonly NodeId[],
+  ability: NodeAbility,
+  { silentMsMax }: MembershipChangeRules,
+): number {
+  return nodes.filter((node) => findMemberProblem(view, node, ability, silentMsMax) === undefined).length;
 }
 
 function isLeaderLeaving({ membership, leader }: LeaderClusterView, after: Membership): boolean {
@@ -195,9 +210,18 @@ function isLeaderLeaving({ membership, leader }: LeaderClusterView, after: Membe
  * Refuses a change that removes the leader unless another current voter remains to take over. A leader must not commit
  * its own removal: if it stopped before announcing the commit, the other nodes would wait forever for its vote.
  */
-function checkSuccessor(view: LeaderClusterView, after: Membership): readonly MembershipChangeRefusal[] {
-  const hasSuccessor = view.membership.voters.some((node) => after.voters.includes(node));
-  if (after.voters.length === 0 || hasSuccessor || !isLeaderLeaving(view, after)) return [];
+function checkSuccessor(
+  view: LeaderClusterView,
+  after: Membership,
+  rules: MembershipChangeRules,
+): readonly MembershipChangeRefusal[] {
+  if (after.voters.length === 0 || !isLeaderLeaving(view, after)) return [];
+  const remaining = view.membership.voters.filter((node) => after.voters.includes(node));
+  if (countAble(view, remaining, 'lead', rules) > 0) return [];
+  if (remaining.length > 0) {
+    const problems = describeUnableMembers(view, remaining, 'lead', rules.silentMsMax);
+    return [{ reason: 'no-target', text: `no remaining voter can succeed the leader: ${problems}` }];
+  }
   const text = `node ${view.leader} is the leader and no current voter would remain to succeed it: promote the new voter in a separate change first`;
   return [{ reason: 'invalid', text }];
 }
@@ -274,39 +298,56 @@ function checkPromotion(
   node: NodeId,
   rules: MembershipChangeRules,
 ): readonly MembershipChangeRefusal[] {
-  const problem = findCatchUpProblem(view, node, rules);
+  const problem = findPromotionProblem(view, node, rules);
   return problem === undefined ? [] : [{ reason: 'not-caught-up', text: `node ${node} ${problem}` }];
 }
 
-/** Returns why a member is too far behind to be promoted, as a phrase that follows its name. */
-export function findCatchUpProblem(
+/** Returns why a member cannot be promoted, as a phrase that follows its name. */
+export function findPromotionProblem(
   view: LeaderClusterView,
   node: NodeId,
   rules: MembershipChangeRules,
 ): string | undefined {
-  if (!isReachable(view, node, rules)) return `has been unreachable for over ${rules.silentMsMax} ms`;
-  if (findMemberHealth(view, node)?.isBehindLog !== false) return 'is still being sent a snapshot';
+  const problem = findMemberProblem(view, node, 'store', rules.silentMsMax);
+  if (problem !== undefined) return problem;
+  // In a short log, the lag does not reveal a learner that still waits for its first snapshot.
+  if (findMemberHealth(view, node)?.match === 0) return 'has not acknowledged a snapshot or an entry yet';
   const lag = getReplicationLag(view, node);
   if (lag <= rules.lagEntriesMax) return undefined;
   return `is ${lag} entries behind, at most ${rules.lagEntriesMax} are allowed`;
 }
 
-function checkQuorum(
-  { before, after }: { readonly before: QuorumHealth; readonly after: QuorumHealth },
+function checkVoterCount(
+  { before, after }: Pick<MembershipChangePlan, 'before' | 'after'>,
   { votersMin }: MembershipChangeRules,
 ): readonly MembershipChangeRefusal[] {
   const count = after.voters.length;
   if (count === 0) return [{ reason: 'last-voter', text: 'a cluster keeps at least one voter' }];
-  const refusals: MembershipChangeRefusal[] = [];
-  if (count < before.voters.length && count < votersMin) {
-    const text = `${count} voters would be left, but at least ${votersMin} are required`;
-    refusals.push({ reason: 'voters-min', text });
-  }
-  const isSame =
-    after.voters.length === before.voters.length && after.voters.every((node) => before.voters.includes(node));
-  if (!isSame && after.failuresLeft < 0) {
-    const text = `only ${after.reachable} of ${count} voters would be reachable, and the quorum is ${after.quorum}`;
-    refusals.push({ reason: 'quorum-lost', text });
-  }
-  return refusals;
+  if (count >= before.voters.length || count >= votersMin) return [];
+  return [{ reason: 'voters-min', text: `${count} voters would be left, but at least ${votersMin} are required` }];
+}
+
+/**
+ * Refuses a change of the voters that leaves no quorum able to store, or that cannot commit. A change that keeps every
+ * able voter only has to leave a quorum for the next change, so that several full voters can be replaced in turn.
+ */
+function checkQuorum(
+  view: LeaderClusterView,
+  { before, after }: Pick<MembershipChangePlan, 'before' | 'after'>,
+  rules: MembershipChangeRules,
+): readonly MembershipChangeRefusal[] {
+  const leaving = before.voters.filter((node) => !after.voters.includes(node));
+  if (after.voters.length === 0 || (leaving.length === 0 && after.voters.length === before.voters.length)) return [];
+  const check = ({ voters, quorum }: QuorumHealth, ability: NodeAbility, verb: string): MembershipChangeRefusal[] => {
+    const count = countAble(view, voters, ability, rules);
+    if (count >= quorum) return [];
+    const problems = describeUnableMembers(view, voters, ability, rules.silentMsMax);
+    const text = `only ${count} of ${voters.length} voters ${verb}, and the quorum is ${quorum}: ${problems}`;
+    return [{ reason: 'quorum-lost', text }];
+  };
+  const ability = countAble(view, leaving, 'store', rules) > 0 ? 'store' : 'append';
+  const refusals = check(after, ability, 'would be able to store writes');
+  // A leader that reaches no quorum steps down. One whose quorum responds but appends nothing would wait forever.
+  if (refusals.length > 0 || before.reachable < before.quorum) return refusals;
+  return check(before, 'append', 'can store this change');
 }

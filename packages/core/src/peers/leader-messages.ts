@@ -50,6 +50,4 @@ export type LeaderRefusalReason =
   | 'disk-full'
   /** A leadership transfer is in progress. */
   | 'transferring'
-  /** No voter is available as a transfer target. */
-  | 'no-target'
   | 'transfer-failed';

@@ -1,4 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
+import type { NodeProblem } from '../members/node-problems.ts';
 import { regionNameBytesMax } from '../raft/limits.ts';
 import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
@@ -28,7 +29,7 @@ export interface BuildInfo {
   readonly program: string;
 }
 
-/** Status that a node sends to its peers every second and at the start of each stream. */
+/** Status that a node sends to its peers every second, when its problems change, and at the start of each stream. */
 export interface NodeStatusReport {
   /** Random process id, generated at startup. */
   readonly run: number;
@@ -48,17 +49,33 @@ export interface NodeStatusReport {
   readonly spaceShortage?: SnapshotSpaceShortage | undefined;
   /** The region in the node's configuration. */
   readonly region?: string | undefined;
-  /** Reported only by a node that has a region. */
-  readonly isSealed?: boolean | undefined;
+  readonly problems: readonly NodeProblem[];
   /** Latest digest of the node's state, with its log index. Undefined if the node is sealed or has none yet. */
   readonly checkpoint: StateDigestAtIndex | undefined;
 }
 
 // report := run:u53 sequence:u53 term:u53 lastIndex:u53 floor:u53 disk:u8 freeBytes:u53 stopBytes:u53 build:bytes checkpoint
-// build := supportedVersion:u53 program:str (spaceShortage:u8 (region:str isSealed:u8)?)?, followed by fields that later builds may add
+// build := supportedVersion:u53 program:str (spaceShortage:u8 (region:str isSealed:u8 problems:u53?)?)?, followed by fields that later builds may add
+// An empty region means none. Builds without `problems` ignore it, because it is not a valid name.
 // checkpoint := 0 | 1 index:u53 digest:bytes
 const levels = ['ok', 'low', 'full', 'exhausted'] as const satisfies readonly FreeSpaceLevel[];
 const shortages = [undefined, 'sending', 'receiving'] as const;
+/** Each problem is the bit at its index, so add new problems only at the end. A reader ignores unknown bits. */
+const problemBits: readonly NodeProblem[] = [
+  'fenced',
+  'disk-unresponsive',
+  'disk-exhausted',
+  'disk-full',
+  'corrupt',
+  'sealed',
+  'installing',
+  'disk-stalled',
+  'disk-slow',
+];
+
+export function listSpaceProblems(level: FreeSpaceLevel): NodeProblem[] {
+  return level === 'full' || level === 'exhausted' ? [`disk-${level}`] : [];
+}
 
 export function writeNodeReport(writer: FrameWriter, report: NodeStatusReport): void {
   writer.u53('run', report.run);
@@ -80,7 +97,7 @@ export function writeNodeReport(writer: FrameWriter, report: NodeStatusReport): 
 }
 
 export function readNodeReport(reader: FrameReader): NodeStatusReport {
-  return {
+  const header = {
     run: reader.u53('run'),
     sequence: reader.u53('sequence'),
     term: reader.u53('term'),
@@ -89,7 +106,10 @@ export function readNodeReport(reader: FrameReader): NodeStatusReport {
     disk: reader.oneOf('disk level', levels, 0),
     freeBytes: reader.u53('free bytes'),
     stopBytes: reader.u53('stop bytes'),
-    ...decodeBuild(reader.blob('build')),
+  };
+  return {
+    ...header,
+    ...decodeBuild(reader.blob('build'), header.disk),
     checkpoint: reader.flag('has checkpoint') ? readCheckpoint(reader) : undefined,
   };
 }
@@ -111,21 +131,29 @@ function encodeBuild(report: NodeStatusReport): Uint8Array {
   return writer.bytes();
 }
 
-function writeBuild(writer: FrameWriter, { build, spaceShortage, region, isSealed }: NodeStatusReport): void {
+function writeBuild(writer: FrameWriter, { build, spaceShortage, region, problems }: NodeStatusReport): void {
   const { supportedVersion, program } = build;
   writer.u53('version', supportedVersion);
   writer.text('program', program, versionStringBytesMax);
-  if (spaceShortage !== undefined || region !== undefined) writer.u8(shortages.indexOf(spaceShortage));
-  if (region === undefined) return;
-  writer.text('region', region, regionNameBytesMax);
-  writer.flag(isSealed === true);
+  writer.u8(shortages.indexOf(spaceShortage));
+  writer.text('region', region ?? '', regionNameBytesMax);
+  writer.flag(problems.includes('sealed'));
+  const bits = problemBits.reduce((sum, problem, at) => (problems.includes(problem) ? sum | (1 << at) : sum), 0);
+  writer.u53('problems', bits);
 }
 
-function decodeBuild(bytes: Uint8Array): Pick<NodeStatusReport, 'build' | 'spaceShortage' | 'region' | 'isSealed'> {
+function decodeBuild(
+  bytes: Uint8Array,
+  disk: FreeSpaceLevel,
+): Pick<NodeStatusReport, 'build' | 'spaceShortage' | 'region' | 'problems'> {
   const reader = new FrameReader(bytes);
+  const hasMore = (): boolean => reader.offset < bytes.length;
   const build = { supportedVersion: reader.u53('version'), program: reader.text('program', versionStringBytesMax) };
-  const spaceShortage = reader.offset < bytes.length ? shortages[reader.u8('space shortage')] : undefined;
-  const common = spaceShortage === undefined ? { build } : { build, spaceShortage };
-  if (reader.offset === bytes.length) return common;
-  return { ...common, region: reader.text('region', regionNameBytesMax), isSealed: reader.flag('is sealed') };
+  const spaceShortage = hasMore() ? shortages[reader.u8('space shortage')] : undefined;
+  const region = hasMore() ? reader.text('region', regionNameBytesMax) : '';
+  const sealProblems: readonly NodeProblem[] = hasMore() && reader.flag('is sealed') ? ['sealed'] : [];
+  const common = { build, ...(spaceShortage !== undefined && { spaceShortage }), ...(region !== '' && { region }) };
+  if (!hasMore()) return { ...common, problems: [...listSpaceProblems(disk), ...sealProblems] };
+  const bits = reader.u53('problems');
+  return { ...common, problems: problemBits.filter((_, at) => (bits & (1 << at)) !== 0) };
 }

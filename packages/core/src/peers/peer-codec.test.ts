@@ -137,6 +137,13 @@ const report: fc.Arbitrary<NodeStatusReport> = fc.record({
   freeBytes: u53,
   build: fc.record({ supportedVersion: u53, program: fc.string({ maxLength: 16 }) }),
   stopBytes: u53,
+  problems: fc.subarray<NodeStatusReport['problems'][number]>([
+    'fenced',
+    'disk-full',
+    'corrupt',
+    'sealed',
+    'disk-slow',
+  ]),
   checkpoint: fc.option(fc.record({ index: u53, digest: fc.uint8Array({ maxLength: stateDigestBytesMax }) }), {
     nil: undefined,
   }),
@@ -431,7 +438,7 @@ describe('encoder and decoder limits', () => {
       stopBytes: 4,
       build: { supportedVersion: 2, program: '1' },
     };
-    return { kind: 'report', from: NodeId(1), report: { ...numbers, disk: 'full', checkpoint } };
+    return { kind: 'report', from: NodeId(1), report: { ...numbers, disk: 'full', problems: [], checkpoint } };
   };
   const refusal = (text: string): PeerMessage => ({
     kind: 'leader-response',

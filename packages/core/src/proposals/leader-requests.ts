@@ -2,10 +2,10 @@ import { LogIndex, NodeId } from '@lockstep/contract/ids';
 import { Autopilot, type AutopilotHost } from '../autopilot/autopilot.ts';
 import type { ClusterHealth } from '../autopilot/autopilot-state.ts';
 import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
-import { LeaderClient, type LeaderClientOptions } from './leader-client.ts';
+import { LeaderClient, type LeaderClientOptions, type LeaderRequestOutcome } from './leader-client.ts';
 import { LeaderTransferHandler } from '../members/leader-transfers.ts';
 import { IncarnationRecorder } from '../members/incarnation-recorder.ts';
-import type { MemberStatusReport } from '../members/member-reports.ts';
+import type { NodeProblemTracker } from '../members/problem-tracker.ts';
 import { MembershipChanges, type MembershipChangesOptions } from '../members/membership-changes.ts';
 import { findMemberHealth, type LeaderClusterView, type ReplicationLag } from '../members/members-view.ts';
 import {
@@ -28,9 +28,10 @@ import { type RegionRecorderOptions, recordRegions } from '../regions/region-rec
 
 export interface LeaderRequestServiceOptions
   extends Omit<LeaderClientOptions, 'handle'>,
-    Omit<MembershipChangesOptions, 'lastContactAtMs'>,
+    Omit<MembershipChangesOptions, 'lastContactAtMs' | 'requestLeader'>,
     Pick<RegionRecorderOptions, 'hasProvenKeys' | 'initialPrimaryRegion'> {
   readonly machine: NodeOptions['machine'];
+  readonly problems: NodeProblemTracker;
   readonly proposals: ProposalQueue;
   /** Random ID of this node's disk, if it has one. */
   readonly incarnation?: number;
@@ -58,8 +59,12 @@ export class LeaderRequestService {
 
   constructor(options: LeaderRequestServiceOptions) {
     this.#options = options;
-    this.#changes = new MembershipChanges({ ...options, lastContactAtMs: (node) => this.#lastContactAtMs.get(node) });
-    this.#transfers = new LeaderTransferHandler(options);
+    this.#changes = new MembershipChanges({
+      ...options,
+      lastContactAtMs: (node) => this.#lastContactAtMs.get(node),
+      requestLeader: (request, done) => this.calls.request(request, done),
+    });
+    this.#transfers = new LeaderTransferHandler({ ...options, view: () => this.#changes.view() });
     this.#incarnations = new IncarnationRecorder({ ...options, changes: this.#changes, own: options.incarnation });
     this.#regions = { ...options, changes: this.#changes, getReport: (node) => options.disk.getReport(node) };
     this.#autopilot = this.#newAutopilot(options.autopilot);
@@ -86,10 +91,13 @@ export class LeaderRequestService {
         this.calls.request({ kind: 'transfer-leader', to: to ?? NodeId(0) }, (response) =>
           done(toLeaderTransferOutcome(response)),
         ),
-      members: (done) => this.calls.request({ kind: 'members' }, (response) => done(toMembersQueryOutcome(response))),
+      members: (done) =>
+        this.calls.request({ kind: 'members' }, (response) => done(toMembersQueryOutcome(this.#annotate(response)))),
       measureLag: (view, node) => this.#measureLag(view, node),
       autopilot: (done) =>
-        this.calls.request({ kind: 'autopilot' }, (response) => done(toAutopilotQueryOutcome(response))),
+        this.calls.request({ kind: 'autopilot' }, (response) =>
+          done(toAutopilotQueryOutcome(this.#annotate(response))),
+        ),
       callLeaderHost: (data, done) =>
         this.calls.request({ kind: 'host', data }, (response) => done(toAppLayerRequestOutcome(response))),
       callMember: (request, done) =>
@@ -165,17 +173,14 @@ export class LeaderRequestService {
       ...this.#options,
       host,
       view: () => this.#changes.view(),
-      getReport: (node) => this.#getVerifiedReport(node),
+      getReport: (node) => this.#options.disk.getReport(node),
       change: (request, done) => this.#changes.change(request, done),
       transfer: (to, done) => this.#transfers.begin(to, done),
     });
   }
 
-  /** Counts a peer as sealed until it has proven the cluster's keys, so that a switch cannot make a stolen disk the leader. */
-  #getVerifiedReport(node: NodeId): MemberStatusReport | undefined {
-    const { id, disk, hasProvenKeys } = this.#options;
-    const report = disk.getReport(node);
-    return report?.isSealed === false && node !== id && !hasProvenKeys(node) ? { ...report, isSealed: true } : report;
+  #annotate(response: LeaderRequestOutcome): LeaderRequestOutcome {
+    return 'view' in response ? { ...response, view: this.#options.problems.annotate(response.view) } : response;
   }
 
   #getAutopilotState(): LeaderResponse {

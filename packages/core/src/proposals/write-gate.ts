@@ -1,5 +1,5 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { findMostUpToDateVoter } from '../driver/leadership.ts';
+import type { NodeProblemTracker } from '../members/problem-tracker.ts';
 import { leaderTransferRetryMs } from '../limits.ts';
 import type { StatusReportExchange } from '../members/member-reports.ts';
 import type { FreeSpaceLevel } from '../peers/node-report.ts';
@@ -15,12 +15,12 @@ export interface DiskFullWriteGuardOptions {
   readonly reports: StatusReportExchange;
   /** Returns the free-space level of the local disk. */
   readonly ownLevel: () => FreeSpaceLevel;
-  readonly transferLeader: (to: NodeId) => void;
+  readonly problems: Pick<NodeProblemTracker, 'findSuccessor'>;
 }
 
 /**
  * Refuses client writes while the leader's disk is full or no quorum has free space. A leader with a full disk
- * transfers leadership to a voter that has space.
+ * transfers leadership to a voter that can lead.
  */
 export class DiskFullWriteGuard {
   readonly #options: DiskFullWriteGuardOptions;
@@ -34,10 +34,6 @@ export class DiskFullWriteGuard {
   /** Whether free space is so low that even deletions are refused. */
   get isExhausted(): boolean {
     return this.#options.ownLevel() === 'exhausted';
-  }
-
-  get isFull(): boolean {
-    return isFull(this.#options.ownLevel());
   }
 
   /**
@@ -57,21 +53,15 @@ export class DiskFullWriteGuard {
     this.#maybeTransferLeader();
   }
 
-  /** Returns whether a node recently reported enough space for client writes. */
-  hasRoom(node: NodeId): boolean {
-    const level = this.#level(node);
-    return level !== undefined && !isFull(level);
-  }
-
   #maybeTransferLeader(): void {
-    const { core, clock, transferLeader } = this.#options;
-    if (core.role !== 'leader' || !this.isFull) return;
+    const { core, clock, problems } = this.#options;
+    if (core.role !== 'leader' || !isFull(this.#options.ownLevel())) return;
     const nowMs = clock.nowMs();
     if (nowMs - this.#lastTransferMs < leaderTransferRetryMs) return;
-    const target = findMostUpToDateVoter(core, (node) => this.hasRoom(node));
+    const target = problems.findSuccessor();
     if (target === undefined) return;
     this.#lastTransferMs = nowMs;
-    transferLeader(target);
+    core.transferLeader(target);
   }
 
   /** Returns a node's free-space level, or undefined without a recent report. */

@@ -1,18 +1,17 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { MemberStatusReport } from '../members/member-reports.ts';
-import type { LeaderClusterView } from '../members/members-view.ts';
+import { findMemberProblem, getMemberName, type LeaderClusterView } from '../members/members-view.ts';
 import {
-  findCatchUpProblem,
+  findPromotionProblem,
   type MembershipChangeRules,
   type RequestedMembershipChange,
 } from '../members/plan-change.ts';
-import { findMemberById } from '../raft/member-list.ts';
 import type { Membership } from '../raft/types.ts';
 import { getIntendedPrimary, getMemberRegion, isStandbyMember, listRegionMembers, listRegions } from './regions.ts';
 
 export interface RegionSwitchInput {
   readonly view: LeaderClusterView;
-  readonly getReport: (node: NodeId) => Pick<MemberStatusReport, 'disk' | 'isSealed'> | undefined;
+  readonly getReport: (node: NodeId) => Pick<MemberStatusReport, 'region'> | undefined;
   /** Returns whether a member may vote. `byDefault` is the result if no operator has chosen its role. */
   readonly mayVote: (node: NodeId, byDefault: boolean) => boolean;
   readonly changeRules: MembershipChangeRules;
@@ -61,7 +60,7 @@ function findShrinkWarning(membership: Membership, { ready, blocker }: RegionRea
   return `the switch reduces the voters from ${voterCount} to ${ready.length}, so the cluster tolerates fewer failures`;
 }
 
-/** A region is ready if most of its members that are meant to vote are reachable, caught up and unsealed. */
+/** A region is ready if most of its members that are meant to vote are caught up and able to lead. */
 export function checkRegionReadiness(input: RegionSwitchInput, region: string): RegionReadiness {
   const { view, mayVote } = input;
   const members = listRegionMembers(view.membership, region).map(({ node }) => node);
@@ -77,13 +76,13 @@ export function checkRegionReadiness(input: RegionSwitchInput, region: string): 
 export function findLeadershipProblem(input: RegionSwitchInput, node: NodeId): string | undefined {
   const { view, getReport, changeRules } = input;
   const report = getReport(node);
-  const problem = node === view.leader ? undefined : findCatchUpProblem(view, node, changeRules);
-  const name = getName(view, node);
+  const problem =
+    findMemberProblem(view, node, 'lead', changeRules.silentMsMax) ??
+    (node === view.leader ? undefined : findPromotionProblem(view, node, changeRules));
+  const name = getMemberName(view, node);
   if (problem !== undefined) return `${name} ${problem}`;
   if (report === undefined) return `${name} has sent no recent status report`;
-  if (report.isSealed === undefined) return `${name} has no region in its configuration`;
-  if (report.isSealed) return `${name} is sealed`;
-  return report.disk === 'full' || report.disk === 'exhausted' ? `${name} has a full disk` : undefined;
+  return report.region === undefined ? `${name} has no region in its configuration` : undefined;
 }
 
 function findBlocker(
@@ -97,14 +96,10 @@ function findBlocker(
     return `no member is in region "${region}"; ${regions.length === 0 ? "set region in the nodes' configuration" : `the regions are ${regions.join(', ')}`}`;
   const unplaced = membership.voters.find((node) => getMemberRegion(membership, node) === undefined);
   if (unplaced !== undefined)
-    return `the voter ${getName(view, unplaced)} has no region; set region in its configuration and restart it`;
+    return `the voter ${getMemberName(view, unplaced)} has no region; set region in its configuration and restart it`;
   if (ready.length <= problems.length)
     return `region "${region}" needs a majority of its members to be ready, but ${problems.join(', and ')}`;
   const leaving = membership.voters.filter((node) => getMemberRegion(membership, node) !== region);
   if (ready.length >= Math.min(votersMin, leaving.length)) return undefined;
   return `region "${region}" has ${ready.length} members that are ready to vote, but autopilot's min_quorum is ${votersMin}`;
-}
-
-function getName({ membership }: LeaderClusterView, node: NodeId): string {
-  return findMemberById(membership, node)?.name || `node ${node}`;
 }

@@ -181,10 +181,9 @@ describe('a switch', () => {
     expect(cluster.plan('north').blocker).toBe('no member is in region "north"; the regions are east, west');
   });
 
-  test('does not count a member that has restarted without a region, and so does not report its seal', () => {
+  test('does not count a member that has restarted without a region', () => {
     const cluster = startSettled();
     cluster.start(4, { ...cluster.nodes.crash(4), region: undefined });
-    cluster.nodes.get(4).machine.isSealed = true;
     cluster.nodes.time.pass(3_000);
     expect(cluster.plan('west')).toMatchObject({ ready: [5, 6], problems: [expect.stringContaining('has no region')] });
   });

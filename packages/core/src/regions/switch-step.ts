@@ -93,5 +93,5 @@ function planChange(
   change: RequestedMembershipChange,
 ): AutopilotStep | undefined {
   const { refusals, before, membershipIndex } = planMembershipChange(view, change, changeRules);
-  return refusals.length === 0 && before.failuresLeft >= 0 ? { ...step, membershipIndex, change } : undefined;
+  return refusals.length === 0 && before.reachable >= before.quorum ? { ...step, membershipIndex, change } : undefined;
 }

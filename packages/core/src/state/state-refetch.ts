@@ -1,6 +1,7 @@
 import type { LogIndex, NodeId } from '@lockstep/contract/ids';
 import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
 import { snapshotRequestIntervalMs } from '../limits.ts';
+import type { NodeProblemTracker } from '../members/problem-tracker.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import type { SnapshotMeta } from '../raft/types.ts';
 import type { SnapshotInstaller } from '../snapshot/snapshot-install.ts';
@@ -9,7 +10,8 @@ import { OutgoingSnapshots, type OutgoingSnapshotsOptions } from '../snapshot/ou
 export interface CorruptStateRecoveryOptions extends OutgoingSnapshotsOptions {
   readonly id: NodeId;
   readonly install: SnapshotInstaller;
-  readonly disk: Pick<DiskHealthMonitor, 'successor' | 'getReport'>;
+  readonly disk: Pick<DiskHealthMonitor, 'getReport'>;
+  readonly problems: Pick<NodeProblemTracker, 'findSuccessor'>;
   /** Returns the index of the last compacted entry, including any compaction in progress. */
   readonly floor: () => LogIndex;
   readonly send: (to: NodeId, message: PeerMessage) => void;
@@ -61,7 +63,7 @@ export class CorruptStateRecovery {
   /** Requests a snapshot again if the state is still corrupt and the retry interval has elapsed. Call once per tick. */
   tick(): void {
     if (!this.#isActive) return;
-    const { clock, core, disk, feed, install, machine } = this.#options;
+    const { clock, core, problems, feed, install, machine } = this.#options;
     if (install.isBusy) return;
     // A restore, or the leader's snapshot for a lagging follower, also replaces the state. An intact state refuses a
     // snapshot that is not newer, so further requests would never succeed.
@@ -69,7 +71,7 @@ export class CorruptStateRecovery {
     const nowMs = clock.nowMs();
     if (nowMs - this.#lastRequestMs < snapshotRequestIntervalMs) return;
     this.#lastRequestMs = nowMs;
-    const successor = disk.successor();
+    const successor = problems.findSuccessor();
     if (core.role === 'leader' && successor !== undefined) core.transferLeader(successor);
     const target = this.#selectSource();
     if (target === undefined) return;

@@ -1,7 +1,7 @@
 import type { Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, NodeId } from '@lockstep/contract/ids';
-import type { LeaderClusterView } from '@lockstep/core/members/members-view';
+import { findMemberProblem, type LeaderClusterView } from '@lockstep/core/members/members-view';
 import {
   type MembershipChangePlan,
   type MembershipChangeRules,
@@ -77,13 +77,10 @@ function planTransfer(
   view: LeaderClusterView,
   { to, rules }: { readonly to: NodeId | undefined; readonly rules: MembershipChangeRules },
 ): { readonly allowed: boolean; readonly leader_id: string; readonly candidates: readonly string[] } {
-  const isReachable = (node: NodeId): boolean => {
-    const silentMs = view.health.find((health) => health.node === node)?.silentMs;
-    return silentMs !== undefined && silentMs <= rules.silentMsMax;
-  };
+  const canLead = (node: NodeId): boolean => findMemberProblem(view, node, 'lead', rules.silentMsMax) === undefined;
   const { voters, votersOutgoing } = view.membership;
   const candidates = [...new Set([...voters, ...votersOutgoing])].filter(
-    (node) => node !== view.leader && isReachable(node) && (to === undefined || node === to),
+    (node) => node !== view.leader && canLead(node) && (to === undefined || node === to),
   );
   return { allowed: candidates.length > 0, leader_id: String(view.leader), candidates: candidates.map(String) };
 }

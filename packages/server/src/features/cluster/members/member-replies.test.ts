@@ -9,21 +9,23 @@ import { buildMembersReply } from './member-replies.ts';
 const voters = [NodeId(1), NodeId(2), NodeId(3)];
 const lastIndex = LogIndex(50_000);
 
-test.each<[string, Partial<MemberHealth>, 'low' | 'full', number, SnapshotSpaceShortage?]>([
-  ['', {}, 'low', 1],
-  ['last contact was 9000 ms ago; the limit is 2000 ms', { silentMs: 9_000 }, 'low', 0],
-  ['40000 entries behind; the limit is 1000', { match: LogIndex(10_000) }, 'low', 0],
-  ['receiving a snapshot', { isBehindLog: true }, 'low', 0],
-  ['not enough disk space to receive a snapshot; see its log', { isBehindLog: true }, 'low', 0, 'receiving'],
+test.each<[string, Partial<MemberHealth>, number, SnapshotSpaceShortage?]>([
+  ['', {}, 1],
+  ['last contact was 9000 ms ago; the limit is 2000 ms', { silentMs: 9_000 }, 0],
+  ['40000 entries behind; the limit is 1000', { match: LogIndex(10_000) }, 0],
+  ['receiving a snapshot', { isBehindLog: true }, 0],
+  ['not enough disk space to receive a snapshot; see its log', { isBehindLog: true }, 0, 'receiving'],
   [
     "the leader has not enough disk space to send it a snapshot; see the leader's log",
     { match: LogIndex(0) },
-    'low',
     0,
     'sending',
   ],
-  ['its disk is full', {}, 'full', 0],
-])('counts only healthy voters toward the failures left: "%s"', (reason, third, disk, ...[left, spaceShortage]) => {
+  ['it has a full disk', { problems: ['disk-full'] }, 0],
+  ['it has a corrupt state', { problems: ['corrupt'] }, 0],
+  ['it is sealed', { problems: ['sealed'] }, 1],
+  ['', { problems: ['disk-slow'] }, 1],
+])('counts only healthy voters toward the failures left: "%s"', (reason, third, ...[left, spaceShortage]) => {
   const healthy = { match: lastIndex, silentMs: 0, isBehindLog: false };
   const view = {
     leader: NodeId(1),
@@ -38,7 +40,7 @@ test.each<[string, Partial<MemberHealth>, 'low' | 'full', number, SnapshotSpaceS
   const reply = buildMembersReply(view, {
     rules: getDefaultMembershipChangeRules(defaultRaftTimings),
     isIntendedVoter: () => true,
-    reports: new Map([[NodeId(spaceShortage === 'sending' ? 1 : 3), { disk, spaceShortage }]]),
+    reports: new Map([[NodeId(spaceShortage === 'sending' ? 1 : 3), { spaceShortage }]]),
   });
   expect(reply).toMatchObject({
     quorum: { failures_left: left },

@@ -2,7 +2,12 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { computeClusterHealth } from '@lockstep/core/autopilot/autopilot-state';
 import { findUnhealthyReason } from '@lockstep/core/autopilot/member-health';
 import type { NodeStatusReport } from '@lockstep/core/peers/node-report';
-import { findMemberHealth, type LeaderClusterView } from '@lockstep/core/members/members-view';
+import {
+  findMemberHealth,
+  findMemberProblem,
+  isMemberReachable,
+  type LeaderClusterView,
+} from '@lockstep/core/members/members-view';
 import {
   type MembershipChangePlan,
   getMembershipIndex,
@@ -20,7 +25,7 @@ export interface MembersReplyOptions {
   /** Returns whether a member should be a voter, or undefined if no desired role is stored for it. */
   readonly isIntendedVoter: (node: NodeId) => boolean | undefined;
   /** The members' latest status reports to this node. */
-  readonly reports: ReadonlyMap<NodeId, Pick<NodeStatusReport, 'disk' | 'spaceShortage'>>;
+  readonly reports: ReadonlyMap<NodeId, Pick<NodeStatusReport, 'spaceShortage'>>;
 }
 
 /** Builds the response of `sys/cluster/members`: the members, their health and the quorum. */
@@ -40,7 +45,7 @@ export function buildMembersReply(view: LeaderClusterView, context: MembersReply
     commit_index: view.commit,
     is_joint: membership.votersOutgoing.length > 0,
     is_change_pending: view.isChangePending,
-    quorum: buildQuorumReply({ ...quorum, failuresLeft: Math.min(quorum.failuresLeft, failureTolerance) }),
+    quorum: buildQuorumReply({ ...quorum, failuresLeft: Math.min(quorum.reachable - quorum.quorum, failureTolerance) }),
     members: listMemberIds(membership).map((node) => buildMemberReply(view, node, context)),
     removed: (membership.memberList?.removed ?? []).map(({ node }) => String(node)),
   };
@@ -50,7 +55,7 @@ export function buildMembersReply(view: LeaderClusterView, context: MembersReply
 function describeProblem(view: LeaderClusterView, node: NodeId, { rules, reports }: MembersReplyOptions): string {
   const reason = findUnhealthyReason(node, {
     view,
-    getReport: (member) => ({ disk: 'ok', ...reports.get(member), term: view.term }),
+    getReport: (member) => ({ ...reports.get(member), term: view.term }),
     rules: { lastContactMs: rules.silentMsMax, lagEntriesMax: rules.lagEntriesMax },
   });
   return reason ?? '';
@@ -62,6 +67,8 @@ function buildMemberReply(view: LeaderClusterView, node: NodeId, context: Member
   const health = findMemberHealth(view, node);
   const silentMs = health?.silentMs;
   const lag = view.lastIndex - (health?.match ?? 0);
+  // A sealed voter counts toward the failures left, but the operator must still see that it cannot lead.
+  const leadProblem = findMemberProblem(view, node, 'lead', rules.silentMsMax);
   return {
     id: String(node),
     name: record?.name ?? '',
@@ -77,9 +84,9 @@ function buildMemberReply(view: LeaderClusterView, node: NodeId, context: Member
     match_index: health?.match ?? 0,
     entries_behind: lag,
     last_contact_ms: silentMs ?? null,
-    is_reachable: silentMs !== undefined && silentMs <= rules.silentMsMax,
-    is_caught_up: health?.isBehindLog === false && lag <= rules.lagEntriesMax,
-    unhealthy_reason: describeProblem(view, node, context),
+    is_reachable: isMemberReachable(view, node, rules.silentMsMax),
+    is_caught_up: health?.isBehindLog === false && health.match > 0 && lag <= rules.lagEntriesMax,
+    unhealthy_reason: describeProblem(view, node, context) || (leadProblem === undefined ? '' : `it ${leadProblem}`),
   };
 }
 

@@ -1,5 +1,4 @@
-import type { NodeId } from '@lockstep/contract/ids';
-import { findMemberHealth, type LeaderClusterView, type ReplicationLag } from '@lockstep/core/members/members-view';
+import { isMemberReachable, type LeaderClusterView, type ReplicationLag } from '@lockstep/core/members/members-view';
 import type { Consensus } from '@lockstep/core/port';
 import type { Member } from '@lockstep/core/raft/types';
 import { listRegionMembers, listRegions, listStandbyRegions } from '@lockstep/core/regions/regions';
@@ -33,14 +32,12 @@ export function listRegionStatuses(
 ): readonly RegionStatus[] {
   const { membership } = view;
   const { reports } = consensus.status();
-  const isReachable = (node: NodeId): boolean =>
-    (findMemberHealth(view, node)?.silentMs ?? Number.POSITIVE_INFINITY) <= silentMsMax;
   const otherRole = membership.memberList?.primaryRegion === undefined ? 'voting' : 'primary';
   return listRegions(membership).map((name) => {
     const members = listRegionMembers(membership, name).map((member) => ({
       member,
-      isReachable: isReachable(member.node),
-      isSealed: reports.get(member.node)?.isSealed,
+      isReachable: isMemberReachable(view, member.node, silentMsMax),
+      isSealed: reports.get(member.node)?.problems.includes('sealed'),
       lag: consensus.measureLag(view, member.node),
     }));
     const lags = members.map(({ lag }) => lag).toSorted((a, b) => a.entries - b.entries);

@@ -1,0 +1,64 @@
+import type { NodeId } from '@lockstep/contract/ids';
+import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
+import type { StateMachine } from '../port.ts';
+import type { Raft } from '../raft/raft.ts';
+import type { LeaderClusterView } from './members-view.ts';
+import { describeInability, type NodeProblem } from './node-problems.ts';
+
+export interface NodeProblemTrackerOptions {
+  readonly id: NodeId;
+  readonly core: Raft;
+  readonly machine: Pick<StateMachine, 'encoder'>;
+  readonly disk: () => Pick<DiskHealthMonitor, 'listProblems' | 'getReport' | 'isTrusted'>;
+  readonly isFenced: () => boolean;
+  readonly isCorrupt: () => boolean;
+  readonly isInstalling: () => boolean;
+  readonly hasProvenKeys: (node: NodeId) => boolean;
+}
+
+/** Computes this node's problems, reads its peers' from their status reports, and chooses the leader's successor. */
+export class NodeProblemTracker {
+  readonly #options: NodeProblemTrackerOptions;
+
+  constructor(options: NodeProblemTrackerOptions) {
+    this.#options = options;
+  }
+
+  listOwn(): readonly NodeProblem[] {
+    const { machine, disk, isFenced, isCorrupt, isInstalling } = this.#options;
+    const problems = disk().listProblems();
+    if (isFenced()) problems.push('fenced');
+    if (isCorrupt()) problems.push('corrupt');
+    if (machine.encoder() === undefined) problems.push('sealed');
+    if (isInstalling()) problems.push('installing');
+    return problems;
+  }
+
+  /** Lists a member's known problems. A member without a recent report has none, so also check that it is reachable. */
+  list(node: NodeId): readonly NodeProblem[] {
+    const { id, machine, disk, hasProvenKeys } = this.#options;
+    if (node === id) return this.listOwn();
+    if (!disk().isTrusted(node)) return ['untrusted'];
+    const report = disk().getReport(node);
+    if (report === undefined) return [];
+    // A stolen disk can report that it is unsealed. Only an unsealed node can check that claim.
+    return machine.encoder() === undefined || hasProvenKeys(node) ? report.problems : [...report.problems, 'unproven'];
+  }
+
+  /** Returns the view with each member's problems, as this node knows them. */
+  annotate(view: LeaderClusterView): LeaderClusterView {
+    return { ...view, health: view.health.map((health) => ({ ...health, problems: this.list(health.node) })) };
+  }
+
+  /**
+   * Returns the most up-to-date of the other voters that are eligible, active and able to take over. Any other voter would
+   * ignore the transfer, which blocks writes for an election timeout.
+   */
+  findSuccessor(isEligible: (node: NodeId) => boolean = () => true): NodeId | undefined {
+    const { id, progress } = this.#options.core.status();
+    return progress
+      .filter(({ node, isLearner, isRecentlyActive }) => node !== id && !isLearner && isRecentlyActive)
+      .filter(({ node }) => isEligible(node) && describeInability(this.list(node), 'campaign') === undefined)
+      .toSorted((a, b) => b.match - a.match)[0]?.node;
+  }
+}
