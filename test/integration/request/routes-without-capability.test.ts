@@ -67,9 +67,9 @@ describe('a wrapped response', () => {
   ])('of %s sys/%s uses no quota of a namespace in which the token has no access', async (method, name, body) => {
     const tenant = await root.createTenant(name);
     await root.write(`sys/quotas/namespace/${name}`, { max_tokens: 3 });
-    const stranger = (await root.createToken({ policies: ['default'] })).in(name);
-    expect(await stranger.status('POST', 'sys/wrapping/wrap', { key: 'value' })).toBe(403);
-    for (let count = 0; count < 3; count++) await stranger.call(method, `sys/${name}`, body, wrap);
+    const otherClient = (await root.createToken({ policies: ['default'] })).in(name);
+    expect(await otherClient.status('POST', 'sys/wrapping/wrap', { key: 'value' })).toBe(403);
+    for (let count = 0; count < 3; count++) await otherClient.call(method, `sys/${name}`, body, wrap);
     expect(await tenant.status('POST', 'auth/token/create', {})).toBe(200);
   });
 });
