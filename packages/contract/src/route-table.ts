@@ -33,7 +33,10 @@ interface CompiledRoute<R> {
 export class RouteTable<R extends RoutePattern> {
   /** The routes, in the order of their declaration. */
   readonly routes: readonly R[];
-  readonly #compiled: readonly CompiledRoute<R>[];
+  /** The routes that can match a path, by its first segment. Those with the most literal segments come first. */
+  readonly #byFirstSegment = new Map<string, readonly CompiledRoute<R>[]>();
+  /** The routes that start with a parameter, and so can match any other first segment. */
+  readonly #startingWithParameter: readonly CompiledRoute<R>[];
 
   constructor(routes: readonly R[]) {
     this.routes = routes;
@@ -42,7 +45,7 @@ export class RouteTable<R extends RoutePattern> {
       path,
       ...(aliases.get(path) ?? []).map((one) => one.path),
     ];
-    this.#compiled = routes
+    const compiled = routes
       .map((route) => {
         const segments = route.path === '' ? [] : route.path.split('/');
         const related = [route.aliasOf ?? route.path, ...(route.restrictedBy ?? [])].flatMap(withAliases);
@@ -55,6 +58,11 @@ export class RouteTable<R extends RoutePattern> {
         };
       })
       .sort((a, b) => b.literalCount - a.literalCount);
+    const listCandidates = (first?: string): readonly CompiledRoute<R>[] =>
+      compiled.filter(({ route, segments }) => route.path.startsWith(':') || (segments[0] ?? '') === first);
+    this.#startingWithParameter = listCandidates();
+    for (const first of new Set(compiled.map(({ segments }) => segments[0] ?? '')))
+      this.#byFirstSegment.set(first, listCandidates(first));
   }
 
   /**
@@ -65,7 +73,7 @@ export class RouteTable<R extends RoutePattern> {
   find(operation: Operation, path: string): RouteLookup<R> {
     const segments = path === '' ? [] : path.replace(/\/$/, '').split('/');
     let matchedLiteralCount = -1;
-    for (const compiled of this.#compiled) {
+    for (const compiled of this.#byFirstSegment.get(segments[0] ?? '') ?? this.#startingWithParameter) {
       if (compiled.literalCount < matchedLiteralCount) break;
       const parameters = match(compiled, segments);
       if (parameters === undefined) continue;
