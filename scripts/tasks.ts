@@ -8,7 +8,8 @@ export const generatorTasks: Tasks = {
   auth: { file: 'scripts/new.ts', args: ['auth'], summary: 'Create and register a new auth method' },
   protos: { file: 'scripts/generate-protos.ts', summary: 'Update the files that are generated from protos/' },
   'mutant-seeds': {
-    file: 'test/server-simulator/update-seeds.ts',
+    file: 'test/simulator/main.ts',
+    args: ['server', '--store', '--mutant', 'new'],
     summary: "Find and store the seeds that detect the server simulation's mutants",
   },
   'api-docs': {

@@ -103,7 +103,7 @@ const rows: readonly Row[] = [
     command: 'npm run simulate -- server', options: '--seeds 1-480 --complete' },
   { name: 'server-mutants', part: 'consensus', tier: 'full', limitMinutes: 60,
     summary: 'Check that the server simulation detects deliberate bugs',
-    suites: { 'server-mutants': [] } },
+    file: 'test/simulator/main.ts', args: ['server', '--mutant', 'all'] },
 
   { name: 'chaos', part: 'faults', tier: 'full', limitMinutes: 20,
     summary: 'Inject network, process, clock and disk faults under load',

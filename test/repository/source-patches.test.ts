@@ -60,7 +60,7 @@ test('no other file patches modules', () => {
     newerBuild,
     // This hook replaces the same text as the simulated next release.
     'test/integration/upgrade/older-build.fixture.ts',
-    'test/server-simulator/main.ts',
+    'test/server-simulator/platform/mutant-schemata.ts',
     'test/simulator/load-mutant.ts',
     'test/support/patch-sources.ts',
     'test/support/patch-syncs.ts',

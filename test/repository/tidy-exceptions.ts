@@ -225,10 +225,7 @@ export const entryPoints: readonly { readonly path: RegExp; readonly because: st
   { path: /^packages\/console\/vite\.config\.ts$/, because: 'vite reads it' },
   { path: /^scripts\/postgresql\.ts$/, because: 'npm start, the demo and chaos start it as a process of its own' },
   { path: /^scripts\/unit-tests\.ts$/, because: 'scripts/test.ts starts it as a process of its own' },
-  {
-    path: /^test\/(console\/screenshots|server-simulator\/update-seeds)\.ts$/,
-    because: 'scripts/generate.ts starts it',
-  },
+  { path: /^test\/console\/screenshots\.ts$/, because: 'scripts/generate.ts starts it' },
   { path: /^test\/install\/setup-release\.ts$/, because: 'vitest.config.ts names it' },
   { path: /^scripts\/grpc\.ts$/, because: 'scripts/grpc starts it' },
   { path: /^scripts\/bundle\/update\.mjs$/, because: 'launch.cjs starts it' },

@@ -1,5 +1,16 @@
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { runSimulation } from './run-command.fixture.ts';
+
+/** Runs `npm run simulate -- server` with the arguments, in a new process. */
+function runSimulation(args: string): Promise<{ readonly code: unknown; readonly output: string }> {
+  const command = [join(import.meta.dirname, '../simulator/main.ts'), 'server', ...args.split(' ')];
+  return new Promise((resolve) => {
+    execFile(process.execPath, command, { maxBuffer: 2 ** 28 }, (error, stdout, stderr) =>
+      resolve({ code: error === null ? 0 : error.code, output: stdout + stderr }),
+    );
+  });
+}
 
 const listTraces = ({ output }: { output: string }): readonly string[] => output.match(/^seed \d+: trace \w+/gm) ?? [];
 
@@ -14,6 +25,8 @@ test('a seed has the same trace in another process, whichever seeds ran before i
 test('shrinks a failure, and prints the command that replays it', async () => {
   const runPrinted = (text: string) => runSimulation(/npm run simulate -- server (.+)/.exec(text)![1]!);
   const search = await runSimulation('--mutant request-body-logged --nodes 1 --rounds 1 --steps 12');
+  // The same seed also runs without the mutant, and must pass.
+  expect(search.output).toMatch(/--shrink secret-exposed\/log\nseed .* kv\nseed \d+ detects/);
   const { output } = await runPrinted(search.output);
   expect(output.match(/^ {2}step /gm)?.length).toBeLessThanOrEqual(2);
   const replay = await runPrinted(output);

@@ -8,17 +8,20 @@ export interface ServerMutant {
   readonly invariant: string;
   /** The workloads with which the search for it runs. */
   readonly workloads: readonly string[];
+  /** The kind of seed that the search tries; see `classifySeed`. */
+  readonly seedKind: string;
   readonly patches: readonly SourcePatch[];
 }
 
 type PatchRow = readonly [module: string, from: string, to: string];
-/** Each file of `mutants` exports a table of these as `mutants`. Commas separate the workloads. */
-export type MutantRow = readonly [name: string, workloads: string, invariant: string, ...patches: PatchRow[]];
+/** Each file of `mutants` exports a table of these as `mutants`. `search` has the form `WORKLOAD,…[@SEED-KIND]`. */
+export type MutantRow = readonly [name: string, search: string, invariant: string, ...patches: PatchRow[]];
 
 export function loadMutants(): readonly ServerMutant[] {
   const rows = loadFolder<{ mutants: readonly MutantRow[] }>('mutants').flatMap(([, { mutants }]) => mutants);
-  return rows.map(([name, workloads, invariant, ...changes]) => {
+  return rows.map(([name, search, invariant, ...changes]) => {
+    const [workloads = '', seedKind = 'short'] = search.split('@');
     const patches = changes.map(([module, from, to]) => ({ module, from, to }));
-    return { name, invariant, workloads: workloads.split(','), patches };
+    return { name, invariant, workloads: workloads.split(','), seedKind, patches };
   });
 }

@@ -54,9 +54,16 @@ const countNodes = (seed: number): number => (seed % 5 === 0 ? 3 : 1);
 const isLong = (seed: number): boolean => seed % 13 === 0;
 const hasTwoRegions = (seed: number): boolean => seed % 11 === 0;
 
+export function classifySeed(seed: number): 'long' | 'regions' | 'three-nodes' | 'short' {
+  if (isLong(seed)) return 'long';
+  if (hasTwoRegions(seed)) return 'regions';
+  return countNodes(seed) === 3 ? 'three-nodes' : 'short';
+}
+
 /** Runs one seed, or until a violation starts with `goal`. The result depends only on the source and the arguments. */
 export async function runSeed(seed: number, options: RunOptions, goal?: string): Promise<RunResult> {
-  const chosen = chooseWorkloads(seed, options.only);
+  const chosen = chooseWorkloads(seed, options.only ?? options.mutant?.workloads);
+  Object.assign(globalThis, { activeMutant: options.mutant?.name });
   const world = createWorld(seed, options);
   const run: Run = { seed, options, world, parts: new Map(), steps: [] };
   world.events.setMaxListeners(0);

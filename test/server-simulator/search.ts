@@ -1,7 +1,8 @@
+import { storeMutantSeed } from '../support/mutant-seeds.ts';
 import { formatCoverage, listUnreached, reachedFacts, reachedRoutes } from './coverage.ts';
-import type { ServerMutant } from './mutant.ts';
+import { loadMutants, type ServerMutant } from './mutant.ts';
 import { type SearchOptions, seedsPerCycle } from './options.ts';
-import { optionalWorkloads, type RunResult, runSeed, type StepResult } from './run-seed.ts';
+import { classifySeed, optionalWorkloads, type RunResult, runSeed, type StepResult } from './run-seed.ts';
 import { unreachedFacts } from './unreached-facts.ts';
 
 /** A shorter search reaches too little for a useful report. */
@@ -61,23 +62,46 @@ function listUnexplainedFacts(): readonly string[] {
   ];
 }
 
-/** Runs seeds until one violates the mutant's invariant, and returns whether one did. */
-export async function searchMutant(options: SearchOptions, { name, invariant }: ServerMutant): Promise<boolean> {
-  for (const seed of options.seeds) {
-    if (readCpuSeconds() >= options.cpuSeconds) break;
+/** Returns whether each mutant has a seed that violates its invariant, and that passes without the mutant. */
+export async function searchMutants(options: SearchOptions, mutants: readonly ServerMutant[]): Promise<boolean> {
+  const unmutated: { [seedAndWorkloads: string]: RunResult } = {};
+  const passes = async (seed: number, only: readonly string[]): Promise<boolean> =>
+    (unmutated[[seed, ...only].join()] ??= await runAndPrint(seed, { ...options, only })).violations.size === 0;
+  let detected = 0;
+  for (const mutant of mutants) {
+    const { name, invariant, workloads } = mutant;
+    const seed = await findSeed({ ...options, mutant });
+    const isDetected = seed !== undefined && (await passes(seed, options.only ?? workloads));
+    const failure = seed === undefined ? `no violation starts with ${invariant}` : `seed ${seed} also fails without it`;
+    print(isDetected ? `seed ${seed} detects ${name}` : `FAILED  ${name}: ${failure}`);
+    if (options.storesSeeds) storeMutantSeed('server-simulator', loadMutants(), name, isDetected ? seed : undefined);
+    if (isDetected) detected++;
+  }
+  print(`${detected} passed, ${mutants.length - detected} failed`);
+  return detected === mutants.length;
+}
+
+/** Returns the first seed that violates the mutant's invariant. Of several seeds, only those of the mutant's kind run. */
+async function findSeed(options: SearchOptions & { readonly mutant: ServerMutant }): Promise<number | undefined> {
+  const [{ name, invariant, seedKind }, deadline] = [options.mutant, readCpuSeconds() + options.cpuSeconds];
+  const seeds = options.seeds.filter((seed) => options.seeds.length === 1 || classifySeed(seed) === seedKind);
+  for (const seed of new Set([options.firstSeeds[name] ?? [], seeds].flat())) {
+    if (readCpuSeconds() >= deadline) break;
     const { violations } = await runAndPrint(seed, options, invariant);
     const found = [...violations.keys()].find((one) => one.startsWith(invariant));
     if (found === undefined) continue;
-    print(`seed ${seed} detects ${name}`);
-    if (options.keep === undefined) print(`        ${options.command} --seeds ${seed} --shrink ${found}`);
-    return true;
+    if (options.keep === undefined) print(`        ${formatCommand(options, seed)} --shrink ${found}`);
+    return seed;
   }
-  print(`FAILED  no seed detects ${name}: no violation starts with ${invariant}`);
-  return false;
+  return undefined;
 }
 
+const formatCommand = ({ command, mutant }: SearchOptions, seed: number): string =>
+  `${command}${mutant ? ` --mutant ${mutant.name}` : ''} --seeds ${seed}`;
+
 /** Removes ever smaller ranges of steps while the violation remains (Zeller and Hildebrandt's delta debugging, 2002). */
-export async function shrink(options: SearchOptions, violation: string): Promise<boolean> {
+export async function shrink(given: SearchOptions, violation: string): Promise<boolean> {
+  const options = { ...given, mutant: given.mutants?.[0] };
   const [seed = 1] = options.seeds;
   let best = await runAndPrint(seed, options, violation);
   if (!best.violations.has(violation)) {
@@ -98,7 +122,7 @@ export async function shrink(options: SearchOptions, violation: string): Promise
       await tryWithout(best.steps.slice(Math.max(0, end - size), end));
   for (const { id, name } of best.steps) print(`  step ${id}: ${name}`);
   print(`  ${violation}: ${best.violations.get(violation)}`);
-  print(`${options.command} --seeds ${seed} --keep=${best.steps.map(({ id }) => id).join()} --verbose`);
+  print(`${formatCommand(options, seed)} --keep=${best.steps.map(({ id }) => id).join()} --verbose`);
   return true;
 }
 
@@ -106,7 +130,8 @@ async function runAndPrint(seed: number, options: SearchOptions, goal?: string):
   const start = readCpuSeconds();
   const result = await runSeed(seed, options, goal);
   const cost = `${(performance.now() / 1e3).toFixed()} virtual s, ${(readCpuSeconds() - start).toFixed(1)} CPU s`;
-  print(`seed ${seed}: trace ${result.trace}, ${cost}, ${result.summary}`);
+  const mutant = options.mutant ? ` mutant=${options.mutant.name}` : '';
+  print(`seed ${seed}: trace ${result.trace}, ${cost}, ${result.summary}${mutant}`);
   for (const [name, detail] of result.violations) print(`  ${name}: ${detail.slice(0, 1_000)}`);
   return result;
 }

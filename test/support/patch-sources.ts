@@ -12,8 +12,15 @@ export interface SourcePatch {
 /** The patches of this process. `npm test` compares them with the source, without loading it. */
 export const registeredPatches: SourcePatch[] = [];
 
-/** Patches modules as they load. Harnesses use this to verify that they detect deliberate bugs. */
-export function patchSources(patches: readonly SourcePatch[]): void {
+/**
+ * Patches modules as they load. Harnesses use this to verify that they detect deliberate bugs.
+ *
+ * @param rewrite - Returns the new source of a module, given the patches for it.
+ */
+export function patchSources<Patch extends SourcePatch>(
+  patches: readonly Patch[],
+  rewrite: (source: string, matching: readonly Patch[]) => string = applyPatches,
+): void {
   registeredPatches.push(...patches);
   const pending = new Set(patches);
   process.once('exit', () => {
@@ -28,16 +35,19 @@ export function patchSources(patches: readonly SourcePatch[]): void {
       const loaded = nextLoad(url, context);
       const matching = patches.filter(({ module }) => url.endsWith(module));
       if (matching.length === 0) return loaded;
-      let source = decodeSource(loaded.source);
-      for (const patch of matching) {
-        const { module, from, to } = patch;
-        if (!source.includes(from)) throw new Error(`sabotage: ${module} no longer holds the line to change`);
-        source = source.replace(from, to);
-        pending.delete(patch);
-      }
+      const source = rewrite(decodeSource(loaded.source), matching);
+      for (const patch of matching) pending.delete(patch);
       return { ...loaded, source };
     },
   });
+}
+
+/** Replaces the first occurrence of each patch's text. Throws if there is none. */
+export function applyPatches(original: string, patches: readonly SourcePatch[]): string {
+  return patches.reduce((source, { module, from, to }) => {
+    if (!source.includes(from)) throw new Error(`sabotage: ${module} no longer holds the line to change`);
+    return source.replace(from, to);
+  }, original);
 }
 
 function decodeSource(source: string | ArrayBuffer | NodeJS.TypedArray | undefined): string {

@@ -17,7 +17,7 @@ export const mutants: readonly MutantRow[] = [
   ['release-keeps-block', 'containment', 'containment/blocks-other', ['/containment/release.ts', 'logTimeMs: getLogTimeMs(call)', 'logTimeMs: 2 ** 46']],
   ['restore-drops-containments', 'containment', 'containment-block', ['/containment/carryover.ts', '(await listContainments(runtime))', '[]']],
   ['contained-before-leases-end', 'database', 'containment-revoke/lease', ['/containment/scanner.ts', 'ending.total === 0', 'ending.total === ending.counts.leases']],
-  ['failback-keeps-blocked-certificate', 'containment', 'containment-revoke/failback',
+  ['failback-keeps-blocked-certificate', 'kv@regions', 'containment-revoke/failback',
     ['/failback/failback-routes.ts', '[record, ...buildRevocation(runtime, record, nowMs)]', '[record]']],
   ['status-omits-reads', 'containment', 'containment-report/replace', ['/containment/exposures.ts', '!use.isMissing && ', "use.capability !== 'read' && "]],
   ['ended-token-has-no-caller', 'escapes', 'containment-report', ['/inventory/ended-principals.ts', 'readStampMs(salt, accessor, caller.id)', 'undefined']],

@@ -18,7 +18,7 @@ export const mutants: readonly MutantRow[] = [
   ['lockout-starts-late', 'logins', 'wrongly-allowed/password/locked', ['/lockout/failures.ts', 'count >= threshold', 'count > threshold']],
   ['jwt-audience-ignored', 'logins', 'wrongly-allowed/jwt/aud', ['/jwt/log-in.ts', 'requireAudience(claims, role.boundAudiences);', '']],
   ['passcode-works-twice', 'logins', 'wrongly-allowed/mfa', ['/check-passcodes.ts', 'isUsed && !attempt.isRetry', 'false']],
-  ['nested-groups-ignored', 'identity', 'wrongly-denied', ['/read-identity.ts', 'pending.push(group.id);', '']],
+  ['nested-groups-ignored', 'identity', 'wrongly-denied', ['/identity/read-identity.ts', 'pending.push(group.id);', '']],
   ['report-adds-templates', 'identity', 'access-report/adds', ['/who-can.ts', 'const hasIdentity =', 'const hasIdentity = false &&']],
   ['oidc-rotation-keeps-key', 'oidc-keys', 'oidc-key-stops-rotating', ['/oidc/signing-keys.ts', 'all || version === signing', 'all']],
   ['retired-key-unpublished', 'oidc-keys', 'jwt/key-not-published', ['/oidc/signing-keys.ts', 'verificationSeconds * 1000', '0']],

@@ -4,10 +4,11 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ObjectHistory } from '@lockstep/contract/history-reports';
 import type { ServiceHealth } from '@lockstep/contract/service-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
+import { createLogin } from '../approle.ts';
 import { startSequence } from '../model/oracle.ts';
 import { allowTeam, enableJobs, toRunsOn } from '../service-client.ts';
 import type { Workload } from '../workload.ts';
-import { createLogin, dayMs, type World } from '../world.ts';
+import { dayMs, type World } from '../world.ts';
 
 const service = { owner: 'annals', runs_on: toRunsOn('acme/annals@main', 'annals') };
 const sharedPolicy = 'sys/policies/acl/annals-shared';

@@ -2,11 +2,12 @@
 // `access` lists each member who can declare a service for a secret. See "Owner records" in docs/design/services.md.
 import type { PathReport } from '@lockstep/contract/access-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
+import { createLogin } from '../approle.ts';
 import { startSequence } from '../model/oracle.ts';
 import { isDurable } from '../script.ts';
 import { allowTeam, enableJobs, toRunsOn } from '../service-client.ts';
 import type { Workload } from '../workload.ts';
-import { createLogin, type World } from '../world.ts';
+import type { World } from '../world.ts';
 
 const places = ['acme/pay@main', 'acme/pay@next'];
 /** The group may read `own`, and is denied `denied`. Each secret has a policy that allows it. */

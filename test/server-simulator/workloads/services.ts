@@ -3,6 +3,7 @@
 // cannot take a service out of its owner's record. See docs/design/services.md.
 import { randomUUID, X509Certificate } from 'node:crypto';
 import type { SeededRandom } from '../../simulator/random.ts';
+import { createLogin } from '../approle.ts';
 import type { Interval, Response } from '../client.ts';
 import { restoreAfter } from '../faults/rollbacks.ts';
 import { Register } from '../register.ts';
@@ -20,7 +21,7 @@ import {
 } from '../service-client.ts';
 import { retry } from '../operator.ts';
 import type { Operations, Workload } from '../workload.ts';
-import { createLogin, dayMs, expectSuccess, pickRecent, RequestFailure, requireOk, type World } from '../world.ts';
+import { dayMs, expectSuccess, pickRecent, RequestFailure, requireOk, type World } from '../world.ts';
 import { checkRetirementsExpire } from './retention.ts';
 
 interface Definition {
