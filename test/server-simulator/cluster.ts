@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { EventEmitter } from 'node:events';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 import { NodeId } from '@lockstep/contract/ids';
@@ -17,10 +17,11 @@ import { finishPromotion } from '@lockstep/server/node/recovery/finish-promotion
 import type { RunningNode } from '@lockstep/server/node/running-node';
 import type { RequestHandler } from '@lockstep/server/request/api-request';
 import { createLogger } from '@lockstep/server/telemetry/log';
+import { appliedIndexStorageKey } from '@lockstep/storage/state-key';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
 import { type BatchCollector, createBatchCollector } from './batches.ts';
 import { PeerNetwork } from './network.ts';
-import { losePower } from './platform/memory-level.ts';
+import { losePower, type Table, tables } from './platform/memory-level.ts';
 import { currentProcess, runAsClient, sleep, type VirtualProcess } from './platform/virtual-time.ts';
 
 export const rootToken = 'simulated-root-token';
@@ -260,6 +261,12 @@ export class SimulatedCluster {
       openPeers: this.network.createTransport(process),
     };
   }
+}
+
+/** Returns a machine's newest complete state database. */
+export function findState(machine: Machine | undefined): Table | undefined {
+  const own = [...tables].filter(([path]) => path.startsWith(`${machine?.config.dataDirectory}/state/`));
+  return own.findLast(([path, { values }]) => values.has(appliedIndexStorageKey) && existsSync(path))?.[1];
 }
 
 export const getJoinTokenFile = ({ config }: Machine): string => join(config.dataDirectory, '../join-token');

@@ -1,4 +1,5 @@
 import type { SeededRandom } from '../simulator/random.ts';
+import { hasGoneBack } from './model/oracle.ts';
 import { sleep } from './platform/virtual-time.ts';
 import type { Operation } from './workload.ts';
 import { dayMs, RequestFailure, type World } from './world.ts';
@@ -19,15 +20,13 @@ export interface ModelStep {
  * @returns A function that turns a step on a model into an operation.
  */
 export function createModelPool<Model>(
-  { cluster, rewindsMs, listRollbacks, fail }: World,
+  world: World,
   create: (random: SeededRandom, id: number) => Promise<Model>,
 ): (run: (model: Model, step: ModelStep) => Promise<unknown>) => Operation {
   let idle: { readonly model: Model; readonly sentMs: number; readonly wallMs: number }[] = [];
   let busyCount = 0;
   const isCertain = ({ sentMs, wallMs }: (typeof idle)[number]): boolean =>
-    listRollbacks({ sentMs, receivedMs: performance.now() }).length === 0 &&
-    rewindsMs.every((atMs) => atMs < sentMs) &&
-    cluster.wallMs < wallMs + 10 * dayMs;
+    !hasGoneBack(world, sentMs) && world.cluster.wallMs < wallMs + 10 * dayMs;
   return (run) => async (random, id) => {
     if (busyCount === modelsMax) throw new RequestFailure('all objects are in use');
     idle = idle.filter(isCertain);
@@ -35,11 +34,11 @@ export function createModelPool<Model>(
     try {
       const entry = idle.shift() ?? {
         sentMs: performance.now(),
-        wallMs: cluster.wallMs,
+        wallMs: world.cluster.wallMs,
         model: await create(random, id),
       };
       const expect: ModelStep['expect'] = (holds, name, detail = '') => {
-        if (!holds && isCertain(entry)) fail(name, `step ${id}: ${JSON.stringify([detail, entry.model])}`);
+        if (!holds && isCertain(entry)) world.fail(name, `step ${id}: ${JSON.stringify([detail, entry.model])}`);
       };
       await run(entry.model, { random, id, expect });
       idle.push(entry);

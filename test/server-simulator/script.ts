@@ -1,8 +1,8 @@
 import type { SeededRandom } from '../simulator/random.ts';
-import type { Interval, RequestOptions, Response } from './client.ts';
+import type { Interval, Response } from './client.ts';
 import { loop } from './platform/virtual-time.ts';
 import type { Operation } from './workload.ts';
-import { ignoreFailure, inRoot, RequestFailure, requireOk, type World } from './world.ts';
+import { ignoreFailure, RequestFailure, requireOk, type World } from './world.ts';
 
 /**
  * Prepares scripts: sequences of requests with known results, in the manner of Go's script tests. Each runs in a new
@@ -25,11 +25,11 @@ export function createScripts(
   const runNext = async (random: SeededRandom, id: number): Promise<void> => {
     if (pending.size === 0) throw new RequestFailure('no script remains');
     const [script, mount] = [random.pick([...pending]), `${type}-script-${id}`];
-    const run = { world, type, random, sentMs: performance.now(), variables: new Map([['mount', mount]]) };
     pending.delete(script);
+    const sentMs = performance.now();
     try {
       await world.write(`sys/mounts/${mount}`, { type });
-      for (const line of script.trim().split(/\n\s*/)) await runLine(run, line);
+      await runScript({ world, type, mount, sentMs }, random, script);
     } catch (error) {
       pending.add(script);
       throw error;
@@ -41,10 +41,13 @@ export function createScripts(
   return { run: runNext, finish };
 }
 
-/** Runs a script once, in the root namespace of a healthy cluster. `name` is `$mount`, and names a violation. */
-export async function runRootScript(world: World, random: SeededRandom, name: string, script: string): Promise<void> {
-  const run = { world, type: name, random, sentMs: performance.now(), variables: new Map([['mount', name]]) };
-  for (const line of script.trim().split(/\n\s*/)) await runLine(run, line, inRoot);
+/** Runs a script once. A rollback after `sentMs` excuses any result. */
+export async function runScript(run: ScriptRun, random: SeededRandom, script: string): Promise<void> {
+  const variables = new Map([['mount', run.mount]]);
+  for (const template of script.trim().split(/\n\s*/)) {
+    const lines = expandChoices(template);
+    for (const line of template.startsWith('!') ? lines : [random.pick(lines)]) await runLine(run, variables, line);
+  }
 }
 
 /**
@@ -66,9 +69,8 @@ export function isDurable({ listRollbacks }: World, ...requests: readonly Interv
 interface ScriptRun {
   readonly world: World;
   readonly type: string;
-  readonly random: SeededRandom;
+  readonly mount: string;
   readonly sentMs: number;
-  readonly variables: Map<string, string>;
 }
 
 function expandChoices(line: string): readonly string[] {
@@ -76,16 +78,8 @@ function expandChoices(line: string): readonly string[] {
   return choices?.split('|').flatMap((choice) => expandChoices(line.replace(group, () => choice))) ?? [line];
 }
 
-async function runLine(run: ScriptRun, template: string, options?: RequestOptions): Promise<void> {
-  const lines = expandChoices(template);
-  for (const line of template.startsWith('!') ? lines : [run.random.pick(lines)]) await runRequest(run, line, options);
-}
-
-async function runRequest(
-  { world, type, sentMs, variables }: ScriptRun,
-  line: string,
-  options?: RequestOptions,
-): Promise<void> {
+async function runLine(run: ScriptRun, variables: Map<string, string>, line: string): Promise<void> {
+  const { world, type, sentMs } = run;
   const [request = '', results] = line.replace(/^! /, '').split(' -> ');
   const [verb, path = '', ...fields] = request.split(' ');
   const expand = (text: string): string => text.replaceAll(/\$(\w+)/g, (_, name) => variables.get(name) ?? name);
@@ -95,7 +89,7 @@ async function runRequest(
   });
   const operation = (['read', 'list', 'patch', 'delete'] as const).find((one) => one === verb) ?? 'write';
   const target = expand(/^(sys|auth|identity)\//.test(path) ? path : `$mount/${path}`);
-  const response = await world.call(operation, target, Object.fromEntries(data), options);
+  const response = await world.call(operation, target, Object.fromEntries(data));
   const fail = (actual: string): never => {
     if (isDurable(world, { ...response, sentMs })) world.fail(`rule/${type}`, `${line}: ${actual}`);
     throw new RequestFailure(line);

@@ -19,18 +19,17 @@ export interface SvidRequest {
   /** The SPIFFE role that mints. */
   readonly role: string;
   readonly service: string;
-  readonly isX509: boolean;
+  readonly isX509?: boolean;
 }
 
-/** Enables the mounts whose paths services fix, unless another workload has. Returns those that the caller must delete. */
-export async function enableServiceMounts({ call, write }: World): Promise<readonly string[]> {
-  if ((await call('read', 'spiffe/config')).ok) return [];
+/** Enables the mounts whose paths services fix, unless another workload has. */
+export async function enableServiceMounts({ call, write }: World): Promise<void> {
+  if ((await call('read', 'spiffe/config')).ok) return;
   const paths = ['sys/auth/approle', 'sys/auth/spiffe', 'sys/mounts/spiffe'];
   for (const path of paths) await write(path, { type: path.split('/')[2] });
   const domain = { trust_domain: 'example.org' };
   await write('spiffe/config', { ...domain, jwt_signing_algorithm: 'ES256' });
   await write('auth/spiffe/config', { ...domain, profile: 'local', mount: 'spiffe', audience: 'lockstep' });
-  return paths;
 }
 
 /** Enables a JWT mount. Returns a function that signs the token of a GitHub job in `REPOSITORY@BRANCH`. */
@@ -56,13 +55,15 @@ export function toRunsOn(place: string, mount: string): object {
   return branch === undefined ? { hosts: place.split('+') } : { github: { repository, branch }, mount };
 }
 
-/** Invites and enrolls a host. Two machines present the invitation, and at most one may succeed. */
-export async function enrollHost(
-  world: World,
-  group: string,
-  name: string,
-  inviter: RequestOptions = {},
-): Promise<Host> {
+/** Adds a host, which sends its first report. */
+export async function enrollHost(world: World, group: string, name: string, inviter?: RequestOptions): Promise<Host> {
+  const host = await joinGroup(world, group, name, inviter);
+  await world.write('sys/hosts/self', { agent_version: '1', services: [] }, { token: host.token });
+  return host;
+}
+
+/** Invites a host, which logs in. Two machines present the invitation, and at most one may succeed. */
+export async function joinGroup(world: World, group: string, name: string, inviter?: RequestOptions): Promise<Host> {
   const { call, write } = world;
   const invitation = await write<{ wrapping_token: string }>(`sys/hosts/groups/${group}/invite`, { name }, inviter);
   const unwrap = (): Promise<Response<{ role_id: string; secret_id: string }>> =>
@@ -74,7 +75,6 @@ export async function enrollHost(
   world.secrets.add(secret_id);
   const login = ['auth/approle/login', { role_id, secret_id }, anonymous] as const;
   const { client_token: token, entity_id: entityId } = (await write(...login)).auth;
-  await write('sys/hosts/self', { agent_version: '1', services: [] }, { token });
   return { name, group, entityId, token, logIn: () => call('write', ...login) };
 }
 
@@ -117,9 +117,9 @@ export function allowTeam(...paths: readonly string[]): { readonly policy: strin
   };
 }
 
-/** Removes all hosts of the groups at once. */
-export async function removeHosts({ call, read }: World, groups: readonly string[]): Promise<void> {
+/** Removes all hosts at once, or those of `groups`. */
+export async function removeHosts({ call, read }: World, groups?: readonly string[]): Promise<void> {
   const { hosts } = (await read<{ hosts: readonly Host[] }>('sys/hosts')).data;
-  const own = hosts.filter(({ group }) => groups.includes(group));
+  const own = hosts.filter(({ group }) => groups?.includes(group) ?? true);
   await Promise.all(own.map(({ group, name }) => call('write', `sys/hosts/groups/${group}/remove`, { name })));
 }

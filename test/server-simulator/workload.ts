@@ -33,6 +33,6 @@ export interface WorkloadRun {
   readonly watch?: (leader: NodeContext) => void;
   /** Checks invariants after each round, on a healthy cluster. The checks of all workloads run in sequence. */
   readonly check?: () => unknown;
-  /** Deletes the workload's objects. Workloads with `isAlways` finish last. */
+  /** Runs the final checks. Workloads with `isAlways` finish last, and `retention` then deletes all objects. */
   readonly finish?: () => unknown;
 }

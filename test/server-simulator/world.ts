@@ -111,13 +111,12 @@ export class World {
     return response.status === 404 ? [] : requireOk(response, path).data.keys;
   };
 
+  /** Uses a token for a request that the default policy allows. */
+  readonly lookUp = (token: string): Promise<Response> => this.call('read', 'auth/token/lookup-self', {}, { token });
+
   /** Records a token as a credential. The token is one of its own sources. */
-  readonly addToken = (kind: string, token: string, sources: readonly string[]): Credential & { token: string } => {
-    const use = (): Promise<Response> => this.call('read', 'auth/token/lookup-self', {}, { token });
-    const credential = { kind, token, sources: [...sources, token], use };
-    this.credentials.push(credential);
-    return credential;
-  };
+  readonly addToken = (kind: string, token: string, sources: readonly string[]): void =>
+    void this.credentials.push({ kind, sources: [...sources, token], use: () => this.lookUp(token) });
 
   /** Sends a revocation of `source`. If it succeeds, the credentials that clients had before it must never work again. */
   readonly revoke = async <Data>(
@@ -159,13 +158,20 @@ export class World {
   };
 }
 
+/** Returns a world whose requests go to another namespace by default. */
+export function enterNamespace(world: World, namespace: string | undefined): World {
+  // The new world shares all state, and keeps only its own functions.
+  const state = Object.entries(world).filter(([, value]) => typeof value !== 'function');
+  return Object.assign(new World(world.cluster, namespace), Object.fromEntries(state), { namespace });
+}
+
 /** @throws {RequestFailure} Unless the response is a success. */
 export function requireOk<Data>(response: Response<Data>, subject = 'a request'): Response<Data> {
   if (!response.ok) throw new RequestFailure(`${subject}: ${response.status} ${response.errors?.join()}`);
   return response;
 }
 
-export function ignoreFailure(error: unknown): void {
+export function ignoreFailure(error: unknown): undefined {
   if (!(error instanceof RequestFailure)) throw error;
 }
 
@@ -181,7 +187,8 @@ export async function expectSuccess(world: World, violation: string, send: () =>
 }
 
 /** Picks one of the latest items, so that steps collide. Ends the step if there is none. */
-export function pickRecent<T>(random: SeededRandom, items: readonly T[]): T {
+export function pickRecent<T>(random: SeededRandom, all: readonly T[], suits: (item: T) => boolean = () => true): T {
+  const items = all.filter(suits);
   if (items.length === 0) throw new RequestFailure('nothing to pick');
   return random.pick(items.slice(-5));
 }
@@ -190,17 +197,4 @@ export function pickRecent<T>(random: SeededRandom, items: readonly T[]): T {
 export function allow(...paths: readonly string[]): { readonly policy: string } {
   const capabilities = JSON.stringify(['create', 'read', 'update', 'patch', 'delete', 'list', 'sudo']);
   return { policy: paths.map((path) => `path "${path}" { capabilities = ${capabilities} }`).join('\n') };
-}
-
-/** Creates a policy and an AppRole with this name in `auth/people`, and returns a function that logs in. */
-export async function createLogin(
-  { call, write }: World,
-  name: string,
-  ...paths: readonly string[]
-): Promise<() => Promise<Response['auth']>> {
-  await call('write', 'sys/auth/people', { type: 'approle' });
-  await write(`sys/policies/acl/${name}`, allow(...paths));
-  await write(`auth/people/role/${name}`, { role_id: name, token_policies: name, token_ttl: '24h' });
-  const { secret_id } = (await write<{ secret_id: string }>(`auth/people/role/${name}/secret-id`)).data;
-  return async () => (await write('auth/people/login', { role_id: name, secret_id }, anonymous)).auth;
 }

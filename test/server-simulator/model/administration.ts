@@ -4,17 +4,18 @@ import { requireOk } from '../world.ts';
 import { drawSeconds } from './issue-tokens.ts';
 import { expectDropped } from './leases.ts';
 import type { Model } from './model.ts';
-import { findReason, type View } from './oracle.ts';
+import { findReason, type Reason, type View } from './oracle.ts';
 import { findLock } from './permissions.ts';
 import {
   changingPolicies,
   formatCidrs,
   formatPolicy,
+  type Group,
   type Issuer,
   isWithin,
   ordinaryCapabilities,
   secretPath,
-  templatePath,
+  templatePaths,
   type Tenant,
   type Terms,
   type Token,
@@ -68,6 +69,8 @@ export async function unmount(model: Model, tenant: Tenant, issuer: Issuer): Pro
 
 const getSystemPath = ({ path }: Issuer): string => (path.startsWith('auth/') ? `sys/${path}` : `sys/mounts/${path}`);
 
+const patterns = ['*', 'model-*', 'model-kv/*', 'model-kv/+/a', secretPath, ...templatePaths, 'auth/*', 'sys/*'];
+
 /** Writes or deletes a policy, whose rules may name the paths of descendants. */
 export async function writePolicy(model: Model, random: SeededRandom, scope: Scope): Promise<void> {
   const [name, register] = random.pick([...scope.tenant.policies]);
@@ -75,11 +78,10 @@ export async function writePolicy(model: Model, random: SeededRandom, scope: Sco
     .filter((one) => isWithin(one, scope.tenant))
     .map(({ path }) => path.slice(scope.tenant.path.length));
   const rules = Array.from({ length: random.below(5) }, () => [
-    random.pick(prefixes) +
-      random.pick(['*', 'model-*', 'model-kv/*', secretPath, templatePath, templatePath, 'auth/*', 'sys/*']),
+    random.pick(prefixes) + random.pick(patterns),
     random.pick([['deny'], ['read'], ['create', 'update'], ordinaryCapabilities, [...ordinaryCapabilities, 'sudo']]),
   ]);
-  const [policy, path] = [Object.fromEntries(rules), `sys/policies/acl/${name}`];
+  const [policy, path] = [Object.fromEntries(rules), `sys/${random.pick(['policy', 'policies/acl'])}/${name}`];
   const change = rules.length > 0 ? { data: formatPolicy(policy) } : ({ operation: 'delete' } as const);
   await model.send('write-policy', { ...scope, ...change, path, writes: [register.begin(policy)] });
 }
@@ -93,29 +95,28 @@ export async function writeEntity(
   tenant: Tenant,
   disabled: boolean,
 ): Promise<void> {
-  const [path, data] = [
-    `identity/entity/id/${tenant.ids.entity}`,
-    { policies: drawPolicies(random), disabled, name: random.pick(['a', 'a', 'b']) },
-  ];
+  const [path, folder] = [`identity/entity/id/${tenant.ids.entity}`, random.pick(['a', 'a', 'b', '+'])];
+  const data = { policies: drawPolicies(random), disabled, name: random.pick(['a', 'a', 'b']), metadata: { folder } };
   await model.send('write-entity', { tenant, path, data, writes: [tenant.entity.begin(data)] });
 }
 
-/** A group's members are of its own namespace or an ancestor. */
-export async function writeGroup(model: Model, random: SeededRandom, scope: Scope): Promise<void> {
-  const { tenant } = scope;
-  const draw = () => model.tenants.filter((one) => random.chance(isWithin(tenant, one) ? 0.5 : 0.04));
-  const [policies, entities, groups] = [drawPolicies(random), draw(), draw().filter((one) => one !== tenant)];
-  await model.send('write-group', {
-    ...scope,
-    path: `identity/group/id/${tenant.ids.group}`,
-    data: {
-      policies,
-      member_entity_ids: entities.map(({ ids }) => ids.entity),
-      member_group_ids: groups.map(({ ids }) => ids.group),
-    },
-    writes: [tenant.group.begin({ policies, entities, groups })],
-    refuses: () => [...entities, ...groups].some((one) => !isWithin(tenant, one)) && 'foreign-member',
-  });
+/** Writes each field of a group with its own request. Members are of its namespace or an ancestor, and form no cycle. */
+export async function writeGroup(model: Model, random: SeededRandom, scope: Scope, group: Group): Promise<void> {
+  const isForeign = (one: Tenant): boolean => !isWithin(group.tenant, one);
+  const draw = () => model.tenants.filter((one) => random.chance(isForeign(one) ? 0.04 : 0.5));
+  const write = (field: Exclude<keyof Group, 'id' | 'tenant'>, list: string[], refuses: (view: View) => Reason) => {
+    const [path, writes] = [`identity/group/id/${group.id}`, [group[field].begin(list)]];
+    return model.send('write-group', { ...scope, path, data: { [field]: list }, writes, refuses });
+  };
+  const [entities, groups] = [draw(), draw().map((tenant) => random.pick(tenant.groups))];
+  const [entityIds, groupIds] = [entities.map(({ ids }) => ids.entity), groups.map(({ id }) => id)];
+  const isInvalid = ({ get }: View) =>
+    groups.some((one) => isForeign(one.tenant) || one === group || get(one.member_group_ids).includes(group.id));
+  await Promise.all([
+    write('policies', drawPolicies(random), () => false),
+    write('member_entity_ids', entityIds, () => entities.some(isForeign) && 'foreign-member'),
+    write('member_group_ids', groupIds, (view) => isInvalid(view) && 'invalid-subgroup'),
+  ]);
 }
 
 export async function setLock(model: Model, target: Tenant, isLocked: boolean): Promise<void> {

@@ -1,6 +1,7 @@
 import { TestCertificate } from '@lockstep/auth/cert/test-certificate.fixture';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { createJwtIssuer } from '../jwt.ts';
+import { Register } from '../register.ts';
 import { inRoot, requireOk, type World } from '../world.ts';
 import { writeRole } from './administration.ts';
 import { drawTerms, grantToken, logIn } from './issue-tokens.ts';
@@ -49,7 +50,7 @@ export async function withDrawnCallers(world: World, random: SeededRandom): Prom
 /** These paths are public, or need more than the capability for their operation. */
 const unmodeledPaths = /^sys\/|\/(cert\/|root$|sign-self-issued|import\/|rollback\/|copy\/|move\/)/;
 
-/** Gives a namespace an auth method of a random type, an entity, a group, a secret and a database. */
+/** Gives a namespace an auth method of a random type, an entity, two groups, a secret and a database. */
 export async function addMounts(model: Model, random: SeededRandom, tenant: Tenant): Promise<void> {
   const write = (path: string, data: object) => model.world.write<{ id: string }>(tenant.path + path, data, inRoot);
   const [login, config] = await drawLogin(model.world, random);
@@ -59,7 +60,11 @@ export async function addMounts(model: Model, random: SeededRandom, tenant: Tena
   await write('sys/mounts/model-kv', { type: 'kv-v2' });
   await write('sys/mounts/model-db', { type: 'database' });
   await write('model-db/config/pg', model.database.connection);
-  tenant.ids.group = (await write('identity/group', { name: 'model' })).data.id;
+  const track = () => new Register<readonly string[]>(model.world, []);
+  for (const name of ['model-a', 'model-b']) {
+    const { id } = (await write('identity/group', { name })).data;
+    tenant.groups.push({ id, tenant, policies: track(), member_entity_ids: track(), member_group_ids: track() });
+  }
   const scope = { tenant, caller: model.root };
   await Promise.all(Object.values(tenant.issuers).map((issuer) => writeRole(model, scope, issuer, drawTerms(random))));
   await Promise.all([writeSecret(model, tenant, -1, model.root), logIn(model, tenant)]);

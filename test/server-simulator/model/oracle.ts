@@ -104,6 +104,16 @@ export function startSequence(world: World, validSeconds: number = Infinity): Ex
   };
 }
 
+/** Returns a function that ends the step unless a condition holds. That is a violation unless a rollback or rewind explains it. */
+export function startChecks(world: World, invariant: string): (holds: boolean, name: string, detail?: string) => void {
+  const sentMs = performance.now();
+  return (holds, name, detail = `since ${sentMs}`) => {
+    if (holds) return;
+    if (!hasGoneBack(world, sentMs)) world.fail(`${invariant}/${name}`, detail);
+    throw new RequestFailure(name);
+  };
+}
+
 /** Reports whether a rule has refused the request, and not a fault, the pause after a rollback or the request's duration. */
 export function isDenied({ code, status, errors }: Response): boolean {
   if (/^standby region|lease resume|was in flight/.test(errors?.join() ?? '')) return false;

@@ -79,9 +79,12 @@ export function listCapabilities(view: View, token: Token, { tenant, path }: Acc
   if (token.policies.includes('root')) return fixedPolicies['model-admin']['*'];
   const levels = [...tenant.ancestors, tenant].filter((one) => isWithin(one, token.tenant) && !findLock(view, one));
   const ownEntity = `identity/entity/id/${token.tenant.ids.entity}`;
-  // In the policies of a descendant, only `deny` rules see the entity's name.
-  const expandName = (level: Tenant, list: readonly string[]): string =>
-    token.hasEntity && (level === token.tenant || list.includes('deny')) ? view.get(token.tenant.entity).name : '';
+  const expand = (level: Tenant, list: readonly string[], template: string): string => {
+    // In the policies of a descendant, only `deny` rules see the entity's name and metadata.
+    if (!token.hasEntity || (level !== token.tenant && !list.includes('deny'))) return '';
+    const { name, metadata } = view.get(token.tenant.entity);
+    return template.includes('metadata') ? (metadata.folder ?? '').replace('+', '') : name;
+  };
   const granted = levels.flatMap((level) => {
     const relative = (tenant.path + path).slice(level.path.length);
     const rules = [...(level === token.tenant ? token.policies : []), ...listIdentityPolicies(view, token, level)]
@@ -90,15 +93,16 @@ export function listCapabilities(view: View, token: Token, { tenant, path }: Acc
         const register = level.policies.get(name);
         return Object.entries(register ? view.get(register) : (constantPolicies[name] ?? {}));
       })
-      .map(([pattern, list]) => [pattern.replace(/{{.*}}/, () => expandName(level, list)), list] as const)
-      .filter(([pattern]) =>
-        pattern.endsWith('*') ? relative.startsWith(pattern.slice(0, -1)) : relative === pattern,
-      );
-    const rank = (pattern: string): number => (pattern === relative ? Infinity : pattern.length);
+      .map(([pattern, list]) => [pattern.replace(/{{.*}}/, (template) => expand(level, list, template)), list] as const)
+      .filter(([pattern]) => new RegExp(`^${pattern.replace('+', '[^/]+').replace('*', '.*')}$`).test(relative));
     return rules.flatMap(([pattern, list]) => (rules.some(([other]) => rank(other) > rank(pattern)) ? [] : list));
   });
   return granted.includes('deny') ? ['deny'] : sortUnique(granted);
 }
+
+/** A later wildcard is more specific, and `+` is more specific than `*` at the same position. */
+const rank = (pattern: string): number =>
+  /[+*]/.test(pattern) ? 2 * pattern.search(/[+*]/) + Number(pattern.includes('+')) : Infinity;
 
 /** Lists the policies that a token's entity has in a namespace. */
 export function listIdentityPolicies(
@@ -107,10 +111,12 @@ export function listIdentityPolicies(
   level: Tenant = tenant,
 ): readonly string[] {
   if (!hasEntity) return [];
-  const isMember = ({ group }: Tenant): boolean =>
-    view.get(group).entities.includes(tenant) || view.get(group).groups.some(isMember);
+  const groups = [...level.ancestors, level].filter((one) => isWithin(one, tenant)).flatMap((one) => one.groups);
+  const joined = new Set(groups.filter((one) => view.get(one.member_entity_ids).includes(tenant.ids.entity)));
+  for (const { id } of joined)
+    for (const one of groups) if (!joined.has(one) && view.get(one.member_group_ids).includes(id)) joined.add(one);
   const own = level === tenant ? view.get(tenant.entity).policies : [];
-  return sortUnique([...own, ...(isMember(level) ? view.get(level.group).policies : [])]);
+  return sortUnique([...own, ...level.groups.flatMap((one) => (joined.has(one) ? view.get(one.policies) : []))]);
 }
 
 export const sortUnique = (names: readonly string[]): readonly string[] => [...new Set(names)].toSorted();

@@ -4,7 +4,7 @@ import { Register } from '../register.ts';
 import type { World } from '../world.ts';
 import type { Validity } from './validity.ts';
 
-/** The capabilities for each pattern, which is a path or a prefix with `*`. */
+/** The capabilities for each pattern, which may have one `+` or end with `*`. */
 export type Policy = { readonly [pattern: string]: readonly string[] };
 
 /** A namespace. All have the same names for their objects, so that a confusion of namespaces shows. */
@@ -21,13 +21,21 @@ export interface Tenant {
     readonly policies: readonly string[];
     readonly disabled: boolean;
     readonly name: string;
+    readonly metadata: { readonly folder?: string };
   }>;
-  /** The members are the entities and groups of the listed namespaces. */
-  readonly group: Register<{ readonly policies: readonly string[] } & Record<'entities' | 'groups', readonly Tenant[]>>;
-  readonly ids: { entity: string; group: string };
+  readonly groups: Group[];
+  readonly ids: { entity: string };
   readonly issuers: Readonly<Record<'token' | 'login' | 'database', Issuer>>;
   readonly secret: Register<string>;
   login?: Login;
+}
+
+export interface Group {
+  readonly id: string;
+  readonly tenant: Tenant;
+  readonly policies: Register<readonly string[]>;
+  readonly member_entity_ids: Register<readonly string[]>;
+  readonly member_group_ids: Register<readonly string[]>;
 }
 
 /** A mount with one role. */
@@ -83,8 +91,8 @@ export interface Lease extends Issued {
 
 export const systemMaxTtl = 768 * 3_600;
 export const secretPath = 'model-kv/data/a';
-/** It equals `secretPath` for an entity with the name `a`. */
-export const templatePath = 'model-kv/data/{{identity.entity.name}}';
+/** Each equals `secretPath` for an entity whose attribute is `a`. */
+export const templatePaths = ['name', 'metadata.folder'].map((one) => `model-kv/data/{{identity.entity.${one}}}`);
 export const ordinaryCapabilities = ['create', 'delete', 'list', 'patch', 'read', 'update'];
 export const fixedPolicies = {
   'model-admin': { '*': [...ordinaryCapabilities, 'sudo'] },
@@ -112,9 +120,9 @@ export function createTenant(world: World, path: string, ancestors: readonly Ten
     isRemoved: track(false),
     isLocked: track(false),
     policies: new Map(changingPolicies.map((name) => [name, track<Policy>({})])),
-    entity: track({ policies: [], disabled: false, name: '' }),
-    group: track({ policies: [], entities: [], groups: [] }),
-    ids: { entity: '', group: '' },
+    entity: track({ policies: [], disabled: false, name: '', metadata: {} }),
+    groups: [],
+    ids: { entity: '' },
     issuers: { token: mount('auth/token'), login: mount('auth/model'), database: mount('model-db') },
     secret: track(''),
   };

@@ -36,7 +36,7 @@ export const mutants: readonly MutantRow[] = [
     ['/reports/last-uses.ts', 'for (const path of objects) needed.add(scope.path + path);', 'if (objects.length > 0) continue;']],
   ['tighten-ignores-services', 'indirect-access', 'advice-breaks-service/tighten',
     ['/reports/dependents.ts', 'if (capability === undefined) continue;', "if (capability !== 'update') continue;"]],
-  ['certificate-carries-no-links', 'stolen-certificates', 'containment-block/certificate-containment', ['/certificates/leaf.ts', ', ...leaf.linkExtensions]', ']']],
-  ['login-ignores-issuers', 'stolen-certificates', 'containment-block/certificate-containment', ['/cert/log-in.ts', 'issuers: verdict.issuers', 'issuers: []']],
+  ['certificate-carries-no-links', 'containment', 'containment-block', ['/certificates/leaf.ts', ', ...leaf.linkExtensions]', ']']],
+  ['login-ignores-issuers', 'containment', 'containment-block', ['/cert/log-in.ts', 'issuers: verdict.issuers', 'issuers: []']],
   ['operator-repeats-tenant-containment', 'tenant-containment', 'containment/released-by-tenant', ['/containment/contain.ts', ' && one.operatorLevel === operatorLevel', '']],
 ];

@@ -14,7 +14,7 @@ export const mutants: readonly MutantRow[] = [
   ['ca-timer-missing', 'ca-rotation', 'ca-rotation/', ['/engine-pki/src/rotation/apply.ts', 'decodeRotationState(fact).dueMs', 'undefined']],
   ['taint-not-sent-to-parent', 'ca-rotation', 'ca-rotation/tainted', ['/rotation/taint.ts', 'await draft.sendToParent(', 'void (']],
   ['leased-account-swept', 'credentials', 'account/ends-early', ['/sweep-orphans.ts', 'state.get(leasedUserStorageKey(username)) !== undefined', 'false']],
-  ['failed-drop-ends-lease', 'database', 'database/account-outlives-lease',
+  ['failed-drop-ends-lease', 'credentials', 'account/outlives-lease',
     ['/leased-users.ts', 'hosts, statements }, call.signal)', 'hosts, statements }, call.signal).catch(() => {})']],
   ['static-password-not-stored', 'database', 'database/stops-rotating', ['/engine-database/src/apply.ts', 'current: { ...next,', 'current: { ...next, ...before.current,']],
   ['root-password-not-stored', 'database', 'database/stops-rotating', ['/engine-database/src/apply.ts', 'password: fact.password, nextPassword', 'nextPassword']],

@@ -1,6 +1,7 @@
 // Invariants: temporary access begins only with another person's approval or an emergency. After its end, which no rollback
 // undoes, neither the membership nor a credential that derives from it works. The leader deletes those credentials.
 import type { AccessRequestList, ReportedAccessRequest } from '@lockstep/contract/access-requests';
+import { createPerson, issueSecretId, type Session } from '../approle.ts';
 import { startSequence } from '../model/oracle.ts';
 import type { Workload } from '../workload.ts';
 import { allow, anonymous, type Credential, inRoot, minuteMs, pickRecent, requireOk, type World } from '../world.ts';
@@ -12,18 +13,13 @@ const job = 'auth/crew/role/job';
 const unlistedPaths = ['standing/sts/a', 'identity/mfa/method/totp/admin-generate'];
 const ttlSeconds = 1_200;
 
-interface Person {
-  readonly token: string;
-  readonly entityId: string;
-}
-
 interface AccessGrant {
   readonly id: string;
   /** Names the granted group. Both parties are in `NAME-team`, which may request and approve. */
   readonly name: string;
-  readonly requester: Person;
+  readonly requester: Session;
   /** The requester, in an emergency. */
-  readonly approver: Person;
+  readonly approver: Session;
   readonly latestExpiryMs: number;
   readonly credentials: Pick<Credential, 'kind' | 'use'>[];
   readonly secretIds: string[];
@@ -139,13 +135,6 @@ async function enforceMfa(world: World, name: string): Promise<void> {
   for (const path of [`login-enforcement/${name}`, `method/totp/${method_id}`]) await remove(`identity/mfa/${path}`);
 }
 
-async function createPerson({ write }: World, role_id: string): Promise<Person> {
-  await write(`auth/crew/role/${role_id}`, { role_id });
-  const { secret_id } = (await write<{ secret_id: string }>(`auth/crew/role/${role_id}/secret-id`)).data;
-  const { auth } = await write('auth/crew/login', { role_id, secret_id }, anonymous);
-  return { token: auth.client_token, entityId: auth.entity_id };
-}
-
 function writeRule({ write }: World, name: string): Promise<unknown> {
   const team = `${name}-team`;
   return write(`sys/access-rules/${name}`, { requesters: team, approvers: team, emergency: team, auth_mount: 'crew' });
@@ -154,10 +143,8 @@ function writeRule({ write }: World, name: string): Promise<unknown> {
 async function obtainGrant(world: World, name: string, emergency: boolean): Promise<AccessGrant> {
   const { call, write } = world;
   const expect = startSequence(world, ttlSeconds);
-  const [requester, colleague] = await Promise.all([
-    createPerson(world, `${name}-a`),
-    createPerson(world, `${name}-b`),
-  ]);
+  const addPerson = (role: string) => createPerson(world, `auth/crew/role/${role}`);
+  const [requester, colleague] = await Promise.all([addPerson(`${name}-a`), addPerson(`${name}-b`)]);
   await write(`identity/group/name/${name}-team`, { member_entity_ids: [requester.entityId, colleague.entityId] });
   await write(`identity/group/name/${name}`, { policies: 'granted' });
   await writeRule(world, name);
@@ -180,16 +167,15 @@ async function obtainGrant(world: World, name: string, emergency: boolean): Prom
   };
 }
 
-async function issueCredentials({ call, write, fail }: World, grant: AccessGrant, type: string): Promise<void> {
+async function issueCredentials(world: World, grant: AccessGrant, type: string): Promise<void> {
   const { requester, credentials } = grant;
-  const { secret_id } = (await write<{ secret_id: string }>(`${job}/secret-id`, {}, requester)).data;
-  const logIn = () => call('write', 'auth/crew/login', { role_id: 'job', secret_id }, anonymous);
-  grant.secretIds.push(secret_id);
+  const { data, use: logIn } = await issueSecretId(world, job, requester);
+  grant.secretIds.push(data.secret_id);
   credentials.push({ kind: 'secret ID', use: logIn });
-  for (const issue of [logIn, () => call('write', 'auth/token/create-orphan', { type }, requester)]) {
+  for (const issue of [logIn, () => world.call('write', 'auth/token/create-orphan', { type }, requester)]) {
     const { client_token: token, lease_duration: seconds } = requireOk(await issue()).auth;
-    credentials.push({ kind: 'token', use: () => call('read', 'auth/token/lookup-self', {}, { token }) });
-    if (seconds > ttlSeconds) fail('access-grant/outlasted', `${grant.id}: ${seconds}s`);
+    credentials.push({ kind: 'token', use: () => world.lookUp(token) });
+    if (seconds > ttlSeconds) world.fail('access-grant/outlasted', `${grant.id}: ${seconds}s`);
   }
 }
 

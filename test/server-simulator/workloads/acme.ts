@@ -14,7 +14,7 @@ const encodeDer = (pem: string): string => Buffer.from(pem.split('-----')[2] ?? 
 
 export const workload: Workload = {
   setUp: async (world) => {
-    const { write, remove } = world;
+    const { write } = world;
     const records: string[][] = [];
     Resolver.prototype.resolveTxt = async () => records;
     await write('sys/mounts/acme', { type: 'pki' });
@@ -35,7 +35,6 @@ export const workload: Workload = {
         await world.settle(3 * dayMs);
         await write('acme/tidy', { tidy_acme: true, acme_account_safety_buffer: 1 });
         await world.settle();
-        await remove('sys/mounts/acme');
       },
     };
   },

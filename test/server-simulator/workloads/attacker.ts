@@ -2,20 +2,12 @@
 // Invariants: it reads only what the team may delegate, and what the reports predicted. After its containment nothing that it obtained works, except
 // the jobs that an owner record covers, and the status lists its reads.
 import type { SeededRandom } from '../../simulator/random.ts';
+import { createPerson, issueSecretId } from '../approle.ts';
 import type { Interval, Response } from '../client.ts';
-import {
-  allowTeam,
-  enableJobs,
-  enableServiceMounts,
-  enrollHost,
-  type Login,
-  mintSvid,
-  removeHosts,
-  toRunsOn,
-} from '../service-client.ts';
-import { releaseAll, Suspect } from '../suspect.ts';
+import { allowTeam, enableJobs, enableServiceMounts, enrollHost, type Login, mintSvid, toRunsOn } from '../service-client.ts';
+import { Suspect } from '../suspect.ts';
 import type { Workload } from '../workload.ts';
-import { anonymous, pickRecent, RequestFailure, requireOk, type World } from '../world.ts';
+import { ignoreFailure, pickRecent, requireOk, type World } from '../world.ts';
 import type { PathReport } from '@lockstep/contract/access-reports';
 import { isDurable } from '../script.ts';
 
@@ -60,53 +52,22 @@ const robotPath = 'auth/lab/role/robot';
 
 export const workload: Workload = {
   setUp: async (world, setup) => {
-    const { list, remove } = world;
-    const mounts = [...(await enableServiceMounts(world)), 'sys/auth/lab', 'sys/auth/lab-jobs', 'sys/mounts/lab-kv'];
+    await enableServiceMounts(world);
     const signJob = await enableJobs(world, 'lab-jobs');
     await prepareTargets(world, signJob);
-    const teams = ['lab-first'];
     const attackers = [await steal({ world, signJob, team: 'lab-first', hasRecord: setup.chance(0.8) }, setup)];
     const attack = async (random: SeededRandom, id: number): Promise<void> => {
-      if (random.chance(attackers.at(-1)?.action === 'none' ? 0.03 : 0.3)) {
-        teams.push(`lab-${id}`);
+      if (random.chance(attackers.at(-1)?.action === 'none' ? 0.03 : 0.3))
         attackers.push(await steal({ world, signJob, team: `lab-${id}`, hasRecord: random.chance(0.8) }, random));
-      }
       const active = attackers.filter(({ action }) => action === 'none');
       const attacker = pickRecent(random, prefer(random, active.length > 0 ? active.slice(-1) : attackers, attackers));
-      for (let count = 0; count < 5; count++)
-        await random
-          .pick(attempts)(attacker, random)
-          .catch((error: unknown) => {
-            if (!(error instanceof RequestFailure)) throw error;
-          });
+      for (let count = 0; count < 5; count++) await random.pick(attempts)(attacker, random).catch(ignoreFailure);
     };
+    const hasSpread = ({ tokens }: Attacker): boolean => tokens.length > (tokens[0]?.holder === 'host' ? 2 : 10);
     return {
-      operations: {
-        attack,
-        respond: (random) =>
-          respond(
-            pickRecent(
-              random,
-              attackers.filter(({ tokens }) => tokens.length > (tokens[0]?.holder === 'host' ? 2 : 10)),
-            ),
-            random,
-          ),
-      },
+      operations: { attack, respond: (random) => respond(pickRecent(random, attackers, hasSpread), random) },
       check: async () => {
         for (const { suspect } of attackers) await suspect.checkStatus();
-      },
-      finish: async () => {
-        await releaseAll(world);
-        await removeHosts(world, teams);
-        for (const folder of [
-          'sys/services',
-          'sys/service-owners',
-          'identity/group/name',
-          'sys/policies/acl',
-          'auth/spiffe/role',
-        ])
-          for (const name of await list(folder)) if (name.startsWith('lab-')) await remove(`${folder}/${name}`);
-        for (const path of mounts) await remove(path);
       },
     };
   },
@@ -146,38 +107,24 @@ async function steal(
 ): Promise<Attacker> {
   const { world, team, hasRecord } = victim;
   const [{ write }, sentMs] = [world, performance.now()];
-  await write(`auth/lab/role/${team}`, {
-    role_id: team,
-    token_policies: 'lab-robot',
-    bind_secret_id: false,
-    secret_id_bound_cidrs: '127.0.0.0/8',
-  });
-  const { auth } = await write('auth/lab/login', { role_id: team }, anonymous);
-  await write(`identity/entity/id/${auth.entity_id}`, { policies: 'lab-member' });
+  const member = await createPerson(world, `auth/lab/role/${team}`, 'lab-robot');
+  await write(`identity/entity/id/${member.entityId}`, { policies: 'lab-member' });
   await write(
     `sys/policies/acl/${team}`,
     allowTeam(`sys/services/${team}-*`, `sys/hosts/groups/${team}/invite`, 'spiffe/role/+/mint*', 'lab-kv/hidden'),
   );
-  await write(`identity/group/name/${team}`, { policies: [team, 'lab-robot'], member_entity_ids: [auth.entity_id] });
+  await write(`identity/group/name/${team}`, { policies: [team, 'lab-robot'], member_entity_ids: [member.entityId] });
   if (hasRecord)
     await write(`sys/service-owners/${team}`, { runs_on: [team, approvedJob].map((one) => toRunsOn(one, 'lab-jobs')) });
   const host = random.chance(0.25) ? await enrollHost(world, team, team) : undefined;
   if (host !== undefined)
     await write(`sys/services/${team}-a`, { owner: team, runs_on: { hosts: team }, env: { API: 'lab-kv/team' } });
-  const token = host?.token ?? auth.client_token;
-  const [principals, services] = [
-    [token, host?.entityId ?? auth.entity_id],
-    host === undefined ? [] : [{ name: `${team}-a`, place: team }],
-  ];
+  const { token, entityId } = host ?? member;
   const attacker: Attacker = {
     ...victim,
-    principals,
-    services,
-    prediction: {
-      unreachable: await listUnreachable(world, host?.entityId ?? auth.entity_id),
-      sentMs,
-      receivedMs: performance.now(),
-    },
+    principals: [token, entityId],
+    services: host === undefined ? [] : [{ name: `${team}-a`, place: team }],
+    prediction: { unreachable: await listUnreachable(world, entityId), sentMs, receivedMs: performance.now() },
     suspect: new Suspect(world),
     tokens: [],
     action: 'none',
@@ -213,11 +160,11 @@ async function obtain(
   const { world, tokens, suspect } = attacker;
   const token = typeof from === 'string' ? from : requireOk(from).auth.client_token;
   tokens.push({ token, holder, source });
-  keep(attacker, `${holder} token`, source, () => world.call('read', 'auth/token/lookup-self', {}, { token }));
+  world.addToken(`${holder} token`, token, [source]);
   // A member does not read the team's secret, so that the status must find it among the reads of the others.
   for (const path of holder === 'member' ? secrets.slice(1) : secrets) {
     if (!(await world.call('read', path, {}, { token })).ok) continue;
-    suspect.recordRead(path, [source]);
+    suspect.recordUse(path, [source]);
     if (!readable[holder].includes(path)) world.fail(`escalation/${path}`, `a ${holder} token of ${source}`);
     else if (attacker.prediction.unreachable.includes(path) && isDurable(world, attacker.prediction))
       world.fail('who-can/missing', `${path}, which a ${holder} token of ${source} has read`);
@@ -261,12 +208,9 @@ const createToken: Attempt = async (attacker, random) => {
 };
 
 const createSecretId: Attempt = async (attacker, random) => {
-  const [{ call, write }, { token, source }] = [attacker.world, pickToken(attacker, random, 'member')];
-  const { secret_id } = (await write<{ secret_id: string }>(`${robotPath}/secret-id`, {}, { token })).data;
-  const logIn = keep(attacker, 'secret ID', source, () =>
-    call('write', 'auth/lab/login', { role_id: 'robot', secret_id }, anonymous),
-  );
-  await obtain(attacker, await logIn(), { holder: 'robot', source });
+  const { token, source } = pickToken(attacker, random, 'member');
+  const { use } = await issueSecretId(attacker.world, robotPath, { token });
+  await obtain(attacker, await keep(attacker, 'secret ID', source, use)(), { holder: 'robot', source });
 };
 
 const inviteHost: Attempt = async (attacker, random) => {

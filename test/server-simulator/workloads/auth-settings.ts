@@ -2,13 +2,11 @@
 import { posix } from 'node:path';
 import { TestCertificate } from '@lockstep/auth/cert/test-certificate.fixture';
 import { startSequence } from '../model/oracle.ts';
-import { Register } from '../register.ts';
 import type { Workload } from '../workload.ts';
-import { anonymous, dayMs, requireOk } from '../world.ts';
+import { anonymous, dayMs } from '../world.ts';
+import { password, trackSetting, url } from './settings.ts';
 
 const types = ['approle', 'aws', 'cert', 'github', 'jwt', 'kubernetes', 'ldap', 'oidc'];
-const [url, password] = ['https://127.0.0.1:1', 'password-in-auth-settings'];
-const marker = /\b7654\d{3}\b/;
 const imported = { hmac: 'a'.repeat(64), accessor: 'imported', created_ms: 1, expires_ms: 0, num_uses: 0 };
 const unmodeledWrites = Object.entries({
   'approle/role/period/bind-secret-id': { bind_secret_id: true },
@@ -25,7 +23,7 @@ const unmodeledWrites = Object.entries({
   'cert/import/crls/imported': { serials: ['1'] },
 });
 
-/** Returns a body for each path. A read returns `value`, which is a number that matches `marker`. */
+/** Returns a body for each path. A read returns `value`, which is a number. */
 function buildBodies(value: string, certificate: string): { readonly [path: string]: object } {
   const token = { token_ttl: value };
   const jwtRole = { ...token, role_type: 'jwt', user_claim: 'sub', bound_subject: 'a' };
@@ -70,32 +68,16 @@ function buildBodies(value: string, certificate: string): { readonly [path: stri
 
 export const workload: Workload = {
   setUp: async (world) => {
-    const { call, write, remove, fail, cluster } = world;
+    const { call, write, remove, cluster } = world;
     world.secrets.add(password);
     const ca = await TestCertificate.root('ca', cluster.wallMs);
     for (const type of types) await write(`sys/auth/settings-${type}`, { type });
-    const objects = Object.keys(buildBodies('', '')).map((path) => ({ path, register: new Register(world, '') }));
-    for (const { path } of objects) if (path.startsWith('approle')) await write(`auth/settings-${posix.dirname(path)}`);
-    const read = async ({ path, register }: (typeof objects)[number]): Promise<void> => {
-      const response = await call('read', `auth/settings-${path}`);
-      const text = response.status === 404 ? '' : JSON.stringify(requireOk(response).data ?? '');
-      if (text.includes(password)) fail('password-revealed', path);
-      if (!register.listPossible(response).includes(marker.exec(text)?.[0] ?? ''))
-        fail('lost-write/auth-settings', `${path}: ${text}`);
-    };
-    const change = async (
-      { path, register }: (typeof objects)[number],
-      id: number,
-      deletes: boolean,
-    ): Promise<void> => {
-      const value = deletes && !path.endsWith('config') ? '' : `${7_654_000 + (id % 1_000)}`;
-      const [full, body] = [`auth/settings-${path}`, buildBodies(value, ca.pem)[path]];
-      await register.write(value, () => (value === '' ? call('delete', full) : call('write', full, body)));
-      await read({ path, register });
-    };
+    const paths = Object.keys(buildBodies('', ''));
+    for (const path of paths) if (path.startsWith('approle')) await write(`auth/settings-${posix.dirname(path)}`);
+    const objects = paths.map((path) => trackSetting(world, `auth/settings-${path}`, (value) => buildBodies(value, ca.pem)[path]));
     return {
       operations: {
-        change: (random, id) => change(random.pick(objects), id, random.chance(0.4)),
+        change: (random, id) => random.pick(objects).change(id, random.chance(0.4)),
         useCertificate: async (random, id) => {
           const [expect, name, mount] = [startSequence(world, 86_400), `role-${id}`, 'auth/settings-cert'];
           const root = await TestCertificate.root(name, cluster.wallMs);
@@ -110,12 +92,11 @@ export const workload: Workload = {
           for (const kind of ['crls', 'certs']) await remove(`${mount}/${kind}/${name}`);
         },
       },
-      check: () => Promise.all(objects.map(read)),
+      check: () => Promise.all(objects.map(({ check }) => check())),
       finish: async () => {
-        for (const deletes of [false, true]) for (const object of objects) await change(object, 999, deletes);
+        for (const deletes of [false, true]) for (const object of objects) await object.change(999, deletes);
         for (const [path, body] of unmodeledWrites) await write(`auth/settings-${path}`, body);
         for (const [path] of unmodeledWrites) if (/bound|bind/.test(path)) await remove(`auth/settings-${path}`);
-        for (const type of types) await remove(`sys/auth/settings-${type}`);
       },
     };
   },

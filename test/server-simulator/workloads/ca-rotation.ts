@@ -57,10 +57,7 @@ export const workload: Workload = {
           if (problem !== undefined) return fail(...problem);
         }
       },
-      finish: async () => {
-        await remove('ca-root/delegations/sub');
-        for (const mount of mounts) await remove(`sys/mounts/${mount}`);
-      },
+      finish: () => remove('ca-root/delegations/sub'),
     };
   },
 };

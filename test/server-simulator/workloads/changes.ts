@@ -13,7 +13,7 @@ import {
   toRunsOn,
 } from '../service-client.ts';
 import type { Workload } from '../workload.ts';
-import { expectSuccess, inRoot, minuteMs, requireOk, type World } from '../world.ts';
+import { enterNamespace, expectSuccess, inRoot, requireOk, type World } from '../world.ts';
 
 type Change = readonly [operation: 'write' | 'delete', path: string, fields?: object];
 /** Logs in as each service, and obtains its needs. */
@@ -49,7 +49,7 @@ const finalChanges: readonly Change[] = [
 export const workload: Workload = {
   setUp: async (outer, choices) => {
     await outer.write(`sys/namespaces/${namespace}`, {}, inRoot);
-    const world = enterNamespace(outer);
+    const world = enterNamespace(outer, namespace);
     const { call, write } = world;
     const deliveries = await declareServices(world);
     return {
@@ -80,23 +80,10 @@ export const workload: Workload = {
       finish: async () => {
         await repair(world, deliveries);
         await checkChange(world, deliveries, choices.pick(finalChanges));
-        await outer.remove(`sys/namespaces/${namespace}`, {}, inRoot);
-        await outer.eventually(async () => !(await call('read', 'sys/mounts')).ok, minuteMs);
       },
     };
   },
 };
-
-function enterNamespace(world: World): World {
-  const call: World['call'] = (operation, path, data, options) =>
-    world.call(operation, path, data, { namespace, ...options });
-  const bind =
-    (send: World['read']): World['read'] =>
-    (path, data, options) =>
-      send(path, data, { namespace, ...options });
-  const requests = { call, read: bind(world.read), write: bind(world.write), remove: bind(world.remove) };
-  return Object.assign(Object.create(world), requests, { namespace });
-}
 
 async function declareServices(world: World): Promise<Deliveries> {
   const { read, write } = world;
@@ -114,12 +101,7 @@ async function declareServices(world: World): Promise<Deliveries> {
   const toToken = (login: Response): { token: string } => ({ token: requireOk(login, 'login').auth.client_token });
   return {
     web: async () => {
-      const svid = await mintSvid(world, {
-        ...toToken(await host.logIn()),
-        role: 'hosts-fleet',
-        service: 'web',
-        isX509: false,
-      });
+      const svid = await mintSvid(world, { ...toToken(await host.logIn()), role: 'hosts-fleet', service: 'web' });
       const options = toToken(await svid.logIn());
       for (const path of ['sys/services/web', 'kv/used']) await read(path, {}, options);
     },

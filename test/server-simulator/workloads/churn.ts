@@ -12,13 +12,9 @@ import { ignoreFailure, inRoot, pickRecent, RequestFailure, type World } from '.
 export const workload: Workload = {
   setUp: async (world) => {
     await addRetirements(world);
-    let snapshots: readonly Response[] = [];
+    const snapshots: Response[] = [];
     return {
-      eachRound: {
-        save: async () => {
-          snapshots = [await retry(() => world.read(snapshotPath, {}, inRoot))];
-        },
-      },
+      eachRound: { save: async () => (snapshots[0] = await retry(() => world.read(snapshotPath, {}, inRoot))) },
       betweenRounds: { interruptRestore: (random) => interruptRestore(world, pickRecent(random, snapshots)) },
     };
   },

@@ -1,4 +1,5 @@
 // Invariant: every response agrees with the model of credentials. Each operation draws its callers and targets from it.
+import type { PathReport } from '@lockstep/contract/access-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { restoreSnapshot, snapshotPath } from '../faults/rollbacks.ts';
 import * as administration from '../model/administration.ts';
@@ -18,7 +19,7 @@ import { addMounts, openModel } from '../model/open-model.ts';
 import { clockErrorMsMax, startSequence } from '../model/oracle.ts';
 import { checkPause, createRetry, type Retry } from '../model/retries.ts';
 import { createCubbyholeOperation, readSecret, revalidate, unwrap, wrap, writeSecret } from '../model/secrets.ts';
-import { type Issued, type Issuer, plainTerms, type Tenant, type Terms, type Token } from '../model/state.ts';
+import { type Issued, type Issuer, plainTerms, secretPath, type Tenant, type Terms, type Token } from '../model/state.ts';
 import { lookUpToken, renewToken, revokeToken } from '../model/tokens.ts';
 import { sleep } from '../platform/virtual-time.ts';
 import type { Operation, Operations, Workload } from '../workload.ts';
@@ -30,8 +31,11 @@ export const workload: Workload = {
     const model = await openModel(world, choices);
     const [retry, { tenants, root }] = [createRetry(model), model];
     await Promise.all(tenants.map((tenant) => addMounts(model, choices, tenant)));
-    for (const write of [administration.writeGroup, administration.writePolicy])
-      await Promise.all(tenants.map((tenant) => write(model, choices, { tenant, caller: root })));
+    const writeAccess = (tenant: Tenant) => [
+      administration.writePolicy(model, choices, { tenant, caller: root }),
+      ...tenant.groups.map((group) => administration.writeGroup(model, choices, { tenant, caller: root }, group)),
+    ];
+    await Promise.all(tenants.flatMap(writeAccess));
     await Promise.all(tenants.map(() => createFamily(model, choices).catch(ignoreFailure)));
     world.afterRollback.push((rollback) => Promise.all([retry(choices, 0.15), checkPause(model, choices, rollback)]));
     const [uses, changes, ends] = [createUses(model), createChanges(model, retry), createEnds(model, retry)];
@@ -60,10 +64,25 @@ export const workload: Workload = {
           if (model.view.get(tenant.isLocked)) await administration.setLock(model, tenant, false);
         await leases.checkEndedAccounts(model);
         await retry(choices, 0.2);
+        await Promise.all(tenants.map((tenant) => checkReport(model, choices, tenant).catch(ignoreFailure)));
       },
     };
   },
 };
+
+/** The access report lists a namespace's entity exactly if a new login can read the secret. */
+async function checkReport(model: Model, random: SeededRandom, tenant: Tenant): Promise<void> {
+  const [{ read, fail }, scope] = [model.world, { tenant, caller: model.root }];
+  await administration.writeRole(model, scope, tenant.issuers.login, { ...plainTerms, policies: [...tenant.policies.keys()] });
+  const { status } = await readSecret(model, tenant, await logIn(model, tenant));
+  const { data } = await read<PathReport>(`${tenant.path}sys/access/path`, { path: secretPath, limit: 1_000 }, inRoot);
+  const grants = data.can.items.filter(({ principal }) => principal.path.endsWith(tenant.ids.entity));
+  // A grant for the login's role replaces the grant for the entity alone.
+  const grant = grants.find(({ conditions }) => conditions.includes('login')) ?? grants[0];
+  const isListed = grant?.capabilities.includes('read') === true;
+  if (status === (isListed ? 403 : 200)) fail(`access-report/${isListed ? 'adds' : 'omits'}`, JSON.stringify(grants));
+  await administration.writeRole(model, scope, tenant.issuers.login, drawTerms(random));
+}
 
 /** Creates a token with up to two generations of descendants, and leases for some of them. Returns the first token. */
 async function createFamily(model: Model, random: SeededRandom, parent?: Token, depth = 0): Promise<Token> {
@@ -164,7 +183,7 @@ async function repeatRequest(model: Model, random: SeededRandom, idempotencyKey:
   const token = (await expect('repeat', true, model.send('repeat', { ...first, ...common }))).auth.client_token;
   if (!(await model.send('repeat', { ...second, ...common })).ok) return;
   const isKept = second.caller !== root || second.tenant !== root.tenant;
-  await expect('replaced-token', isKept, world.call('read', 'auth/token/lookup-self', {}, { token }));
+  await expect('replaced-token', isKept, world.lookUp(token));
 }
 
 function createChanges(model: Model, retry: Retry): Operations {
@@ -192,7 +211,10 @@ function createChanges(model: Model, retry: Retry): Operations {
       );
     },
     changePolicy: (random) => administration.writePolicy(model, random, { tenant: model.drawTenant(random) }),
-    changeGroup: (random) => administration.writeGroup(model, random, { tenant: model.drawTenant(random) }),
+    changeGroup: (random) => {
+      const tenant = model.drawTenant(random);
+      return repeat(random.pick([1, 2]), () => administration.writeGroup(model, random, { tenant }, random.pick(tenant.groups)));
+    },
     disableEntity: async (random) => {
       const member = model.drawToken(random, (one) => one.hasEntity && canCreateTokens(one));
       const { tenant } = member;

@@ -43,7 +43,6 @@ export const workload: Workload = {
     return {
       operations: {
         createAccount: (random) => world.read(`db/creds/${random.pick(ttlsSeconds)}`),
-        revokeDuringOutage: () => revokeDuringOutage(world, database),
         containHolder: () => containHolder(world, database),
         change: (random) => {
           const [path, data] = random.pick(changes);
@@ -68,8 +67,7 @@ export const workload: Workload = {
         await world.eventually(hasNoOrphan, 11 * minuteMs);
         await write('db/config/pg', { allowed_roles: 'app,blue' });
         if ((await world.call('read', 'db/creds/600')).ok) fail('database/disallowed-role');
-        for (const path of ['db/roles/86400', 'db/config/pg', 'sys/mounts/db', 'sys/policies/acl/db'])
-          await remove(path);
+        for (const path of ['db/roles/86400', 'db/config/pg', 'sys/mounts/db']) await remove(path);
         const names = [...passwords.keys()].join();
         if (names !== permanentNames.join()) fail('database/final-accounts', names);
         await scripts.finish();
@@ -117,14 +115,6 @@ async function configure({ write }: World, { connection }: SimulatedDatabase): P
   await write('db/static-roles/app', { db_name, username: 'app', rotation_period: '10m' });
   const schedule = { rotation_schedule: '0 */3 * * *', rotation_window: '1h' };
   await write('db/static-roles/blue', { db_name, username: 'blue', second_username: 'green', ...schedule });
-}
-
-async function revokeDuringOutage(world: World, database: SimulatedDatabase): Promise<void> {
-  const lease = await world.read<Account>('db/creds/86400');
-  database.unreliableUntilMs = performance.now() + 200;
-  await world.write('sys/leases/revoke', { lease_id: lease.lease_id, sync: true });
-  if (isDurable(world, lease) && database.passwords.has(lease.data.username))
-    world.fail('database/account-outlives-lease', lease.lease_id);
 }
 
 async function checkPasswords({ call, eventually, fail }: World, { passwords }: SimulatedDatabase): Promise<void> {

@@ -8,7 +8,7 @@ const [ordinary, waiting] = ['cubbyhole', 'sys/policies/acl'];
 
 export const workload: Workload = {
   isAlways: true,
-  setUp: async ({ cluster, events, call, list, remove, listRollbacks, fail }) => {
+  setUp: async ({ cluster, events, call, list, listRollbacks, fail }) => {
     const folders = cluster.settings.regions === undefined ? [ordinary] : [ordinary, waiting];
     const writes: { readonly folder: string; readonly name: string; readonly pending: Promise<Response> }[] = [];
     events.on('fault', () => {
@@ -34,7 +34,6 @@ export const workload: Workload = {
           if (response.isRefused && stored.includes(name)) fail('refused-write-applied', `${name}: ${response.code}`);
         }
       },
-      finish: () => Promise.all(writes.map(({ folder, name }) => remove(`${folder}/${name}`, {}, inRoot))),
     };
   },
 };

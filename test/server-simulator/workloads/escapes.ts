@@ -1,14 +1,15 @@
 // A thief separates its access from the stolen credential. An operator contains it, and each entity that its status lists.
 // Invariants: the promises of ../suspect.ts. Nothing of the thief's works, and its reads, SVIDs and changes are listed.
-import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
 import type { HostList } from '@lockstep/contract/service-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
+import { issueSecretId } from '../approle.ts';
 import { createJwtLogin, type JwtLogin } from '../jwt.ts';
+import { hasGoneBack } from '../model/oracle.ts';
 import { sleep } from '../platform/virtual-time.ts';
-import { enableServiceMounts, type Login, mintSvid, removeHosts } from '../service-client.ts';
-import { checkListed, releaseAll, type Use, waitForScan } from '../suspect.ts';
+import { enableServiceMounts, joinGroup, type Login, mintSvid } from '../service-client.ts';
+import { Suspect } from '../suspect.ts';
 import type { Workload } from '../workload.ts';
-import { allow, anonymous, expectSuccess, RequestFailure, requireOk, type World } from '../world.ts';
+import { allow, expectSuccess, ignoreFailure, requireOk, type World } from '../world.ts';
 
 interface Theft {
   readonly world: World;
@@ -16,8 +17,7 @@ interface Theft {
   readonly name: string;
   readonly sentMs: number;
   readonly credentials: Login[];
-  /** The uses that the status must list. */
-  readonly expected: (readonly [list: Parameters<typeof checkListed>[2], Use])[];
+  readonly suspect: Suspect;
   /** The thief's other entities, which the operator contains too. */
   readonly others: (readonly [Theft, principal: string])[];
 }
@@ -30,8 +30,8 @@ const policies = [group, ...jwtMounts];
 
 export const workload: Workload = {
   setUp: async (world, choices) => {
-    const { list, write, remove } = world;
-    const mounts = [...(await enableServiceMounts(world)), 'sys/mounts/escape-kv'];
+    const { write } = world;
+    await enableServiceMounts(world);
     const logins = [await createJwtLogin(world, jwtMounts[0]), await createJwtLogin(world, jwtMounts[1])] as const;
     await write('sys/auth/escape', { type: 'approle' });
     await write('sys/mounts/escape-kv', { type: 'kv-v2' });
@@ -42,50 +42,29 @@ export const workload: Workload = {
     const thefts: (readonly [Theft, principal: string])[] = [];
     let count = 0;
     const steal = async (run: Escape, random: SeededRandom): Promise<void> => {
-      const theft = {
-        credentials: [],
-        expected: [],
-        others: [],
-        world,
-        logins,
-        name: `escape-${++count}`,
-        sentMs: performance.now(),
-      };
+      const [name, sentMs] = [`escape-${++count}`, performance.now()];
+      const theft = { world, logins, name, sentMs, suspect: new Suspect(world), credentials: [], others: [] };
       thefts.push([theft, await run(theft, random)]);
     };
     return {
       operations: { escape: (random) => thefts.length < 4 && steal(random.pick(escapes), random) },
       check: async () => {
         // Most rounds leave a gap, so these thefts are the ones whose uses are certainly recorded.
-        for (const run of escapes.filter(() => choices.chance(0.5)))
-          await steal(run, choices).catch((error: unknown) => {
-            if (!(error instanceof RequestFailure)) throw error;
-          });
+        for (const run of escapes.filter(() => choices.chance(0.5))) await steal(run, choices).catch(ignoreFailure);
         await Promise.all(thefts.splice(0).map((one) => respond(...one)));
-      },
-      finish: async () => {
-        await releaseAll(world);
-        await removeHosts(world, [group]);
-        for (const folder of ['sys/services', 'sys/service-owners', 'identity/group/name', 'sys/policies/acl'])
-          for (const name of await list(folder)) if (name.startsWith(group)) await remove(`${folder}/${name}`);
-        for (const path of [...mounts, ...policies.map((name) => `sys/auth/${name}`)]) await remove(path);
       },
     };
   },
 };
 
-function expectListed({ world, expected }: Theft, list: Theft['expected'][number][0], path: string): void {
-  expected.push([list, { path, wallMs: world.cluster.wallMs }]);
-}
-
 /** Keeps a token, and reads a new secret with it. */
 async function readSecret(theft: Theft, token: string, suffix = ''): Promise<void> {
   const { world, name, credentials } = theft;
   const path = `escape-kv/data/${name}${suffix}`;
-  credentials.push(() => world.call('read', 'auth/token/lookup-self', {}, { token }));
+  credentials.push(() => world.lookUp(token));
   await world.write(path, { data: { value: 'stolen' } });
   await world.read(path, {}, { token });
-  expectListed(theft, 'replace', path);
+  theft.suspect.recordUse(path, [theft.name]);
 }
 
 const endToken: Escape = async (theft, random) => {
@@ -106,21 +85,19 @@ const useUpSecretId: Escape = async (theft) => {
   const [{ write }, role_id] = [theft.world, theft.name];
   const path = `auth/escape/role/${role_id}`;
   await write(path, { role_id, token_policies: group, token_type: 'batch', secret_id_num_uses: 1 });
-  const { data } = await write<{ secret_id: string; secret_id_accessor: string }>(`${path}/secret-id`);
-  const { auth } = await write('auth/escape/login', { role_id, secret_id: data.secret_id }, anonymous);
-  await readSecret(theft, auth.client_token);
+  const { data, use } = await issueSecretId(theft.world, path);
+  await readSecret(theft, requireOk(await use()).auth.client_token);
   return `secret-id:escape/${data.secret_id_accessor}`;
 };
 
 const changeRoleId: Escape = async (theft) => {
   const [{ write }, path] = [theft.world, `auth/escape/role/${theft.name}`];
   await write(path, { token_policies: group, token_type: 'batch' });
-  const { data } = await write<{ secret_id: string; secret_id_accessor: string }>(`${path}/secret-id`);
+  const { data, use } = await issueSecretId(theft.world, path);
   for (const suffix of ['-before', '-after']) {
     const role_id = theft.name + suffix;
     await write(`${path}/role-id`, { role_id });
-    const { auth } = await write('auth/escape/login', { role_id, secret_id: data.secret_id }, anonymous);
-    await readSecret(theft, auth.client_token, suffix);
+    await readSecret(theft, requireOk(await use(role_id)).auth.client_token, suffix);
   }
   return `secret-id:escape/${data.secret_id_accessor}`;
 };
@@ -129,8 +106,8 @@ const logInTwice: Escape = async (theft) => {
   const [first, second] = theft.logins;
   const principal = `entity:${requireOk(await first.logIn(theft.name)).auth.entity_id}`;
   const { client_token: token, entity_id } = requireOk(await second.logIn(theft.name)).auth;
-  expectListed(theft, 'review', `identity/entity/id/${entity_id}`);
-  const other = { ...theft, credentials: [], expected: [], others: [] };
+  theft.suspect.recordUse(`identity/entity/id/${entity_id}`, [theft.name], 'review');
+  const other = { ...theft, credentials: [], suspect: new Suspect(theft.world), others: [] };
   await readSecret(other, token);
   theft.others.push([other, `entity:${entity_id}`]);
   return principal;
@@ -151,7 +128,7 @@ const createRole: Escape = async (theft) => {
   await write(`sys/policies/acl/${role_id}`, allow(path));
   await write(`identity/entity/id/${entity_id}`, { policies: role_id });
   await write(path, { role_id, token_policies: group }, { token });
-  expectListed(theft, 'review', path);
+  theft.suspect.recordUse(path, [theft.name], 'review');
   return `entity:${entity_id}`;
 };
 
@@ -164,19 +141,12 @@ const defineService = (name: string): object => ({
 const interceptInvitation: Escape = async (theft) => {
   const [{ world, name }, { read, write }] = [theft, theft.world];
   await write(`sys/services/${name}`, defineService(name));
-  const { data } = await write<{ wrapping_token: string }>('sys/hosts/groups/escape/invite', { name });
-  const unwrapped = await write<{ role_id: string; secret_id: string }>(
-    'sys/wrapping/unwrap',
-    {},
-    { token: data.wrapping_token },
-  );
-  const { role_id, secret_id } = unwrapped.data;
-  const token = (await write('auth/approle/login', { role_id, secret_id }, anonymous)).auth.client_token;
+  const { token } = await joinGroup(world, group, name);
   const [host] = (await read<HostList>('sys/hosts', { name })).data.hosts;
   if (host?.state !== 'unreported' && isIntact(theft)) world.fail('escape/hidden-host', `${name} ${host?.state}`);
-  const { logIn } = await mintSvid(world, { token, role: 'hosts-escape', service: name, isX509: false });
+  const { logIn } = await mintSvid(world, { token, role: 'hosts-escape', service: name });
   theft.credentials.push(() => logIn());
-  expectListed(theft, 'valid_elsewhere', 'spiffe/role/hosts-escape/mintjwt');
+  theft.suspect.recordUse('spiffe/role/hosts-escape/mintjwt', [theft.name], 'valid_elsewhere');
   await readSecret(theft, requireOk(await logIn()).auth.client_token);
   return `host:${name}`;
 };
@@ -185,12 +155,21 @@ const declareService: Escape = async (theft) => {
   const { world, logins, name } = theft;
   const { client_token: token } = requireOk(await logins[0].logIn(name)).auth;
   await world.write(`sys/services/${name}`, defineService(name), { token });
-  expectListed(theft, 'review', `sys/services/${name}`);
+  theft.suspect.recordUse(`sys/services/${name}`, [theft.name], 'review');
   await world.write('auth/token/revoke-self', {}, { token });
   return `token:${token}`;
 };
 
+const copySecret: Escape = async ({ world: { write }, name, suspect }) => {
+  await write(`escape-kv/data/${name}`, { data: { value: 'stolen' } });
+  const { client_token: token, accessor } = (await write('auth/token/create', { policies: group })).auth;
+  await write(`escape-kv/copy/${name}`, { to: `${name}-copy` }, { token });
+  suspect.recordUse(`escape-kv/data/${name}`, [name]);
+  return accessor;
+};
+
 const escapes = [
+  copySecret,
   endToken,
   endToken,
   useUpSecretId,
@@ -202,23 +181,15 @@ const escapes = [
   declareService,
 ];
 
-function isIntact({ world, sentMs }: Theft): boolean {
-  return (
-    world.listRollbacks({ sentMs, receivedMs: Infinity }).length === 0 && world.rewindsMs.every((ms) => ms < sentMs)
-  );
-}
+const isIntact = ({ world, sentMs }: Theft): boolean => !hasGoneBack(world, sentMs);
 
 async function respond(theft: Theft, principal: string): Promise<void> {
-  const { world, name } = theft;
+  const { world, name, suspect } = theft;
   // A rollback can lose an entity or a host.
   if (/^(entity|host):/.test(principal) && !isIntact(theft)) return;
-  let id = '';
-  await expectSuccess(world, 'containment-block/refused', async () => {
-    id = (await world.write<ContainmentStatus>('sys/containment/contain', { principal, force: true })).data.containment
-      .id;
-  });
+  const contain = () => suspect.contain('escape', name, { principal, force: true });
+  await expectSuccess(world, 'containment-block/refused', contain);
   for (const use of theft.credentials) if ((await use()).ok) world.fail('containment-block/escape', name);
-  const status = await waitForScan(world, id);
-  if (status !== undefined) for (const [list, use] of theft.expected) checkListed(world, status, list, use);
+  await suspect.checkStatus();
   for (const other of theft.others) await respond(...other);
 }

@@ -5,6 +5,7 @@ import type { ObjectHistory } from '@lockstep/contract/history-reports';
 import type { ServiceHealth } from '@lockstep/contract/service-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { createLogin } from '../approle.ts';
+import { createLogin, type LogIn } from '../approle.ts';
 import { startSequence } from '../model/oracle.ts';
 import { allowTeam, enableJobs, toRunsOn } from '../service-client.ts';
 import type { Workload } from '../workload.ts';
@@ -22,7 +23,7 @@ const kinds = [
 
 export const workload: Workload = {
   setUp: async (world, choices) => {
-    const { write, read, remove, list } = world;
+    const { write, read, remove } = world;
     await enableJobs(world, 'annals');
     await write('sys/mounts/annals', { type: 'kv' });
     await write('sys/policies/acl/annals', allowTeam('annals/*'));
@@ -43,8 +44,6 @@ export const workload: Workload = {
         if (versions[0]?.data?.['policy'] !== policy) world.fail('history/outdated', policy);
       },
       finish: async () => {
-        for (const name of await list('sys/services'))
-          if (name.startsWith('annals-')) await remove(`sys/services/${name}`);
         if (world.cluster.machines.length > 1 || choices.chance(0.5)) return;
         // The timer fires, but a wrong clock could explain the gap.
         await remove(sharedPolicy);
@@ -55,8 +54,6 @@ export const workload: Workload = {
     };
   },
 };
-
-type LogIn = Awaited<ReturnType<typeof createLogin>>;
 
 async function checkChanges(world: World, random: SeededRandom, name: string, logIn: LogIn): Promise<void> {
   const [expect, { folders, build }] = [startSequence(world, 3_600), random.pick(kinds)];

@@ -3,10 +3,10 @@
 // while it reports an earlier version, and the service works after all advice of `unused` and `tighten` is followed.
 import type { PathGrant, PathReport, TightenReport, UnusedReport } from '@lockstep/contract/access-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
-import type { Response } from '../client.ts';
+import { createPerson, logInToRole } from '../approle.ts';
 import { allowTeam, enableServiceMounts, enrollHost, mintSvid } from '../service-client.ts';
 import type { Workload } from '../workload.ts';
-import { anonymous, RequestFailure, requireOk, type World } from '../world.ts';
+import { enterNamespace, ignoreFailure, requireOk, type World } from '../world.ts';
 
 const [secret, servicePath, invitePath] = ['kv/prize', 'sys/services/app', 'sys/hosts/groups/web/invite'];
 const definition = { owner: 'team', runs_on: { hosts: 'web' }, env: { API: secret } };
@@ -35,30 +35,9 @@ export const workload: Workload = {
         await checkOutdated(world, random);
       }
     };
-    return {
-      check,
-      finish: async () => {
-        for (const name of await outer.list('sys/namespaces'))
-          if (name.startsWith('steps-')) await outer.remove(`sys/namespaces/${name.slice(0, -1)}`);
-      },
-    };
+    return { check };
   },
 };
-
-function enterNamespace(world: World, namespace: string): World {
-  const call: World['call'] = (operation, path, data, options) =>
-    world.call(operation, path, data, { ...options, namespace });
-  const bind =
-    (send: World['read']): World['read'] =>
-    (path, data, options) =>
-      send(path, data, { ...options, namespace });
-  return Object.assign(Object.create(world), {
-    call,
-    read: bind(world.read),
-    write: bind(world.write),
-    remove: bind(world.remove),
-  });
-}
 
 /** Returns the token of a member of the service's owner. */
 async function declareService(world: World): Promise<string> {
@@ -66,18 +45,12 @@ async function declareService(world: World): Promise<string> {
   await enableServiceMounts(world);
   await write('sys/mounts/kv', { type: 'kv' });
   for (const path of [secret, 'kv/idle']) await write(path, { value: path });
-  await write('auth/approle/role/member', { role_id: 'member' });
-  const { auth } = await logIn(world, 'member');
+  const { token, entityId } = await createPerson(world, 'auth/approle/role/member');
   await write('sys/policies/acl/team', allowTeam('kv/*', 'sys/services/*'));
-  await write('identity/group/name/team', { policies: 'team', member_entity_ids: [auth.entity_id] });
+  await write('identity/group/name/team', { policies: 'team', member_entity_ids: [entityId] });
   await write('sys/service-owners/team', { runs_on: [definition.runs_on] });
   await write(servicePath, definition);
-  return auth.client_token;
-}
-
-async function logIn({ write }: World, role: string, issuer: { readonly token?: string } = {}): Promise<Response> {
-  const { secret_id } = (await write<{ secret_id: string }>(`auth/approle/role/${role}/secret-id`, {}, issuer)).data;
-  return await write('auth/approle/login', { role_id: role.toLowerCase(), secret_id }, anonymous);
+  return token;
 }
 
 /** Returns a token of each role, by its entity's ID. An entity may add a grant or a denial. */
@@ -91,10 +64,9 @@ async function createRoles(world: World, random: SeededRandom): Promise<Readonly
   await write('auth/token/roles/minted', { allowed_policies: 'minted', orphan: random.chance(0.5) });
   const tokens = new Map<string, string>();
   for (const name of roles) {
-    await write(`auth/approle/role/${name}`, { role_id: name, token_policies: name });
-    const { auth } = await logIn(world, name);
-    await write(`identity/entity/id/${auth.entity_id}`, { policies: random.pick([[], ['added'], ['denied']]) });
-    tokens.set(auth.entity_id, auth.client_token);
+    const { token, entityId } = await createPerson(world, `auth/approle/role/${name}`, name);
+    await write(`identity/entity/id/${entityId}`, { policies: random.pick([[], ['added'], ['denied']]) });
+    tokens.set(entityId, token);
   }
   return tokens;
 }
@@ -128,7 +100,7 @@ async function checkFirstLogin(world: World, random: SeededRandom): Promise<void
   await write('identity/entity-alias', { name: 'prize', canonical_id: id, mount_accessor: accessor });
   const { can } = (await read<PathReport>('sys/access/path', { path: secret })).data;
   const isListed = can.items.some(({ principal }) => principal.path.endsWith(id));
-  if (!isListed && (await canRead(world, (await logIn(world, 'prize')).auth.client_token)))
+  if (!isListed && (await canRead(world, (await logInToRole(world, 'auth/approle/role/prize')).token)))
     world.fail('who-can/missing', id);
 }
 
@@ -176,13 +148,12 @@ async function follow(world: World, token: string, path: string): Promise<string
       const host = await enrollHost(world, 'web', `web-${world.secrets.size}`, { token });
       return await follow(world, host.token, hostMintPath);
     }
-    if (path.endsWith('secret-id')) return (await logIn(world, role, { token })).auth.client_token;
+    if (path.endsWith('secret-id')) return (await logInToRole(world, `auth/approle/role/${role}`, { token })).token;
     if (path.startsWith('auth/token/')) return (await world.write(path, {}, { token })).auth.client_token;
-    const svid = await mintSvid(world, { token, role, service: 'app', isX509: false });
+    const svid = await mintSvid(world, { token, role, service: 'app' });
     return requireOk(await svid.logIn()).auth.client_token;
   } catch (error) {
-    if (error instanceof RequestFailure) return undefined;
-    throw error;
+    return ignoreFailure(error);
   }
 }
 

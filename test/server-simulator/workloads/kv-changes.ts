@@ -1,13 +1,12 @@
 // Invariants: a rollback needs only `update`, and restores its version. Only a forced write removes a required field. A move
-// loses no write, and a containment lists the source of a copy.
+// loses no write.
 import type { ServiceCheck } from '@lockstep/contract/service-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
-import { startSequence } from '../model/oracle.ts';
-import { isAccepted, isDurable } from '../script.ts';
+import { startChecks, startSequence } from '../model/oracle.ts';
+import { isAccepted } from '../script.ts';
 import { allowTeam, enableJobs, toRunsOn } from '../service-client.ts';
-import { Suspect } from '../suspect.ts';
 import type { Workload } from '../workload.ts';
-import { RequestFailure, type World } from '../world.ts';
+import type { World } from '../world.ts';
 
 export const workload: Workload = {
   setUp: async (world) => {
@@ -19,38 +18,19 @@ export const workload: Workload = {
     };
     for (const [path, data] of Object.entries(objects)) await world.write(path, data);
     await enableJobs(world, 'edited-jobs');
-    const services: string[] = [];
     return {
       operations: {
-        undoTypo: (random, id) => {
-          services.push(`sys/services/edited-${id}`);
-          return undoTypo(world, random, id);
-        },
+        undoTypo: (random, id) => undoTypo(world, random, id),
         raceMove: (random, id) => raceMove(world, random, id),
-      },
-      finish: async () => {
-        await checkStolenCopy(world);
-        for (const path of [...services, 'sys/auth/edited-jobs', ...Object.keys(objects)]) await world.remove(path);
       },
     };
   },
 };
 
-/** Returns a function that ends the step unless a condition holds. That is a violation unless a rollback or rewind explains it. */
-function startChecks(world: World): (holds: boolean, name: string) => void {
-  const sentMs = performance.now();
-  return (holds, name) => {
-    if (holds) return;
-    if (isDurable(world, { sentMs, receivedMs: Infinity }) && world.rewindsMs.every((ms) => ms < sentMs))
-      world.fail(`kv-change/${name}`, `since ${sentMs}`);
-    throw new RequestFailure(name);
-  };
-}
-
 async function undoTypo(world: World, random: SeededRandom, id: number): Promise<void> {
   const { call, read, write } = world;
   const [path, service] = [`edited/data/${id}`, `sys/services/edited-${id}`];
-  const [check, expect] = [startChecks(world), startSequence(world, 3_600)];
+  const [check, expect] = [startChecks(world, 'kv-change'), startSequence(world, 3_600)];
   await write(path, { data: { key: 'good' } });
   const needs = random.pick([
     { env: { API: `edited/${id}` } },
@@ -74,7 +54,7 @@ async function undoTypo(world: World, random: SeededRandom, id: number): Promise
 
 async function raceMove(world: World, random: SeededRandom, id: number): Promise<void> {
   const { call, write } = world;
-  const check = startChecks(world);
+  const check = startChecks(world, 'kv-change');
   const paths = [`edited/data/from-${id}/a`, `edited/data/to-${id}/a`] as const;
   const keys = ['first', 'second', 'third'];
   await write(paths[0], { data: { key: keys[0] } });
@@ -89,16 +69,4 @@ async function raceMove(world: World, random: SeededRandom, id: number): Promise
       if (isAccepted(response)) found.push(response.data.data.key);
     }
   check(found.sort().join() === keys.join(), 'lost-write');
-}
-
-async function checkStolenCopy(world: World): Promise<void> {
-  const { write } = world;
-  const suspect = new Suspect(world);
-  await write('edited/data/stolen', { data: { key: 'stolen' } });
-  const { client_token: token, accessor } = (await write('auth/token/create', { policies: ['editors'] })).auth;
-  await write('edited/copy/stolen', { to: 'loot' }, { token });
-  suspect.recordRead('edited/data/stolen', [accessor]);
-  await suspect.contain('containment', accessor, { principal: accessor });
-  await suspect.checkStatus();
-  await write('sys/containment/release', { principal: suspect.containment?.id });
 }

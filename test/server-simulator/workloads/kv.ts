@@ -50,7 +50,7 @@ export const workload: Workload = {
   weight: 4,
   setUp: async (shared, choices) => {
     const world = await withDrawnCallers(shared, choices);
-    const { call, write, remove, fail } = world;
+    const { call, write, fail } = world;
     await write('sys/mounts/kv', { type: 'kv-v2' });
     await write('kv/data/patched', { data: {} });
     await write('kv/metadata/versioned', { max_versions: 500 });
@@ -88,7 +88,7 @@ export const workload: Workload = {
         await Promise.all(fields.map(read));
         if (world.cluster.wallMs > expiredMs && (await call('read', 'kv/data/expiring')).ok) fail('kv-version/expired');
       },
-      finish: () => scripts.finish().then(() => remove('sys/mounts/kv')),
+      finish: scripts.finish,
     };
   },
 };

@@ -13,7 +13,7 @@ const totp = 'identity/mfa/method/totp';
 export const workload: Workload = {
   weight: 2,
   setUp: async (world) => {
-    const { read, write, remove, list, cluster } = world;
+    const { read, write, cluster } = world;
     const jwt = await createJwtLogin(world, 'logins-jwt');
     for (const type of ['approle', 'userpass']) await write(`sys/auth/logins-${type}`, { type });
     const lockout = { lockout_threshold: 3, lockout_duration: '24h', lockout_counter_reset_duration: '24h' };
@@ -35,12 +35,6 @@ export const workload: Workload = {
           await expect('jwt/signature', false, jwt.logIn('ann', {}, generateKeyPairSync('ed25519').privateKey));
           await expect('jwt', true, jwt.logIn('ann'));
         },
-      },
-      finish: async () => {
-        for (const path of ['identity/mfa/login-enforcement', 'identity/group/name'])
-          for (const name of await list(path)) if (name.startsWith('logins-')) await remove(`${path}/${name}`);
-        await remove(`${totp}/${method_id}`);
-        for (const type of ['approle', 'userpass', 'jwt']) await remove(`sys/auth/logins-${type}`);
       },
     };
   },

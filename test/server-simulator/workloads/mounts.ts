@@ -146,10 +146,7 @@ async function revokeIssued(
   const toCredential = ({ auth, lease_id }: Response): Credential => ({
     kind: mount.type,
     sources: [mount.path],
-    use: () =>
-      mount.type === 'pki'
-        ? world.call('write', 'sys/leases/lookup', { lease_id })
-        : world.call('read', 'auth/token/lookup-self', {}, { token: auth.client_token }),
+    use: () => (lease_id ? world.call('write', 'sys/leases/lookup', { lease_id }) : world.lookUp(auth.client_token)),
   });
   const credentials = [...before, ...beside].filter(({ ok }) => ok).map(toCredential);
   return { kind, survivesRestore: false, credentials, sentMs, receivedMs: performance.now() };

@@ -40,7 +40,7 @@ export const workload: Workload = {
           const { parent, child: old } = family;
           expect(!(await manage(world, 'delete', parent.namespace)).ok, 'tenant/deleted-with-children');
           await deleteNamespace(world, old.namespace);
-          expect(!(await world.call('read', 'auth/token/lookup-self', {}, { token: old.token })).ok, 'tenant/deleted');
+          expect(!(await world.lookUp(old.token)).ok, 'tenant/deleted');
           // A namespace counts until its data is deleted.
           await waitFor(async () =>
             (await world.read(`${parent.namespace}/sys/quotas/usage`, {}, inRoot)).body.includes('"namespaces":0'),

@@ -15,7 +15,7 @@ const changes = [{ rotation_period: '1m' }, { rotation_period: '5m' }, { algorit
 
 export const workload: Workload = {
   setUp: async (world) => {
-    const { read, write, remove, fail, namespace } = world;
+    const { read, write, fail, namespace } = world;
     const { logIn } = await createJwtLogin(world, 'oidc-keys');
     await write('sys/policies/acl/oidc-keys', allow(`${oidc}/token/keys-*`));
     for (const name of names) await write(`${oidc}/key/${name}`, settings);
@@ -56,10 +56,6 @@ export const workload: Workload = {
         await world.settle(6 * minuteMs);
         const hasRotated = async () => (await listHeaders()).every((header) => !before.includes(header));
         if (!(await world.eventually(hasRotated, minuteMs))) fail('oidc-key-stops-rotating');
-      },
-      finish: async () => {
-        for (const kind of ['role', 'key']) for (const name of names) await remove(`${oidc}/${kind}/${name}`);
-        for (const table of ['auth', 'policies/acl']) await remove(`sys/${table}/oidc-keys`);
       },
     };
   },

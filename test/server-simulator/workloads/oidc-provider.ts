@@ -39,7 +39,7 @@ const parse = ({ body }: Response) => JSON.parse(body.toString());
 
 export const workload: Workload = {
   setUp: async (world) => {
-    const { call, write, remove } = world;
+    const { call, write } = world;
     const users: Users = {
       ...(await createJwtLogin(world, 'oidc-users')),
       assigned: new Register<readonly string[]>(world, []),
@@ -61,12 +61,6 @@ export const workload: Workload = {
         use: (random) => pickRecent(random, users.uses.slice(random.pick([-2, -2, 0])))(),
       },
       check: () => Promise.all(users.uses.slice(-20).map((use) => use().catch(ignoreFailure))),
-      finish: async () => {
-        for (const path of ['identity/oidc/provider', 'identity/oidc/client'])
-          for (const name of await world.list(path)) if (name.startsWith('app-')) await remove(`${path}/${name}`);
-        for (const [path] of resources.toReversed()) await remove(`identity/oidc/${path}`);
-        await remove('sys/auth/oidc-users');
-      },
     };
   },
 };

@@ -33,7 +33,7 @@ const totpScript = `
 
 export const workload: Workload = {
   setUp: async (world) => {
-    const { call, read, write, remove, fail } = world;
+    const { call, read, write, fail } = world;
     for (const type of ['ssh', 'totp']) await write(`sys/mounts/${type}`, { type });
     await write('ssh/roles/a', { key_type: 'otp', default_user: 'ada', cidr_list: '127.0.0.0/8' });
     for (const name of ['a', 'guessed'])
@@ -63,7 +63,7 @@ export const workload: Workload = {
         const guesses = Array.from({ length: 6 }, () => call('write', 'totp/code/guessed', { code: 'abcdefgh' }));
         const { length } = (await Promise.all(guesses)).filter(({ ok }) => ok);
         if (length === 0 || length === guesses.length) fail('totp-lockout', `${length} guesses were checked`);
-        await Promise.all([ssh.finish(), totp.finish(), remove('sys/mounts/ssh'), remove('sys/mounts/totp')]);
+        await Promise.all([ssh.finish(), totp.finish()]);
       },
     };
   },

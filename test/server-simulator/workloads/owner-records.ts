@@ -3,6 +3,7 @@
 import type { PathReport } from '@lockstep/contract/access-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { createLogin } from '../approle.ts';
+import { createLogin, type LogIn } from '../approle.ts';
 import { startSequence } from '../model/oracle.ts';
 import { isDurable } from '../script.ts';
 import { allowTeam, enableJobs, toRunsOn } from '../service-client.ts';
@@ -16,12 +17,12 @@ const secrets = ['own', 'live', 'denied'];
 interface Site {
   readonly world: World;
   readonly signJob: Awaited<ReturnType<typeof enableJobs>>;
-  readonly logIn: Awaited<ReturnType<typeof createLogin>>;
+  readonly logIn: LogIn;
 }
 
 export const workload: Workload = {
   setUp: async (world) => {
-    const { write, remove } = world;
+    const { write } = world;
     await write('sys/mounts/pay-kv', { type: 'kv' });
     for (const name of secrets) {
       await write(`pay-kv/${name}`, { name });
@@ -34,23 +35,7 @@ export const workload: Workload = {
       signJob: await enableJobs(world, 'pay-jobs'),
       logIn: await createLogin(world, 'pay-member', 'none'),
     };
-    const { entity_id: member } = await site.logIn();
-    const teams: string[] = [];
-    return {
-      operations: {
-        declare: (random, id) => {
-          teams.push(`pay-${id}`);
-          return declare(site, random, `pay-${id}`);
-        },
-      },
-      finish: async () => {
-        for (const folder of ['sys/services', 'sys/service-owners', 'identity/group/name'])
-          for (const team of teams) await remove(`${folder}/${team}`);
-        for (const name of [...secrets, 'team', 'member']) await remove(`sys/policies/acl/pay-${name}`);
-        for (const path of ['sys/mounts/pay-kv', 'sys/auth/pay-jobs', `identity/entity/id/${member}`])
-          await remove(path);
-      },
-    };
+    return { operations: { declare: (random, id) => declare(site, random, `pay-${id}`) } };
   },
 };
 

@@ -71,7 +71,7 @@ export const workload: Workload = {
   weight: 4,
   setUp: async (shared, choices) => {
     const world = await withDrawnCallers(shared, choices);
-    const { call, write, remove } = world;
+    const { call, write } = world;
     await write('sys/mounts/pki', { type: 'pki', config: { max_lease_ttl: '87600h' } });
     const root = await write<Issued>('pki/root/generate/internal', {
       common_name: 'pki',
@@ -118,7 +118,7 @@ export const workload: Workload = {
       },
       eachRound: { runScript: scripts.run },
       check: () => Promise.all([checkCrlNumber(), ...leaves.map((leaf) => verifyStatus(world, ca, leaf))]),
-      finish: () => scripts.finish().then(() => remove('sys/mounts/pki')),
+      finish: scripts.finish,
     };
   },
 };

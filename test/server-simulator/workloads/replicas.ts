@@ -1,9 +1,7 @@
 // Invariant: nodes that have applied the same entries store the same records. The nodes' own digests are not consulted.
-import { existsSync } from 'node:fs';
 import { appliedIndexStorageKey, stateStorageKeyPrefix } from '@lockstep/storage/state-key';
 import { decryptStateValue } from '@lockstep/storage/stored-value';
-import { getContext, type Machine } from '../cluster.ts';
-import { tables } from '../platform/memory-level.ts';
+import { findState, getContext, type Machine } from '../cluster.ts';
 import { sleep } from '../platform/virtual-time.ts';
 import type { Workload } from '../workload.ts';
 import { minuteMs } from '../world.ts';
@@ -13,7 +11,7 @@ export const workload: Workload = {
   setUp: async ({ cluster: { machines }, fail }) => {
     const check = async (): Promise<void> => {
       if (machines.length === 1) return;
-      const listIndexes = (): unknown[] => machines.map((one) => getRows(one).get(appliedIndexStorageKey)?.join());
+      const listIndexes = () => machines.map((one) => findState(one)?.values.get(appliedIndexStorageKey)?.join());
       for (const deadlineMs = performance.now() + minuteMs; new Set(listIndexes()).size > 1; await sleep(20))
         if (performance.now() > deadlineMs) return fail('replica-lags', listIndexes().join(' '));
       const states = machines.map(readRecords);
@@ -26,18 +24,12 @@ export const workload: Workload = {
   },
 };
 
-/** Returns the rows of a machine's newest complete state database. */
-function getRows({ config }: Machine): ReadonlyMap<string, Buffer> {
-  const own = [...tables].filter(([path]) => path.startsWith(`${config.dataDirectory}/state/`) && existsSync(path));
-  return own.findLast(([, { values }]) => values.has(appliedIndexStorageKey))?.[1].values ?? new Map();
-}
-
 /** Returns the version and plaintext of each record. Every node encrypts with its own nonces. */
 function readRecords(machine: Machine): ReadonlyMap<string, string> {
   const sealer = getContext(machine)?.sealController.barrier.values();
   if (sealer === undefined) throw new Error(`${machine.name} is sealed`);
   const records = new Map<string, string>();
-  for (const [key, stored] of getRows(machine)) {
+  for (const [key, stored] of findState(machine)?.values ?? []) {
     if (!key.startsWith(stateStorageKeyPrefix)) continue;
     const { version, value } = decryptStateValue(sealer, Buffer.from(key, 'latin1').toString(), stored);
     records.set(key, `${version} ${Buffer.from(value).toString('hex')}`);

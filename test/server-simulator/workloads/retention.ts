@@ -1,10 +1,11 @@
 // Invariant: each kind of record has an owner or a retention. After every object is deleted and time has passed, the state
 // has only the keys that it had at first, and those of `boundedKeys`.
-import { existsSync } from 'node:fs';
-import { tables } from '../platform/memory-level.ts';
+import { findState } from '../cluster.ts';
 import { sleep } from '../platform/virtual-time.ts';
+import { removeHosts } from '../service-client.ts';
+import { releaseAll } from '../suspect.ts';
 import type { Workload } from '../workload.ts';
-import { dayMs, expectSuccess, inRoot, minuteMs, type World } from '../world.ts';
+import { dayMs, enterNamespace, expectSuccess, minuteMs, type World } from '../world.ts';
 import { deleteNamespace } from './namespaces.ts';
 import { checkRevocations } from './revocations.ts';
 
@@ -25,9 +26,7 @@ const boundedKeys: { readonly [reason: string]: readonly RegExp[] } = {
 
 /** The lists of objects that belong to an administrator. An object precedes those to which it refers. */
 const collections = [
-  ...['services', 'service-owners', 'events/webhooks', 'quotas/rate-limit', 'quotas/lease-count'].map(
-    (one) => `sys/${one}`,
-  ),
+  ...['services', 'service-owners'].map((one) => `sys/${one}`),
   ...['provider', 'client', 'assignment', 'scope', 'role', 'key'].map((one) => `identity/oidc/${one}`),
   ...['mfa/login-enforcement', 'mfa/method/totp', 'group/id', 'entity/id'].map((one) => `identity/${one}`),
   'sys/policies/acl',
@@ -35,6 +34,8 @@ const collections = [
   'auth/token/roles',
   'cubbyhole',
 ];
+const rootCollections = ['sys/events/webhooks', 'sys/quotas/rate-limit', 'sys/quotas/lease-count'];
+const builtInNames = /^(default|root|response-wrapping|allow_all|(sys|identity|cubbyhole|token)\/)$/;
 
 export const workload: Workload = {
   isAlways: true,
@@ -50,7 +51,7 @@ export const workload: Workload = {
     return {
       finish: async () => {
         if (world.cluster.machines.length === 1 && choices.chance(0.15)) await checkIssuanceResumes(world);
-        await deleteEverything(world);
+        for (const name of new Set([world.namespace, undefined])) await deleteEverything(enterNamespace(world, name));
         await world.eventually(() => listLeft().length === 0, 40 * dayMs);
         for (const key of listLeft()) world.fail(`left-behind/${describeKind(key)}`, key);
       },
@@ -87,27 +88,25 @@ async function checkIssuanceResumes(world: World): Promise<void> {
   await expectSuccess(world, 'issuance-stays-limited', () => Promise.all([1, 2, 3].map(() => world.write(...request))));
 }
 
-/** Built-in objects refuse their deletion. Any other refusal shows as a key that remains. */
+/** Empties a namespace. Only built-in objects may refuse their deletion. */
 async function deleteEverything(world: World): Promise<void> {
-  const { call, read, list } = world;
-  const removeAll = (folder: string, names: readonly string[]): Promise<unknown> =>
-    Promise.all(names.map((name) => call('delete', `${folder}/${name.replace(/\/$/, '')}`, {}, inRoot)));
-  for (const folder of collections) await removeAll(folder, await list(folder, inRoot));
-  await Promise.all([
-    ...(await list('sys/namespaces', inRoot)).map((name) => deleteNamespace(world, name.slice(0, -1))),
-    ...['sys/mounts', 'sys/auth'].map(async (folder) =>
-      removeAll(folder, Object.keys((await read<object>(folder, {}, inRoot)).data)),
-    ),
-  ]);
+  const { call, read, list, fail, namespace } = world;
+  const remove = (folder: string) => async (name: string) => {
+    const { ok, errors } = await call('delete', `${folder}/${name.replace(/\/$/, '')}`);
+    if (!ok && !builtInNames.test(name)) fail('deletion-refused', `${folder}/${name}: ${errors?.join()}`);
+  };
+  await Promise.all([releaseAll(world), removeHosts(world)]);
+  for (const folder of namespace ? collections : [...rootCollections, ...collections])
+    await Promise.all((await list(folder)).map(remove(folder)));
+  for (const folder of ['sys/mounts', 'sys/auth'])
+    await Promise.all(Object.keys((await read<object>(folder)).data).map(remove(folder)));
+  const children = namespace ? [] : await list('sys/namespaces');
+  await Promise.all(children.map((name) => deleteNamespace(world, name.slice(0, -1))));
 }
 
 /** Lists the keys of the leader's state, which have the form `s/NAMESPACE/MOUNT/KEY`. */
 export function listKeys({ cluster }: World): readonly string[] {
-  const directory = `${(cluster.leader ?? cluster.running[0])?.config.dataDirectory}/`;
-  const [, state] =
-    [...tables].findLast(
-      ([path, { values }]) => path.startsWith(directory) && values.has('m/applied') && existsSync(path),
-    ) ?? [];
+  const state = findState(cluster.leader ?? cluster.running[0]);
   if (state === undefined) throw new Error('the leader has no state');
   return state.keys.filter((key) => key.startsWith('s/'));
 }

@@ -1,10 +1,10 @@
 // Invariants: the first host tries a revision alone, and later at most `max_parallel` do. A halted revision reaches no further
-// host, and no host keeps a deleted version. A write after a deletion has a trial, and removing a host group stops no other.
+// host, and no host keeps a deleted version. A write after a deletion has a trial, and adding or removing a host group stops no other.
 // A silent host is not ready. See docs/design/rollouts.md.
 import type { RolloutAssignment, RolloutRequest } from '@lockstep/contract/rollout-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
-import { startSequence } from '../model/oracle.ts';
-import { allowTeam, enableServiceMounts, enrollHost, mintSvid, removeHosts } from '../service-client.ts';
+import { startChecks, startSequence } from '../model/oracle.ts';
+import { allowTeam, enableServiceMounts, enrollHost, mintSvid } from '../service-client.ts';
 import type { Workload } from '../workload.ts';
 import { RequestFailure, requireOk, type World } from '../world.ts';
 import type { ServiceStatus } from '@lockstep/contract/service-reports';
@@ -31,16 +31,15 @@ interface Deployment {
 
 export const workload: Workload = {
   setUp: async (world) => {
-    const { read, write, remove } = world;
-    const mounts = [...(await enableServiceMounts(world)), 'sys/mounts/roll-kv'];
+    const { read, write } = world;
+    await enableServiceMounts(world);
     await write('sys/mounts/roll-kv', { type: 'kv-v2' });
     await write('sys/policies/acl/roll', allowTeam('roll-kv/*'));
     await write('identity/group/name/roll', { policies: ['roll'] });
     await putSecret(world, 'shared', 1);
-    const names: string[] = [];
+    let count = 0;
     const addName = (id: number): string => {
-      if (names.length >= 8) throw new RequestFailure('enough services have run');
-      names.push(`roll-${id}`);
+      if (++count > 8) throw new RequestFailure('enough services have run');
       return `roll-${id}`;
     };
     const start = (random: SeededRandom, id: number): Promise<Deployment> => deploy(world, random, addName(id));
@@ -65,13 +64,7 @@ export const workload: Workload = {
         deleteAndWrite: async (random, id) => await deleteAndWrite(world, random, await start(random, id)),
         removeGroup: (random, id) => removeGroup(world, random, addName(id)),
       },
-      finish: async () => {
-        names.push('roll-dead');
-        await checkDeadHost(world, 'roll-dead');
-        for (const name of names) await remove(`sys/services/${name}`);
-        await removeHosts(world, [...names, ...names.map((name) => `${name}-jobs`)]);
-        for (const path of [...mounts, 'identity/group/name/roll', 'sys/policies/acl/roll']) await remove(path);
-      },
+      finish: () => checkDeadHost(world, 'roll-dead'),
     };
   },
 };
@@ -120,8 +113,11 @@ async function removeGroup(world: World, random: SeededRandom, name: string): Pr
     const { client_token: token } = requireOk(await svid.logIn(), 'service login').auth;
     return [() => svid.logIn(), () => world.call('read', path, {}, { token })];
   };
+  await place(name, ...random.pick([[], [jobs]]));
+  const kept = await start(name);
   await place(name, jobs);
-  const [kept, removed] = [await start(name), await start(jobs)];
+  for (const use of kept) await expect('added-group', true, use());
+  const removed = await start(jobs);
   await place(name);
   if (random.chance(0.5)) await place(name, jobs);
   for (const use of kept) await expect('remaining-group', true, use());
@@ -145,6 +141,7 @@ async function checkDeadHost(world: World, name: string): Promise<void> {
 async function deploy(world: World, random: SeededRandom, name: string): Promise<Deployment> {
   // The step ends before a slot can time out.
   const expect = startSequence(world, 290);
+  const check = startChecks(world, 'rollout');
   const limit = 1 + random.below(2);
   await putSecret(world, name, 1);
   const definition = { owner: 'roll', runs_on: { hosts: name }, env: { A: `roll-kv/${name}`, B: 'roll-kv/shared' } };
@@ -161,11 +158,8 @@ async function deploy(world: World, random: SeededRandom, name: string): Promise
     replica.trial = data.is_trial ? data.id : '';
     if (!data.is_trial) [replica.revision, replica.version] = [data.id, data.secrets[0]?.version ?? 0];
   };
-  const check = (rule: string, holds: boolean): void => {
-    if (holds) return;
-    world.fail(`rollout/${rule}`, `${name}: ${replicas.map(({ version, trial }) => `${version} ${trial}`).join()}`);
-    throw new RequestFailure(rule);
-  };
+  const describe = (): string => `${name}: ${replicas.map(({ version, trial }) => `${version} ${trial}`).join()}`;
+  const allHave = (version: number): boolean => replicas.every((replica) => replica.version === version);
   const send: Deployment['send'] = async (some, result) => {
     await Promise.all(some.map((replica) => exchange(replica, result)));
   };
@@ -179,13 +173,9 @@ async function deploy(world: World, random: SeededRandom, name: string): Promise
     compete: async (rule, count) => {
       await send(replicas);
       const holders = replicas.filter(({ trial }) => trial !== '');
-      check(rule, holders.length === count);
+      check(holders.length === count, rule, describe());
       return holders;
     },
-    requireVersion: (rule, version) =>
-      check(
-        rule,
-        replicas.every((replica) => replica.version === version),
-      ),
+    requireVersion: (rule, version) => check(allHave(version), rule, describe()),
   };
 }

@@ -19,7 +19,6 @@ import {
   removeHosts,
   toRunsOn,
 } from '../service-client.ts';
-import { retry } from '../operator.ts';
 import type { Operations, Workload } from '../workload.ts';
 import { dayMs, expectSuccess, pickRecent, RequestFailure, requireOk, type World } from '../world.ts';
 import { checkRetirementsExpire } from './retention.ts';
@@ -70,12 +69,7 @@ const toRecord = (allowed: readonly string[]) => ({ runs_on: allowed.map((one) =
 export const workload: Workload = {
   setUp: async (world, choices) => {
     const { write, remove } = world;
-    const mounts = [
-      ...(await enableServiceMounts(world)),
-      'sys/mounts/shop-kv',
-      'sys/mounts/shop-ca',
-      'sys/auth/shop-jobs',
-    ];
+    await enableServiceMounts(world);
     await write('sys/mounts/shop-kv', { type: 'kv' });
     for (const path of secrets) await write(path, { value: path });
     await enableCa(world, 'shop-ca');
@@ -102,14 +96,10 @@ export const workload: Workload = {
         await checkTokenLimits(site);
         await remove(recordPath);
         await checkConcurrentCreation(world);
-        await checkAddedGroup(site);
         if (world.cluster.machines.length === 1 && choices.chance(0.5)) await checkExpiry(world);
         await Promise.all(services.map(({ name }) => remove(`sys/services/${name}`)));
         await removeHosts(world, groups);
         await checkNothingRemains(world);
-        const member = [`identity/entity/id/${entity_id}`, 'sys/policies/acl/merchant'];
-        for (const path of [...mounts, ...member, 'identity/group/name/shop', 'sys/policies/acl/shop'])
-          await remove(path);
       },
     };
   },
@@ -274,17 +264,14 @@ async function logInService(site: Site, service: Service, place: string, isX509:
     logIn = () => svid.logIn();
     world.credentials.push({ kind: isX509 ? 'X.509-SVID' : 'JWT-SVID', sources, use: logIn });
   }
-  const { token } = world.addToken(
-    'service token',
-    requireOk(await logIn(), 'service login').auth.client_token,
-    sources,
-  );
+  const token = requireOk(await logIn(), 'service login').auth.client_token;
+  world.addToken('service token', token, sources);
   site.tokens.push({ service, token });
   return token;
 }
 
 async function readSecret(
-  { read, fail }: World,
+  { call, read, fail }: World,
   { name, definition }: Service,
   token: string,
   path: string,
@@ -292,6 +279,7 @@ async function readSecret(
   const response = await read(path, {}, { token });
   if (!definition.listPossible(response).some((one) => one?.secret === path))
     fail('service-exceeds/needs', `${name} read ${path}`);
+  if ((await call('write', path, { value: path }, { token })).ok) fail('service-exceeds/allow', path);
 }
 
 /** A declared service obtains new credentials, even if a restore has undone its deletion. */
@@ -359,25 +347,6 @@ async function checkTokenLimits({ world: { write, remove, fail }, signJob }: Sit
   await write(recordPath, { ...toRecord(places), token_bound_cidrs: ['127.9.9.9/32'] });
   if ((await logIn()).ok) fail('service-exceeds/token-limits', 'address');
   await remove(path);
-}
-
-/** Adding a host group revokes nothing, removing one ends its access, and `allow` grants only what it names. */
-async function checkAddedGroup(site: Site): Promise<void> {
-  const { call, write, remove, fail } = site.world;
-  const service = 'shop-wide';
-  const place = (hosts: readonly string[]): Promise<Response> =>
-    write(`sys/services/${service}`, { owner: 'shop', runs_on: { hosts }, allow: { 'shop-kv/a': ['read'] } });
-  await place(['shop-web']);
-  const { token } = await addHost(site, 'shop-web', 'shop-wide-host');
-  // After a rewind, the leader first replaces the issuer.
-  const svid = await retry(() => mintSvid(site.world, { token, role: 'hosts-shop-web', service, isX509: true }));
-  const options = { token: requireOk(await svid.logIn(), 'service login').auth.client_token };
-  await place(groups);
-  if (!(await call('read', 'shop-kv/a', {}, options)).ok) fail('service-stops/added-group');
-  if ((await call('write', 'shop-kv/a', { value: 'a' }, options)).ok) fail('service-exceeds/allow');
-  await place(['shop-batch']);
-  if ((await call('read', 'shop-kv/a', {}, options)).ok || (await svid.logIn()).ok) fail('revoked-works/service-move');
-  await remove(`sys/services/${service}`);
 }
 
 /** Retirements and the certificates of services are deleted without a tidy. Only the CA's certificate stays. */

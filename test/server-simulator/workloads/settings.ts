@@ -1,16 +1,16 @@
 // Invariant: a setting has its last acknowledged value. These settings need no external system.
 import { Register } from '../register.ts';
-import { createScripts, isAccepted, runRootScript } from '../script.ts';
+import { createScripts, isAccepted, runScript } from '../script.ts';
 import type { Workload } from '../workload.ts';
-import { inRoot, minuteMs } from '../world.ts';
+import { enterNamespace, minuteMs, type World } from '../world.ts';
 
-const url = 'https://127.0.0.1:1';
+export const [url, password] = ['https://127.0.0.1:1', 'password-in-settings'];
 
 /** Each function returns a request's fields, of which one contains the marker. */
 const settings: { readonly [path: string]: (marker: string) => object } = {
   'sys/policies/password/a': (marker) => ({ policy: `length = 20\nrule "charset" { charset = "${marker}" }` }),
   'sys/events/webhooks/a': (marker) => ({ url, secret: `whsec_${'A'.repeat(32)}`, event_types: marker }),
-  'sys/config/auditing/request-headers/marker-0': () => ({ hmac: true }),
+  'sys/config/auditing/request-headers/marker-7654000': () => ({ hmac: true }),
   'sys/import/objects/sys/policies/acl/imported': (source) => ({ source, state: 'imported' }),
   'sys/config/namespace-access': (plugins) => ({ plugins }),
   'sys/external-keys/configs/a': (mount_path) => ({
@@ -93,37 +93,42 @@ const rootScript = `
 export const workload: Workload = {
   setUp: async (world, choices) => {
     const scripts = createScripts(world, 'aws', awsScript);
-    const objects = Object.entries(settings).map(([path, create]) => ({
-      path,
-      create,
-      register: new Register(world, ''),
-    }));
-    const findMarker = (text: string): string => /marker-\d+/.exec(text)?.[0] ?? '';
-    const read = async ({ path, register }: (typeof objects)[number]): Promise<void> => {
-      // Only a list shows the sources of imports.
-      const response = await world.call('read', /^sys\/import\/objects/.exec(path)?.[0] ?? path, {}, inRoot);
-      const marker = isAccepted(response) ? findMarker(response.body.toString()) : '';
-      if (!register.listPossible(response).includes(marker))
-        world.fail('lost-write/setting', `${path} has "${marker}"`);
-    };
+    const root = enterNamespace(world, undefined);
+    const objects = Object.entries(settings).map(([path, build]) => trackSetting(root, path, (marker) => build(`marker-${marker}`)));
     return {
-      operations: {
-        change: (random, id) => {
-          const { path, create, register } = random.pick(objects);
-          if (random.chance(0.3)) return register.write('', () => world.call('delete', path, {}, inRoot));
-          const data = create(`marker-${id}`);
-          return register.write(findMarker(path + JSON.stringify(data)), () => world.call('write', path, data, inRoot));
-        },
-      },
+      operations: { change: (random, id) => random.pick(objects).change(id, random.chance(0.3)) },
       eachRound: { runScript: scripts.run },
-      check: () => Promise.all(objects.map(read)),
+      check: () => Promise.all(objects.map(({ check }) => check())),
       finish: async () => {
-        await Promise.all([scripts.finish(), ...objects.map(({ path }) => world.remove(path, {}, inRoot))]);
-        await runRootScript(world, choices, 'settings', rootScript);
+        await Promise.all([scripts.finish(), ...objects.map(({ change }) => change(0, true))]);
+        const run = { world: root, type: 'settings', mount: 'settings', sentMs: performance.now() };
+        await runScript(run, choices, rootScript);
         // After a rollback, the scan for orphans would connect to IAM.
         if (world.rollbacks.length === 0 && world.cluster.machines.length === 1) await world.settle(11 * minuteMs);
-        await world.remove('sys/mounts/settings', {}, inRoot);
+        await root.remove('sys/mounts/settings');
       },
     };
   },
 };
+
+type Setting = { readonly change: (id: number, deletes: boolean) => Promise<void>; readonly check: () => Promise<void> };
+
+/** @param build - Returns a request's fields, of which one contains `marker`. That is a number, and reads must return it. */
+export function trackSetting(world: World, path: string, build: (marker: string) => object | undefined): Setting {
+  const register = new Register(world, '');
+  const findMarker = (text: string): string => /\b7654\d{3}\b/.exec(text)?.[0] ?? '';
+  const check = async (): Promise<void> => {
+    // Only a list shows the sources of imports.
+    const response = await world.call('read', /^sys\/import\/objects/.exec(path)?.[0] ?? path);
+    const text = isAccepted(response) ? response.body.toString() : '';
+    if (text.includes(password)) world.fail('password-revealed', path);
+    if (!register.listPossible(response).includes(findMarker(text))) world.fail('lost-write/setting', `${path} ${text}`);
+  };
+  const change: Setting['change'] = async (id, deletes) => {
+    const data = build(`${7_654_000 + (id % 1_000)}`);
+    if (deletes && !path.endsWith('/config')) await register.write('', () => world.call('delete', path));
+    else await register.write(findMarker(path + JSON.stringify(data)), () => world.call('write', path, data));
+    await check();
+  };
+  return { change, check };
+}

@@ -2,6 +2,7 @@
 // has the ID and lifetime that its role allows, and logs in only while it is valid for the login role.
 import { X509Certificate } from 'node:crypto';
 import type { Response } from '../client.ts';
+import { hasGoneBack } from '../model/oracle.ts';
 import { generatePublicKey } from '../service-client.ts';
 import type { Operations, Workload } from '../workload.ts';
 import { anonymous, expectSuccess, minuteMs, pickRecent, requireOk, type World } from '../world.ts';
@@ -16,7 +17,7 @@ const role = { template: '/{{workload.name}}', allowed_workloads: 'web*', ttl: t
 
 export const workload: Workload = {
   setUp: async (world) => {
-    const { read, write, remove } = world;
+    const { read, write } = world;
     const [mounts, domain] = [['sys/auth/mesh', 'sys/mounts/mesh'], { trust_domain: 'mesh.example' }];
     for (const path of mounts) await write(path, { type: 'spiffe' });
     await write('mesh/config', {
@@ -35,9 +36,7 @@ export const workload: Workload = {
       const roots = (body.toString().match(/-----BEGIN[^]+?END CERTIFICATE-----/g) ?? []).map(
         (pem) => new X509Certificate(pem),
       );
-      const mayBeLost = [...[...taints, ...world.rollbacks].map(({ endMs }) => endMs), ...world.rewindsMs].some(
-        (ms) => ms >= sentMs,
-      );
+      const mayBeLost = hasGoneBack(world, sentMs) || taints.some(({ endMs }) => endMs >= sentMs);
       const isValid = certificate !== undefined && certificate.validToDate.getTime() > world.cluster.wallMs + minuteMs;
       if (isValid && !mayBeLost && !roots.some(({ publicKey }) => certificate.verify(publicKey)))
         world.fail('svid/untrusted', certificate.serialNumber);
@@ -66,7 +65,6 @@ export const workload: Workload = {
         },
       },
       check: () => expectSuccess(world, 'svid/stops', () => checkLifetime(world, use)),
-      finish: () => Promise.all(mounts.map((path) => remove(path))),
     };
   },
 };

@@ -117,7 +117,6 @@ export const workload: Workload = {
         const hasRotated = async () => (await readVersion('signer')) > before;
         if (!(await world.eventually(hasRotated, 25 * minuteMs))) fail('transit/stops-rotating');
         await scripts.finish();
-        await world.remove('sys/mounts/transit');
       },
     };
   },
