@@ -27,17 +27,18 @@ export async function createJwtLogin(world: World, mount: string): Promise<JwtLo
 type JwtIssuer = Record<'config' | 'role', object> & { sign: (...args: Parameters<JwtLogin['logIn']>) => string };
 
 /** Returns a function that signs JWTs, with the settings of a mount and a role that accept them. */
-export function createJwtIssuer({ cluster }: World): JwtIssuer {
-  const { publicKey, privateKey } = generateKeyPairSync('ed25519');
+export function createJwtIssuer({ cluster }: World, alg: 'EdDSA' | 'ES256' = 'EdDSA'): JwtIssuer {
+  const { publicKey, privateKey } =
+    alg === 'EdDSA' ? generateKeyPairSync('ed25519') : generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const [pem, bound_claims] = [publicKey.export({ type: 'spki', format: 'pem' }), { team: 'web', ref: 'main' }];
   return {
-    config: { jwt_validation_pubkeys: [pem], jwt_supported_algs: 'EdDSA', bound_issuer: 'issuer' },
+    config: { jwt_validation_pubkeys: [pem], jwt_supported_algs: alg, bound_issuer: 'issuer' },
     role: { role_type: 'jwt', user_claim: 'sub', groups_claim: 'groups', bound_audiences: 'api', bound_claims },
     sign: (sub, claims, key = privateKey) => {
       const iat = Math.floor(cluster.wallMs / 1_000) - 600;
       const valid = { sub, iat, exp: iat + 1e6, iss: 'issuer', aud: 'api', ...bound_claims, groups: [] };
-      const signed = `${encode({ alg: 'EdDSA' })}.${encode({ ...valid, ...claims })}`;
-      return `${signed}.${sign(null, Buffer.from(signed), key).toString('base64url')}`;
+      const signed = `${encode({ alg })}.${encode({ ...valid, ...claims })}`;
+      return `${signed}.${sign(null, Buffer.from(signed), { key, dsaEncoding: 'ieee-p1363' }).toString('base64url')}`;
     },
   };
 }

@@ -1,6 +1,7 @@
 // The requests of agents and CI jobs, for the workloads that declare services.
-import { generateKeyPairSync, sign, X509Certificate } from 'node:crypto';
+import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import type { RequestOptions, Response } from './client.ts';
+import { createJwtIssuer } from './jwt.ts';
 import { anonymous, type World } from './world.ts';
 
 /** Presents a credential at its login route. */
@@ -34,18 +35,15 @@ export async function enableServiceMounts({ call, write }: World): Promise<void>
 
 /** Enables a JWT mount. Returns a function that signs the token of a GitHub job in `REPOSITORY@BRANCH`. */
 export async function enableJobs(world: World, mount: string): Promise<(place: string, role: string) => Login> {
-  const { publicKey, privateKey: key } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-  const pem = publicKey.export({ type: 'spki', format: 'pem' });
+  const issuer = createJwtIssuer(world, 'ES256');
   await world.write(`sys/auth/${mount}`, { type: 'jwt' });
-  await world.write(`auth/${mount}/config`, { jwt_validation_pubkeys: [pem], jwt_supported_algs: ['ES256'] });
+  await world.write(`auth/${mount}/config`, issuer.config);
   return (place, role) => () => {
-    const [[repository, branch], iat] = [place.split('@'), Math.floor(world.cluster.wallMs / 1_000) - 60];
+    const [repository, branch] = place.split('@');
+    const claims = { repository, ref: `refs/heads/${branch}`, aud: 'lockstep' };
     // The subject of a job with an environment names no branch.
-    const job = { repository, ref: `refs/heads/${branch}`, sub: `repo:${repository}:environment:production` };
-    const parts = [{ alg: 'ES256' }, { ...job, aud: 'lockstep', iat, exp: iat + 3_600 }];
-    const signed = parts.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.');
-    const signature = sign('sha256', Buffer.from(signed), { key, dsaEncoding: 'ieee-p1363' }).toString('base64url');
-    return world.call('write', `auth/${mount}/login`, { role, jwt: `${signed}.${signature}` }, anonymous);
+    const jwt = issuer.sign(`repo:${repository}:environment:production`, claims);
+    return world.call('write', `auth/${mount}/login`, { role, jwt }, anonymous);
   };
 }
 
@@ -118,8 +116,8 @@ export function allowTeam(...paths: readonly string[]): { readonly policy: strin
 }
 
 /** Removes all hosts at once, or those of `groups`. */
-export async function removeHosts({ call, read }: World, groups?: readonly string[]): Promise<void> {
+export async function removeHosts({ call, read }: World, groups?: readonly string[]): Promise<Response[]> {
   const { hosts } = (await read<{ hosts: readonly Host[] }>('sys/hosts')).data;
   const own = hosts.filter(({ group }) => groups?.includes(group) ?? true);
-  await Promise.all(own.map(({ group, name }) => call('write', `sys/hosts/groups/${group}/remove`, { name })));
+  return await Promise.all(own.map(({ group, name }) => call('write', `sys/hosts/groups/${group}/remove`, { name })));
 }

@@ -40,6 +40,12 @@ export async function writeRole(model: Model, scope: Scope, issuer: Issuer, draw
   });
 }
 
+/** The root token writes each role of a namespace. */
+export async function writeRoles(model: Model, tenant: Tenant, draw: () => Terms): Promise<void> {
+  const scope = { tenant, caller: model.root };
+  await Promise.all(Object.values(tenant.issuers).map((issuer) => writeRole(model, scope, issuer, draw())));
+}
+
 function findRole({ issuers, login }: Tenant, issuer: Issuer): readonly [path: string, data: object] {
   const database = { db_name: 'pg', creation_statements: `CREATE ROLE "{{name}}" PASSWORD '{{password}}'` };
   return login && issuer === issuers.login ? login.role : ['roles/model', issuer === issuers.database ? database : {}];

@@ -82,8 +82,8 @@ export async function lookUpLease(model: Model, random: SeededRandom, lease: Lea
   if (request.isFound && response.errors?.[0] === 'invalid lease') expectDropped(model, response, [lease]);
 }
 
-export function renewLease(model: Model, random: SeededRandom, lease: Lease): Promise<void> {
-  const [mount, increment] = [lease.tenant.issuers.database, random.pick([0, drawSeconds(random), 1e6])];
+export function renewLease(model: Model, random: SeededRandom, lease: Lease, seconds?: number): Promise<void> {
+  const [mount, increment] = [lease.tenant.issuers.database, seconds ?? random.pick([0, drawSeconds(random), 1e6])];
   const request = { ...address(model, random, lease, 'renew'), data: { lease_id: lease.id, increment } };
   return model.renew('renew-lease', lease, request, (view) => {
     const role = view.get(mount.role);

@@ -2,8 +2,8 @@ import { TestCertificate } from '@lockstep/auth/cert/test-certificate.fixture';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { createJwtIssuer } from '../jwt.ts';
 import { Register } from '../register.ts';
-import { inRoot, requireOk, type World } from '../world.ts';
-import { writeRole } from './administration.ts';
+import { enterNamespace, inRoot, requireOk, type World } from '../world.ts';
+import { writeRoles } from './administration.ts';
 import { drawTerms, grantToken, logIn } from './issue-tokens.ts';
 import { Model } from './model.ts';
 import { writeSecret } from './secrets.ts';
@@ -33,10 +33,14 @@ export async function openModel(world: World, random: SeededRandom): Promise<Mod
 /**
  * Returns a world whose requests to secrets engines come from drawn callers, unless they have options. The model judges
  * only their authorization. The root token repeats a denied request, so the workload's own oracle needs no change.
+ *
+ * @param place - `other` draws an ancestor, descendant or sibling of the world's namespace. It may be locked or deleted later.
  */
-export async function withDrawnCallers(world: World, random: SeededRandom): Promise<World> {
-  const model = await openModel(world, random);
-  const tenant = model.tenants.findLast(({ isShared }) => isShared) ?? model.root.tenant;
+export async function withDrawnCallers(shared: World, random: SeededRandom, place?: 'other'): Promise<World> {
+  const model = await openModel(shared, random);
+  const own = model.tenants.findLast(({ isShared }) => isShared) ?? model.root.tenant;
+  const tenant = place === 'other' ? random.pick(model.tenants.filter((one) => one !== own)) : own;
+  const world = enterNamespace(shared, tenant.path.slice(0, -1) || undefined);
   const call: World['call'] = async <Data>(...request: Parameters<World['call']>) => {
     const [operation, path, data = {}, options] = request;
     if (options !== undefined || unmodeledPaths.test(path)) return await world.call<Data>(...request);
@@ -65,8 +69,7 @@ export async function addMounts(model: Model, random: SeededRandom, tenant: Tena
     const { id } = (await write('identity/group', { name })).data;
     tenant.groups.push({ id, tenant, policies: track(), member_entity_ids: track(), member_group_ids: track() });
   }
-  const scope = { tenant, caller: model.root };
-  await Promise.all(Object.values(tenant.issuers).map((issuer) => writeRole(model, scope, issuer, drawTerms(random))));
+  await writeRoles(model, tenant, () => drawTerms(random));
   await Promise.all([writeSecret(model, tenant, -1, model.root), logIn(model, tenant)]);
 }
 

@@ -83,7 +83,8 @@ export function listCapabilities(view: View, token: Token, { tenant, path }: Acc
     // In the policies of a descendant, only `deny` rules see the entity's name and metadata.
     if (!token.hasEntity || (level !== token.tenant && !list.includes('deny'))) return '';
     const { name, metadata } = view.get(token.tenant.entity);
-    return template.includes('metadata') ? (metadata.folder ?? '').replace('+', '') : name;
+    const value = template.includes('metadata') ? (metadata.folder ?? '') : name;
+    return value === '+' && !list.includes('deny') ? '' : value;
   };
   const granted = levels.flatMap((level) => {
     const relative = (tenant.path + path).slice(level.path.length);

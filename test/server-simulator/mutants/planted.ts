@@ -31,4 +31,9 @@ export const mutants: readonly MutantRow[] = [
     ['/http/http-batch.ts', '...parseRequestFields(head, body),', 'data: parseRequestFields(head, body).data,']],
   ['restore-forgets-released-containment', 'containment', 'containment-block',
     ['/containment/carryover.ts', 'containments.push(containment);', 'if (containment.release === undefined) containments.push(containment);']],
+  ['shortened-lease-keeps-timer', 'credentials', 'account/outlives-lease',
+    ['/leases/apply.ts', 'state.wake(leaseKey(existing.id), expiresMs);', 'if (expiresMs > existing.expiresMs) $&']],
+  ['copy-drops-deleted-versions', 'kv', 'error/internal',
+    ['/engine-kv/src/apply.ts', 'metadata.versions) copyKey(', 'metadata.versions.filter((one) => !isDeletedOrDestroyed(one, at.timeMs))) copyKey(']],
+  ['restore-revives-single-use-secret-id', 'logins', 'wrongly-allowed/secret-id', ['/approle/log-in.ts', 'numUses > 0 && createdMs', 'numUses > 1 && createdMs']],
 ];

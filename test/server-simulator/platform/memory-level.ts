@@ -12,7 +12,6 @@ const abstract = createRequire(require.resolve('level'))('abstract-level');
 export type Row = readonly [key: string, value: Buffer | undefined];
 type Write = { readonly key: Buffer; readonly value?: Buffer | undefined };
 type WriteOptions = { readonly sync?: boolean };
-type ReadOptions = { readonly snapshot?: { readonly table: Table } };
 type Range = { readonly [bound in 'gt' | 'gte' | 'lt' | 'lte']?: Buffer } & { reverse: boolean; limit: number };
 
 /** A sorted map. */
@@ -30,6 +29,11 @@ export class Table {
   share(): Table {
     this.#isShared = true;
     return Object.assign(new Table(), { keys: this.keys, values: this.values, lostPrefix: this.lostPrefix });
+  }
+
+  get(key: Buffer | string): Buffer | undefined {
+    const value = this.values.get(Buffer.from(key).toString('latin1'));
+    return value && Buffer.from(value);
   }
 
   /** Returns the position of the first key that is not less than `key`. */
@@ -85,21 +89,12 @@ export function openTable(path: string): Table {
   return table;
 }
 
-/** Implements the private API of abstract-level. Callers use it as a constructor. */
+/** Implements the part of abstract-level's private API that the Raft log uses. Callers use it as a constructor. */
 function openLevel(path: string, options: object): object {
-  const level = new abstract.AbstractLevel(
-    { encodings: { buffer: true }, explicitSnapshots: true, getSync: true },
-    options,
-  );
+  const level = new abstract.AbstractLevel({ encodings: { buffer: true }, getSync: true }, options);
   const table = openTable(path);
-  const get = (key: Buffer, { snapshot }: ReadOptions): Buffer | undefined => {
-    const value = (snapshot?.table ?? table).values.get(key.toString('latin1'));
-    return value && Buffer.from(value);
-  };
   return Object.assign(level, {
-    _getSync: get,
-    _get: withDiskDelay(get),
-    _getMany: withDiskDelay((keys: Buffer[], read: ReadOptions) => keys.map((key) => get(key, read))),
+    _getSync: (key: Buffer) => table.get(key),
     _put: (key: Buffer, value: Buffer, write: WriteOptions) => writeRows(table, [toRow({ key, value })], write),
     _del: (key: Buffer, write: WriteOptions) => writeRows(table, [toRow({ key })], write),
     _batch: (writes: Write[], write: WriteOptions) => writeRows(table, writes.map(toRow), write),
@@ -111,9 +106,8 @@ function openLevel(path: string, options: object): object {
         _write: (write: WriteOptions) => writeRows(table, rows, write),
       });
     },
-    _snapshot: (settings: object) => Object.assign(new abstract.AbstractSnapshot(settings), { table: table.share() }),
-    _iterator: (range: Range & ReadOptions) => {
-      const rows = readRange(range.snapshot?.table ?? table, range);
+    _iterator: (range: Range) => {
+      const rows = readRange(table, range);
       return Object.assign(new abstract.AbstractIterator(level, range), {
         _next: async () => rows.shift(),
         _nextv: withDiskDelay((size: number) => rows.splice(0, size)),

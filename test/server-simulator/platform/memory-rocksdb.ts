@@ -16,7 +16,7 @@ export const RocksDatabase = {
     const table = openTable(path);
     return {
       store: { table },
-      getBinarySync: (key: string) => getValue(table, key),
+      getBinarySync: (key: string) => table.get(key),
       getDBIntProperty: () => 0,
       syncWal: withDiskDelay(() => syncTable(table)),
       // RocksDB flushes when its last handle closes. Only a bulk load, which has one handle, depends on that.
@@ -49,16 +49,11 @@ export class Transaction {
 
   getBinarySync(key: string): Buffer | undefined {
     const { lostPrefix } = this.#table;
-    return lostPrefix !== undefined && key.startsWith(lostPrefix) ? undefined : getValue(this.#table, key);
+    return lostPrefix !== undefined && key.startsWith(lostPrefix) ? undefined : this.#table.get(key);
   }
 
   getRange({ start, end, limit, exclusiveStart = false }: RangeOptions): readonly object[] {
     const range = { [exclusiveStart ? 'gt' : 'gte']: start, lt: end, limit, reverse: false };
     return readRange(this.#table, range).map(([key, value]) => ({ key: key?.toString(), value }));
   }
-}
-
-function getValue(table: Table, key: string): Buffer | undefined {
-  const value = table.values.get(Buffer.from(key).toString('latin1'));
-  return value && Buffer.from(value);
 }

@@ -4,7 +4,15 @@
 import type { SeededRandom } from '../../simulator/random.ts';
 import { createPerson, issueSecretId } from '../approle.ts';
 import type { Interval, Response } from '../client.ts';
-import { allowTeam, enableJobs, enableServiceMounts, enrollHost, type Login, mintSvid, toRunsOn } from '../service-client.ts';
+import {
+  allowTeam,
+  enableJobs,
+  enableServiceMounts,
+  enrollHost,
+  type Login,
+  mintSvid,
+  toRunsOn,
+} from '../service-client.ts';
 import { Suspect } from '../suspect.ts';
 import type { Workload } from '../workload.ts';
 import { ignoreFailure, pickRecent, requireOk, type World } from '../world.ts';
@@ -66,9 +74,7 @@ export const workload: Workload = {
     const hasSpread = ({ tokens }: Attacker): boolean => tokens.length > (tokens[0]?.holder === 'host' ? 2 : 10);
     return {
       operations: { attack, respond: (random) => respond(pickRecent(random, attackers, hasSpread), random) },
-      check: async () => {
-        for (const { suspect } of attackers) await suspect.checkStatus();
-      },
+      check: () => Promise.all(attackers.map(({ suspect }) => suspect.checkStatus())),
     };
   },
 };

@@ -74,7 +74,9 @@ export const workload: Workload = {
     for (const type of types) await write(`sys/auth/settings-${type}`, { type });
     const paths = Object.keys(buildBodies('', ''));
     for (const path of paths) if (path.startsWith('approle')) await write(`auth/settings-${posix.dirname(path)}`);
-    const objects = paths.map((path) => trackSetting(world, `auth/settings-${path}`, (value) => buildBodies(value, ca.pem)[path]));
+    const objects = paths.map((path) =>
+      trackSetting(world, `auth/settings-${path}`, (value) => buildBodies(value, ca.pem)[path]),
+    );
     return {
       operations: {
         change: (random, id) => random.pick(objects).change(id, random.chance(0.4)),

@@ -19,7 +19,15 @@ import { addMounts, openModel } from '../model/open-model.ts';
 import { clockErrorMsMax, startSequence } from '../model/oracle.ts';
 import { checkPause, createRetry, type Retry } from '../model/retries.ts';
 import { createCubbyholeOperation, readSecret, revalidate, unwrap, wrap, writeSecret } from '../model/secrets.ts';
-import { type Issued, type Issuer, plainTerms, secretPath, type Tenant, type Terms, type Token } from '../model/state.ts';
+import {
+  type Issued,
+  type Issuer,
+  plainTerms,
+  secretPath,
+  type Tenant,
+  type Terms,
+  type Token,
+} from '../model/state.ts';
 import { lookUpToken, renewToken, revokeToken } from '../model/tokens.ts';
 import { sleep } from '../platform/virtual-time.ts';
 import type { Operation, Operations, Workload } from '../workload.ts';
@@ -49,6 +57,8 @@ export const workload: Workload = {
         for (const operation of Object.values(group)) await run(operation, random, id + random.fraction());
       };
       await runAll(uses);
+      // A restore ends these tokens, whatever their limits.
+      await repeat(2, (at) => grantToken(model, model.drawTenant(random), { uses: at + 1 }));
       const snapshot = random.chance(0.7) && (await world.read(snapshotPath, {}, inRoot));
       await runAll({ ...changes, ...ends, ...(snapshot && { remove: () => remove(model, random) }) });
       await leases.checkEndedAccounts(model);
@@ -72,8 +82,8 @@ export const workload: Workload = {
 
 /** The access report lists a namespace's entity exactly if a new login can read the secret. */
 async function checkReport(model: Model, random: SeededRandom, tenant: Tenant): Promise<void> {
-  const [{ read, fail }, scope] = [model.world, { tenant, caller: model.root }];
-  await administration.writeRole(model, scope, tenant.issuers.login, { ...plainTerms, policies: [...tenant.policies.keys()] });
+  const { read, fail } = model.world;
+  await administration.writeRoles(model, tenant, () => ({ ...plainTerms, policies: [...tenant.policies.keys()] }));
   const { status } = await readSecret(model, tenant, await logIn(model, tenant));
   const { data } = await read<PathReport>(`${tenant.path}sys/access/path`, { path: secretPath, limit: 1_000 }, inRoot);
   const grants = data.can.items.filter(({ principal }) => principal.path.endsWith(tenant.ids.entity));
@@ -81,7 +91,7 @@ async function checkReport(model: Model, random: SeededRandom, tenant: Tenant): 
   const grant = grants.find(({ conditions }) => conditions.includes('login')) ?? grants[0];
   const isListed = grant?.capabilities.includes('read') === true;
   if (status === (isListed ? 403 : 200)) fail(`access-report/${isListed ? 'adds' : 'omits'}`, JSON.stringify(grants));
-  await administration.writeRole(model, scope, tenant.issuers.login, drawTerms(random));
+  await administration.writeRoles(model, tenant, () => drawTerms(random));
 }
 
 /** Creates a token with up to two generations of descendants, and leases for some of them. Returns the first token. */
@@ -149,13 +159,7 @@ async function renewPastMaximum(model: Model, random: SeededRandom): Promise<voi
     maxTtl: 270,
     ...random.pick([{}, { explicitMaxTtl: 270, period: random.pick([0, 120]) }]),
   };
-  const writeRoles = (draw: () => Terms) =>
-    Promise.all(
-      Object.values(tenant.issuers).map((one) =>
-        administration.writeRole(model, { tenant, caller: model.root }, one, draw()).catch(ignoreFailure),
-      ),
-    );
-  await writeRoles(() => ({ ...plainTerms, ...limits }));
+  await administration.writeRoles(model, tenant, () => ({ ...plainTerms, ...limits }));
   const [lease, ...tokens] = await Promise.all([
     leases.createLease(model, random, model.root, tenant),
     logIn(model, tenant),
@@ -168,7 +172,7 @@ async function renewPastMaximum(model: Model, random: SeededRandom): Promise<voi
     renewals.push(leases.renewLease(model, random, lease));
     await Promise.all(renewals.map((one) => one.catch(ignoreFailure)));
   }
-  await writeRoles(() => drawTerms(random));
+  await administration.writeRoles(model, tenant, () => drawTerms(random));
 }
 
 /** A request with the same idempotency key replaces the first token, but only for the same caller and namespace. */
@@ -213,7 +217,9 @@ function createChanges(model: Model, retry: Retry): Operations {
     changePolicy: (random) => administration.writePolicy(model, random, { tenant: model.drawTenant(random) }),
     changeGroup: (random) => {
       const tenant = model.drawTenant(random);
-      return repeat(random.pick([1, 2]), () => administration.writeGroup(model, random, { tenant }, random.pick(tenant.groups)));
+      return repeat(random.pick([1, 2]), () =>
+        administration.writeGroup(model, random, { tenant }, random.pick(tenant.groups)),
+      );
     },
     disableEntity: async (random) => {
       const member = model.drawToken(random, (one) => one.hasEntity && canCreateTokens(one));
@@ -281,6 +287,11 @@ function createEnds(model: Model, retry: Retry): Operations {
       const leftMs = model.view.get(target.validity.expiry).max + clockErrorMsMax + 1 - cluster.wallMs;
       if (leftMs > 0 && leftMs < 29 * minuteMs) cluster.suspendedMs += leftMs;
       await (random.chance(0.5) ? renewToken(model, random, target) : revokeToken(model, random, target, true));
+    },
+    // A renewal can also shorten a lease. The account must then be dropped at the earlier time.
+    shortenLease: async (random) => {
+      await repeat(2, async () => leases.renewLease(model, random, await leases.createLease(model, random), 20));
+      model.world.cluster.suspendedMs += minuteMs;
     },
     // Only a restore brings a mount or namespace back.
     remove: (random) => random.chance(0.15) && remove(model, random),

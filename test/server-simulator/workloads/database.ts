@@ -112,7 +112,9 @@ async function configure({ write }: World, { connection }: SimulatedDatabase): P
   const [db_name, creation_statements] = ['pg', `CREATE ROLE "{{name}}" PASSWORD '{{password}}'`];
   for (const ttl of ttlsSeconds)
     await write(`db/roles/${ttl}`, { db_name, creation_statements, default_ttl: ttl, max_ttl: 2 * ttl });
-  await write('db/static-roles/app', { db_name, username: 'app', rotation_period: '10m' });
+  await write('db/static-roles/app', { db_name, username: 'app', rotation_period: '700h' });
+  // A shorter period must move the timer.
+  await write('db/static-roles/app', { rotation_period: '10m' });
   const schedule = { rotation_schedule: '0 */3 * * *', rotation_window: '1h' };
   await write('db/static-roles/blue', { db_name, username: 'blue', second_username: 'green', ...schedule });
 }

@@ -4,7 +4,6 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ObjectHistory } from '@lockstep/contract/history-reports';
 import type { ServiceHealth } from '@lockstep/contract/service-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
-import { createLogin } from '../approle.ts';
 import { createLogin, type LogIn } from '../approle.ts';
 import { startSequence } from '../model/oracle.ts';
 import { allowTeam, enableJobs, toRunsOn } from '../service-client.ts';

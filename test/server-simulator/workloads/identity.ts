@@ -33,7 +33,8 @@ async function changeClaims({ world, logIn, accessor }: Directory, random: Seede
   const expect = startSequence(world, 86_400);
   let id = await createObject(world, 'group', { name, type: 'external' });
   await createObject(world, 'group-alias', { name, canonical_id: id, mount_accessor: accessor });
-  for (let depth = random.below(4); depth > 0; depth--) id = await createObject(world, 'group', { member_group_ids: id });
+  for (let depth = random.below(4); depth > 0; depth--)
+    id = await createObject(world, 'group', { member_group_ids: id });
   await world.write(`identity/group/id/${id}`, { policies: 'folders-fixed' });
   const token = requireOk(await logIn(name)).auth.client_token;
   for (const groups of [[name], [], [name]]) {
@@ -43,7 +44,11 @@ async function changeClaims({ world, logIn, accessor }: Directory, random: Seede
 }
 
 /** Uses a templated policy before and after a change of the attribute that it names, on one node and so with one cache. */
-async function changeAttribute({ world, logIn, accessor }: Directory, random: SeededRandom, name: string): Promise<void> {
+async function changeAttribute(
+  { world, logIn, accessor }: Directory,
+  random: SeededRandom,
+  name: string,
+): Promise<void> {
   const [{ call, write, cluster }, expect] = [world, startSequence(world, 86_400)];
   const id = await createObject(world, 'entity', { name, policies: name });
   const alias = await createObject(world, 'entity-alias', { name, canonical_id: id, mount_accessor: accessor });

@@ -3,6 +3,7 @@
 import type { ServiceCheck } from '@lockstep/contract/service-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { startChecks, startSequence } from '../model/oracle.ts';
+import { formatPolicy } from '../model/state.ts';
 import { isAccepted } from '../script.ts';
 import { allowTeam, enableJobs, toRunsOn } from '../service-client.ts';
 import type { Workload } from '../workload.ts';
@@ -10,13 +11,11 @@ import type { World } from '../world.ts';
 
 export const workload: Workload = {
   setUp: async (world) => {
-    const objects = {
-      'sys/mounts/edited': { type: 'kv-v2' },
-      'sys/policies/acl/editors': allowTeam('edited/data/*'),
-      'sys/policies/acl/edit-only': { policy: 'path "edited/data/*" { capabilities = ["create", "update"] }' },
-      'identity/group/name/editors': { policies: ['editors'] },
-    };
-    for (const [path, data] of Object.entries(objects)) await world.write(path, data);
+    const { write } = world;
+    await write('sys/mounts/edited', { type: 'kv-v2' });
+    await write('sys/policies/acl/editors', allowTeam('edited/data/*'));
+    await write('sys/policies/acl/edit-only', formatPolicy({ 'edited/data/*': ['create', 'update'] }));
+    await write('identity/group/name/editors', { policies: ['editors'] });
     await enableJobs(world, 'edited-jobs');
     return {
       operations: {

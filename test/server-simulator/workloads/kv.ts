@@ -46,6 +46,24 @@ const script = `
   patch data/a data={"value":{"a":null,"c":3}} options={"cas":1}
   read data/a -> data.value.a= data.value.b=2 data.value.c=3`;
 
+/** A copy or move keeps the settings, and the state and data of each version. */
+const copyScript = `
+  write sys/mounts/$mount/tune options={"version":"2"}
+  write metadata/a/a max_versions=5 custom_metadata={"owner":"a"}
+  write data/a/a data={"value":1}
+  write data/a/a data={"value":2}
+  write data/a/a data={"value":3}
+  write delete/a/a versions=(1|1,3)
+  write destroy/a/a versions=2
+  write copy/(a/a to=b/a|a to=b recursive=true)
+  write move/(b/a to=c/a|b to=c recursive=true)
+  ! read data/(a|b|c)/a version=(1|2)
+  write undelete/c/a versions=1,2,3
+  read data/c/a version=1 -> data.value=1
+  read data/c/a -> data.value=3
+  ! read data/(a/a version=1|b/a|c/a version=2)
+  read metadata/c/a -> max_versions=5 custom_metadata.owner=a versions.2.destroyed=true`;
+
 export const workload: Workload = {
   weight: 4,
   setUp: async (shared, choices) => {
@@ -56,7 +74,7 @@ export const workload: Workload = {
     await write('kv/metadata/versioned', { max_versions: 500 });
     await write('kv/metadata/expiring', { delete_version_after: '5m' });
     await write('kv/data/expiring', { data: {} });
-    const [scripts, expiredMs] = [createScripts(world, 'kv', script), world.cluster.wallMs + 6 * minuteMs];
+    const [scripts, expiredMs] = [createScripts(world, 'kv', script, copyScript), world.cluster.wallMs + 6 * minuteMs];
     const fields = ['a', 'b', 'patched', 'patched', 'patched'].map((name, key) => ({
       name,
       key,

@@ -1,17 +1,18 @@
 // Invariant: a login succeeds only with a valid credential, within the limits of its role, and after MFA if that is enforced.
 import { createHmac, generateKeyPairSync } from 'node:crypto';
 import type { SeededRandom } from '../../simulator/random.ts';
+import { restoreAfter } from '../faults/rollbacks.ts';
 import { startSequence } from '../model/oracle.ts';
 import { Validity } from '../model/validity.ts';
 import { createJwtLogin, type JwtLogin } from '../jwt.ts';
-import type { Operations, Workload } from '../workload.ts';
+import type { Operations, Workload, WorkloadRun } from '../workload.ts';
 import { anonymous, pickRecent, type World } from '../world.ts';
 
 const roles = 'auth/logins-approle/role';
 const totp = 'identity/mfa/method/totp';
 
 export const workload: Workload = {
-  weight: 2,
+  weight: 4,
   setUp: async (world) => {
     const { read, write, cluster } = world;
     const jwt = await createJwtLogin(world, 'logins-jwt');
@@ -21,9 +22,11 @@ export const workload: Workload = {
     const { accessor } = (await read<{ accessor: string }>('sys/auth/logins-userpass')).data;
     const method = { issuer: 'logins', period: '1h', qr_size: 0, max_validation_attempts: 3 };
     const { method_id } = (await write<{ method_id: string }>(totp, method)).data;
+    const appRole = await setUpAppRole(world);
     return {
+      ...appRole,
       operations: {
-        ...(await setUpAppRole(world)),
+        ...appRole.operations,
         usePassword: (random, id) => usePassword(world, random, `user-${id}`, accessor),
         useMfa: (random, id) => useMfa(world, random, `logins-${id}`, { ...jwt, method_id }),
         useJwt: async (random) => {
@@ -40,58 +43,77 @@ export const workload: Workload = {
   },
 };
 
-async function setUpAppRole(world: World): Promise<Operations> {
-  const { call, write, remove } = world;
-  const limits = { secret_id_num_uses: 3, secret_id_ttl: 1_800, secret_id_bound_cidrs: '127.0.0.0/24' };
-  for (const role_id of ['web', 'other']) await write(`${roles}/${role_id}`, { role_id, ...limits });
-  type SecretId = { secret_id: string; secret_id_accessor: string };
+type SecretId = { secret_id: string; secret_id_accessor: string };
+const roleLimits = { secret_id_num_uses: 3, secret_id_ttl: 1_800, secret_id_bound_cidrs: '127.0.0.0/24' };
+
+const presentSecretId = (
+  { call }: World,
+  role_id: string,
+  { secret_id }: Partial<SecretId>,
+  remoteAddress = '127.0.0.1',
+) => call('write', 'auth/logins-approle/login', { role_id, secret_id }, { ...anonymous, remoteAddress });
+
+async function setUpAppRole(world: World): Promise<WorkloadRun> {
+  const { call, write } = world;
+  for (const role_id of ['web', 'other']) await write(`${roles}/${role_id}`, { role_id, ...roleLimits });
   const issued: { data: SecretId; model: Validity }[] = [];
-  const logIn = (role_id: string, { secret_id }: { secret_id: string }, remoteAddress = '127.0.0.1') =>
-    call('write', 'auth/logins-approle/login', { role_id, secret_id }, { ...anonymous, remoteAddress });
-  world.afterRollback.push(() => Promise.all(issued.map(({ data, model }) => model.use(() => logIn('web', data)))));
-  return {
-    issueSecretId: async (random) => {
-      const body: { ttl?: number; num_uses?: number } = random.pick([{}, { ttl: 120 }, { num_uses: 1 }]);
-      const expected = { ttlSeconds: body.ttl ?? 1_800, uses: body.num_uses ?? 3 };
-      const one = await Validity.issue(world, 'secret-id', expected, () =>
-        write<SecretId>(`${roles}/web/secret-id`, body),
-      );
-      world.secrets.add(one.data.secret_id);
-      issued.push(one);
-    },
+  const use = ({ data, model }: (typeof issued)[number]) => model.use(() => presentSecretId(world, 'web', data));
+  world.afterRollback.push(() => Promise.all(issued.map(use)));
+  const issue = async (body: { ttl?: number; num_uses?: number }) => {
+    const expected = { ttlSeconds: body.ttl ?? 1_800, uses: body.num_uses ?? 3 };
+    const one = await Validity.issue(world, 'secret-id', expected, () =>
+      write<SecretId>(`${roles}/web/secret-id`, body),
+    );
+    issued.push(one);
+    return one;
+  };
+  // For each limit, one secret ID stays unused, and the restore loses a use of another.
+  const restoreUses = async (random: SeededRandom): Promise<void> => {
+    const all = await Promise.all([1, 2, 3, 1, 2, 3].map((num_uses) => issue({ num_uses })));
+    await restoreAfter(world, random, () => Promise.all(all.slice(3).map(use)));
+  };
+  const operations: Operations = {
+    issueSecretId: (random) => issue(random.pick([{}, { ttl: 120 }, { num_uses: 1 }])),
     useSecretId: async (random) => {
       const [{ data, model }, way] = [pickRecent(random, issued), random.pick(['secret-id', 'secret-id-accessor'])];
       if (random.chance(0.2))
         await model.isRevoked.write(true, () =>
           call(random.pick(['write', 'delete']), `${roles}/web/${way}/destroy`, data),
         );
-      await Promise.all(Array.from({ length: random.pick([1, 1, 4]) }, () => model.use(() => logIn('web', data))));
+      await Promise.all(Array.from({ length: random.pick([1, 1, 4]) }, () => use({ data, model })));
     },
-    misuseSecretId: async (random, id) => {
-      const [expect, role_id] = [startSequence(world), `role-${id}`];
-      const [path, cidr_list] = [`${roles}/${role_id}`, random.pick(['', '127.0.0.1/32'])];
-      const create = () => write(path, { role_id, ...limits });
-      await create();
-      const { data } = await write<SecretId>(`${path}/secret-id`, { cidr_list });
-      const wider = random.pick([
-        { ttl: 1_801 },
-        { ttl: 0 },
-        { num_uses: 4 },
-        { num_uses: 0 },
-        { cidr_list: '127.0.0.0/8' },
-      ]);
-      await expect('secret-id/wider-than-role', false, call('write', `${path}/secret-id`, wider));
-      await expect('secret-id/address', false, logIn(role_id, data, cidr_list === '' ? '127.0.1.1' : '127.0.0.2'));
-      await expect('secret-id/other-role', false, logIn('other', random.pick([data, { secret_id: '' }])));
-      await logIn(role_id, data);
-      await random.pick([
-        () => remove(path).then(create),
-        () => write(path + random.pick(['', '/role-id']), { role_id: `new-${id}` }),
-        () => write(path, { secret_id_bound_cidrs: '127.0.1.0/24' }),
-      ])();
-      await expect('secret-id/former-role', false, logIn(role_id, data));
-    },
+    misuseSecretId: (random, id) => misuseSecretId(world, random, `role-${id}`),
   };
+  return { operations, betweenRounds: { restoreUses } };
+}
+
+async function misuseSecretId(world: World, random: SeededRandom, role_id: string): Promise<void> {
+  const [{ call, write, remove }, expect] = [world, startSequence(world)];
+  const [path, cidr_list] = [`${roles}/${role_id}`, random.pick(['', '127.0.0.1/32'])];
+  const create = () => write(path, { role_id, ...roleLimits });
+  await create();
+  const { data } = await write<SecretId>(`${path}/secret-id`, { cidr_list });
+  const wider = random.pick([
+    { ttl: 1_801 },
+    { ttl: 0 },
+    { num_uses: 4 },
+    { num_uses: 0 },
+    { cidr_list: '127.0.0.0/8' },
+  ]);
+  await expect('secret-id/wider-than-role', false, call('write', `${path}/secret-id`, wider));
+  await expect(
+    'secret-id/address',
+    false,
+    presentSecretId(world, role_id, data, cidr_list === '' ? '127.0.1.1' : '127.0.0.2'),
+  );
+  await expect('secret-id/other-role', false, presentSecretId(world, 'other', random.pick([data, { secret_id: '' }])));
+  await presentSecretId(world, role_id, data);
+  await random.pick([
+    () => remove(path).then(create),
+    () => write(path + random.pick(['', '/role-id']), { role_id: `new-${role_id}` }),
+    () => write(path, { secret_id_bound_cidrs: '127.0.1.0/24' }),
+  ])();
+  await expect('secret-id/former-role', false, presentSecretId(world, role_id, data));
 }
 
 async function usePassword(world: World, random: SeededRandom, name: string, accessor: string): Promise<void> {

@@ -1,4 +1,5 @@
 // Invariants: an SSH password or a TOTP code works once, even across a rollback. SSH credentials obey their roles.
+import { restoreAfter } from '../faults/rollbacks.ts';
 import { createScripts } from '../script.ts';
 import type { Workload } from '../workload.ts';
 import { anonymous, pickRecent } from '../world.ts';
@@ -44,17 +45,24 @@ export const workload: Workload = {
       used.has(value) ? fail(`used-twice/${kind}`, value) : used.add(value);
     const usePassword = async (otp: string) =>
       (await call('write', 'ssh/verify', { otp }, anonymous)).ok && accept('ssh', otp);
+    const addPassword = async () =>
+      passwords.push((await write<{ key: string }>('ssh/creds/a', { ip: '127.0.0.1' })).data.key);
+    const addCode = async () => codes.push((await read<{ code: string }>('totp/code/a')).data.code);
+    const useCode = async (code: string) =>
+      (await call<{ valid: boolean }>('write', 'totp/code/a', { code })).data?.valid && accept('totp', code);
+    const useLatest = () => Promise.all([...passwords.slice(-1).map(usePassword), ...codes.slice(-1).map(useCode)]);
     return {
       operations: {
-        usePassword: async (random) => {
-          if (random.chance(0.3))
-            return passwords.push((await write<{ key: string }>('ssh/creds/a', { ip: '127.0.0.1' })).data.key);
-          return await usePassword(pickRecent(random, passwords));
-        },
+        usePassword: (random) => (random.chance(0.3) ? addPassword() : usePassword(pickRecent(random, passwords))),
         useCode: async (random) => {
-          if (random.chance(0.5)) codes.push((await read<{ code: string }>('totp/code/a')).data.code);
-          const code = pickRecent(random, codes);
-          if ((await write<{ valid: boolean }>('totp/code/a', { code })).data.valid) accept('totp', code);
+          if (random.chance(0.5)) await addCode();
+          await useCode(pickRecent(random, codes));
+        },
+      },
+      betweenRounds: {
+        restoreUses: async (random) => {
+          await Promise.all([addPassword(), addCode()]);
+          await restoreAfter(world, random, useLatest).then(useLatest);
         },
       },
       eachRound: { runSshScript: ssh.run, runTotpScript: totp.run },

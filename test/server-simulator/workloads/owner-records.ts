@@ -2,7 +2,6 @@
 // `access` lists each member who can declare a service for a secret. See "Owner records" in docs/design/services.md.
 import type { PathReport } from '@lockstep/contract/access-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
-import { createLogin } from '../approle.ts';
 import { createLogin, type LogIn } from '../approle.ts';
 import { startSequence } from '../model/oracle.ts';
 import { isDurable } from '../script.ts';

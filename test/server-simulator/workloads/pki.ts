@@ -5,6 +5,7 @@ import type { Response } from '../client.ts';
 import { withDrawnCallers } from '../model/open-model.ts';
 import { Register } from '../register.ts';
 import { createScripts, isAccepted, isDurable } from '../script.ts';
+import { enableCa } from '../service-client.ts';
 import type { Workload } from '../workload.ts';
 import { minuteMs, pickRecent, type World } from '../world.ts';
 
@@ -78,6 +79,8 @@ export const workload: Workload = {
       key_type: 'ec',
       ttl: '87000h',
     });
+    const other = await withDrawnCallers(shared, choices, 'other');
+    await enableCa(other, 'pki');
     const initial: Role = { allowed_domains: 'a.test', max_ttl: 360_000, generate_lease: false };
     const tidy = { tidy_cert_store: true, tidy_revoked_certs: true, safety_buffer: 1 };
     await write('pki/roles/web', { ...initial, allow_subdomains: true, key_type: 'ec' });
@@ -113,6 +116,12 @@ export const workload: Workload = {
           ]);
           await leaf.revoked.write(true, () => call('write', path, data));
           await verifyStatus(world, ca, leaf).then(checkCrlNumber);
+        },
+        revokeElsewhere: async (random) => {
+          const [leaf, field] = [pickRecent(random, leaves), random.pick(['serial_number', 'certificate'] as const)];
+          const { ok } = await other.call('write', 'pki/revoke', { [field]: leaf.data[field] });
+          if (ok) world.fail('certificate/other-namespace', field);
+          await verifyStatus(world, ca, leaf);
         },
         tidy: (random) => (random.chance(0.7) ? write('pki/tidy', tidy) : world.read('pki/crl/rotate')),
       },

@@ -26,7 +26,8 @@ const boundedKeys: { readonly [reason: string]: readonly RegExp[] } = {
 
 /** The lists of objects that belong to an administrator. An object precedes those to which it refers. */
 const collections = [
-  ...['services', 'service-owners'].map((one) => `sys/${one}`),
+  'sys/services',
+  'sys/service-owners',
   ...['provider', 'client', 'assignment', 'scope', 'role', 'key'].map((one) => `identity/oidc/${one}`),
   ...['mfa/login-enforcement', 'mfa/method/totp', 'group/id', 'entity/id'].map((one) => `identity/${one}`),
   'sys/policies/acl',
@@ -95,7 +96,9 @@ async function deleteEverything(world: World): Promise<void> {
     const { ok, errors } = await call('delete', `${folder}/${name.replace(/\/$/, '')}`);
     if (!ok && !builtInNames.test(name)) fail('deletion-refused', `${folder}/${name}: ${errors?.join()}`);
   };
-  await Promise.all([releaseAll(world), removeHosts(world)]);
+  await releaseAll(world);
+  // A timer releases a host group whose last hosts were removed at once.
+  if ((await removeHosts(world)).length > 0) await world.settle(minuteMs);
   for (const folder of namespace ? collections : [...rootCollections, ...collections])
     await Promise.all((await list(folder)).map(remove(folder)));
   for (const folder of ['sys/mounts', 'sys/auth'])

@@ -94,7 +94,9 @@ export const workload: Workload = {
   setUp: async (world, choices) => {
     const scripts = createScripts(world, 'aws', awsScript);
     const root = enterNamespace(world, undefined);
-    const objects = Object.entries(settings).map(([path, build]) => trackSetting(root, path, (marker) => build(`marker-${marker}`)));
+    const objects = Object.entries(settings).map(([path, build]) =>
+      trackSetting(root, path, (marker) => build(`marker-${marker}`)),
+    );
     return {
       operations: { change: (random, id) => random.pick(objects).change(id, random.chance(0.3)) },
       eachRound: { runScript: scripts.run },
@@ -111,7 +113,10 @@ export const workload: Workload = {
   },
 };
 
-type Setting = { readonly change: (id: number, deletes: boolean) => Promise<void>; readonly check: () => Promise<void> };
+type Setting = {
+  readonly change: (id: number, deletes: boolean) => Promise<void>;
+  readonly check: () => Promise<void>;
+};
 
 /** @param build - Returns a request's fields, of which one contains `marker`. That is a number, and reads must return it. */
 export function trackSetting(world: World, path: string, build: (marker: string) => object | undefined): Setting {
@@ -122,7 +127,8 @@ export function trackSetting(world: World, path: string, build: (marker: string)
     const response = await world.call('read', /^sys\/import\/objects/.exec(path)?.[0] ?? path);
     const text = isAccepted(response) ? response.body.toString() : '';
     if (text.includes(password)) world.fail('password-revealed', path);
-    if (!register.listPossible(response).includes(findMarker(text))) world.fail('lost-write/setting', `${path} ${text}`);
+    if (!register.listPossible(response).includes(findMarker(text)))
+      world.fail('lost-write/setting', `${path} ${text}`);
   };
   const change: Setting['change'] = async (id, deletes) => {
     const data = build(`${7_654_000 + (id % 1_000)}`);

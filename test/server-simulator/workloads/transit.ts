@@ -45,7 +45,10 @@ const encryptionScript = `
   ! write encrypt/a plaintext=YQ== context=YQ==
   write restore(|/a) backup=$backup
   write decrypt/a ciphertext=$ciphertext context=YQ== -> plaintext=$plaintext
-  ! write decrypt/a ciphertext=$old context=Yg==`;
+  ! write decrypt/a ciphertext=$old context=Yg==
+  write keys/a/rotate
+  write keys/a/trim min_available_version=2
+  write decrypt/a ciphertext=$ciphertext context=YQ== -> plaintext=$plaintext`;
 
 const signatureScript = `
   write keys/a type=(ed25519|ecdsa-p256)
@@ -67,14 +70,18 @@ export const workload: Workload = {
   weight: 4,
   setUp: async (shared, choices) => {
     const world = await withDrawnCallers(shared, choices);
-    const { call, read, write, fail } = world;
-    await write('sys/mounts/transit', { type: 'transit' });
-    await write('transit/keys/cipher');
-    await write('transit/keys/signer', { type: 'ecdsa-p256', auto_rotate_period: '1h' });
+    const { call, write, fail } = world;
+    const other = await withDrawnCallers(shared, choices, 'other');
+    for (const one of [world, other]) {
+      await one.write('sys/mounts/transit', { type: 'transit' });
+      await one.write('transit/keys/cipher');
+    }
+    await write('transit/keys/signer', { type: 'ecdsa-p256', auto_rotate_period: '700h' });
+    // A shorter period must move the timer.
+    await write('transit/keys/signer/config', { auto_rotate_period: '1h' });
     const scripts = createScripts(world, 'transit', encryptionScript, signatureScript);
     const [minimum, latest] = [new Register(world, 1), new Array<Response<Key>>()];
     const messages: (Response<Output> & { plaintext: string })[] = [];
-    const readVersion = async (name: string) => (await read<Key>(`transit/keys/${name}`)).data.latest_version;
     const decrypt = async (message: (typeof messages)[number]): Promise<void> => {
       const { ciphertext, key_version } = message.data;
       const response = await call<Output>('write', 'transit/decrypt/cipher', { ciphertext });
@@ -95,6 +102,8 @@ export const workload: Workload = {
           messages.push({ ...response, plaintext });
           if (before.some((one) => one.data.latest_version > response.data.key_version && isDurable(world, one)))
             fail('lost-write/transit', `encrypted with the old version ${response.data.key_version}`);
+          const { ciphertext } = response.data;
+          if ((await other.call('write', 'transit/decrypt/cipher', { ciphertext })).ok) fail('transit/other-namespace');
         },
         decrypt: (random) => decrypt(pickRecent(random, messages)),
         rotate: async () => {
@@ -103,24 +112,29 @@ export const workload: Workload = {
           if (new Set(versions).size < versions.length) fail('lost-write/transit', `rotated to ${versions.join()}`);
         },
         setMinimum: async (random) => {
-          const min = Math.max(1, (await readVersion('cipher')) - random.pick([0, 1, 3, 9]));
+          const min = Math.max(1, (await readVersion(world, 'cipher')) - random.pick([0, 1, 3, 9]));
           const settings = { min_decryption_version: min, min_encryption_version: min };
           await minimum.write(min, () => call('write', 'transit/keys/cipher/config', settings));
           if (random.chance(0.3)) await write('transit/keys/cipher/trim', { min_available_version: min });
+          await Promise.all(messages.slice(-3).map(decrypt));
         },
         sign: (random) => (random.chance(0.2) ? write('transit/keys/signer/rotate') : sign(world)),
       },
       eachRound: { runScript: scripts.run },
       check: () => Promise.all(messages.slice(-10).map(decrypt)),
-      finish: async () => {
-        const before = await readVersion('signer');
-        const hasRotated = async () => (await readVersion('signer')) > before;
-        if (!(await world.eventually(hasRotated, 25 * minuteMs))) fail('transit/stops-rotating');
-        await scripts.finish();
-      },
+      finish: () => checkRotation(world).then(scripts.finish),
     };
   },
 };
+
+const readVersion = async ({ read }: World, name: string) =>
+  (await read<Key>(`transit/keys/${name}`)).data.latest_version;
+
+async function checkRotation(world: World): Promise<void> {
+  const before = await readVersion(world, 'signer');
+  const hasRotated = async () => (await readVersion(world, 'signer')) > before;
+  if (!(await world.eventually(hasRotated, 25 * minuteMs))) world.fail('transit/stops-rotating');
+}
 
 async function sign(world: World): Promise<void> {
   const signed = await world.write<Output>('transit/sign/signer', { input: btoa('text') });
