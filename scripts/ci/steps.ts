@@ -34,7 +34,7 @@ const plugins = [
   'mongod',
 ];
 const controlPlane = ['etcd', 'kube-apiserver', 'kube-controller-manager'];
-const deployChecks = ['actionlint', 'docker-compose', 'hadolint', 'helm', 'promtool', 'systemd-analyze'];
+const deployChecks = ['actionlint', 'docker-compose', 'hadolint', 'helm', 'logrotate', 'promtool', 'systemd-analyze'];
 const protocolTools = ['certtool', 'gpg', 'grpcurl', 'haproxy', 'keytool', 'lego', 'pkits', 'sshd', 'tinyproxy'];
 
 // biome-ignore format: table

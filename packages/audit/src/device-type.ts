@@ -20,6 +20,8 @@ export interface AuditDeviceDependencies {
   readonly rotation: AuditRotationRules | undefined;
   /** Called when background work, such as rotation or compression, fails. */
   readonly onFailure: (error: unknown) => void;
+  /** Called with a problem of a file that fails no write, such as its truncation by another program. */
+  readonly onWarning?: (reason: string) => void;
   /** Called after a retention limit has deleted a rotated file. */
   readonly onDeleted?: (file: DeletedAuditFile) => void;
 }

@@ -58,8 +58,15 @@ export const fileWriteBatchCharsMax: number = 4 * MiB;
 /** Maximum problems listed in a verification report. The rest are only counted. */
 export const problemsPerAuditTrailReportMax = 100;
 
-/** Interval between checks for a deleted audit file. Lines written between deletion and detection are lost. */
-export const auditFileExistsCheckIntervalMs = 1_000;
+/**
+ * Time from a write to the check that its file is still in place. The writes in this time share the check, and their
+ * lines stay in memory until then.
+ */
+export const auditFileCheckDelayMs = 20;
+/** Time for another program to create a new audit file after it has renamed the old one. logrotate needs far less. */
+export const auditFileReplacementWaitMs = 1_000;
+/** Characters at the end of an audit file that a reader recognizes if the next file repeats them. Fits four full batches. */
+export const repeatedAuditCharsMax: number = 16 * MiB;
 
 /** Burst size of the rate limit on audit lines for rejected unauthenticated requests. */
 export const unauthenticatedAuditLineBurstMax = 500;

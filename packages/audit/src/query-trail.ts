@@ -3,7 +3,7 @@ import { fieldError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { isAddressInCidrs } from '@lockstep/net/cidr';
 import { requestLinesAwaitingResponseMax } from './limits.ts';
-import { parseAuditLine, readAuditLines } from './read-trail.ts';
+import { parseAuditLine, readAuditTrail } from './read-trail.ts';
 
 export const auditOutcomes = ['succeeded', 'refused', 'unknown'] as const;
 
@@ -99,26 +99,22 @@ export async function* queryAuditTrail(
 ): AsyncGenerator<AuditedAction> {
   const select = createAuditedActionSelector(query);
   const pending = new Map<string, AuditedAction>();
-  for (const file of files) {
-    let number = 0;
-    for await (const { text, fault } of readAuditLines(file)) {
-      number++;
-      const read = fault === undefined ? parseAuditedAction(text) : undefined;
-      if (read === undefined) {
-        onUnreadable(file, number);
-        continue;
-      }
-      const { requestId } = read.action;
-      const { time } = pending.get(requestId) ?? read.action;
-      pending.delete(requestId);
-      const match = select({ ...read, action: { ...read.action, time } });
-      if (match !== undefined && read.isRequest) pending.set(requestId, match);
-      else if (match !== undefined) yield match;
-      const [oldest] = pending.size > requestLinesAwaitingResponseMax ? pending.values() : [];
-      if (oldest === undefined) continue;
-      pending.delete(oldest.requestId);
-      yield oldest;
+  for await (const { text, fault, file, line } of readAuditTrail(files)) {
+    const read = fault === undefined ? parseAuditedAction(text) : undefined;
+    if (read === undefined) {
+      onUnreadable(file, line);
+      continue;
     }
+    const { requestId } = read.action;
+    const { time } = pending.get(requestId) ?? read.action;
+    pending.delete(requestId);
+    const match = select({ ...read, action: { ...read.action, time } });
+    if (match !== undefined && read.isRequest) pending.set(requestId, match);
+    else if (match !== undefined) yield match;
+    const [oldest] = pending.size > requestLinesAwaitingResponseMax ? pending.values() : [];
+    if (oldest === undefined) continue;
+    pending.delete(oldest.requestId);
+    yield oldest;
   }
   yield* pending.values();
 }

@@ -35,6 +35,8 @@ export class QueuedWriter implements AuditDeviceWriter {
   #waiting: PendingLine[] = [];
   #waitingChars = 0;
   #inFlight: Promise<void> | undefined;
+  /** Set during `reopen`, which pauses the sending after the current batch. */
+  #reopening: Promise<void> | undefined;
   #backoffUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: QueuedWriterOptions) {
@@ -58,17 +60,25 @@ export class QueuedWriter implements AuditDeviceWriter {
     this.#waitingChars += line.length;
     return new Promise((resolve, reject) => {
       this.#waiting.push({ text: line, resolve, reject });
-      this.#inFlight ??= this.#flush();
+      if (this.#reopening === undefined) this.#inFlight ??= this.#flush();
     });
   }
 
   async reopen(): Promise<void> {
-    await this.#inFlight;
-    await this.#options.drop();
-    this.#backoffUntilMs = Number.NEGATIVE_INFINITY;
+    this.#reopening ??= this.#disconnect().finally(() => {
+      this.#reopening = undefined;
+      this.#backoffUntilMs = Number.NEGATIVE_INFINITY;
+      if (this.#waiting.length > 0) this.#inFlight ??= this.#flush();
+    });
+    await this.#reopening;
   }
 
   async close(): Promise<void> {
+    await this.#reopening?.catch(() => undefined);
+    await this.#disconnect();
+  }
+
+  async #disconnect(): Promise<void> {
     await this.#inFlight;
     await this.#options.drop();
   }
@@ -76,7 +86,7 @@ export class QueuedWriter implements AuditDeviceWriter {
   async #flush(): Promise<void> {
     // Defer the send to batch all lines from this event loop iteration.
     await new Promise((resolve) => setImmediate(resolve));
-    while (this.#waiting.length > 0) {
+    while (this.#waiting.length > 0 && this.#reopening === undefined) {
       const batch = this.#waiting.slice(0, this.#options.batchLinesMax);
       this.#waiting = this.#waiting.slice(batch.length);
       try {

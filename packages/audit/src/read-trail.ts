@@ -6,7 +6,7 @@ import { createGunzip } from 'node:zlib';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { tryParseJsonObject } from '@lockstep/contract/json';
-import { auditLineCharsMax } from './limits.ts';
+import { auditLineCharsMax, repeatedAuditCharsMax } from './limits.ts';
 
 /** The fields that link an audit line to its predecessor in the hash chain. */
 export interface HashChainLink {
@@ -91,6 +91,33 @@ export async function* readAuditLines(file: string): AsyncGenerator<RawAuditLine
     return;
   }
   if (rest !== '') yield { text: rest, prefix: '', fault: 'is truncated: it does not end in a newline' };
+}
+
+/**
+ * Streams the lines of consecutive files, each with its line number. If a file was compressed while the node wrote to
+ * it, the next file can start with copies of its last lines. Those copies are skipped.
+ */
+export async function* readAuditTrail(
+  files: readonly string[],
+): AsyncGenerator<RawAuditLine & { readonly file: string; readonly line: number }> {
+  let previousEnd = new Set<string>();
+  for (const file of files) {
+    let end: { older: string[]; newer: string[]; chars: number } = { older: [], newer: [], chars: 0 };
+    let line = 0;
+    for await (const read of readAuditLines(file)) {
+      line++;
+      const whole = read.prefix + read.text;
+      if (end.chars > repeatedAuditCharsMax) end = { older: end.newer, newer: [], chars: 0 };
+      if (read.fault === undefined) end.newer.push(whole);
+      end.chars += whole.length + 1;
+      if (previousEnd.size > 0) {
+        if (read.fault === undefined && previousEnd.delete(whole)) continue;
+        previousEnd.clear();
+      }
+      yield { ...read, file, line };
+    }
+    previousEnd = new Set([...end.older, ...end.newer]);
+  }
 }
 
 async function openStream(file: string): Promise<Readable> {

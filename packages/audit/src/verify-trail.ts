@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { problemsPerAuditTrailReportMax } from './limits.ts';
-import { type RawAuditLine, readAuditLines, parseHashChainLink } from './read-trail.ts';
+import { type RawAuditLine, readAuditTrail, parseHashChainLink } from './read-trail.ts';
 import { initialChainHash } from './trail.ts';
 
 export interface AuditTrailProblem {
@@ -75,10 +75,7 @@ export async function verifyAuditTrail(
   heads?: readonly RecordedChainHead[],
 ): Promise<AuditTrailReport> {
   const verifier = new Verifier(heads);
-  for (const file of files) {
-    let number = 0;
-    for await (const line of readAuditLines(file)) verifier.line(line, { file, line: ++number });
-  }
+  for await (const read of readAuditTrail(files)) verifier.line(read, { file: read.file, line: read.line });
   return verifier.report();
 }
 

@@ -6,8 +6,8 @@ import { readAuditLines, sortFilesOldestFirst } from '@lockstep/audit/read-trail
 import { type RecordedChainHead, verifyAuditTrail } from '@lockstep/audit/verify-trail';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
-import type { TestNode } from '../../support/cluster/test-node.ts';
 import { waitUntil } from '../../support/wait.ts';
+import { LoadGenerator } from './load-generator.fixture.ts';
 
 // Tests a node process under load, with its audit log on a small dedicated file system.
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-trail-'));
@@ -36,50 +36,10 @@ const files = (): readonly string[] =>
 /** Field names are not hashed, so long names fill the audit files quickly. */
 const data = Object.fromEntries(Array.from({ length: 20 }, (_, n) => [`${'x'.repeat(200)}${n}`, 'y']));
 
-/** Writes secrets to unique paths until stopped. */
-class LoadGenerator {
-  readonly acknowledged: string[] = [];
-  refused = 0;
-  readonly #node: TestNode;
-  #isStopped = false;
-  #count = 0;
-  readonly #workers: readonly Promise<void>[];
-
-  constructor(node: TestNode) {
-    this.#node = node;
-    this.#workers = Array.from({ length: 16 }, () => this.#work());
-  }
-
-  async stop(): Promise<void> {
-    this.#isStopped = true;
-    await Promise.all(this.#workers);
-  }
-
-  async #work(): Promise<void> {
-    while (!this.#isStopped) {
-      const path = `secret/data/n${this.#count++}`;
-      const status = await this.#node.call('POST', path, { body: { data } }).then(
-        (response) => response.status,
-        () => 0,
-      );
-      if (status === 200) this.acknowledged.push(path);
-      else this.refused++;
-      // Connections to a stopped node fail immediately, so back off.
-      if (status === 0) await new Promise((resolve) => setTimeout(resolve, 20));
-    }
-  }
-
-  /** Waits until `more` further writes are acknowledged. */
-  async waitForWrites(more: number): Promise<void> {
-    const target = this.acknowledged.length + more;
-    await waitUntil(() => this.acknowledged.length >= target);
-  }
-}
-
 test('keeps the chain intact and both lines of every acknowledged request across rotations, a full disk and a crash', async (context) => {
   if (!isMounted) return context.skip('no file system can be mounted here');
   const [node = expect.unreachable()] = cluster.nodes;
-  const load = new LoadGenerator(node);
+  const load = new LoadGenerator(node, data);
   await waitUntil(() => files().length > 3);
   const fillerFile = join(disk, 'filling');
   spawnSync('dd', ['if=/dev/zero', `of=${fillerFile}`, 'bs=64k']);

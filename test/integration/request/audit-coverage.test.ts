@@ -309,7 +309,7 @@ describe('when the audit device fails', () => {
     expect(await sendRaw('GET', '/v1/secret/%2e%2e/x')).toBe(503);
     // The health endpoint reveals no secrets, so it stays available to operators.
     expect((await node.call('GET', 'sys/health')).status).toBe(200);
-    expect(node.logged).toMatch(/"event":"audit-sink-failed","sink":"file"[^\n]*the file was removed/);
+    expect(node.logged).toMatch(/"event":"audit-sink-failed","sink":"file"[^\n]*its directory does not exist/);
     mkdirSync(folder);
     await waitUntil(async () => (await node.call('GET', 'sys/mounts')).status === 200);
     expect((await node.call('GET', 'secret/data/kept')).body['data']).toMatchObject({ data: { n: 1 } });

@@ -9,7 +9,7 @@ data:
     {{- include "lockstep.config" . | nindent 4 }}
   start.sh: |
     set -eu
-    # For fsGroup, the kubelet may open a volume's files to the group. A node refuses such an audit file.
+    # For fsGroup, the kubelet may open a volume's files to the group. A node would leave its audit file readable.
     find /var/lib/lockstep /var/log/lockstep -mindepth 1 -name lost+found -prune -o -user "$(id -u)" -perm /077 -exec chmod go= {} +
     sed "s/@POD@/$POD_NAME/g" /etc/lockstep/node.json > /tmp/node.json
     {{- if .Values.server.maintenance }}

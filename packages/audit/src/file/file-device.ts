@@ -29,10 +29,14 @@ export const fileDevice: AuditDeviceType = defineAuditDeviceType({
     const path = getFilePath(options);
     return path === 'stdout' ? { kind: 'local', name: 'stdout' } : { kind: 'file', path };
   },
-  open: async (options, { rotation, ...context }) => {
+  open: async (options, { rotation, onWarning, ...context }) => {
     const path = getFilePath(options);
     if (path === 'stdout') return createStdoutWriter(process.stdout);
-    return await openFileWriter(path, { mode: options.mode, rotation: rotation && { ...rotation, ...context } });
+    return await openFileWriter(path, {
+      mode: options.mode,
+      onWarning,
+      rotation: rotation && { ...rotation, ...context },
+    });
   },
 });
 

@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { auditFileExistsCheckIntervalMs, fileDeviceQueueCharsMax } from '../limits.ts';
+import { fileDeviceQueueCharsMax } from '../limits.ts';
 import { openFileWriter } from './file-writer.ts';
 
 let folder: string;
@@ -40,10 +40,16 @@ describe('a file device', () => {
     await expect(openFileWriter(join(folder, 'fifo'))).rejects.toEqual(invalidInput(/is not a regular file/));
   });
 
-  it.each([0o640, 0o604, 0o700, 0o602])('rejects a file with mode %o', async (mode) => {
+  it.each([
+    ['640', '640'],
+    ['604', '600'],
+    ['700', '600'],
+    ['666', '640'],
+  ])('opens a file with mode %s, and leaves it with mode %s', async (given, expected) => {
     writeFileSync(file, '');
-    chmodSync(file, mode);
-    await expect(openFileWriter(file)).rejects.toEqual(invalidInput(/accessible only by its owner/));
+    chmodSync(file, given);
+    await (await openFileWriter(file)).close();
+    expect((statSync(file).mode & 0o777).toString(8)).toBe(expected);
   });
 
   it('creates the file with mode 0600 and appends to an existing file', async () => {
@@ -91,23 +97,6 @@ describe('a file device', () => {
     await writer.close();
     expect(readFileSync(join(moved, 'audit.log'), 'utf8')).toContain('still\n');
     rmSync(moved, { recursive: true });
-  });
-
-  it('rejects writes after its file is deleted, until it can recreate the file', async () => {
-    let nowMs = 0;
-    const writer = await openFileWriter(file, { nowMs: () => nowMs });
-    await writer.write('one\n');
-    rmSync(folder, { recursive: true });
-    nowMs += auditFileExistsCheckIntervalMs - 1;
-    await writer.write('lost\n');
-    nowMs += 1;
-    const refused = { code: 'unavailable', cause: expect.objectContaining({ message: 'the file was removed' }) };
-    await expect(writer.write('two\n')).rejects.toMatchObject(refused);
-    await expect(writer.write('three\n')).rejects.toMatchObject({ cause: invalidInput(/directory does not exist/) });
-    mkdirSync(folder);
-    await writer.write('four\n');
-    await writer.close();
-    expect(readFileSync(file, 'utf8')).toBe('four\n');
   });
 
   it('rejects writes beyond fileDeviceQueueCharsMax pending characters', async () => {

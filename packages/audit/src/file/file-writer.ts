@@ -1,34 +1,34 @@
-import type { Stats } from 'node:fs';
-import { constants, type FileHandle, open } from 'node:fs/promises';
+import { type FileHandle, stat } from 'node:fs/promises';
 import type { AuditDeviceWriter } from '@lockstep/contract/audit-device-writer';
 import { LockstepError } from '@lockstep/contract/errors';
-import { auditFileExistsCheckIntervalMs, fileDeviceQueueCharsMax, fileWriteBatchCharsMax } from '../limits.ts';
+import {
+  auditFileCheckDelayMs,
+  auditFileReplacementWaitMs,
+  fileDeviceQueueCharsMax,
+  fileWriteBatchCharsMax,
+} from '../limits.ts';
 import type { PendingLine } from '../queued-writer.ts';
+import { isOnlyRenamed } from './moved-file.ts';
+import { type AuditFileOptions, type OpenAuditFile, openAuditFile } from './open-audit-file.ts';
 import { FileRotator, type FileRotatorOptions, type AuditRotationRules } from './rotation.ts';
 
-export interface FileWriterOptions {
+export interface FileWriterOptions extends AuditFileOptions {
   /** Whether to fsync each batch of lines before acknowledging it. */
   readonly sync?: boolean;
-  /** Monotonic clock, in milliseconds. */
-  readonly nowMs?: () => number;
   /** Rotation settings. If undefined, the file grows until an external tool rotates it. */
   readonly rotation?: (AuditRotationRules & FileRotatorOptions) | undefined;
-  /** File permissions. Defaults to 0o600. */
-  readonly mode?: number | undefined;
 }
 
 /**
- * Opens a device that appends lines to a file. If the file is deleted later, one write fails and the next recreates the
- * file.
+ * Opens a device that appends lines to a file. If another program renames or deletes the file, the device continues in a
+ * new one at the same path.
  *
- * @throws {LockstepError} `invalid-input` in these cases:
- * - The directory is missing.
- * - The path is a symbolic link, or is neither a regular file nor a character device.
- * - No mode is given and the file's permissions exceed 0600.
+ * @throws {LockstepError} `invalid-input` if the path cannot be opened, is a symbolic link, or is neither a regular file
+ * nor a character device.
  */
 export async function openFileWriter(path: string, options: FileWriterOptions = {}): Promise<AuditDeviceWriter> {
-  const target = await openTarget(path, options.mode);
-  if (options.rotation !== undefined && !(await target.file.stat()).isFile()) {
+  const target = await openAuditFile(path, options);
+  if (options.rotation !== undefined && !target.isRegular) {
     if (options.rotation.isDefault === true) return new FileWriter(path, target, { ...options, rotation: undefined });
     await target.file.close();
     throw new LockstepError('invalid-input', `audit file ${path}: only a regular file can be rotated`);
@@ -36,40 +36,41 @@ export async function openFileWriter(path: string, options: FileWriterOptions = 
   return new FileWriter(path, target, options);
 }
 
-interface OpenFile {
-  readonly file: FileHandle;
-  readonly inode: number;
-  readonly sinceMs: number;
-  bytes: number;
-  /** Whether the file ends in a partial line left by a power failure. If so, the next write starts with a newline. */
-  endsMidLine: boolean;
-}
-
-/** Appends to a file, batching the lines that arrive in one event loop iteration or during a write. */
+/**
+ * Appends to a file, batching the lines that arrive in one event loop iteration or during a write.
+ *
+ * logrotate does not wait for the writer before it compresses and deletes a file. The writer therefore retains each batch
+ * until a later check finds the file in place, or only renamed. Otherwise, it writes the batch again to the new file.
+ */
 class FileWriter implements AuditDeviceWriter {
   readonly kind = 'file';
   readonly #path: string;
-  readonly #sync: boolean;
-  readonly #mode: number | undefined;
-  readonly #nowMs: () => number;
+  readonly #options: FileWriterOptions;
   readonly #rotation: FileRotator | undefined;
-  #target: OpenFile;
+  #target: OpenAuditFile;
   #waiting: PendingLine[] = [];
   #waitingChars = 0;
   #isScheduled = false;
-  /** Promise chain that serializes writes, reopens and the close. */
+  /** Promise chain that serializes writes, checks, reopens and the close. */
   #inFlight: Promise<unknown> = Promise.resolve();
   /** Offset at which to truncate the file after a partial write. */
   #tornAt: number | undefined;
-  #removalCheckedMs = Number.NEGATIVE_INFINITY;
-  #isRemoved = false;
+  /** The batches written since the last check of the file. */
+  #unchecked: Buffer[] = [];
+  /** The batches that the previous file may have lost. They precede any other write. */
+  #toRepeat: Buffer[] = [];
+  /** Set for `auditFileCheckDelayMs` after a check. A write at any other time checks the file first. */
+  #checkTimer: NodeJS.Timeout | undefined;
+  /** Set while the open file is not the one at the path. */
+  #move: { readonly sinceMs: number; isReported: boolean } | undefined;
+  /** Whether another program has rotated the file since the last `reopen`. */
+  #wasRotatedExternally = false;
+  #isClosed = false;
 
-  constructor(path: string, target: OpenFile, options: FileWriterOptions) {
+  constructor(path: string, target: OpenAuditFile, options: FileWriterOptions) {
     this.#path = path;
     this.#target = target;
-    this.#sync = options.sync ?? false;
-    this.#mode = options.mode;
-    this.#nowMs = options.nowMs ?? (() => performance.now());
+    this.#options = options;
     this.#rotation = options.rotation && new FileRotator(path, options.rotation, options.rotation);
   }
 
@@ -104,26 +105,33 @@ class FileWriter implements AuditDeviceWriter {
 
   async reopen(): Promise<void> {
     await this.#runExclusive(async () => {
-      if (this.#target.bytes > 0) await this.#rotate();
-      else await (await this.#switchFile()).close();
+      if (this.#isClosed) return;
+      await this.#checkFile(0);
+      // The signal that follows an external rotation must not cause a second one.
+      if (this.#target.bytes > 0 && !this.#wasRotatedExternally) await this.#rotate();
+      else await syncAndClose(await this.#switchFile());
+      this.#wasRotatedExternally = false;
     });
   }
 
   async close(): Promise<void> {
     await this.#runExclusive(async () => {
-      await this.#flush();
+      while (this.#waiting.length > 0) await this.#writeBatch();
+      await this.#checkWrittenLines();
+      clearTimeout(this.#checkTimer);
+      this.#isClosed = true;
       await this.#target.file.close();
     });
     await this.#rotation?.close();
   }
 
   /** Reopens the path and returns the previous handle, which the caller must close. */
-  async #switchFile(): Promise<FileHandle> {
-    const target = await openTarget(this.#path, this.#mode);
+  async #switchFile(mayCreate = true): Promise<FileHandle> {
+    const target = await openAuditFile(this.#path, this.#options, mayCreate);
     const { file } = this.#target;
     this.#target = target;
     this.#tornAt = undefined;
-    this.#isRemoved = false;
+    this.#move = undefined;
     return file;
   }
 
@@ -131,9 +139,7 @@ class FileWriter implements AuditDeviceWriter {
     // Rotate even if a partially written line cannot be removed, because a new file may still be writable.
     await this.#truncatePartialLine().catch(() => undefined);
     const openNew = (): Promise<FileHandle> => this.#switchFile();
-    const before = await (this.#rotation?.rotate(this.#target.inode, openNew) ?? openNew());
-    await before.datasync().catch(() => undefined);
-    await before.close();
+    await syncAndClose(await (this.#rotation?.rotate(this.#target.inode, openNew) ?? openNew()));
   }
 
   /**
@@ -143,6 +149,9 @@ class FileWriter implements AuditDeviceWriter {
   async #rotateIfDue(bytes: number): Promise<void> {
     this.#rotation?.resumeCleanup();
     if (this.#rotation?.isDue(this.#target, bytes) !== true) return;
+    await this.#checkFile();
+    // Another program may have just rotated the file.
+    if (!this.#rotation.isDue(this.#target, bytes)) return;
     await this.#rotate().catch((error: unknown) => this.#rotation?.recordFailure(error));
   }
 
@@ -154,27 +163,36 @@ class FileWriter implements AuditDeviceWriter {
     return done;
   }
 
+  /** Writes one batch, and queues the next behind the other operations, so that a busy writer does not postpone them. */
   async #flush(): Promise<void> {
-    this.#isScheduled = false;
-    while (this.#waiting.length > 0) {
-      const batch = takeBatch(this.#waiting);
-      this.#waiting = this.#waiting.slice(batch.length);
-      this.#waitingChars -= batch.reduce((chars, line) => chars + line.text.length, 0);
-      try {
-        const bytes = Buffer.from(batch.map((line) => line.text).join(''));
-        await this.#rotateIfDue(bytes.length);
-        await this.#append(bytes);
-      } catch (cause) {
-        const error = new LockstepError('unavailable', `audit file ${this.#path} can't be written`, { cause });
-        for (const line of batch) line.reject(error);
-        continue;
+    if (this.#waiting.length > 0) await this.#writeBatch();
+    this.#isScheduled = this.#waiting.length > 0;
+    if (this.#isScheduled) this.#inFlight = this.#inFlight.then(() => this.#flush());
+  }
+
+  async #writeBatch(): Promise<void> {
+    const batch = takeBatch(this.#waiting);
+    this.#waiting = this.#waiting.slice(batch.length);
+    this.#waitingChars -= batch.reduce((chars, line) => chars + line.text.length, 0);
+    try {
+      if (this.#isClosed) throw new LockstepError('unavailable', 'the device is closed');
+      const bytes = Buffer.from(batch.map((line) => line.text).join(''));
+      if (this.#checkTimer === undefined || this.#toRepeat.length > 0) {
+        await this.#checkFile();
+        this.#scheduleCheck();
       }
-      for (const line of batch) line.resolve();
+      await this.#rotateIfDue(bytes.length);
+      await this.#append(bytes);
+      if (this.#target.isRegular) this.#unchecked.push(bytes);
+    } catch (cause) {
+      const error = new LockstepError('unavailable', `audit file ${this.#path} can't be written`, { cause });
+      for (const line of batch) line.reject(error);
+      return;
     }
+    for (const line of batch) line.resolve();
   }
 
   async #append(lines: Buffer): Promise<void> {
-    await this.#checkNotRemoved();
     // Remove any partial line left by an earlier failed write. Nothing is appended until it is gone.
     await this.#truncatePartialLine();
     const { file, endsMidLine } = this.#target;
@@ -182,28 +200,74 @@ class FileWriter implements AuditDeviceWriter {
     let written = 0;
     try {
       while (written < bytes.length) written += (await file.write(bytes, written)).bytesWritten;
-      if (this.#sync) await file.datasync();
+      if (this.#options.sync === true) await file.datasync();
       this.#target.endsMidLine = false;
       this.#target.bytes += bytes.length;
     } catch (error) {
-      const stat = await file.stat();
+      const { size } = await file.stat();
       // The batch was only partly written. Record where to truncate the file, because a partial line would corrupt the
       // next line.
-      if (written > 0 && stat.isFile()) this.#tornAt = Math.max(0, stat.size - written);
+      if (written > 0 && this.#target.isRegular) this.#tornAt = Math.max(0, size - written);
       await this.#truncatePartialLine();
       throw error;
     }
   }
 
-  /** Throws if the file was deleted. Checks only every `auditFileExistsCheckIntervalMs`, to save system calls. */
-  async #checkNotRemoved(): Promise<void> {
-    if (this.#isRemoved) return await (await this.#switchFile()).close();
-    const nowMs = this.#nowMs();
-    if (nowMs - this.#removalCheckedMs < auditFileExistsCheckIntervalMs) return;
-    this.#removalCheckedMs = nowMs;
-    if ((await this.#target.file.stat()).nlink > 0) return;
-    this.#isRemoved = true;
-    throw new LockstepError('unavailable', 'the file was removed');
+  #scheduleCheck(): void {
+    this.#checkTimer ??= setTimeout(() => {
+      this.#checkTimer = undefined;
+      void this.#runExclusive(() => this.#checkWrittenLines());
+    }, auditFileCheckDelayMs).unref();
+  }
+
+  /** Never rejects. After a failure, the next write checks the file again. */
+  async #checkWrittenLines(): Promise<void> {
+    if (this.#isClosed || this.#unchecked.length + this.#toRepeat.length === 0) return;
+    await this.#checkFile().catch(() => {
+      this.#options.onWarning?.(`${this.#path} was removed, and its last lines could not be written to a new file`);
+    });
+  }
+
+  /**
+   * Handles a rotation by another program. Throws if the open file may lose lines and no new file can be written.
+   *
+   * @param waitMs - Time for that program to create the new file. logrotate reports an error if the file already exists.
+   */
+  async #checkFile(waitMs = auditFileReplacementWaitMs): Promise<void> {
+    if (!this.#target.isRegular) return;
+    const found = await stat(this.#path).catch(() => undefined);
+    if (found?.ino !== this.#target.inode) await this.#leaveMovedFile(waitMs);
+    else if (found.size < this.#target.bytes) this.#handleTruncation(found.size);
+    this.#unchecked = [];
+    if (this.#toRepeat.length === 0) return;
+    await this.#append(Buffer.concat(this.#toRepeat));
+    this.#unchecked = this.#toRepeat.splice(0);
+    this.#scheduleCheck();
+  }
+
+  async #leaveMovedFile(waitMs: number): Promise<void> {
+    this.#wasRotatedExternally = true;
+    this.#move ??= { sinceMs: performance.now(), isReported: false };
+    const move = this.#move;
+    const isUsable = await isOnlyRenamed(this.#target.file);
+    if (!isUsable) this.#toRepeat.push(...this.#unchecked.splice(0));
+    const mayCreate = !isUsable || performance.now() - move.sinceMs >= waitMs;
+    try {
+      await syncAndClose(await this.#switchFile(mayCreate));
+    } catch (error) {
+      if (!isUsable || !(error instanceof LockstepError)) throw error;
+      if (!mayCreate || move.isReported) return;
+      move.isReported = true;
+      this.#options.onWarning?.(`${error.message}; the node still writes to the renamed file`);
+    }
+  }
+
+  #handleTruncation(bytes: number): void {
+    this.#wasRotatedExternally = true;
+    this.#target.bytes = bytes;
+    this.#target.endsMidLine &&= bytes > 0;
+    this.#tornAt = undefined;
+    this.#options.onWarning?.(`${this.#path} was truncated, which can lose lines; do not use logrotate's copytruncate`);
   }
 
   async #truncatePartialLine(): Promise<void> {
@@ -222,52 +286,7 @@ function takeBatch(waiting: readonly PendingLine[]): readonly PendingLine[] {
   return end === -1 ? waiting : waiting.slice(0, end);
 }
 
-async function openTarget(path: string, mode: number | undefined): Promise<OpenFile> {
-  const { O_APPEND, O_CREAT, O_RDWR, O_NOFOLLOW, O_NONBLOCK } = constants;
-  let file: FileHandle;
-  try {
-    // O_NONBLOCK prevents the open from hanging on a FIFO that has no reader.
-    file = await open(path, O_APPEND | O_CREAT | O_RDWR | O_NOFOLLOW | O_NONBLOCK, 0o600);
-  } catch (cause) {
-    throw new LockstepError('invalid-input', `audit file ${path}: ${describeOpenError(cause)}`, { cause });
-  }
-  // Set the mode explicitly, so that the umask does not affect it.
-  if (mode !== undefined && (await file.stat()).isFile()) await file.chmod(mode);
-  const stat = await file.stat();
-  const problem = findFileProblem(stat, mode);
-  if (problem === undefined) {
-    const bytes = stat.isFile() ? stat.size : 0;
-    const endsMidLine = bytes > 0 && (await file.read(Buffer.alloc(1), 0, 1, bytes - 1)).buffer[0] !== newline;
-    return { file, inode: stat.ino, sinceMs: stat.birthtimeMs || stat.mtimeMs, bytes, endsMidLine };
-  }
+async function syncAndClose(file: FileHandle): Promise<void> {
+  await file.datasync().catch(() => undefined);
   await file.close();
-  throw new LockstepError('invalid-input', `audit file ${path}: ${problem}`);
-}
-
-const newline = 10;
-
-function findFileProblem(stat: Stats, mode: number | undefined): string | undefined {
-  if (stat.isCharacterDevice()) return undefined;
-  if (!stat.isFile()) return 'is not a regular file';
-  if (mode === undefined && (stat.mode & 0o177) !== 0) return 'must be accessible only by its owner (chmod 600)';
-  return undefined;
-}
-
-function describeOpenError(cause: unknown): string {
-  const code = cause instanceof Error && 'code' in cause ? cause.code : undefined;
-  switch (code) {
-    case 'ENOENT':
-      return 'its directory does not exist';
-    case 'ELOOP':
-      return 'is a symbolic link';
-    case 'EISDIR':
-    case 'ENXIO':
-      return 'is not a regular file';
-    case 'EACCES':
-    case 'EPERM':
-    case 'EROFS':
-      return 'is not writable by this process';
-    default:
-      return `can't be opened (${String(code)})`;
-  }
 }

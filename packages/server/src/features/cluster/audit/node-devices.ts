@@ -218,7 +218,8 @@ class DeviceOpener {
       // Ignore the error here, because `AuditTrail` reports its own write failures.
       trail.record('response', formatDeletion(name, file)).catch(() => undefined);
     };
-    const writer = await prepared.open({ wallMs, stableMs, rotation, onFailure, onDeleted });
+    const onWarning = (reason: string): void => log.warn('audit-file-problem', { device: name, reason });
+    const writer = await prepared.open({ wallMs, stableMs, rotation, onFailure, onWarning, onDeleted });
     const trail = new AuditTrail({
       writer,
       prefix,
