@@ -38,6 +38,16 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'mocks',
+    path: 'packages/audit/src/file/external-rotation.linux.test.ts',
+    because: "rotates a real file between two of the writer's checks, which are 20 ms apart",
+  },
+  {
+    rule: 'mocks',
+    path: 'packages/database-plugin/src/slow-start.linux.test.ts',
+    because: 'advances the timers of the host, so that the slow start of a real process takes no real time',
+  },
+  {
+    rule: 'mocks',
     path: 'packages/client/src/rotation/refresh-loop.test.ts',
     because: 'simulates a suspend below the default timer, which reads the clocks of the process',
   },

@@ -365,6 +365,8 @@ export interface Call {
   readonly environment: NodeEnvironment | undefined;
   /** The database plugins that the namespace may use, or `all` for a revocation. Returns the same array until they change. */
   readonly databasePlugins: (selection?: 'all') => readonly PluginFile[];
+  /** Logs that a plugin failed to start or crashed. It may be called after the request. `reason` must contain no secret. */
+  readonly logPluginFailure: (plugin: string, reason: string) => void;
   /**
    * Runs CPU-intensive work in a worker thread. The worker imports `module` and calls its `exportName` function with
    * `argument`, which must be structured-cloneable.
@@ -784,9 +786,7 @@ export function defineEngine<Fact>(spec: EngineSpec<Fact>): Engine {
     ...(buildUnlockFact === undefined ? {} : { buildUnlockFact: (name) => spec.facts.encode(buildUnlockFact(name)) }),
     ...(renew === undefined ? {} : { renew: async (call, credential) => encode(call, await renew(call, credential)) }),
     ...(revoke && { revoke: async (call, credential) => encode(call, await revoke(call, credential)) }),
-    ...(due === undefined
-      ? {}
-      : { due: async (call, key) => encode(call, await due(call, key), findTimerRule(timers, key)?.class) }),
+    ...(due && { due: async (call, key) => encode(call, await due(call, key), findTimerRule(timers, key)?.class) }),
     ...(handleDelegated === undefined
       ? {}
       : { handleDelegated: async (call, request, child) => encode(call, await handleDelegated(call, request, child)) }),

@@ -421,6 +421,7 @@ class EngineRunner {
       network: this.#options.network ?? unrestrictedNetwork,
       environment: this.#options.isTenant === true ? undefined : (environment ?? {}),
       databasePlugins: () => this.#options.databasePlugins ?? [],
+      logPluginFailure: () => undefined,
       offload: async ({ module, exportName, argument }) => {
         const loaded = await import(module.href);
         return await loaded[exportName](argument);

@@ -8,3 +8,5 @@ export const errorMessageLengthMax = 1_000;
 export const pluginHeapMebibytesMax = 256;
 /** Maximum size of a gRPC response from a Vault plugin. */
 export const pluginResponseBytesMax: number = 1024 * 1024;
+/** Minimum interval between reports of the same failure of a plugin. Each call can repeat a failed start. */
+export const pluginFailureReportIntervalMs = 60_000;

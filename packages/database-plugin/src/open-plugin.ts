@@ -1,8 +1,9 @@
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { DatabaseKind } from './database.ts';
+import { pluginFailureReportIntervalMs } from './limits.ts';
 import { openScriptPlugin } from './process/script-kind.ts';
-import type { PluginOutputDestination } from './process/plugin-process.ts';
+import type { PluginOptions } from './process/plugin-process.ts';
 import { openVaultPlugin, speaksDatabaseProtocol } from './vault/program-kind.ts';
 
 /** A database type implemented by a plugin. The owner must call `close` to stop the plugin's processes. */
@@ -15,7 +16,6 @@ export interface PluginDatabaseKind extends DatabaseKind {
  * any other file as a Vault plugin executable. The first call verifies the file's hash and starts the process.
  *
  * @param file - Name, path and expected SHA-256 (hex) of the plugin.
- * @param output - Whether to show a script plugin's stdout and stderr, which may contain passwords.
  * @throws {LockstepError} `failed-precondition` if the path is empty because the node has no `plugin_directory`.
  * @example
  * ```ts
@@ -27,14 +27,21 @@ export interface PluginDatabaseKind extends DatabaseKind {
  * }
  * ```
  */
-export function openPlugin(file: PluginFile, output: PluginOutputDestination = 'ignore'): PluginDatabaseKind {
+export function openPlugin(file: PluginFile, options: PluginOptions = {}): PluginDatabaseKind {
   if (file.refusal !== undefined) throw new LockstepError('failed-precondition', file.refusal);
   if (file.path === '')
     throw new LockstepError(
       'failed-precondition',
       `the plugin "${file.name}" is in the catalog, but this node has no plugin_directory in its configuration`,
     );
-  return isScript(file) ? openScriptPlugin(file, output) : openVaultPlugin(file);
+  const { output = 'ignore' } = options;
+  let last = { reason: '', atMs: 0 };
+  const onFailure = (reason: string): void => {
+    if (reason === last.reason && performance.now() - last.atMs < pluginFailureReportIntervalMs) return;
+    last = { reason, atMs: performance.now() };
+    options.onFailure?.(reason);
+  };
+  return isScript(file) ? openScriptPlugin(file, { output, onFailure }) : openVaultPlugin(file, onFailure);
 }
 
 /** Reports whether a file is a script plugin, or an executable that starts as a database plugin. */

@@ -23,7 +23,7 @@ export async function checkPluginFile(file: PluginFile): Promise<void> {
 }
 
 /** The part of a `Call` needed to look up and open databases. */
-export type PluginCatalog = Pick<Call, 'keep' | 'databasePlugins' | 'network'>;
+export type PluginCatalog = Pick<Call, 'keep' | 'databasePlugins' | 'logPluginFailure' | 'network'>;
 
 export interface PluginReference {
   readonly pluginName: string;
@@ -36,7 +36,9 @@ export interface PluginReference {
  */
 export function requireDatabaseKind(call: PluginCatalog, { pluginName, pluginVersion }: PluginReference): DatabaseKind {
   const plugins = call.databasePlugins();
-  const plugin = call.keep('plugins', () => new PluginCache()).find(plugins, { pluginName, pluginVersion });
+  const plugin = call
+    .keep('plugins', () => new PluginCache(call.logPluginFailure))
+    .find(plugins, { pluginName, pluginVersion });
   if (plugin !== undefined) return plugin;
   const found = databaseKinds.find(({ names }) => names.includes(pluginName));
   if (found !== undefined && pluginVersion === '') return found;
@@ -87,8 +89,13 @@ function compareVersions(one: string, other: string): number {
 /** The plugins that this node has opened for a mount. Re-registering or reloading a plugin replaces its instance. */
 class PluginCache implements CachedMountResource {
   readonly #open = new Map<string, { readonly source: PluginFile; readonly kind: PluginDatabaseKind }>();
+  readonly #logFailure: Call['logPluginFailure'];
   #list: readonly PluginFile[] = [];
   #closing: Promise<unknown> = Promise.resolve();
+
+  constructor(logFailure: Call['logPluginFailure']) {
+    this.#logFailure = logFailure;
+  }
 
   /**
    * Returns the requested plugin, opening it if needed. Closes cached plugins that are no longer in `plugins`, the full
@@ -100,7 +107,8 @@ class PluginCache implements CachedMountResource {
     const file = plugins.find(({ name, version = '' }) => name === pluginName && version === pluginVersion);
     if (file === undefined) return undefined;
     const key = pluginKey(file);
-    const kind = this.#open.get(key)?.kind ?? openPlugin(file);
+    const kind =
+      this.#open.get(key)?.kind ?? openPlugin(file, { onFailure: (reason) => this.#logFailure(file.name, reason) });
     this.#open.set(key, { source: file, kind });
     return kind;
   }

@@ -8,7 +8,7 @@ export const concurrentPluginCallsMax = 256;
 export const pluginRestartDelayMs = 1_000;
 /** Maximum size of a plugin executable. Vault's plugins are 30 to 200 MB. */
 export const pluginExecutableBytesMax: number = 512 * 1024 * 1024;
-/** Time for a plugin executable to print its handshake line after starting. */
+/** Time for an executable to print its handshake line, or for a script to load. No caller's deadline shortens it. */
 export const pluginStartTimeoutMs = 20_000;
 /** Maximum characters in the handshake line, including the certificate. */
 export const handshakeLineLengthMax: number = 16 * 1024;

@@ -123,6 +123,8 @@ export const scheduledJobsPerScanMax = 1_024;
 export const jobScanIntervalMs = 1_000;
 /** Deadline for one scheduled job. A job that times out is retried later. */
 export const jobDeadlineMs = 60_000;
+/** Minimum interval between warnings about failed revocations. One outage can fail thousands of them. */
+export const revocationFailureLogIntervalMs = 60_000;
 /** Maximum backoff for a failed job. The delay starts at one second and doubles. */
 export const jobRetryMsMax: number = 5 * 60_000;
 /** Maximum backoff for a job that lost a conflict. With a long one, the retry can meet the same periodic job each time. */

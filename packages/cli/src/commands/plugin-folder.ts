@@ -81,7 +81,7 @@ export async function checkPlugin(folder: string, terminal: Terminal): Promise<b
   const path = findPluginFile(folder, terminal);
   const sha256 = createHash('sha256').update(read(path)).digest('hex');
   const file: PluginFile = { name: basename(resolve(folder)), path, sha256 };
-  const kind = openPlugin(file, 'inherit');
+  const kind = openPlugin(file, { output: 'inherit' });
   try {
     const subject = loadSubject(kind, join(folder, 'check.json'));
     let failed = 0;

@@ -1,5 +1,5 @@
 // Entry point of a script plugin's process. plugin-process.ts starts it and communicates over file descriptor 3. The
-// first message contains the plugin's source.
+// first message contains the plugin's source, and its response says whether the plugin has loaded.
 import { closeSync, existsSync, fstatSync, readdirSync } from 'node:fs';
 import { createRequire, isBuiltin, registerHooks, stripTypeScriptTypes } from 'node:module';
 import { Socket } from 'node:net';
@@ -37,8 +37,11 @@ function serve(node: Socket): void {
     (message) => {
       if (plugin === undefined) {
         plugin = load(String(message['source']), message['isTypeScript'] === true);
-        // Ignore a load failure here. It is reported in the response to each call.
-        plugin.catch(() => undefined);
+        // The reason for a load failure is in the response to each call.
+        plugin.then(
+          () => sendMessage(node, { id: message['id'], isLoaded: true }),
+          () => sendMessage(node, { id: message['id'], isLoaded: false }),
+        );
       } else if (message['cancel'] === undefined) {
         const controller = new AbortController();
         inFlight.set(message['id'], controller);

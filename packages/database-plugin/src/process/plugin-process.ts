@@ -12,25 +12,30 @@ import {
   concurrentPluginCallsMax,
   unresponsivePluginTimeoutMs,
   pluginRestartDelayMs,
+  pluginStartTimeoutMs,
 } from '@lockstep/plugin-host/limits';
 import { pluginHeapMebibytesMax, scriptPluginBytesMax } from '../limits.ts';
 import { createPluginUnavailableError, awaitPluginCall } from '@lockstep/plugin-host/go-plugin/await-plugin';
 import { type PluginMessage, readMessages, sendMessage } from './messages.ts';
 
-/** Destination of a plugin's stdout and stderr. Nodes use `ignore`, because the output may contain passwords. */
-export type PluginOutputDestination = 'ignore' | 'inherit';
+export interface PluginOptions {
+  /** Destination of a script plugin's stdout and stderr. Defaults to `ignore`, because they may contain passwords. */
+  readonly output?: 'ignore' | 'inherit';
+  /** Called when the plugin fails to start, crashes or is killed as hung. The reason contains no passwords. */
+  readonly onFailure?: (reason: string) => void;
+}
 
 /** Runs a script plugin in a child process, which is started on demand and restarted after a crash. */
 export class PluginProcess {
   readonly #file: PluginFile;
-  readonly #output: PluginOutputDestination;
+  readonly #options: Required<PluginOptions>;
   #running: Promise<RunningPlugin> | undefined;
   #restartDelay: Promise<void> = Promise.resolve();
   #isClosed = false;
 
-  constructor(file: PluginFile, output: PluginOutputDestination) {
+  constructor(file: PluginFile, options: Required<PluginOptions>) {
     this.#file = file;
-    this.#output = output;
+    this.#options = options;
   }
 
   /** Sends a request to the plugin. Rejects with `unavailable` if no response arrives before the deadline. */
@@ -59,7 +64,8 @@ export class PluginProcess {
   async #start(): Promise<RunningPlugin> {
     try {
       const source = await readVerifiedSource(this.#file);
-      return new RunningPlugin(this.#file, { source, output: this.#output }, () => {
+      return new RunningPlugin(this.#file, { source, ...this.#options }, (error) => {
+        if (!this.#isClosed) this.#options.onFailure(error.message);
         this.#running = undefined;
         this.#restartDelay = new Promise((resolve) => {
           setTimeout(resolve, pluginRestartDelayMs).unref();
@@ -67,6 +73,9 @@ export class PluginProcess {
       });
     } catch (error) {
       this.#running = undefined;
+      this.#options.onFailure(
+        error instanceof LockstepError ? error.message : `the plugin "${this.#file.name}" can't be started`,
+      );
       throw error;
     }
   }
@@ -103,12 +112,17 @@ class RunningPlugin {
   readonly #stream: Duplex;
   readonly #ended: Promise<void>;
   readonly #waiting = new Map<unknown, PendingCall>();
+  /** Resolves when the process has tried to load the plugin. Until then, it receives no calls. */
+  readonly #loaded: Promise<void>;
+  /** Until the first response to a call, the time at which the start times out. A plugin may load its driver in that call. */
+  #startDeadlineMs = performance.now() + pluginStartTimeoutMs;
+  #killReason: string | undefined;
   #lastId = 0;
 
   constructor(
     { name, path }: PluginFile,
-    { source, output }: { readonly source: string; readonly output: PluginOutputDestination },
-    onEnd: () => void,
+    { source, output, onFailure }: Required<PluginOptions> & { readonly source: string },
+    onEnd: (error: LockstepError) => void,
   ) {
     this.#name = name;
     this.#process = startProcess(output);
@@ -119,21 +133,18 @@ class RunningPlugin {
     this.#ended = ended.promise;
     const end = (reason: string): void => {
       ended.resolve();
-      onEnd();
+      onEnd(createPluginUnavailableError(name, reason));
       for (const { reject } of this.#waiting.values()) reject(createPluginUnavailableError(name, reason));
       this.#waiting.clear();
     };
     this.#process.once('error', () => end("can't be started"));
-    let violation = '';
     // Kill the plugin without closing its pipe. If the pipe closed first, the plugin could exit with code 0 before the
     // signal arrives.
-    const onViolation = (reason: string): void => {
-      violation = `violated the protocol (${reason}), `;
-      this.#kill();
-    };
-    this.#process.once('exit', (code, signal) =>
-      end(`${violation}exited (${signal ?? `exit code ${code}`}) and will be restarted`),
-    );
+    const onViolation = (reason: string): void => this.#kill(`violated the protocol (${reason})`);
+    this.#process.once('exit', (code, signal) => {
+      const cause = this.#killReason === undefined ? '' : `${this.#killReason}, `;
+      end(`${cause}exited (${signal ?? `exit code ${code}`}) and will be restarted`);
+    });
     // No response can arrive once the pipe is broken, so kill the process.
     stream.on('error', () => this.#kill());
     stream.on('close', () => this.#kill());
@@ -147,21 +158,21 @@ class RunningPlugin {
       },
       onViolation,
     );
-    sendMessage(stream, { source, isTypeScript: /\.[cm]?ts$/.test(path) });
+    this.#loaded = this.#load({ source, isTypeScript: /\.[cm]?ts$/.test(path) }, onFailure);
+    // The start can outlive its callers. `onEnd` reports its failure.
+    this.#loaded.catch(() => undefined);
   }
 
   async call(request: PluginMessage, signal: AbortSignal): Promise<PluginMessage> {
+    await awaitPluginCall(signal, this.#name, this.#loaded);
     if (this.#waiting.size >= concurrentPluginCallsMax)
       throw createPluginUnavailableError(this.#name, `already has ${concurrentPluginCallsMax} calls in flight`);
     if (!this.#stream.writable) throw createPluginUnavailableError(this.#name, 'has just exited');
-    this.#lastId += 1;
-    const id = this.#lastId;
-    const response = new Promise<PluginMessage>((resolve, reject) => {
-      this.#waiting.set(id, { resolve, reject });
-    });
-    sendMessage(this.#stream, { ...request, id });
+    const { id, response } = this.#send(request);
     try {
-      return await awaitPluginCall(signal, this.#name, response);
+      const message = await awaitPluginCall(signal, this.#name, response);
+      this.#startDeadlineMs = 0;
+      return message;
     } finally {
       if (this.#waiting.has(id)) this.#cancel(id);
     }
@@ -172,14 +183,33 @@ class RunningPlugin {
     await this.#ended;
   }
 
-  #cancel(id: number): void {
-    sendMessage(this.#stream, { cancel: id });
-    setTimeout(() => {
-      if (this.#waiting.has(id)) this.#kill();
-    }, unresponsivePluginTimeoutMs).unref();
+  async #load(request: PluginMessage, onFailure: (reason: string) => void): Promise<void> {
+    const reason = `did not start within ${pluginStartTimeoutMs / 1_000} s`;
+    const timer = setTimeout(() => this.#kill(reason), pluginStartTimeoutMs);
+    const { isLoaded } = await this.#send(request).response.finally(() => clearTimeout(timer));
+    if (isLoaded !== true) onFailure(`the plugin "${this.#name}" failed to load; its requests return the reason`);
   }
 
-  #kill(): void {
+  #send(request: PluginMessage): { readonly id: number; readonly response: Promise<PluginMessage> } {
+    this.#lastId += 1;
+    const id = this.#lastId;
+    const response = new Promise<PluginMessage>((resolve, reject) => {
+      this.#waiting.set(id, { resolve, reject });
+    });
+    sendMessage(this.#stream, { ...request, id });
+    return { id, response };
+  }
+
+  #cancel(id: number): void {
+    sendMessage(this.#stream, { cancel: id });
+    const timeoutMs = Math.max(unresponsivePluginTimeoutMs, this.#startDeadlineMs - performance.now());
+    setTimeout(() => {
+      if (this.#waiting.has(id)) this.#kill('stopped responding');
+    }, timeoutMs).unref();
+  }
+
+  #kill(reason?: string): void {
+    this.#killReason ??= reason;
     this.#process.kill('SIGKILL');
   }
 }
@@ -188,7 +218,7 @@ class RunningPlugin {
  * Spawns a plugin process with network access but no environment, child processes or threads. It can read only the
  * Lockstep packages that it needs.
  */
-function startProcess(output: PluginOutputDestination): ChildProcess {
+function startProcess(output: PluginOptions['output']): ChildProcess {
   const packageRoot = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
   const contract = dirname(dirname(createRequire(import.meta.url).resolve('@lockstep/contract/errors')));
   const options = [

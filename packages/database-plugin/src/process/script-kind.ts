@@ -8,14 +8,14 @@ import { truncateText } from '@lockstep/contract/truncate-text';
 import type { ConnectionDetails, Credential, Database, DatabaseKind, StatementLogger } from '../database.ts';
 import { errorMessageLengthMax } from '../limits.ts';
 import { LoginRefused } from '../login-refused.ts';
-import { type PluginOutputDestination, PluginProcess } from './plugin-process.ts';
+import { type PluginOptions, PluginProcess } from './plugin-process.ts';
 
 /** Opens a plugin written with `defineDatabasePlugin`. */
 export function openScriptPlugin(
   file: PluginFile,
-  output: PluginOutputDestination,
+  options: Required<PluginOptions>,
 ): DatabaseKind & { readonly close: () => Promise<void> } {
-  const plugin = new PluginProcess(file, output);
+  const plugin = new PluginProcess(file, options);
   return {
     names: [file.name],
     credentialTypes: ['password'],

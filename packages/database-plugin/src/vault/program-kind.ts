@@ -16,8 +16,11 @@ export const databaseProtocol: PluginProtocol = {
 };
 
 /** Opens an unmodified executable that implements Vault's database plugin protocol. */
-export function openVaultPlugin(file: PluginFile): DatabaseKind & { readonly close: () => Promise<void> } {
-  const plugin = new VaultPlugin(file, databaseProtocol);
+export function openVaultPlugin(
+  file: PluginFile,
+  onFailure: (reason: string) => void,
+): DatabaseKind & { readonly close: () => Promise<void> } {
+  const plugin = new VaultPlugin(file, databaseProtocol, onFailure);
   return {
     names: [file.name],
     // Allow all credential types; the plugin rejects those it does not support.

@@ -12,7 +12,6 @@ import type {
   CreateUserParams,
   StatementLogger,
 } from '../database.ts';
-import { pluginCallTimeoutMs } from '@lockstep/plugin-host/limits';
 import { errorMessageLengthMax } from '../limits.ts';
 import { LoginRefused } from '../login-refused.ts';
 import { listSecretSettings } from '../secret-settings.ts';
@@ -146,14 +145,16 @@ export class VaultPluginDatabase implements Database {
     if (signal.aborted)
       throw createPluginUnavailableError(this.#plugin.name, 'was not called because the request was aborted');
     const opening = this.#open();
+    let session: VaultPluginSession | undefined;
     try {
-      const session = await awaitPluginCall(signal, this.#plugin.name, opening);
+      session = await awaitPluginCall(signal, this.#plugin.name, opening);
       return await session.call(method, request, signal);
     } catch (error) {
       const failure = this.#toLockstepError(error, secret);
-      if (failure.code === 'unavailable') this.#discardSession(opening);
       // The plugin's error does not show whether the administrator's login was rejected, so test that login separately.
-      else await this.verify(signal);
+      if (failure.code !== 'unavailable') await this.verify(signal);
+      // A session that is still opening outlives this call, so that a later call can use it.
+      else if (session !== undefined) this.#discardSession(opening);
       throw failure;
     }
   }
@@ -161,8 +162,7 @@ export class VaultPluginDatabase implements Database {
   #open(): Promise<VaultPluginSession> {
     if (this.#isClosed) throw createPluginUnavailableError(this.#plugin.name, 'is closed');
     if (this.#session !== undefined) return this.#session;
-    const signal = AbortSignal.timeout(pluginCallTimeoutMs);
-    const opening = VaultPluginSession.open(this.#plugin, this.#config, { isVerified: false, signal });
+    const opening = VaultPluginSession.open(this.#plugin, this.#config, { isVerified: false });
     this.#session = opening;
     opening.catch(() => this.#discardSession(opening));
     return opening;

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/contract/json';
-import { unresponsivePluginTimeoutMs } from '@lockstep/plugin-host/limits';
+import { pluginCallTimeoutMs, unresponsivePluginTimeoutMs } from '@lockstep/plugin-host/limits';
 import type { GrpcMethod } from '@lockstep/plugin-host/go-plugin/messages';
 import { closeDatabaseMethod, encodeStruct, initializeMethod } from './messages.ts';
 import type { PluginProcessAssignment, VaultPlugin } from '@lockstep/plugin-host/go-plugin/vault-plugin';
@@ -16,15 +16,17 @@ export class VaultPluginSession {
 
   /**
    * Initializes a connection. The plugin logs in immediately if `isVerified` is set, and otherwise on the first call.
+   * Without `signal`, the initialization has a timeout of its own, which begins when the process has started.
    */
   static async open(
     plugin: VaultPlugin,
     config: JsonObject,
-    { isVerified, signal }: { readonly isVerified: boolean; readonly signal: AbortSignal },
+    { isVerified, signal }: { readonly isVerified: boolean; readonly signal?: AbortSignal },
   ): Promise<VaultPluginSession> {
-    const session = new VaultPluginSession(await plugin.acquireSlot());
+    const session = new VaultPluginSession(await plugin.acquireSlot(signal));
+    const deadline = signal ?? AbortSignal.timeout(pluginCallTimeoutMs);
     try {
-      await session.call(initializeMethod, { config: encodeStruct(config), isVerified }, signal);
+      await session.call(initializeMethod, { config: encodeStruct(config), isVerified }, deadline);
       return session;
     } catch (error) {
       session.close();

@@ -23,16 +23,18 @@ export interface PluginProcessAssignment {
 export class VaultPlugin {
   readonly #file: PluginFile;
   readonly #protocol: PluginProtocol;
+  readonly #onFailure: ((reason: string) => void) | undefined;
   readonly #processes = new Set<VaultPluginProcess>();
-  /** The most recently started process, if it can accept another instance. */
+  /** The most recently started process, if it can accept another instance. Only one process starts at a time. */
   #next: Promise<VaultPluginProcess> | undefined;
-  #starting = 0;
   #slotCount = 0;
   #crashCount = 0;
   #backoffUntilMs = 0;
   readonly #closing = new AbortController();
 
-  constructor(file: PluginFile, protocol: PluginProtocol) {
+  /** @param onFailure - Called when a process fails to start or crashes. */
+  constructor(file: PluginFile, protocol: PluginProtocol, onFailure?: (reason: string) => void) {
+    this.#onFailure = onFailure;
     this.#file = file;
     this.#protocol = protocol;
   }
@@ -44,20 +46,23 @@ export class VaultPlugin {
   /**
    * Assigns a process to a new instance, starting one if needed. Rejects with `unavailable` during a crash loop, or
    * with the startup error.
+   *
+   * @param signal - If it aborts, the start continues, and the next caller gets the process.
    */
-  async acquireSlot(): Promise<PluginProcessAssignment> {
+  async acquireSlot(signal?: AbortSignal): Promise<PluginProcessAssignment> {
     this.#next ??= this.#start();
     const next = this.#next;
     const process = await next.catch((error: unknown) => {
       if (this.#next === next) this.#next = undefined;
       throw error;
     });
+    if (signal?.aborted === true) throw createPluginUnavailableError(this.name, 'did not start in time');
     if (process.isMultiplexed) {
       this.#slotCount += 1;
       return { process, instance: `lockstep-${this.#slotCount}` };
     }
     // This process can serve only one instance. If another caller has already claimed it, start a new process.
-    if (this.#next !== next) return await this.acquireSlot();
+    if (this.#next !== next) return await this.acquireSlot(signal);
     this.#next = undefined;
     return { process, instance: undefined };
   }
@@ -71,20 +76,19 @@ export class VaultPlugin {
   }
 
   async #start(): Promise<VaultPluginProcess> {
+    if (this.#processes.size >= processesPerPluginMax)
+      throw createPluginUnavailableError(
+        this.name,
+        `has ${processesPerPluginMax} processes already, one for each connection or mount`,
+      );
+    // A refused call is not a crash. If it extended the backoff, frequent calls would prevent every restart.
+    await this.#waitForBackoff();
     try {
-      if (this.#processes.size + this.#starting >= processesPerPluginMax)
-        throw createPluginUnavailableError(
-          this.name,
-          `has ${processesPerPluginMax} processes already, one for each connection or mount`,
-        );
-      this.#starting += 1;
-      try {
-        await this.#waitForBackoff();
-        return this.#monitor(await startVaultPluginProcess(this.#file, this.#protocol, this.#closing.signal));
-      } finally {
-        this.#starting -= 1;
-      }
+      return this.#monitor(await startVaultPluginProcess(this.#file, this.#protocol, this.#closing.signal));
     } catch (error) {
+      this.#reportFailure(
+        error instanceof LockstepError ? error.message : `the plugin "${this.name}" can't be started`,
+      );
       // Do not apply the restart backoff if the plugin file failed verification. The plugin can then start as soon as
       // the file is fixed.
       if (!(error instanceof LockstepError) || error.code === 'unavailable') this.#recordCrash();
@@ -96,14 +100,20 @@ export class VaultPlugin {
     const startedMs = performance.now();
     this.#processes.add(process);
     const next = this.#next;
-    void process.ended.then(() => {
+    void process.ended.then((reason) => {
       this.#processes.delete(process);
       if (this.#next === next) this.#next = undefined;
       if (process.isStopping) return;
+      // Omit the plugin's output, which follows the colon and may contain passwords.
+      this.#reportFailure(`the plugin "${this.name}" ${reason.replace(/:.*/s, '')}`);
       if (performance.now() - startedMs > pluginStableUptimeMs) this.#crashCount = 0;
       this.#recordCrash();
     });
     return process;
+  }
+
+  #reportFailure(reason: string): void {
+    if (!this.#closing.signal.aborted) this.#onFailure?.(reason);
   }
 
   #recordCrash(): void {

@@ -367,6 +367,7 @@ export class Runtime implements Authorizer, EngineRunner {
       fetch,
       environment,
       databasePlugins,
+      logPluginFailure: this.features.logPluginFailure,
       keep: this.#options.resources.forMount(options.mount.view.id),
       passwordPolicy: (name) => loadPasswordPolicy(this.state(scope.mounts.policy), name),
       offload: (work) =>

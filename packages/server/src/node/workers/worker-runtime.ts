@@ -123,6 +123,7 @@ function createWorkerFeatures(runtime: Runtime, main: MainThreadClient): Runtime
       wrapReplyIfRequested(runtime, context, formatLegacyUnwrapReply(context.request, context.admitted.token, reply)),
     attachSessionCookie: (context, reply) => attachSessionCookie(runtime, context, reply),
     databasePlugins: requireMainThread,
+    logPluginFailure: requireMainThread,
     get records() {
       return requireMainThread();
     },

@@ -274,6 +274,9 @@ export class MountSupervisor {
         (error: unknown) =>
           `its initialization failed: ${error instanceof LockstepError ? error.message : 'internal error'}`,
       );
+    // Only the status has the error, because the plugin's text may quote a secret.
+    if (initializeError !== '' && !signal.aborted)
+      log.warn('plugin-failed', { mount: getFullPath(mount), plugin: file.name, reason: 'its initialization failed' });
     const nowMs = performance.now();
     const times = { startedMs: nowMs, lastUsedMs: nowMs, nextRollbackMs: 0 };
     const running: Running = {

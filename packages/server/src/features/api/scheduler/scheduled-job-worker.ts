@@ -8,6 +8,7 @@ import { revokeCredential } from '../leases/revoke-credential.ts';
 import {
   jobDeadlineMs,
   jobScanIntervalMs,
+  revocationFailureLogIntervalMs,
   scheduledJobsPerScanMax,
   concurrentInternalJobsMax,
   concurrentExternalJobsMax,
@@ -78,6 +79,7 @@ export class ScheduledJobWorker implements LeaderTask {
   #wasQueueFull = false;
   #doneCount = 0;
   #failedCount = 0;
+  #nextRevocationWarningMs = 0;
 
   constructor(options: {
     readonly runtime: EngineRunner & Pick<Runtime, 'jobFailures'>;
@@ -315,8 +317,7 @@ export class ScheduledJobWorker implements LeaderTask {
       // Engines report the failures of external systems. `outcome-unknown` includes a fact that cannot be applied.
       if (error instanceof LockstepError && !['too-large', 'internal', 'outcome-unknown'].includes(error.code))
         throw error;
-      const view = findEngineForScheduledJob(runtime, due.mount)?.view;
-      const path = view === undefined ? due.mount : (findScope(runtime, view.namespace)?.path ?? '') + view.path;
+      const path = this.#getMountPath(due.mount);
       if (!this.#closing.signal.aborted) runtime.jobFailures.add(`a scheduled job of ${path}`, error, id);
       throw error;
     });
@@ -328,8 +329,21 @@ export class ScheduledJobWorker implements LeaderTask {
   async #deferRevocation(due: DueJob, { now, recorder }: LeaseRun, error: unknown): Promise<void> {
     const runtime = this.#runtime;
     const failures = addFailure(readFailures(runtime, due, now), error, now);
-    const stuck = buildStuckLeaseEventFacts(runtime, due.mount, due.key.slice(leasePrefix.length), failures.attempts);
-    await recorder.defer(failures, now, stuck);
+    const id = due.key.slice(leasePrefix.length);
+    await recorder.defer(failures, now, buildStuckLeaseEventFacts(runtime, due.mount, id, failures.attempts));
+    if (!(error instanceof LockstepError) || performance.now() < this.#nextRevocationWarningMs) return;
+    const lease = readLease(runtime.state(due.mount), id);
+    // The leases of a removed mount are deliberately revoked several times.
+    if (lease === undefined || findEngineForScheduledJob(runtime, lease.mount)?.leftMs !== undefined) return;
+    this.#nextRevocationWarningMs = performance.now() + revocationFailureLogIntervalMs;
+    // Omit the message, which can quote an external system.
+    const fields = { mount: this.#getMountPath(lease.mount), attempts: failures.attempts, code: error.code };
+    this.#log.warn('lease-revocation-failed', fields);
+  }
+
+  #getMountPath(id: string): string {
+    const view = findEngineForScheduledJob(this.#runtime, id)?.view;
+    return view === undefined ? id : (findScope(this.#runtime, view.namespace)?.path ?? '') + view.path;
   }
 }
 
