@@ -247,6 +247,11 @@ describe('the chart', () => {
     });
   });
 
+  it('replaces lost volumes only with server.autoJoinReplaceAfter', (context) => {
+    expect(run(context, template).stdout).not.toContain('replace_after');
+    expect(run(context, `${template} --set server.autoJoinReplaceAfter=5m`).stdout).toContain('"replace_after": "5m"');
+  });
+
   it('accepts the former name of server.autoJoinSecretName', (context) => {
     const { stdout } = run(context, `${template} --set server.gatherSecretName=existing`);
     expect(stdout).toContain('secretName: existing,');

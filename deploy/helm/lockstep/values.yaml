@@ -16,6 +16,8 @@ server:
   declared: {}
   # A Secret whose key `secret` lets pods join. Default: the chart generates one. Set it if you deploy with `helm template` or Argo CD.
   autoJoinSecretName: ''
+  # A pod that lost its volume replaces its old member after this much silence, such as 5m (docs/operations/membership.md). Default: never.
+  autoJoinReplaceAfter: ''
   # A Secret with tls.crt, tls.key and ca.crt for the client listeners. Default: certificates from the cluster's own CA.
   tlsSecretName: ''
   # More host names and IP addresses for the certificates from the cluster's CA. The Services' names, localhost, loadBalancerIP and

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { parseDuration } from '@lockstep/contract/duration';
 import { isMissingFileError, LockstepError } from '@lockstep/contract/errors';
 import { z } from 'zod';
 
@@ -107,6 +108,21 @@ export function createConfigSectionSchema<Shape extends z.ZodRawShape>(
         ? `has unknown keys: ${issue.keys.join(', ')} (known: ${Object.keys(shape).join(', ')})`
         : 'must be an object',
   });
+}
+
+/** Returns a schema that converts a duration of at least `minMs` to milliseconds. `rule` is the error for other values. */
+export function createDurationSchema(minMs: number, rule: string): z.ZodType<number, string | number> {
+  return z.union([z.string(), z.number()], rule).transform(
+    withConfigErrorsAsZodIssues((raw) => {
+      try {
+        const ms = parseDuration('duration', raw) * 1000;
+        if (ms >= minMs) return ms;
+      } catch (error) {
+        if (!(error instanceof LockstepError)) throw error;
+      }
+      return rejectConfigValue([], rule);
+    }),
+  );
 }
 
 export function createListSchema<Item extends z.ZodType>(item: Item): z.ZodArray<Item> {

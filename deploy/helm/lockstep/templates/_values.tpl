@@ -127,6 +127,7 @@ tcpSocket: { port: {{ $port }} }
 {{- if not $server.regions }}{{ fail "server.regions must list the regions (docs/operations/regions.md)" }}{{ end -}}
 {{- $config = mergeOverwrite (omit $config "seal") (include "lockstep.regionConfig" . | fromJson) -}}
 {{- end -}}
+{{- with $server.autoJoinReplaceAfter }}{{ $_ := set $config.auto_join "replace_after" . }}{{ end -}}
 {{- with $server.metricsTokenSha256 }}{{ $_ := set $config "metrics_token_sha256" . }}{{ end -}}
 {{- mergeOverwrite $config ($server.extraConfig | default dict) | toPrettyJson -}}
 {{- end -}}

@@ -1,6 +1,16 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
@@ -11,7 +21,7 @@ import { Secret } from '@lockstep/contract/secret';
 import { reserveNodePorts } from '@lockstep/test/support/cluster/ports';
 import { waitUntil } from '@lockstep/test/support/wait';
 import { deriveInitialRootToken } from '@lockstep/server/features/cluster/members/auto-join/initial-root-token';
-import { deriveAutoJoinKeys } from '@lockstep/server/features/cluster/members/auto-join/protocol';
+import { deriveAutoJoinKeys, sealAutoJoinRequest } from '@lockstep/server/features/cluster/members/auto-join/protocol';
 import { NodeIdentityStore } from '@lockstep/server/node/bootstrap/node-identity';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { stringify } from 'yaml';
@@ -168,10 +178,16 @@ test('a bootstrap node that lost its disk creates no second cluster, and rejoins
   await kill('node-1');
   rmSync(join(home, 'node-1'), { recursive: true });
   rmSync(join(logs, 'node-1.log'));
+  // Only the restarted node reads this setting, and a joining node cannot enable its own replacement.
+  writeFileSync(
+    file,
+    readFileSync(file, 'utf8').replace('cluster:\n', 'cluster:\n  auto_join: { replace_after: 10s }\n'),
+  );
   start('node-1');
   const reason =
     /node-1 at \S+ is a member already, with another disk: remove it first \(lockstep cluster remove \d+\)/;
   await waitUntil(() => reason.test(readLog('node-1')), 'the node logs why it is waiting');
+  expect(readLog('node-1')).toContain('auto_join.replace_after is not set');
   await waitUntil(async () => (await lockstep('node-2', 'cluster', 'remove', 'node-1')).code === 0, 'it is removed');
   await waitUntil(
     async () =>
@@ -180,4 +196,35 @@ test('a bootstrap node that lost its disk creates no second cluster, and rejoins
   );
   expect(readLog('node-1')).not.toMatch(/bootstrapping|cluster-initialized/);
   expect((await lockstep('node-1', 'drift', '-f', file)).out).toBe('Nothing differs.\n');
+});
+
+test('with replace_after, a node that lost its disk replaces its old member, which cannot return', async () => {
+  const [directory, lost] = [join(home, 'node-3'), join(home, 'lost')];
+  const readId = (): number | undefined => new NodeIdentityStore(directory).read()?.node;
+  await waitUntil(async () => {
+    await lockstep('node-1', 'cluster', 'promote', 'node-1');
+    return await areAllVoters();
+  }, 'node-1 votes again');
+  const oldId = readId();
+  await kill('node-3');
+  renameSync(directory, lost);
+  // A request that an eavesdropper replays creates an invitation, but removes nobody.
+  const keys = deriveAutoJoinKeys(Secret.fromText(readFileSync(join(home, 'secret'), 'utf8')));
+  const request = { nonce: 'a'.repeat(32), node: 7, address: addresses.get('node-3') ?? '' };
+  const question = `question=${sealAutoJoinRequest(keys, request, randomBytes)}`;
+  const replay = async (): Promise<number> => (await lockstep('node-1', 'write', 'sys/cluster/gather', question)).code;
+  await expect.poll(replay, { interval: 500 }).toBe(0);
+  expect(await areAllVoters()).toBe(true);
+  start('node-3');
+  const newId = await waitUntil(readId, 'node-3 joins');
+  await waitUntil(async () => (await lockstep('node-3', 'status')).code === 0, 'node-3 serves');
+  const { data } = JSON.parse((await lockstep('node-3', 'read', '-format=json', 'sys/cluster/members')).out);
+  expect(data.removed).toContain(String(oldId));
+  expect(data.members).toHaveLength(3);
+  expect(data.members).toContainEqual(expect.objectContaining({ id: String(newId), is_intended_voter: true }));
+  await kill('node-3');
+  rmSync(directory, { recursive: true });
+  renameSync(lost, directory);
+  start('node-3');
+  await waitUntil(() => readLog('node-3').includes('refused-by-member'), 'the old member learns of its removal');
 });

@@ -36,6 +36,8 @@ export function readNodeConfigFromClusterFile(
     );
   if (secretFile === undefined)
     return refuse('cluster.secret_file', 'must name a file, the same on each node: openssl rand -base64 32');
+  const autoJoin = node.own['auto_join'] ?? common['auto_join'] ?? {};
+  if (!isJsonObject(autoJoin)) return refuse('cluster.auto_join', 'must be an object, such as { replace_after: 5m }');
   return {
     ...defaults,
     ...common,
@@ -43,7 +45,7 @@ export function readNodeConfigFromClusterFile(
     ...mergeListeners(common, node.own),
     ...keepAuditFile(node.own['audit'] ?? common['audit']),
     node: { name: node.name },
-    auto_join: { nodes: addresses, secret_file: secretFile },
+    auto_join: { ...autoJoin, nodes: addresses, secret_file: secretFile },
   };
 }
 

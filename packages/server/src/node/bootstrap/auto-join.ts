@@ -138,7 +138,7 @@ async function probeNode(
 /** Formats an error response for the log. The text is unauthenticated, so it is truncated and used only for display. */
 function describeFailure(status: number, { errors }: { readonly [name: string]: unknown }): string {
   const message = Array.isArray(errors) ? errors.map(String).join('; ') : '';
-  return message === '' ? `status ${status}` : message.slice(0, 300);
+  return message === '' ? `status ${status}` : message.slice(0, 600);
 }
 
 /**

@@ -53,6 +53,11 @@ test.each<readonly [string, unknown, RegExp]>([
     /must include this node, https:\/\/node-1/,
   ],
   ['a secret too short', { nodes: [own], secret_file: 'short' }, /must hold at least 32 characters: openssl rand/],
+  [
+    'a short silence',
+    { nodes: [own], secret_file: 'secret', replace_after: '9s' },
+    /replace_after must be a duration of at least 10s/,
+  ],
   ['no secret', { nodes: [own], secret_file: 'none' }, /auto_join\.secret_file names \S+none, which can't be read/],
   [
     'too many',

@@ -7,13 +7,13 @@ import {
   fileRotationBytesDefault,
   fileRotationBytesMin,
 } from '@lockstep/audit/limits';
-import { parseDuration } from '@lockstep/contract/duration';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { z } from 'zod';
 import {
   areUnique,
   withConfigErrorsAsZodIssues,
+  createDurationSchema,
   createFilePathSchema,
   booleanSchema,
   identifierSchema,
@@ -35,18 +35,7 @@ export interface AuditApiRestrictions {
   readonly rotation: AuditRotationRules | undefined;
 }
 
-const ageRule = 'must be a duration of at least one hour, such as "24h"';
-const ageMs = z.union([z.string(), z.number()], ageRule).transform(
-  withConfigErrorsAsZodIssues((raw) => {
-    try {
-      const ms = parseDuration('age', raw) * 1000;
-      if (ms >= fileRotationAgeMsMin) return ms;
-    } catch (error) {
-      if (!(error instanceof LockstepError)) throw error;
-    }
-    return rejectConfigValue([], ageRule);
-  }),
-);
+const ageMs = createDurationSchema(fileRotationAgeMsMin, 'must be a duration of at least one hour, such as "24h"');
 const atLeast = (min: number): z.ZodInt => z.int(`must be a whole number, at least ${min}`).min(min);
 
 const rotationSettingsSchema = createConfigSectionSchema({

@@ -15,6 +15,12 @@ import type { StoredInvite, SystemFact } from '@lockstep/engine-system/facts.gen
 import { encodePem } from '@lockstep/x509/pem';
 import { verifyCsrDer } from '@lockstep/x509/verify-csr';
 import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
+import {
+  findPredecessor,
+  formatAutoJoinNote,
+  type ReplacementDependencies,
+  replaceMember,
+} from './auto-join/replace-member.ts';
 import { fetchMembers, requestMembershipChange } from './leader-requests.ts';
 import { issueNodeCertificate } from './cluster-ca.ts';
 import type { JoinRateLimiter } from './join-rate-limiter.ts';
@@ -22,10 +28,9 @@ import { listAdvertisedHosts } from './hosts.ts';
 import { type JoiningNodeIdentity, computeJoinProof } from './join-token.ts';
 import { nodeNameLengthMax } from './limits.ts';
 
-export interface AdmitNodeDependencies {
+export interface AdmitNodeDependencies extends ReplacementDependencies {
   readonly failedJoins: JoinRateLimiter;
   readonly clusterId: string;
-  readonly consensus: Consensus;
   /** Commits facts and resolves once this node has applied them. Rejects, changing nothing, if a precondition fails. */
   readonly record: (facts: readonly SystemFact[], expects: readonly Expectation[]) => Promise<void>;
 }
@@ -80,7 +85,7 @@ export async function admitNode(
   });
   const pin = computeKeyPin(certificate);
   await consumeInvitation(call, deps, { invite: found, node: claim.node, pin });
-  await addLearner(deps.consensus, buildMember(claim, pin));
+  await addLearner(call, deps, found, buildMember(claim, pin));
   return {
     reply: {
       data: {
@@ -119,19 +124,29 @@ async function consumeInvitation(
     if (invite.use.node === node && invite.use.pin === pin) return;
     throw new LockstepError('denied', 'the invitation was used by another node: each is for one');
   }
-  if (invite.expiresMs <= call.now)
-    throw new LockstepError('denied', `the invitation expired at ${new Date(invite.expiresMs).toISOString()}`);
-  requireExpiryOutsideStep(call, invite.expiresMs);
+  requireCurrentInvitation(call, invite);
   const key = inviteStorageKey(invite.id);
-  if (wasWrittenBeforeRollback(call, key))
-    throw new LockstepError('denied', 'the invitation predates a restore or recovery: create a new one');
   await deps.record(
     [{ type: 'inviteUsed', id: invite.id, node, pin }],
     [{ kind: 'unchanged', key, version: call.state.version(key) }],
   );
 }
 
-async function addLearner(consensus: Consensus, member: Member): Promise<void> {
+function requireCurrentInvitation(call: Call, invite: StoredInvite): void {
+  if (invite.expiresMs <= call.now)
+    throw new LockstepError('denied', `the invitation expired at ${new Date(invite.expiresMs).toISOString()}`);
+  requireExpiryOutsideStep(call, invite.expiresMs);
+  if (wasWrittenBeforeRollback(call, inviteStorageKey(invite.id)))
+    throw new LockstepError('denied', 'the invitation predates a restore or recovery: create a new one');
+}
+
+async function addLearner(
+  call: Call,
+  deps: AdmitNodeDependencies,
+  invite: StoredInvite,
+  member: Member,
+): Promise<void> {
+  const { consensus } = deps;
   const { membership } = await fetchMembers(consensus);
   const existing = findMemberById(membership, member.node);
   if (existing !== undefined && listMemberIds(membership).includes(member.node)) {
@@ -139,7 +154,18 @@ async function addLearner(consensus: Consensus, member: Member): Promise<void> {
     if (existing.pin === member.pin && existing.incarnation === member.incarnation) return;
     throw new LockstepError('failed-precondition', `node ${member.node} is a member already, with another key or disk`);
   }
-  await requestMembershipChange(consensus, { steps: [{ kind: 'add-learner', node: member.node }], members: [member] });
+  const old = findPredecessor(membership, member.node, member.apiAddress);
+  if (old === undefined || invite.note !== formatAutoJoinNote(member.apiAddress)) {
+    await requestMembershipChange(consensus, {
+      steps: [{ kind: 'add-learner', node: member.node }],
+      members: [member],
+    });
+    return;
+  }
+  // A node may repeat its request with a used invitation at any time, but must not keep the right to remove a member.
+  requireCurrentInvitation(call, invite);
+  await replaceMember(call, deps, old, member);
+  await deps.record([{ type: 'memberIntentSet', node: old.node, isVoter: false, isRemoved: true }], []);
 }
 
 /** Lists the other members for a joining node. The node uses this list until it receives its first Raft snapshot. */

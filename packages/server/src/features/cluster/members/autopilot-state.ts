@@ -19,7 +19,7 @@ export async function fetchAutopilotState(consensus: Pick<Consensus, 'autopilot'
   throw toMembershipChangeError(outcome);
 }
 
-interface AutopilotSnapshot {
+export interface AutopilotSnapshot {
   readonly view: LeaderClusterView;
   readonly condition: AutopilotReport;
 }

@@ -22,7 +22,7 @@ import type { AutoJoinConfig } from './auto-join/protocol.ts';
 import { createInvitation, type InviteDependencies, buildInviteReply, readInvites } from './invite.ts';
 import { defaultInviteTtlSeconds, inviteTtlSecondsMax } from './limits.ts';
 
-export interface JoinRouteDependencies extends Omit<AdmitNodeDependencies, 'failedJoins'> {
+export interface JoinRouteDependencies extends Omit<AdmitNodeDependencies, 'failedJoins' | 'rules'> {
   readonly rules: () => MembershipChangeDependencies['rules'];
   /** Returns the CA that this node created at bootstrap, while its key is still on the local disk. */
   readonly readBootstrapCa: () => ClusterCa | undefined;
@@ -128,7 +128,7 @@ function admitRoute(options: JoinRouteDependencies): Route<SystemFact> {
       grpc_address: address("Address of the node's gRPC listener (host:port)"),
       fact_version: integerField({ description: 'Newest fact version that the node supports', default: 1 }),
     },
-    handle: async (call, fields) => await admitNode(call, deps, fields),
+    handle: async (call, fields) => await admitNode(call, { ...deps, rules: options.rules() }, fields),
   });
 }
 
@@ -148,7 +148,7 @@ function autoJoinRoute(options: JoinRouteDependencies): Route<SystemFact> {
     },
     handle: async (call, { question, rejoin: isRejoin }) => {
       const autoJoin = isRejoin ? { keys: deriveRejoinKeys(options.memberSealer()) } : options.autoJoin;
-      const dependencies = { ...(await loadInviteDependencies(options)), autoJoin, isRejoin, failedJoins };
+      const dependencies = { ...options, ...(await loadInviteDependencies(options)), autoJoin, isRejoin, failedJoins };
       return await handleAutoJoinRequest(call, dependencies, question);
     },
   });

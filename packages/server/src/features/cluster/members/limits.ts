@@ -70,6 +70,9 @@ export const autoJoinRequestLengthMax = 2_048;
 /** Lifetime of an invitation created by auto-join. Long enough for the node to join or retry. */
 export const autoJoinInviteTtlMs: number = 10 * 60_000;
 
+/** Minimum silence before a member is replaced. It is twice the lifetime of a status report. */
+export const replaceAfterMsMin = 10_000;
+
 /** Maximum size of a join response. Far more than nine member records and two certificates need. */
 export const joinResponseBytesMax: number = 1024 * 1024;
 

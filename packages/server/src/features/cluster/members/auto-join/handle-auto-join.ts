@@ -1,12 +1,16 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
-import { listMemberIds } from '@lockstep/core/raft/membership';
-import { findMemberById } from '@lockstep/core/raft/member-list';
 import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
-import { readClusterCa, readInvite } from '@lockstep/engine-system/cluster-state';
+import { readClusterCa, readDesiredMemberRole, readInvite } from '@lockstep/engine-system/cluster-state';
 import type { SystemFact } from '@lockstep/engine-system/facts.generated';
 import { requireMayRejoin } from './rejoin-keys.ts';
+import {
+  findPredecessor,
+  formatAutoJoinNote,
+  type ReplacementDependencies,
+  requireReplaceable,
+} from './replace-member.ts';
 import type { JoinRateLimiter } from '../join-rate-limiter.ts';
 import { type InviteDependencies, readInvitesAndCheckLimit, buildInviteFacts } from '../invite.ts';
 import { deriveJoinKey } from '../join-token.ts';
@@ -25,8 +29,8 @@ export const autoJoinRequestField = textField({
   max: autoJoinRequestLengthMax,
 });
 
-interface AutoJoinDependencies extends InviteDependencies {
-  readonly autoJoin: Pick<AutoJoinConfig, 'keys'> | undefined;
+interface AutoJoinDependencies extends InviteDependencies, ReplacementDependencies {
+  readonly autoJoin: Pick<AutoJoinConfig, 'keys' | 'replaceAfterMs'> | undefined;
   readonly isRejoin: boolean;
   readonly failedJoins: JoinRateLimiter;
 }
@@ -48,7 +52,9 @@ export async function handleAutoJoinRequest(
     );
   const request = countFailures(call, deps.failedJoins, () => openAutoJoinRequest(autoJoin.keys, ciphertext));
   if (deps.isRejoin) requireMayRejoin(call, request.address);
-  requireNewAddress(deps, request);
+  const old = findPredecessor(deps.view.membership, request.node, request.address);
+  // An eavesdropper can replay this request, so only the admission removes the old member.
+  if (old !== undefined) await requireReplaceable(call, deps, old, 'failed-precondition');
   const buildReply = (pin: string, expiresMs: number): Decision<SystemFact>['reply'] => ({
     data: {
       answer: sealAutoJoinResponse(autoJoin.keys, {
@@ -66,8 +72,8 @@ export async function handleAutoJoinRequest(
   const invitation = {
     id,
     key: deriveJoinKey(secret),
-    note: `auto-join: ${request.address}`,
-    isVoter: true,
+    note: formatAutoJoinNote(request.address),
+    isVoter: old === undefined || (readDesiredMemberRole(call.state, old.node)?.isVoter ?? true),
     createdMs: call.now,
     expiresMs: call.now + autoJoinInviteTtlMs,
   };
@@ -86,19 +92,4 @@ function countFailures(call: Call, failedJoins: JoinRateLimiter, open: () => Aut
     failedJoins.recordFailure(call.from?.address ?? '', call.now);
     throw error;
   }
-}
-
-/**
- * Throws if an existing member has the joining node's address. This happens when a node loses its disk and rejoins with
- * a new id. The old id still counts toward the quorum and must be removed first.
- */
-function requireNewAddress({ view: { membership } }: InviteDependencies, { address, node }: AutoJoinRequest): void {
-  const conflicting = listMemberIds(membership)
-    .map((member) => findMemberById(membership, member))
-    .find((member) => member !== undefined && member.apiAddress === address && member.node !== node);
-  if (conflicting === undefined) return;
-  throw new LockstepError(
-    'failed-precondition',
-    `${conflicting.name} at ${address} is a member already, with another disk: remove it first (lockstep cluster remove ${conflicting.node})`,
-  );
 }

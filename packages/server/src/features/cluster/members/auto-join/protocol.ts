@@ -12,6 +12,8 @@ export interface AutoJoinConfig {
   /** HTTP API URLs of all nodes, including this one. The first node bootstraps the cluster. */
   readonly nodes: readonly string[];
   readonly keys: AutoJoinKeys;
+  /** Silence after which a joining node may replace the member with its name and address. Undefined means never. */
+  readonly replaceAfterMs?: number | undefined;
 }
 
 /** Keys derived from the auto-join secret with HKDF (RFC 5869), one per purpose. */

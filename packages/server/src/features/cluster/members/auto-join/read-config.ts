@@ -2,12 +2,13 @@ import { Secret } from '@lockstep/contract/secret';
 import type { z } from 'zod';
 import {
   areUnique,
+  createDurationSchema,
   createFileContentSchema,
   createListSchema,
   createPatternSchema,
   createConfigSectionSchema,
 } from '../../../../config-reader.ts';
-import { autoJoinNodesMax, autoJoinSecretLengthMin } from '../limits.ts';
+import { autoJoinNodesMax, autoJoinSecretLengthMin, replaceAfterMsMin } from '../limits.ts';
 import { type AutoJoinConfig, deriveAutoJoinKeys } from './protocol.ts';
 
 /** Returns the schema of the `auto_join` setting. Paths are relative to the configuration file `file`. */
@@ -23,5 +24,17 @@ export function createAutoJoinSchema(file: string): z.ZodType<AutoJoinConfig> {
         `must hold at least ${autoJoinSecretLengthMin} characters: openssl rand -base64 32`,
       )
       .describe(`File with the secret that all nodes share, at least ${autoJoinSecretLengthMin} characters long.`),
-  }).transform(({ nodes, secret_file }) => ({ nodes, keys: deriveAutoJoinKeys(Secret.fromText(secret_file.trim())) }));
+    replace_after: createDurationSchema(
+      replaceAfterMsMin,
+      `must be a duration of at least ${replaceAfterMsMin / 1000}s, such as 5m`,
+    )
+      .optional()
+      .describe(
+        `Let a node that lost its disk replace its old member after this much silence, at least ${replaceAfterMsMin / 1000}s. Default: never.`,
+      ),
+  }).transform(({ nodes, secret_file, replace_after }) => ({
+    nodes,
+    replaceAfterMs: replace_after,
+    keys: deriveAutoJoinKeys(Secret.fromText(secret_file.trim())),
+  }));
 }
