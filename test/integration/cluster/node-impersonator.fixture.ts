@@ -54,7 +54,7 @@ export class NodeImpersonator {
     this.#sequence++;
     const build = { supportedVersion: newestFactVersion, program: '' };
     const disk = { disk: 'ok', freeBytes: 2 ** 40, stopBytes: 0, checkpoint: undefined, build } as const;
-    const report = { run: this.#run, sequence: this.#sequence, term: 0, lastIndex: 0, floor: 0, ...disk };
+    const report = { run: this.#run, sequence: this.#sequence, term: 0, lastIndex: 0, floor: 0, problems: [], ...disk };
     for (const to of this.others) this.#peers.peers.send(to, [{ kind: 'report', from: this.id, report }, message]);
   }
 
