@@ -18,6 +18,7 @@ import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { nodeJsArguments } from '@lockstep/dev-cluster/runtime-options';
+import { toErrorLogFields } from '@lockstep/server/telemetry/log';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 
@@ -148,6 +149,15 @@ test('names the source files and their lines in a stack trace', async () => {
   await expect(run()).rejects.toThrow(
     /RangeError \[ERR_OUT_OF_RANGE\].*at fail \(packages\/cli\/src\/value\.ts:5\)\n +at packages\/cli\/src\/main\.ts:5\n/s,
   );
+});
+
+test("the log keeps a bundle's stack frames, and the message of a consensus error", async () => {
+  write('packages/core/src/fail.ts', `export const createError = () => new Error('a term went back');`);
+  writeModule(main, `LOAD { createError } from '../../core/src/fail.ts'; console.log(createError().stack);`);
+  expect(toErrorLogFields(Object.assign(new Error('a term went back'), { stack: await run() }))).toMatchObject({
+    error: 'a term went back',
+    stack: expect.stringMatching(/^ {4}at createError \(packages\/core\/src\/fail\.ts:1\)\n/),
+  });
 });
 
 test('runs the sources if a preloaded module could patch them', async () => {

@@ -153,4 +153,5 @@ function getStackFrames(error: unknown): string {
   return lines.slice(lastMessageLine + 1).join('\n');
 }
 
-const stackFramePattern = /^ {4}at .*(?::\d+:\d+\)?|\(<anonymous>\)|\(native\)|\(index \d+\))$/;
+/** A frame of the bundle has a line but no column. */
+const stackFramePattern = /^ {4}at .*(?:(?::\d+|\.[cm]?[jt]s):\d+\)?|\(<anonymous>\)|\(native\)|\(index \d+\))$/;
