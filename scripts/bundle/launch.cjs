@@ -30,6 +30,7 @@ function ensureBundle() {
 function runBuilder() {
   if (!existsSync(bundlesFolder)) mkdirSync(bundlesFolder, { recursive: true });
   accessSync(bundlesFolder, constants.W_OK);
+  if (require('node:tty').isatty(2)) process.stderr.write('lockstep: bundling the changed sources …\n');
   const options = { cwd: root, env: {}, stdio: ['ignore', 'ignore', 'inherit'] };
   const { status } = require('node:child_process').spawnSync(
     process.execPath,

@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { globSync, mkdirSync, rmSync, statSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import { takeLock } from '../lock.mjs';
 import { acquireBundle, bundlesFolder, publishBundle, readChangeTimeMs, root } from './checkout-bundles.cjs';
 
@@ -40,6 +41,6 @@ try {
   takeLock(join(bundlesFolder, 'lock'));
   if (acquireBundle() === undefined) await update();
 } catch (error) {
-  process.stderr.write(`lockstep: cannot bundle the sources: ${error.message}\n`);
+  process.stderr.write(`lockstep: cannot bundle the sources: ${stripVTControlCharacters(error.message)}\n`);
   process.exitCode = 1;
 }

@@ -13,6 +13,7 @@ export interface ServerMutant {
   readonly patches: readonly SourcePatch[];
 }
 
+/** Replaces `from` in the module whose path ends with `module`. In `to`, `$&` stands for the replaced text. */
 type PatchRow = readonly [module: string, from: string, to: string];
 /** Each file of `mutants` exports a table of these as `mutants`. `search` has the form `WORKLOAD,…[@SEED-KIND]`. */
 export type MutantRow = readonly [name: string, search: string, invariant: string, ...patches: PatchRow[]];

@@ -132,6 +132,7 @@ ${rows.join('\n')}
   Console     ${cluster.nodes[0]?.http}/ui/ (log in with the root token)
   CA file     ${cluster.files.caFile}
   Root token  ${cluster.rootToken}
+  Logs        ${cluster.files.directory}/node-*/node.log
   Data        ${cluster.files.directory}${postgresql === undefined ? '' : `\n  PostgreSQL  127.0.0.1:${postgresql.port}, behind database/`}
 
 For \`bao\`, \`vault\` and \`${cli}\` in another terminal:
