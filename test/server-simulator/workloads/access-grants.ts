@@ -11,6 +11,7 @@ import { roleArn, signLogin, stsEndpoint } from '../platform/sts.ts';
 const requests = 'sys/access-requests';
 const job = 'auth/crew/role/job';
 const unlistedPaths = ['standing/sts/a', 'identity/mfa/method/totp/admin-generate'];
+const causes = ['end', 'containment', 'rule', 'membership'] as const;
 const ttlSeconds = 1_200;
 
 interface AccessGrant {
@@ -42,13 +43,7 @@ export const workload: Workload = {
         issueUnlisted: (random) => issueUnlisted(world, pickRecent(random, grants)),
         liftDenial: (_random, id) => liftDenial(world, `lifted-${id}`),
         enforceMfa: (_random, id) => enforceMfa(world, `enforced-${id}`),
-        end: async (random) => {
-          const grant = pickRecent(random, grants);
-          const [cause, end] = random.pick(Object.entries(listEndings(world, grant)));
-          await end();
-          grant.end ??= cause;
-          await checkRefused(world, grant);
-        },
+        end: (random) => endGrant(world, pickRecent(random, grants), random.pick(causes)),
       },
       betweenRounds: {
         expire: () => world.settle(1_000 * ttlSeconds + 2 * minuteMs),
@@ -67,6 +62,7 @@ export const workload: Workload = {
         }
       },
       finish: async () => {
+        for (const cause of causes) await endGrant(world, await obtainGrant(world, `granted-${cause}`, false), cause);
         const { data } = requireOk(await call<AccessRequestList>('list', requests, { limit: 1_000 }));
         for (const { id } of data.requests.filter((one) => one.needs_review)) await write(`${requests}/${id}/deny`);
       },
@@ -179,20 +175,21 @@ async function issueCredentials(world: World, grant: AccessGrant, type: string):
   }
 }
 
-/** Two of them undo their cause at once, which must not revive the access. */
-function listEndings(
-  world: World,
-  { id, name, requester, approver }: AccessGrant,
-): Record<string, () => Promise<unknown>> {
+/** Two of the causes are undone at once, which must not revive the access. */
+async function endGrant(world: World, grant: AccessGrant, cause: (typeof causes)[number]): Promise<void> {
+  const { id, name, requester, approver } = grant;
   const { write, remove } = world;
   const setMembers = (...ids: readonly string[]) =>
     write(`identity/group/name/${name}-team`, { member_entity_ids: ids });
-  return {
+  const endings = {
     end: () => write(`${requests}/${id}/end`, {}, approver),
     containment: () => write('sys/containment/contain', { principal: approver.entityId }),
     rule: () => remove(`sys/access-rules/${name}`).then(() => writeRule(world, name)),
     membership: () => setMembers().then(() => setMembers(requester.entityId)),
   };
+  await endings[cause]();
+  grant.end ??= cause;
+  await checkRefused(world, grant);
 }
 
 function findEnd({ cluster }: World, grant: AccessGrant): string | undefined {

@@ -19,15 +19,7 @@ import { addMounts, openModel } from '../model/open-model.ts';
 import { clockErrorMsMax, startSequence } from '../model/oracle.ts';
 import { checkPause, createRetry, type Retry } from '../model/retries.ts';
 import { createCubbyholeOperation, readSecret, revalidate, unwrap, wrap, writeSecret } from '../model/secrets.ts';
-import {
-  type Issued,
-  type Issuer,
-  plainTerms,
-  secretPath,
-  type Tenant,
-  type Terms,
-  type Token,
-} from '../model/state.ts';
+import { type Issued, type Issuer, plainTerms, secretPath, type Tenant, type Token } from '../model/state.ts';
 import { lookUpToken, renewToken, revokeToken } from '../model/tokens.ts';
 import { sleep } from '../platform/virtual-time.ts';
 import type { Operation, Operations, Workload } from '../workload.ts';
