@@ -61,7 +61,7 @@ export async function restoreSnapshot(world: World, snapshot: Response): Promise
 }
 
 /** All machines boot with a wrong clock. The operator corrects it, and rewinds the cluster's time. */
-async function rewindTime(world: World, errorMs: number): Promise<void> {
+export async function rewindTime(world: World, errorMs: number): Promise<void> {
   const { cluster, rewindsMs, settle } = world;
   rewindsMs.push(performance.now());
   for (const machine of cluster.machines) {

@@ -115,7 +115,7 @@ export async function writeGroup(model: Model, random: SeededRandom, scope: Scop
     return model.send('write-group', { ...scope, path, data: { [field]: list }, writes, refuses });
   };
   const [entities, groups] = [draw(), draw().map((tenant) => random.pick(tenant.groups))];
-  const [entityIds, groupIds] = [entities.map(({ ids }) => ids.entity), groups.map(({ id }) => id)];
+  const [entityIds, groupIds] = [entities.flatMap(({ ids }) => [ids.entity, ids.reader]), groups.map(({ id }) => id)];
   const isInvalid = ({ get }: View) =>
     groups.some((one) => isForeign(one.tenant) || one === group || get(one.member_group_ids).includes(group.id));
   await Promise.all([

@@ -1,5 +1,6 @@
 import { TestCertificate } from '@lockstep/auth/cert/test-certificate.fixture';
 import type { SeededRandom } from '../../simulator/random.ts';
+import { createPerson } from '../approle.ts';
 import { createJwtIssuer } from '../jwt.ts';
 import { Register } from '../register.ts';
 import { enterNamespace, inRoot, requireOk, type World } from '../world.ts';
@@ -7,7 +8,11 @@ import { writeRoles } from './administration.ts';
 import { drawTerms, grantToken, logIn } from './issue-tokens.ts';
 import { Model } from './model.ts';
 import { writeSecret } from './secrets.ts';
-import { fixedPolicies, formatPolicy, type Login, type Tenant } from './state.ts';
+import { changingPolicies, fixedPolicies, formatPolicy, type Login, type Tenant } from './state.ts';
+
+export const readerRole = 'auth/reader/role/reader';
+export const enterTenant = ({ world }: Model, { path }: Tenant): World =>
+  enterNamespace(world, path.slice(0, -1) || undefined);
 
 const modelsByCluster = new WeakMap<World['cluster'], Model>();
 
@@ -40,7 +45,7 @@ export async function withDrawnCallers(shared: World, random: SeededRandom, plac
   const model = await openModel(shared, random);
   const own = model.tenants.findLast(({ isShared }) => isShared) ?? model.root.tenant;
   const tenant = place === 'other' ? random.pick(model.tenants.filter((one) => one !== own)) : own;
-  const world = enterNamespace(shared, tenant.path.slice(0, -1) || undefined);
+  const world = enterTenant(model, tenant);
   const call: World['call'] = async <Data>(...request: Parameters<World['call']>) => {
     const [operation, path, data = {}, options] = request;
     if (options !== undefined || unmodeledPaths.test(path)) return await world.call<Data>(...request);
@@ -54,7 +59,7 @@ export async function withDrawnCallers(shared: World, random: SeededRandom, plac
 /** These paths are public, or need more than the capability for their operation. */
 const unmodeledPaths = /^sys\/|\/(cert\/|root$|sign-self-issued|import\/|rollback\/|copy\/|move\/)/;
 
-/** Gives a namespace an auth method of a random type, an entity, two groups, a secret and a database. */
+/** Gives a namespace an auth method of a random type, two entities, two groups, a secret and a database. */
 export async function addMounts(model: Model, random: SeededRandom, tenant: Tenant): Promise<void> {
   const write = (path: string, data: object) => model.world.write<{ id: string }>(tenant.path + path, data, inRoot);
   const [login, config] = await drawLogin(model.world, random);
@@ -64,6 +69,8 @@ export async function addMounts(model: Model, random: SeededRandom, tenant: Tena
   await write('sys/mounts/model-kv', { type: 'kv-v2' });
   await write('sys/mounts/model-db', { type: 'database' });
   await write('model-db/config/pg', model.database.connection);
+  await write('sys/auth/reader', { type: 'approle' });
+  tenant.ids.reader = (await createPerson(enterTenant(model, tenant), readerRole, changingPolicies.join())).entityId;
   const track = () => new Register<readonly string[]>(model.world, []);
   for (const name of ['model-a', 'model-b']) {
     const { id } = (await write('identity/group', { name })).data;

@@ -24,7 +24,8 @@ export interface Tenant {
     readonly metadata: { readonly folder?: string };
   }>;
   readonly groups: Group[];
-  readonly ids: { entity: string };
+  /** `reader` is a second entity in the same groups. It has only one kind of token, so that its access report is exact. */
+  readonly ids: { entity: string; reader: string };
   readonly issuers: Readonly<Record<'token' | 'login' | 'database', Issuer>>;
   readonly secret: Register<string>;
   login?: Login;
@@ -122,7 +123,7 @@ export function createTenant(world: World, path: string, ancestors: readonly Ten
     policies: new Map(changingPolicies.map((name) => [name, track<Policy>({})])),
     entity: track({ policies: [], disabled: false, name: '', metadata: {} }),
     groups: [],
-    ids: { entity: '' },
+    ids: { entity: '', reader: '' },
     issuers: { token: mount('auth/token'), login: mount('auth/model'), database: mount('model-db') },
     secret: track(''),
   };

@@ -1,6 +1,7 @@
 // Invariant: every response agrees with the model of credentials. Each operation draws its callers and targets from it.
 import type { PathReport } from '@lockstep/contract/access-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
+import { logInToRole } from '../approle.ts';
 import { restoreSnapshot, snapshotPath } from '../faults/rollbacks.ts';
 import * as administration from '../model/administration.ts';
 import {
@@ -15,7 +16,7 @@ import {
 } from '../model/issue-tokens.ts';
 import * as leases from '../model/leases.ts';
 import type { Model } from '../model/model.ts';
-import { addMounts, openModel } from '../model/open-model.ts';
+import { addMounts, enterTenant, openModel, readerRole } from '../model/open-model.ts';
 import { clockErrorMsMax, startSequence } from '../model/oracle.ts';
 import { checkPause, createRetry, type Retry } from '../model/retries.ts';
 import { createCubbyholeOperation, readSecret, revalidate, unwrap, wrap, writeSecret } from '../model/secrets.ts';
@@ -72,18 +73,18 @@ export const workload: Workload = {
   },
 };
 
-/** The access report lists a namespace's entity exactly if a new login can read the secret. */
+/** The access report lists a namespace's reader exactly if a new login can read the secret. */
 async function checkReport(model: Model, random: SeededRandom, tenant: Tenant): Promise<void> {
-  const { read, fail } = model.world;
-  await administration.writeRoles(model, tenant, () => ({ ...plainTerms, policies: [...tenant.policies.keys()] }));
-  const { status } = await readSecret(model, tenant, await logIn(model, tenant));
-  const { data } = await read<PathReport>(`${tenant.path}sys/access/path`, { path: secretPath, limit: 1_000 }, inRoot);
-  const grants = data.can.items.filter(({ principal }) => principal.path.endsWith(tenant.ids.entity));
+  const [world, metadata] = [enterTenant(model, tenant), { folder: random.pick(['a', 'b', '+']) }];
+  await world.write(`identity/entity/id/${tenant.ids.reader}`, { metadata, policies: random.pick(['', 'model-user']) });
+  const { status } = await world.call('read', secretPath, {}, await logInToRole(world, readerRole));
+  const { data } = await world.read<PathReport>('sys/access/path', { path: secretPath, limit: 1_000 });
+  const grants = data.can.items.filter(({ principal }) => principal.path.endsWith(tenant.ids.reader));
   // A grant for the login's role replaces the grant for the entity alone.
   const grant = grants.find(({ conditions }) => conditions.includes('login')) ?? grants[0];
   const isListed = grant?.capabilities.includes('read') === true;
-  if (status === (isListed ? 403 : 200)) fail(`access-report/${isListed ? 'adds' : 'omits'}`, JSON.stringify(grants));
-  await administration.writeRoles(model, tenant, () => drawTerms(random));
+  if (status === (isListed ? 403 : 200))
+    world.fail(`access-report/${isListed ? 'adds' : 'omits'}`, JSON.stringify(grants));
 }
 
 /** Creates a token with up to two generations of descendants, and leases for some of them. Returns the first token. */

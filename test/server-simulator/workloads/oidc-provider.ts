@@ -187,8 +187,8 @@ function authorize(world: World, { logIn, assigned, uses }: Users): Operation {
       Validity.issue(world, `oidc-${kind}`, { ...limits, mayEndEarly: true }, () => pending);
     const redeem = async (model: Validity, body: object, grant?: Validity): Promise<void> => {
       const expect = startSequence(world, 600);
-      const wrong = random.pick([...wrongClients, ...(grant ? [] : wrongBindings)]);
-      if (random.chance(0.25))
+      const wrong = random.pick(grant || random.chance(0.3) ? wrongClients : wrongBindings);
+      if (random.chance(0.35))
         await expect(`oidc/${Object.keys(wrong).join()}`, false, exchange({ ...body, ...wrong }));
       const pending = model.use(() => exchange(body), refuses);
       const refresh = await issue('refresh', { ttlSeconds: 1_800, parent: grant }, pending);

@@ -5,7 +5,7 @@ import { randomUUID, X509Certificate } from 'node:crypto';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { createLogin } from '../approle.ts';
 import type { Interval, Response } from '../client.ts';
-import { restoreAfter } from '../faults/rollbacks.ts';
+import { restoreAfter, rewindTime } from '../faults/rollbacks.ts';
 import { Register } from '../register.ts';
 import {
   allowTeam,
@@ -173,6 +173,8 @@ async function restoreRetirements(site: Site, random: SeededRandom, id: number):
       if (random.chance(0.5)) await move(service, origin);
     }
   });
+  // Only the retirements refuse the SVIDs now. They must outlast a clock that is ahead by more than an SVID's lifetime.
+  if (random.chance(0.3)) await rewindTime(world, 0.1 * dayMs);
 }
 
 function runServices(site: Site): Operations {
@@ -194,17 +196,16 @@ function runServices(site: Site): Operations {
       const [common_name, alt_names] = [0, 1].map(
         () => `${random.pick([service.name, service.name, `a.${service.name}`, 'bank'])}.example.com`,
       );
-      const { data } = await world.write<{ certificate: string }>(
-        `shop-ca/issue/${role}`,
-        { common_name, alt_names, ttl: random.pick(['1h', '9000h']) },
-        { token },
-      );
-      const { subjectAltName, validFrom, validTo } = new X509Certificate(data.certificate);
-      if (Date.parse(validTo) - Date.parse(validFrom) > 4 * dayMs) world.fail('service-exceeds/lifetime', validTo);
-      if (subjectAltName !== `DNS:${service.name}.example.com`)
-        world.fail('service-exceeds/names', `${service.name}: ${subjectAltName}`);
+      const body = { common_name, alt_names, ttl: random.pick(['1h', '9000h']) };
+      checkCertificate(world, service, await world.write(`shop-ca/issue/${role}`, body, { token }));
     },
   };
+}
+
+function checkCertificate({ fail }: World, { name }: Service, { data }: Response<{ certificate: string }>): void {
+  const { subjectAltName, validFrom, validTo } = new X509Certificate(data.certificate);
+  if (Date.parse(validTo) - Date.parse(validFrom) > 4 * dayMs) fail('service-exceeds/lifetime', validTo);
+  if (subjectAltName !== `DNS:${name}.example.com`) fail('service-exceeds/names', `${name}: ${subjectAltName}`);
 }
 
 async function declare({ world, allowed, logInMember }: Site, service: Service, definition: Definition): Promise<void> {
@@ -298,7 +299,8 @@ async function checkDelivery(site: Site, service: Service): Promise<void> {
     await expectSuccess(world, 'service-stops', async () => {
       const token = await logInService(site, service, place, true);
       await readSecret(world, service, token, definition.secret);
-      await world.write(`shop-ca/issue/service-${name}`, { common_name: `${name}.example.com` }, { token });
+      const body = { common_name: `${name}.example.com`, ttl: '9000h' };
+      checkCertificate(world, service, await world.write(`shop-ca/issue/service-${name}`, body, { token }));
     });
 }
 
