@@ -99,7 +99,7 @@ const rows: readonly Row[] = [
   { name: 'mutants', part: 'consensus', tier: 'full', limitMinutes: 90,
     summary: 'Check that the simulator detects deliberate bugs',
     file: 'test/simulator/mutants/main.ts', options: '--seed 1 --stored', longOptions: '--seed $SEED' },
-  { name: 'server-coverage', part: 'consensus', tier: 'full', limitMinutes: 60,
+  { name: 'server-coverage', part: 'consensus', tier: 'full', limitMinutes: 120,
     command: 'npm run simulate -- server', options: '--seeds 1-480 --complete' },
   { name: 'server-mutants', part: 'consensus', tier: 'full', limitMinutes: 60,
     summary: 'Check that the server simulation detects deliberate bugs',

@@ -100,11 +100,13 @@ function chooseWorkloads(seed: number, only: RunOptions['only']): typeof workloa
   const names = optionalWorkloads.map(({ name }) => name);
   if (only?.some((name) => !names.includes(name)))
     throw new LockstepError('invalid-input', `--only accepts these workloads: ${names.join(', ')}`);
-  const random = createRandom('workloads', seed);
+  const random = createRandom('draw', seed);
   const due = names.filter((_, at) => at % seedsPerCycle === seed % seedsPerCycle);
   // Sorting by these keys samples by weight, without replacement (Efraimidis and Spirakis, 2006).
+  // Each key has its own stream, so a new workload does not change the keys of the others.
+  const drawKey = (name: string, weight: number): number => createRandom('draw', seed, name).exponential(1 / weight);
   const drawn = optionalWorkloads
-    .map(({ name, weight = 1 }) => ({ name, key: due.includes(name) ? 0 : random.exponential(1 / weight) }))
+    .map(({ name, weight = 1 }) => ({ name, key: due.includes(name) ? 0 : drawKey(name, weight) }))
     .toSorted((a, b) => a.key - b.key);
   const count = Math.max(due.length, isLong(seed) ? 5 : random.pick([1, 2, 3, 3, 3]));
   const chosen = only ?? drawn.slice(0, count).map(({ name }) => name);

@@ -174,7 +174,7 @@ async function restoreRetirements(site: Site, random: SeededRandom, id: number):
     }
   });
   // Only the retirements refuse the SVIDs now. They must outlast a clock that is ahead by more than an SVID's lifetime.
-  if (random.chance(0.3)) await rewindTime(world, 0.1 * dayMs);
+  if (groups.includes(origin) && random.chance(0.6)) await world.settle().then(() => rewindTime(world, 0.1 * dayMs));
 }
 
 function runServices(site: Site): Operations {
