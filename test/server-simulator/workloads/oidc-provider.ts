@@ -187,7 +187,7 @@ function authorize(world: World, { logIn, assigned, uses }: Users): Operation {
       Validity.issue(world, `oidc-${kind}`, { ...limits, mayEndEarly: true }, () => pending);
     const redeem = async (model: Validity, body: object, grant?: Validity): Promise<void> => {
       const expect = startSequence(world, 600);
-      const wrong = random.pick(grant || random.chance(0.3) ? wrongClients : wrongBindings);
+      const wrong = random.pick<object>(grant || random.chance(0.3) ? wrongClients : wrongBindings);
       if (random.chance(0.35))
         await expect(`oidc/${Object.keys(wrong).join()}`, false, exchange({ ...body, ...wrong }));
       const pending = model.use(() => exchange(body), refuses);
