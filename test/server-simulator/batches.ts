@@ -80,7 +80,6 @@ export async function sendBatch(
   if (loop.random.chance(0.02)) checkForbiddenHeaders(origin.address, body);
   await serveHttpBatch(listener, parseHttpBatch(envelope, origin, body), {
     signal: new AbortController().signal,
-    tryTakeExemption: () => undefined,
     reserve: () => ({ grow: () => undefined, [Symbol.dispose]: () => undefined }),
     authenticate: () => undefined,
     write: (lines, isLast, onSent) => {

@@ -21,7 +21,6 @@ test('keeps no result after its client has disconnected, although an item is sti
   const connection = {
     signal: disconnect.signal,
     reserve: () => ({ grow: () => undefined, [Symbol.dispose]: () => undefined }),
-    tryTakeExemption: () => undefined,
     authenticate: () => undefined,
     write: () => written.resolve(),
   };

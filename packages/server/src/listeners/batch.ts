@@ -22,8 +22,6 @@ export interface BatchConnection<Result> {
   /** Aborts when the client disconnects. */
   readonly signal: AbortSignal;
   readonly reserve: () => MemoryReservation;
-  /** See `ConnectionTracker.tryTakeExemption`. */
-  readonly tryTakeExemption: () => Disposable | undefined;
   /** Marks the connection as authenticated if the token is valid. */
   readonly authenticate: (token: ApiRequest['token']) => void;
   /** Encodes and sends results, and calls `onSent` when they have left the process. */
@@ -70,7 +68,6 @@ export async function runBatch<Item, Result extends { readonly length: number }>
   });
   let unsentCount = items.length;
   let sent = Promise.resolve();
-  let exemption: Disposable | undefined;
   const sendNext = async (): Promise<void> => {
     await setImmediate();
     if (connection.signal.aborted) return;
@@ -100,19 +97,11 @@ export async function runBatch<Item, Result extends { readonly length: number }>
     running.delete(controller);
     if (connection.signal.aborted) return;
     const extraBytes = result.length - requestOverheadBytes;
-    if (
-      extraBytes > 0 &&
-      (exemption ??= connection.tryTakeExemption()) === undefined &&
-      !tryGrow(reservation, extraBytes)
-    )
-      result = buildErrorResult(index, droppedResult);
+    if (extraBytes > 0 && !tryGrow(reservation, extraBytes)) result = buildErrorResult(index, droppedResult);
     if (ready.push(result) === 1) sent = sent.then(sendReady);
     await sent;
   };
-  const runs = items.map(run);
-  // Items can outlast a failure of the batch.
-  void Promise.allSettled(runs).then(() => exemption?.[Symbol.dispose]());
-  await Promise.all(runs);
+  await Promise.all(items.map(run));
 }
 
 function tryGrow(reservation: MemoryReservation, bytes: number): boolean {

@@ -67,7 +67,6 @@ export class ConnectionTracker {
   readonly #bytesMax: { readonly unauthenticated: number; readonly authenticated: number };
   readonly #connections = new Map<string, TrackedConnection>();
   readonly #heldBytes = { unauthenticated: 0, authenticated: 0, closed: 0 };
-  #isExemptionTaken = false;
 
   constructor(
     tokenChecker: TokenChecker,
@@ -219,13 +218,6 @@ export class ConnectionTracker {
       },
       [Symbol.dispose]: () => change(-reservedBytes),
     };
-  }
-
-  /** Lets one batch at a time hold results beyond the memory limit, so that even the largest completes. Returns undefined for others. */
-  tryTakeExemption(): Disposable | undefined {
-    if (this.#isExemptionTaken) return undefined;
-    this.#isExemptionTaken = true;
-    return { [Symbol.dispose]: () => (this.#isExemptionTaken = false) };
   }
 
   #shedOnArrival(remoteAddress: string, handshakes: HandshakeQueue | undefined): boolean {

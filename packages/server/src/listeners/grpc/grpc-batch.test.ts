@@ -99,10 +99,10 @@ test("keeps each message below a client's default limit", async () => {
   expect(await send(Array(5).fill(read('large')))).toEqual(Array(5).fill(status.OK));
 });
 
-test("returns results whose sum exceeds the listener's memory", async () => {
+test("drops the results of a single batch that exceed the listener's memory", async () => {
   const { send } = await start(false, 16);
   const calls = Array(17).fill(read('large', { metadata: { 'x-vault-token': 'a' } }));
-  expect(await send(calls)).toEqual(Array(17).fill(status.OK));
+  expect(await send(calls)).toEqual([...Array(15).fill(status.OK), status.UNKNOWN, status.UNKNOWN]);
 });
 
 test('returns results while another call runs, and cancels only that call', async () => {

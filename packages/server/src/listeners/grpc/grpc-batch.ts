@@ -58,7 +58,6 @@ export async function serveGrpcBatch(listener: GrpcBatchListener, stream: BatchS
       {
         signal: cancelled.signal,
         reserve: () => connections.reserve(remote),
-        tryTakeExemption: () => connections.tryTakeExemption(),
         authenticate: (token) => connections.authenticate(remote, token),
         write: (results, _isLast, onSent) => stream.write({ results: results.map(({ message }) => message) }, onSent),
       },

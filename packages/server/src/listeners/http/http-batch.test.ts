@@ -148,33 +148,32 @@ test('returns results while another item runs, and cancels only that item after 
 test('encodes large results only as the client reads them', async () => {
   const raw = { contentType: 'application/pkix-crl', body: Buffer.alloc(1024 * 1024) };
   const { send } = await start({
-    threadCount: 8,
+    // The results fit in this thread's memory, but would not fit in base64.
+    threadCount: 3,
     handle: async () => ({ kind: 'reply', requestId: '', reply: { raw } }),
   });
-  const lines = await send(Array.from({ length: 8 }, () => get('pki/crl')));
-  expect(lines.map(({ status }) => status)).toEqual(Array(8).fill(200));
+  const lines = await send(Array.from({ length: 9 }, () => get('pki/crl')));
+  expect(lines.map(({ status }) => status)).toEqual(Array(9).fill(200));
 });
 
-describe('while another client reads none of its large results', () => {
+describe('a single batch with large results', () => {
   const data = { value: 'x'.repeat(1024 * 1024) };
-  const sendBeside = async (headers: object): Promise<readonly Line[]> => {
-    const { open, send } = await start({
+  const sendLarge = async (headers: object): Promise<readonly Line[]> => {
+    const { send } = await start({
       threadCount: 16,
       callers: { isAlive: () => true, catchUp: () => Promise.resolve() },
       handle: async () => ({ kind: 'reply', requestId: '', reply: { data } }),
     });
-    const stalled = await open(Array(32).fill(get('a', { 'x-vault-token': 'a' })));
-    onTestFinished(() => void stalled.destroy());
     return await send(Array(32).fill(get('a', headers)));
   };
 
   test("drops the results that exceed the listener's memory, and reports their outcome as unknown", async () => {
-    const statuses = (await sendBeside({ 'x-vault-token': 'b' })).map(({ status }) => status);
+    const statuses = (await sendLarge({ 'x-vault-token': 'b' })).map(({ status }) => status);
     expect(new Set(statuses)).toEqual(new Set([200, 409]));
     expect(statuses.filter((status) => status === 200).length).toBeLessThanOrEqual(16);
   });
 
   test('closes a connection whose results exceed the memory for unauthenticated clients', async () => {
-    await expect(sendBeside({})).rejects.toThrow('socket hang up');
+    await expect(sendLarge({})).rejects.toThrow('socket hang up');
   });
 });

@@ -259,7 +259,6 @@ async function sendBatch(
     await serveHttpBatch(listener, batch, {
       signal,
       reserve: () => connections.reserve(remote),
-      tryTakeExemption: () => connections.tryTakeExemption(),
       authenticate: (token) => connections.authenticate(remote, token),
       write: (lines, isLast, onSent) =>
         isLast ? response.end(lines.join(''), onSent) : response.write(lines.join(''), onSent),
