@@ -3,7 +3,7 @@ import { isListOperation } from '@lockstep/contract/operation';
 import type { Json } from '@lockstep/contract/json';
 import type { Fields } from '@lockstep/contract/fields';
 import { findViolationInNormalizedParameters, parseNestedObjects } from './canonical-parameters.ts';
-import { matchesParameterValue } from './match-value.ts';
+import { matchesAnyPair, matchesParameterValue } from './match-value.ts';
 
 /** Maps lower-case parameter names to values. An empty list matches any value, and the name `*` any parameter. */
 export type ParameterValues = ReadonlyMap<string, readonly Json[]>;
@@ -106,11 +106,15 @@ function matchesAny(value: unknown, listed: readonly Json[]): boolean {
  * Otherwise a client could send the denied value `x` as `["x"]` or `a,x`.
  */
 function matchesDenied(value: unknown, listed: readonly Json[]): boolean {
-  if (matchesAny(value, listed)) return true;
-  if (Array.isArray(value)) return value.some((part) => matchesDenied(part, listed));
-  return typeof value === 'string' && value.includes(',')
-    ? value.split(',').some((part) => matchesAny(part.trim(), listed))
-    : false;
+  return listed.length === 0 || matchesAnyPair(collectParts(value, []), listed);
+}
+
+/** Appends a value and its elements, at every depth, to `parts`. */
+function collectParts(value: unknown, parts: unknown[]): readonly unknown[] {
+  parts.push(value);
+  if (Array.isArray(value)) for (const element of value) collectParts(element, parts);
+  if (typeof value === 'string' && value.includes(',')) for (const part of value.split(',')) parts.push(part.trim());
+  return parts;
 }
 
 /**

@@ -2,10 +2,21 @@ import { isDeepStrictEqual } from 'node:util';
 import { chargeWorkBudget } from '@lockstep/contract/work-budget';
 
 const activity = "checking the policy's parameter constraints";
+const comparisonNanoseconds = 150;
 
 /** Whether a parameter's value matches a value or pattern that a policy lists. */
 export function matchesParameterValue(value: unknown, listed: unknown): boolean {
-  chargeWorkBudget(activity, 150);
+  chargeWorkBudget(activity, comparisonNanoseconds);
+  return compare(value, listed);
+}
+
+/** Whether any value matches any listed one. Charges all pairs first, so that too many are refused before they are compared. */
+export function matchesAnyPair(values: readonly unknown[], listed: readonly unknown[]): boolean {
+  chargeWorkBudget(activity, comparisonNanoseconds * values.length * listed.length);
+  return values.some((value) => listed.some((one) => compare(value, one)));
+}
+
+function compare(value: unknown, listed: unknown): boolean {
   if (isScalar(value) && isScalar(listed)) return matchesEdgeGlob(String(listed), String(value));
   if (typeof value === 'object' && typeof listed === 'object')
     chargeWorkBudget(activity, 1_000 + 80 * JSON.stringify(value).length);
