@@ -13,6 +13,7 @@ import { listResultsMax, nameLengthMax } from './limits.ts';
 import { listRecords } from './list-records.ts';
 import { mergeEntities, entityMergeFields } from './merge-entities.ts';
 import { findEntityByName, readEntity } from './read-identity.ts';
+import { buildEntityRemovals } from './remove-entities.ts';
 import { summarizeEntity, formatEntity } from './replies.ts';
 
 const route = createRouteFactory<IdentityFact>();
@@ -166,12 +167,7 @@ export const entityRoutes: readonly Route<IdentityFact>[] = [
     restrictedBy: ['entity/id/:entity_ids'],
     summary: 'Delete multiple entities',
     fields: { entity_ids: listField({ description: 'IDs of the entities to delete', required: true }) },
-    handle: (call, fields) =>
-      buildDeletion(
-        fields.entity_ids
-          .filter((entityId) => readEntity(call.state, entityId) !== undefined)
-          .map((entityId): IdentityFact => ({ type: 'entityRemoved', id: entityId })),
-      ),
+    handle: (call, fields) => buildDeletion(buildEntityRemovals(call.state, 'entity_ids', fields.entity_ids)),
   }),
   route.reviewed({
     operation: 'write',

@@ -19,6 +19,8 @@ export const effectiveGroupsPerEntityMax = 2_048;
 export const membershipsPerEntityMax = 65_536;
 /** Maximum total memberships of the members that one request adds or removes. Apply rewrites each member's list. */
 export const rewrittenMembershipsMax = 131_072;
+/** Maximum total memberships and aliases of the entities that one request deletes or merges. Apply deletes each. */
+export const removedRelationsMax = 16_384;
 /** Maximum members added or removed by one request. */
 export const memberChangesPerRequestMax = 1_000;
 /** Maximum aliases per entity. */

@@ -5,6 +5,7 @@ import type { Alias, Entity, IdentityFact } from './facts.generated.ts';
 import { aliasesPerEntityMax, groupsPerMemberMax, mergedIdsPerEntityMax } from './limits.ts';
 import { readMfaSecrets } from './mfa/records.ts';
 import { listDirectGroups, readAlias, readEntity, readStoredGroupIds } from './read-identity.ts';
+import { buildEntityRemovals } from './remove-entities.ts';
 
 type MergeInput = FieldValues<typeof entityMergeFields>;
 
@@ -68,7 +69,7 @@ export function mergeEntities(call: Call, input: MergeInput): Decision<IdentityF
         .map((one): IdentityFact => ({ type: 'aliasStored', ...one, ownerId: to, updatedMs: call.now })),
       ...moveGroups(call, merged, to),
       ...moveMfaSecrets(call, merged, input),
-      ...merged.map((one): IdentityFact => ({ type: 'entityRemoved', id: one.id })),
+      ...buildEntityRemovals(call.state, 'from_entity_ids', from),
     ],
     reply: {},
   };
