@@ -119,7 +119,7 @@ export async function openRecordReplayNode(options: RecordReplayNodeOptions): Pr
   await sealController.autoUnseal(new AbortController().signal);
   const { audit, auditDevices } = await openFileAudit(options.directory, { sealController, wallMs: clock.wallMs });
   const offload = new WorkerPool();
-  const replicatedLog = createReplicatedLog(consensus, pendingWrites);
+  const replicatedLog = createReplicatedLog(consensus, pendingWrites, machine);
   const runtime = new Runtime({
     state,
     scheduler: new TurnScheduler(),

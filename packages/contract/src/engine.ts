@@ -160,6 +160,11 @@ export interface Decision<Fact> {
   readonly isUntracked?: boolean;
   /** Applies a namespace's storage quota although the route is `allowedWhenDiskFull`, because the facts store new data. */
   readonly addsData?: boolean;
+  /**
+   * Skips the dry run in which the server measures the cost of applying the facts. Set it only on a frequent request whose
+   * facts touch a few small records, whatever the state holds. See docs/design/apply-cost.md.
+   */
+  readonly isCheapToApply?: boolean;
 }
 
 /** The result of {@link Decision.effect}. */

@@ -24,6 +24,7 @@ interface Budget {
    * charged to its budget.
    */
   isClosed: boolean;
+  readonly waitForTurn: (() => Promise<void>) | undefined;
 }
 
 const current = new AsyncLocalStorage<Budget | undefined>();
@@ -31,11 +32,12 @@ const current = new AsyncLocalStorage<Budget | undefined>();
 /**
  * Runs `work` with a fresh CPU budget.
  *
+ * @param waitForTurn - Resolves when `work` may continue after it has yielded. By default, that is in the next event loop turn.
  * @throws {LockstepError} `invalid-input` if the budget was exceeded. This is thrown even if `work` caught the original
  * error, so that an interrupted security check cannot appear to succeed.
  */
-export async function withWorkBudget<T>(work: () => T | Promise<T>): Promise<T> {
-  const budget = openBudget();
+export async function withWorkBudget<T>(work: () => T | Promise<T>, waitForTurn?: () => Promise<void>): Promise<T> {
+  const budget = openBudget(waitForTurn ?? current.getStore()?.waitForTurn);
   try {
     return await current.run(budget, work);
   } finally {
@@ -112,12 +114,17 @@ export async function filterYielding<T>(items: readonly T[], predicate: (item: T
 /** Yields to the event loop if a few milliseconds have passed since `pacer.yieldedAtMs`, a `performance.now()` time. */
 export async function yieldIfTimeSliceElapsed(pacer: { yieldedAtMs: number }): Promise<void> {
   if (performance.now() - pacer.yieldedAtMs <= yieldAfterMs) return;
-  await new Promise((resolve) => setImmediate(resolve));
+  await yieldToEventLoop();
   pacer.yieldedAtMs = performance.now();
 }
 
-function openBudget(): Budget {
-  return { step: 0, total: 0, yieldedAtMs: performance.now(), exceeded: undefined, isClosed: false };
+/** Yields to the event loop. Handlers use it instead of `setImmediate`, after which all of them would continue in one turn. */
+export function yieldToEventLoop(): Promise<void> {
+  return current.getStore()?.waitForTurn?.() ?? new Promise((resolve) => setImmediate(resolve));
+}
+
+function openBudget(waitForTurn?: Budget['waitForTurn']): Budget {
+  return { step: 0, total: 0, yieldedAtMs: performance.now(), exceeded: undefined, isClosed: false, waitForTurn };
 }
 
 function closeBudget(budget: Budget): void {

@@ -13,7 +13,7 @@ export const entryPlaintextBytesMax: number = 2 * MiB;
 /** Maximum size of a control entry that the leader proposes. That of a restore carries up to 3.75 MiB of blocks. */
 export const controlEntryBytesMax: number = 3.875 * MiB;
 
-/** Maximum transactions per entry. Keeps apply under about 10 ms, so that heartbeats are not delayed. */
+/** Maximum transactions per entry. Their proposers limit the cost of applying them. */
 export const transactionsPerEntryMax = 1024;
 
 /** Maximum number of queued transactions. This is a few seconds of writes at the highest measured throughput. */

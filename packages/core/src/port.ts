@@ -227,9 +227,10 @@ export interface StateMachine {
   readonly timeOffsetMs?: () => number;
   /**
    * Applies committed, locally durable entries, in order and once per process. Returns false while sealed; the driver
-   * then retries after `resumeApply`.
+   * then retries after `resumeApply`. To yield to the event loop, it returns the number of entries that it has completed,
+   * which may be 0. The driver offers the others again in its next iteration.
    */
-  readonly apply: (entries: readonly CommittedEntry[]) => boolean;
+  readonly apply: (entries: readonly CommittedEntry[]) => boolean | { readonly appliedCount: number };
   /**
    * Handles a committed control entry (an unencrypted cluster-level operation), even while sealed. `apply` receives the
    * same entry later. Entries may repeat after a restart, so the implementation must track its own position.

@@ -46,7 +46,7 @@ export const versionsComparedPerWriteMax: number = retainedVersionsDefault;
 export const authorFieldLengthMax = 128;
 /** Maximum number of lost fields that a secret remembers, and that a message names. */
 export const lostFieldsMax = 32;
-/** Bounds one move or copy, which every node applies without a pause. */
+/** Bounds one move or copy, for which every later write in the log waits. */
 export const copyLimits: { readonly secrets: number; readonly versions: number; readonly bytes: number } = {
   secrets: 256,
   versions: 4_096,

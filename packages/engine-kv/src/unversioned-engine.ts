@@ -51,6 +51,7 @@ async function writeSecret(
   const check = await checkRequiredFields(call, { path, data: request.secret, isForced: true });
   return {
     facts: [{ type: 'unversionedSecretWritten', path, data, fieldLoss: check?.fieldLoss }],
+    isCheapToApply: true,
     reply: check?.reply ?? {},
   };
 }

@@ -3,6 +3,7 @@ import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, integerField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { ignoreConflicts } from '@lockstep/contract/read-set';
 import type { Author, KvFact } from './facts.generated.ts';
 import { requireSecretVersion } from './read-secret.ts';
 import { isDeletedOrDestroyed, readKvConfig, readMetadata, readSecretSettings } from './records.ts';
@@ -10,6 +11,8 @@ import { decodeSecret, encodeSecret, mergePatch } from './secret-json.ts';
 import { requireSecretPath } from './secret-path.ts';
 import type { ImpliedRequest } from '@lockstep/contract/implied-request';
 import { secretVersionStorageKey } from './keys.ts';
+import { retainedVersionsDefault } from './limits.ts';
+import { hasRotation } from './rotation.ts';
 import { dependOnMoves } from './lineage.ts';
 import { checkRequiredFields, type FieldCheck } from './required-fields.ts';
 
@@ -96,10 +99,18 @@ function decideWrite(
         fieldLoss: check?.fieldLoss,
       },
     ],
+    isCheapToApply: isCheapToWrite(call, path),
     reply: ([version]) => (version === undefined ? {} : { data: version, ...check?.reply }),
   });
   const isForced = forceField.parse('options.force', options['force'] ?? false);
   return checkRequiredFields(call, { path, data, isForced })?.then(decide) ?? decide();
+}
+
+/** Apply rewrites the list of versions and prunes it. With a rotation setting, it also reads their data. */
+function isCheapToWrite(call: Call, path: string): boolean {
+  const state = ignoreConflicts(call.state, 'the result affects only when the write is proposed');
+  const count = readMetadata(state, path)?.versions.length ?? 0;
+  return count <= retainedVersionsDefault && !hasRotation(readSecretSettings(state, path));
 }
 
 function requireData(request: WriteRequest): JsonObject {

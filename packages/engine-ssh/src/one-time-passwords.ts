@@ -1,13 +1,13 @@
 // One-time SSH passwords (OTPs). An SSH server checks each password by calling the `verify` endpoint.
 import { hash } from 'node:crypto';
 import { isIP, SocketAddress } from 'node:net';
-import { setImmediate } from 'node:timers/promises';
 import type { Call, Decision, IssuedLeaseOrToken } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { listPage, type PageRequest } from '@lockstep/contract/list-page';
 import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { createClockStepError } from '@lockstep/contract/clock-step';
+import { yieldToEventLoop } from '@lockstep/contract/work-budget';
 import { containsAddress, parseCidrList } from './addresses.ts';
 import type { Role, SshFact } from './facts.generated.ts';
 import { otpStorageKey, rolePrefix } from './keys.ts';
@@ -90,7 +90,7 @@ export async function findRolesByAddress(call: Call, request: { readonly ip: str
   const roles: string[] = [];
   for (const name of names) {
     // Yield to the event loop, because each role can have up to 1,000 CIDR blocks to parse.
-    await setImmediate();
+    await yieldToEventLoop();
     const role = readRole(call.state, name);
     if (role !== undefined && roleAllowsAddress(call, name, role, ip)) roles.push(name);
   }

@@ -1,5 +1,5 @@
-import { setImmediate } from 'node:timers/promises';
 import { LockstepError } from '@lockstep/contract/errors';
+import { yieldToEventLoop } from '@lockstep/contract/work-budget';
 import { batchTimeoutMs, eventLoopBlockingMicrosecondsMax } from './limits.ts';
 
 /**
@@ -22,7 +22,7 @@ export async function mapWithDeadline<T, R>(
         `the request was aborted after ${results.length} items; send a smaller batch`,
       );
     if ((nowMs - turnStartedMs) * 1_000 > eventLoopBlockingMicrosecondsMax) {
-      await setImmediate();
+      await yieldToEventLoop();
       turnStartedMs = performance.now();
     }
     results.push(await mapItem(item));

@@ -432,3 +432,22 @@ export const pluginDescriptionTimeoutMs = 3_000;
 export const requestWorkersMax = 16;
 /** Most workers by default. The main thread does about a quarter of a write's work, so more would mostly wait for it. */
 export const defaultWorkersMax = 4;
+
+/** Units of `LogEntryWriteBuffer.work` that a slow core applies in a millisecond. */
+export const applyWorkPerMs = 200;
+/** Work after which apply yields to the event loop. It equals the handlers' share of a turn. */
+export const applyStepWorkMax: number = 20 * applyWorkPerMs;
+/** Work of a node's unapplied proposals at which further ones wait. It admits about 200 ordinary transactions. */
+export const proposedWorkMax: number = 50 * applyWorkPerMs;
+/** Time after which a proposal's work no longer counts. A lost entry has no outcome until another takes its index. */
+export const proposedWorkTimeoutMs = 2_000;
+/** Counted work at which a dry run stops. It suffices for the largest KV move. */
+export const dryRunWorkMax = 48_000;
+/** Counted work from which a transaction that exceeds a quota in its dry run is not proposed. */
+export const earlyRefusalWorkMin = 1_000;
+/** Maximum size of a transaction for which `Decision.isCheapToApply` counts. */
+export const cheapTransactionBytesMax = 8_192;
+/** Maximum memory of the transactions that wait to be proposed. Half is reserved for clients that have none waiting. */
+export const waitingProposalBytesMax: number = 128 * 1024 * 1024;
+/** Estimated memory of a waiting transaction besides its bytes. */
+export const waitingProposalOverheadBytes = 4_096;

@@ -1,7 +1,7 @@
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import type { MountId } from '@lockstep/contract/ids';
 import type { WritableState } from '@lockstep/contract/state';
-import { stateValueBytesMax } from './limits.ts';
+import { bytesPerUnitOfWork, stateValueBytesMax, workBetweenYieldsMin } from './limits.ts';
 import { validateStateKey, mountPrefix } from './state-key.ts';
 import type { VersionedValue } from './stored-value.ts';
 import { internalMountId } from './mounts.ts';
@@ -45,10 +45,41 @@ export class LogEntryWriteBuffer {
   readonly #prefixes = new Map<MountId, string>();
   readonly #undo: UndoRecord[] = [];
   #savepoint: number | undefined;
+  #work = 0;
+  #workAtYield = 0;
 
   constructor(version: number, load: (fullKey: string) => VersionedValue | undefined) {
     this.#version = version;
     this.#load = load;
+  }
+
+  /**
+   * The number of keys read, loaded, written or stored so far, plus the KiB of the values. A rollback does not reduce it.
+   * It only schedules work, and must never affect the state.
+   */
+  get work(): number {
+    return this.#work;
+  }
+
+  /** Counts one operation on a value. */
+  countWork(value: Uint8Array | undefined): void {
+    this.#work += 1 + Math.floor((value?.length ?? 0) / bytesPerUnitOfWork);
+  }
+
+  /** Returns true once in `workBetweenYieldsMin` units, so that the loops over an ordinary entry's keys never yield. */
+  takeYieldPoint(): boolean {
+    if (this.#work < this.#workAtYield + workBetweenYieldsMin) return false;
+    this.#workAtYield = this.#work;
+    return true;
+  }
+
+  /** Loads the values that the open transaction replaces. A deletion can replace a gigabyte. */
+  *loadReplacedValues(): Generator<void, void> {
+    for (let at = this.#savepoint ?? 0; at < this.#undo.length; at++) {
+      const fullKey = this.#undo[at]?.fullKey;
+      if (fullKey !== undefined) this.before(fullKey);
+      if (this.takeYieldPoint()) yield;
+    }
   }
 
   /** Begins a transaction. The previous transaction must have ended. */
@@ -119,6 +150,7 @@ export class LogEntryWriteBuffer {
     if (this.#loaded.has(fullKey)) return this.#loaded.get(fullKey);
     const cell = this.#load(fullKey);
     this.#loaded.set(fullKey, cell);
+    this.countWork(cell?.value);
     return cell;
   }
 
@@ -147,6 +179,7 @@ export class LogEntryWriteBuffer {
   }
 
   #read(fullKey: string): Uint8Array | undefined {
+    this.#work++;
     const written = this.#writes.get(fullKey);
     return written === undefined ? this.before(fullKey)?.value : written.value;
   }
@@ -162,6 +195,7 @@ export class LogEntryWriteBuffer {
 
   #write(mount: MountId, prefix: string, key: string, value: Uint8Array | undefined): void {
     validateStateKey(key);
+    this.countWork(value);
     const fullKey = prefix + key;
     if (this.#savepoint !== undefined) this.#undo.push({ mount, key, fullKey, before: this.#writes.get(fullKey) });
     this.#writes.set(fullKey, { value });

@@ -18,6 +18,12 @@ export const stateValueBytesMax: number = 4 * MiB;
  */
 export const plaintextCacheBytesMax: number = 64 * MiB;
 
+/** Size of a value that costs as much to load or store as one access to a key. See `LogEntryWriteBuffer.work`. */
+export const bytesPerUnitOfWork: number = 1 * KiB;
+
+/** Work between two points at which a loop over an entry's keys can pause. It takes a few milliseconds at most. */
+export const workBetweenYieldsMin = 128;
+
 /** Estimated memory overhead of a cached value, for its map entry and array header. */
 export const cacheEntryOverheadBytes = 256;
 

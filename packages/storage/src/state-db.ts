@@ -1,9 +1,11 @@
+import type { KeyObject } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, type MountId } from '@lockstep/contract/ids';
 import type { KeyRange, ReadableState } from '@lockstep/contract/state';
 import type { SnapshotSpaceShortage } from '@lockstep/core/peers/node-report';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
+import type { RecordSealer } from '@lockstep/seal/record-sealer';
 import type { ActiveDatabase } from './active-database.ts';
 import { DiskBudget } from './disk-budget.ts';
 import { LogEntryWriteBuffer } from './entry-writer.ts';
@@ -201,31 +203,46 @@ export class StateDb {
    * failed.
    */
   applyEntry(index: LogIndex, apply: (writer: LogEntryWriteBuffer) => void): void {
-    assert(index === this.#applied + 1, `entry ${index} is applied after ${this.#applied}`);
-    if (this.#queue.hasFailed)
-      throw new LockstepError('unavailable', 'failed to write the state; this node is stopping');
-    this.integrity.throwIfCorrupt();
-    const [sealer, hashKey] = [this.#options.values(), this.#options.hashKey()];
-    if (sealer === undefined || hashKey === undefined) throw new LockstepError('sealed', 'this node is sealed');
-    const version = index + (this.#restored?.versionOffset ?? 0);
-    const writer = new LogEntryWriteBuffer(version, (fullKey) => this.#loadForApply(fullKey));
+    const writer = this.beginEntry(index);
     apply(writer);
-    const writes = writer.writes();
-    // Load the previous values first, so that a read failure changes nothing. Then check for corruption again, because
-    // the `apply` callback may have swallowed a corruption error.
-    for (const fullKey of writes.keys()) writer.before(fullKey);
-    if (this.#queue.hasFailed)
-      throw new LockstepError('unavailable', 'failed to read the state; this node is stopping');
-    this.integrity.throwIfCorrupt();
+    Array.from(this.storeEntry(index, writer));
+  }
+
+  /** Returns a buffer for the writes of the next entry. They have no effect without `storeEntry`. Throws like `applyEntry`. */
+  beginEntry(index: LogIndex): LogEntryWriteBuffer {
+    this.#requireWritable(index);
+    return new LogEntryWriteBuffer(this.#getVersion(index), (fullKey) => this.#loadForApply(fullKey));
+  }
+
+  /** Returns a buffer whose writes are never stored. Its reads fail like those of a request, and do not stop the node. */
+  beginDryRun(): LogEntryWriteBuffer {
+    return new LogEntryWriteBuffer(this.#getVersion(this.#applied + 1), (fullKey) => this.#values.load(fullKey));
+  }
+
+  /**
+   * Encrypts and hashes an entry's writes, and yields between them. The last step makes all of them visible, so the caller
+   * can abandon the entry until then. It must do so if the node is sealed or the state is replaced. Throws like `applyEntry`.
+   */
+  *storeEntry(index: LogIndex, writer: LogEntryWriteBuffer): Generator<void, void> {
+    const { sealer, hashKey } = this.#requireWritable(index);
+    const version = this.#getVersion(index);
     const batch = sealer.startBatch();
     const stored = new Map<string, Uint8Array | undefined>();
-    for (const [fullKey, { value }] of writes) {
-      const cell = value === undefined ? undefined : { value, version };
-      stored.set(fullKey, cell === undefined ? undefined : encryptStateValue(batch, fullKey, cell));
-      this.integrity.recordChange(hashKey, fullKey, { before: writer.before(fullKey), after: cell });
-      this.#values.onWrite(fullKey, cell);
-      this.operations[cell === undefined ? 'delete' : 'put']++;
+    this.integrity.discardChanges();
+    const writes = writer.writes();
+    for (const fullKey of writes.keys()) {
+      const value = writes.get(fullKey)?.value;
+      const change = { before: writer.before(fullKey), after: value && { value, version } };
+      stored.set(fullKey, change.after && encryptStateValue(batch, fullKey, change.after));
+      this.integrity.recordChange(hashKey, fullKey, change);
+      writer.countWork(value ?? change.before?.value);
+      if (writer.takeYieldPoint()) yield;
     }
+    this.#requireWritable(index);
+    writes.forEach(({ value }, fullKey) => {
+      this.#values.onWrite(fullKey, value && { value, version });
+      this.operations[value === undefined ? 'delete' : 'put']++;
+    });
     // Otherwise a node that runs no handlers would search the database for the same optional records in every entry.
     for (const fullKey of writer.listAbsentKeys()) this.#values.markAbsent(fullKey);
     this.#applied = index;
@@ -345,6 +362,22 @@ export class StateDb {
     // RocksDB cannot flush after a failed write, which has already been reported.
     const isBroken = this.#queue.hasFailed || this.integrity.corruption !== undefined;
     await this.#database.close().catch((error: unknown) => (isBroken ? undefined : Promise.reject(error)));
+  }
+
+  /** Returns the keys with which to store the entry. Also detects a read error that an engine's apply has swallowed. */
+  #requireWritable(index: LogIndex): { readonly sealer: RecordSealer; readonly hashKey: KeyObject } {
+    assert(index === this.#applied + 1, `entry ${index} is applied after ${this.#applied}`);
+    if (this.#queue.hasFailed)
+      throw new LockstepError('unavailable', 'failed to read or write the state; this node is stopping');
+    this.integrity.throwIfCorrupt();
+    const sealer = this.#options.values();
+    const hashKey = this.#options.hashKey();
+    if (sealer === undefined || hashKey === undefined) throw new LockstepError('sealed', 'this node is sealed');
+    return { sealer, hashKey };
+  }
+
+  #getVersion(index: number): number {
+    return index + (this.#restored?.versionOffset ?? 0);
   }
 
   #read(fullKey: string): VersionedValue | undefined {

@@ -15,6 +15,8 @@ export class StateHash {
    * writes.
    */
   readonly #digest: Buffer = Buffer.alloc(digestBytes);
+  /** Hash of the writes of the unfinished entry. */
+  readonly #changes: Buffer = Buffer.alloc(digestBytes);
   #isKnown: boolean;
   #applied: number;
   /** Ring buffer of the digests after recent entries, by log index. */
@@ -42,7 +44,7 @@ export class StateHash {
   }
 
   /**
-   * Updates the state digest for one write. `key` is the cluster's secret hashing key, and `fullKey` is the storage
+   * Hashes one write of the next entry. `key` is the cluster's secret hashing key, and `fullKey` is the storage
    * key.
    */
   recordChange(
@@ -51,8 +53,8 @@ export class StateHash {
     change: { before: VersionedValue | undefined; after: VersionedValue | undefined },
   ): void {
     const hasher = this.#getHasher(key);
-    if (change.before !== undefined) hasher.toggle(this.#digest, fullKey, change.before);
-    if (change.after !== undefined) hasher.toggle(this.#digest, fullKey, change.after);
+    if (change.before !== undefined) hasher.toggle(this.#changes, fullKey, change.before);
+    if (change.after !== undefined) hasher.toggle(this.#changes, fullKey, change.after);
   }
 
   #getHasher(key: KeyObject): StateRecordHasher {
@@ -63,8 +65,14 @@ export class StateHash {
     return this.#hasher ?? new StateRecordHasher(key);
   }
 
+  discardChanges(): void {
+    this.#changes.fill(0);
+  }
+
   /** Records the digest after all writes of the entry at `index`. */
   finishEntry(index: number): void {
+    xorDigest(this.#digest, this.#changes);
+    this.discardChanges();
     this.#applied = index;
     if (index - this.#recentFrom >= recentStateDigestsMax) this.#recentFrom = index - recentStateDigestsMax + 1;
     this.#recordRecentDigest();

@@ -117,6 +117,19 @@ describe('the incremental digest', () => {
     );
   });
 
+  it('omits the writes of an abandoned entry', async () => {
+    const state = await open(createDirectory());
+    const writer = state.beginEntry(LogIndex(1));
+    writer.mount(kv).put('abandoned', Buffer.alloc(256 * 1024));
+    state.storeEntry(LogIndex(1), writer).next();
+    expect([state.mountState(kv).get('abandoned'), state.integrity.digest]).toEqual([
+      undefined,
+      computeModelDigest(new Map()),
+    ]);
+    put(state, 'b', 'c');
+    expect(state.integrity.digest).toEqual(computeModelDigest(new Map([['b', { value: 'c', version: 1 }]])));
+  });
+
   it('differs for another key, value or version, and under another cluster’s key', () => {
     const otherKeyring = createKeyring({ clusterId: 'c2', nowMs: 1, random });
     const [own, other] = [

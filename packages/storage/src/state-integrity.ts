@@ -59,13 +59,18 @@ export class StateIntegrityTracker {
     this.#marker.throwIfMarked();
   }
 
-  /** Updates the digest for one write. Call `finishEntry` after the entry's last write. */
+  /** Hashes one write. The digest includes it only after `finishEntry`. */
   recordChange(
     key: KeyObject,
     fullKey: string,
     change: { before: VersionedValue | undefined; after: VersionedValue | undefined },
   ): void {
     this.#hash.recordChange(key, fullKey, change);
+  }
+
+  /** Forgets the writes of an entry that was not finished. */
+  discardChanges(): void {
+    this.#hash.discardChanges();
   }
 
   finishEntry(index: number): void {

@@ -5,10 +5,10 @@ import { patchSources } from '../../support/patch-sources.ts';
 patchSources([
   {
     module: '/packages/server/src/request/replicated-log.ts',
-    from: 'else pendingWrites.wait(outcome, withMetrics(resolve, startMs));',
+    from: 'else pendingWrites.wait(outcome, complete);',
     // Handle the first writes correctly, so that the mount can be set up.
-    to: `else if ((globalThis.writesSoFar = (globalThis.writesSoFar ?? 0) + 1) > 20) resolve({ kind: 'applied', results: [] });
-          else pendingWrites.wait(outcome, withMetrics(resolve, startMs));`,
+    to: `else if ((globalThis.writesSoFar = (globalThis.writesSoFar ?? 0) + 1) > 20) complete({ kind: 'applied', results: [] });
+          else pendingWrites.wait(outcome, complete);`,
   },
   {
     module: '/packages/core/src/driver/outbox.ts',

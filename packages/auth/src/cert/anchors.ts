@@ -1,6 +1,6 @@
-import { setImmediate } from 'node:timers/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
+import { yieldToEventLoop } from '@lockstep/contract/work-budget';
 import {
   type PathValidationCertificate,
   parseCertificateForPathValidation,
@@ -25,7 +25,7 @@ export async function loadTrustAnchors(
       .decode(stored)
       .certificate.matchAll(/-----BEGIN CERTIFICATE-----([^-]+)-----END CERTIFICATE-----/g);
     cache.anchors = parseSupportedCertificates([...blocks].map(([, base64 = '']) => Buffer.from(base64, 'base64')));
-    await setImmediate();
+    await yieldToEventLoop();
   }
   return cache.anchors;
 }

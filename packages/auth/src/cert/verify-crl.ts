@@ -1,9 +1,9 @@
-import { setImmediate } from 'node:timers/promises';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import type { ReadableState } from '@lockstep/contract/state';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { yieldToEventLoop } from '@lockstep/contract/work-budget';
 import { readCrl } from '@lockstep/x509/crl';
 import { isSignedBy } from '@lockstep/x509/parse-certificate';
 import { canonicalizeDistinguishedName } from '@lockstep/x509/path/distinguished-name';
@@ -32,7 +32,7 @@ export async function verifyCrl(call: Call, der: Uint8Array, previousDer?: Uint8
     if (anchor.subjectName !== issuerName) continue;
     if (anchor.signsCrls && isSignedBy(crl, anchor)) return [];
     isIssuerKnown = true;
-    await setImmediate();
+    await yieldToEventLoop();
   }
   if (isIssuerKnown) throw invalidCrlError('is not signed by a trusted CA that may sign CRLs');
   return ["the CRL's signature is not verified until a role has its issuer's certificate"];

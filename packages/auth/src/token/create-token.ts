@@ -163,6 +163,7 @@ function createService(
       ...superseded.map((old): TokenFact => ({ type: 'tokenRevoked', id: old, orphansChildren: false })),
       { type: 'tokenIssued', ...issued },
     ],
+    isCheapToApply: superseded.length === 0,
     reply: {
       auth: buildAuthReply(issued, {
         token: token.revealText(),

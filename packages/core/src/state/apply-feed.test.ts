@@ -20,7 +20,8 @@ const entry = (index: number): Entry => ({
  */
 function createFeed(entries: readonly Entry[]) {
   const applied: number[] = [];
-  const taker = { isOpen: true };
+  const taker = { isOpen: true, entriesPerStep: Infinity };
+  const turns: (() => void)[] = [];
   const store = new MemoryLog(createEmptyMemoryLogImage(membership), { schedule: (work) => work() });
   store.write(
     [{ sequence: 1, hardState: undefined, truncateFrom: undefined, entries, snapshot: undefined, mustSync: true }],
@@ -30,8 +31,9 @@ function createFeed(entries: readonly Entry[]) {
     appliedIndex: () => LogIndex(0),
     control: () => undefined,
     apply: (next) => {
-      if (taker.isOpen) applied.push(...next.map(({ index }) => index));
-      return taker.isOpen;
+      if (!taker.isOpen) return false;
+      applied.push(...next.slice(0, taker.entriesPerStep).map(({ index }) => index));
+      return next.length <= taker.entriesPerStep || { appliedCount: taker.entriesPerStep };
     },
   };
   const feed = new EntryApplier({
@@ -40,10 +42,10 @@ function createFeed(entries: readonly Entry[]) {
     stored: { snapshot, termRuns: [] },
     applied: LogIndex(0),
     known: LogIndex(0),
-    enter: (run) => run(),
+    enter: (run) => (taker.entriesPerStep === Infinity ? run() : void turns.push(run)),
     onApplied: () => undefined,
   });
-  return { feed, applied, taker };
+  return { feed, applied, taker, turns };
 }
 
 test('applies nothing while paused, even after resume()', () => {
@@ -80,4 +82,16 @@ test('resumes after a state that refused entries is replaced', () => {
   feed.unpause();
   feed.committed(entries.slice(2), []);
   expect(applied).toEqual([3]);
+});
+
+test('offers nothing until the next turn after the state machine yields', () => {
+  const entries = [entry(1), entry(2), entry(3)];
+  const { feed, applied, taker, turns } = createFeed(entries);
+  taker.entriesPerStep = 1;
+  feed.committed(entries.slice(0, 2), []);
+  feed.committed(entries.slice(2), []);
+  feed.resume();
+  expect([applied, feed.applied, turns.length]).toEqual([[1], 1, 1]);
+  for (const run of turns) run();
+  expect([applied, feed.applied]).toEqual([[1, 2, 3], 3]);
 });

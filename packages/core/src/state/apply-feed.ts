@@ -37,6 +37,8 @@ export class EntryApplier {
   #unsaved: LogIndex[] = [];
   #isRefused = false;
   #isPaused = false;
+  /** True until the loop iteration in which the state machine continues. */
+  #isYielding = false;
   #isReading = false;
   readonly #terms: { readonly firstIndex: LogIndex; readonly term: Term }[];
 
@@ -189,16 +191,29 @@ export class EntryApplier {
     const next = entries.filter((entry) => entry.index > this.#applied && entry.index <= until);
     const last = next.at(-1);
     if (last === undefined || next.at(0)?.index !== this.#applied + 1) return;
-    if (!this.#options.machine.apply(next)) {
+    const outcome = this.#options.machine.apply(next);
+    if (outcome === false) {
       this.#isRefused = true;
       return;
     }
+    if (outcome !== true) return this.#yield(next, outcome.appliedCount);
     this.#applied = last.index;
     this.#options.onApplied(next);
   }
 
+  #yield(entries: readonly Entry[], appliedCount: number): void {
+    this.#applied = LogIndex(this.#applied + appliedCount);
+    if (appliedCount > 0) this.#options.onApplied(entries.slice(0, appliedCount));
+    this.#isYielding = true;
+    this.#options.enter(() => {
+      this.#isYielding = false;
+      this.#offer(entries);
+      this.advance();
+    });
+  }
+
   #canApply(): boolean {
-    return !this.#isRefused && !this.#isPaused;
+    return !this.#isRefused && !this.#isPaused && !this.#isYielding;
   }
 
   /** Returns the highest index that the state machine may apply. */

@@ -192,6 +192,7 @@ export function buildIssuanceDecision(leaf: SignedLeaf, request: OutputFormatPar
   if (!leaf.isStored) return { isUntracked: true, reply };
   const notAfterSeconds = notAfterMs / 1000;
   return {
+    isCheapToApply: true,
     facts: [
       { type: 'certificateIssued', serial, issuerId: signer.id, notAfterSeconds, certificate, role, names, links },
     ],

@@ -51,18 +51,19 @@ export interface TransactionApplyContext extends Omit<FactApplyContext, 'factVer
 }
 
 /**
- * Applies one transaction atomically. Every node calls this in log order.
+ * Applies one transaction atomically. Every node calls this in log order. It yields wherever the caller may pause, which
+ * includes the end of each fact.
  *
  * @throws {OutdatedBuildError} If this build does not support one of the facts. The node must stop, or its state would
  * diverge from that of newer nodes.
  * @throws {OutdatedDataError} If a fact is older than this build supports.
  */
-export function applyTransaction(
+export function* applyTransaction(
   writer: LogEntryWriteBuffer,
   transaction: Transaction,
   context: TransactionApplyContext,
   resolveEngine: EngineResolver,
-): TransactionResult {
+): Generator<void, TransactionResult> {
   const { restoredIndex, index, timeMs } = context;
   const isBeforeRewind = context.timeOffsetMs > 0 && (transaction.decidedMs ?? 0) > timeMs + timeRewindMsMin / 2;
   // A restore has replaced the state from which the transaction was built, or a rewind has replaced its time.
@@ -107,7 +108,9 @@ export function applyTransaction(
       writer.rollback();
       return { kind: 'failed', mount: record.mount, cause };
     }
+    yield;
   }
+  yield* writer.loadReplacedValues();
   recordHistory(writer, transaction, timeMs);
   return completeTransaction(writer, transaction, { results, events }, timeMs);
 }

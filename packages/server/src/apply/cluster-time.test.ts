@@ -4,6 +4,7 @@ import { internalMountId } from '@lockstep/storage/mounts';
 import { getJobRunTime, setJobRunTime } from '@lockstep/storage/schedule-index';
 import { expect, test } from 'vitest';
 import { applyTransaction } from './apply-transaction.ts';
+import { runUntil } from './work.ts';
 import { applyTimeFact, listTimeGaps, sumTimeGaps } from './cluster-time.ts';
 
 const [minute, hour, year] = [60_000, 3_600_000, 365 * 86_400_000];
@@ -77,12 +78,15 @@ test('rejects a transaction that was decided before a rewind', () => {
   timeline.rewind(minute);
   const { writer, timeMs, timeOffsetMs } = timeline;
   const context = { index: LogIndex(1), timeMs: TimeMs(timeMs), timeOffsetMs, restoredIndex: 0 };
-  const apply = (decidedMs: number): string =>
-    applyTransaction(
-      writer,
-      { expects: [], facts: [], idempotency: undefined, restoredIndex: 0, decidedMs },
-      context,
-      () => undefined,
-    ).kind;
-  expect([apply(timeMs + minute), apply(timeMs)]).toEqual(['conflict', 'applied']);
+  const apply = (decidedMs: number): unknown =>
+    runUntil(
+      applyTransaction(
+        writer,
+        { expects: [], facts: [], idempotency: undefined, restoredIndex: 0, decidedMs },
+        context,
+        () => undefined,
+      ),
+      () => false,
+    ).value;
+  expect([apply(timeMs + minute), apply(timeMs)]).toMatchObject([{ kind: 'conflict' }, { kind: 'applied' }]);
 });

@@ -44,12 +44,13 @@ const record = (mount: MountId, fact: Uint8Array, factVersion = newestFactVersio
 });
 
 function apply(writer: LogEntryWriteBuffer, facts: readonly FactRecord[]): TransactionResult {
-  return applyTransaction(
+  const steps = applyTransaction(
     writer,
     { expects: [], facts, idempotency: undefined, restoredIndex: 0 },
     { index: LogIndex(7), timeMs: TimeMs(1), timeOffsetMs: 0, restoredIndex: 0 },
     (at, mount) => findEngineForMountId(mount, at.mount(rootNamespaceMounts.system)),
   );
+  for (let next = steps.next(); ; next = steps.next()) if (next.done === true) return next.value;
 }
 
 const unknownFact = Buffer.from([0xfa, 0x0f, 0x00]);

@@ -1,6 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { type LogIndex, LogIndex as toLogIndex, type MountId, TimeMs } from '@lockstep/contract/ids';
-import { withoutWorkBudget } from '@lockstep/contract/work-budget';
 import type { CommittedEntry, StateMachine } from '@lockstep/core/port';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
@@ -13,7 +12,7 @@ import {
   type PendingRestore,
 } from './control-entry.ts';
 import { appendEvents } from './event-history.ts';
-import { logEntriesWithPreRestoreKeysMax } from '../limits.ts';
+import { applyStepWorkMax, dryRunWorkMax, earlyRefusalWorkMin, logEntriesWithPreRestoreKeysMax } from '../limits.ts';
 import type { EventRecord } from './facts.generated.ts';
 import { writeLastRecovery } from './last-rollback.ts';
 import { internalMountId, rootNamespaceMounts, getSiblingMounts } from '@lockstep/storage/mounts';
@@ -26,6 +25,7 @@ import { decodeTransaction } from './transaction.ts';
 import { findEngineForMountId } from './mount-engines.ts';
 import { isInWritableNamespace } from './namespace-mounts.ts';
 import { readTimeRewinds } from './cluster-time.ts';
+import { runUntil, startWorkMeter } from './work.ts';
 
 /**
  * Installs snapshot restores once they are committed. Later log entries are not applied until the restore completes.
@@ -35,6 +35,21 @@ export interface SnapshotRestoreInstaller {
   readonly begin: (pending: PendingRestore) => void;
   /** Drops the pending restore if a Raft snapshot at `index` already includes it. */
   readonly onSnapshotInstalled: (index: LogIndex) => void;
+}
+
+/** What a transaction would cost if it were applied to the current state. */
+export interface DryRun {
+  /** In units of `LogEntryWriteBuffer.work`. */
+  readonly work: number;
+  /** Set if the transaction exceeds a quota, and should not be proposed. */
+  readonly refusal?: TransactionResult;
+}
+
+/** An entry that is being applied. Nothing of it is visible yet, so it can be dropped and started again. */
+interface UnfinishedEntry {
+  readonly index: LogIndex;
+  readonly writer: LogEntryWriteBuffer;
+  readonly steps: Generator<void, void>;
 }
 
 const timeKey = 'log-time';
@@ -55,6 +70,10 @@ export class NodeStateMachine implements StateMachine {
   #timeOffsetMs = 0;
   /** Set if this build does not support the state's fact version. No entry is applied afterwards. */
   #isStateRefused = false;
+  /** Dropped whenever the keys or the state may have been replaced. */
+  #unfinished: UnfinishedEntry | undefined;
+  /** Work since `apply` last yielded. It spans calls, because one event loop turn can have many. */
+  #stepWork = 0;
 
   constructor(options: {
     readonly state: StateDb;
@@ -112,6 +131,7 @@ export class NodeStateMachine implements StateMachine {
 
   readonly control = (entry: CommittedEntry): void => {
     if (entry.index <= this.#state.controlIndex) return;
+    this.#unfinished = undefined;
     const { seal, restore, recovery } = decodeControlEntry(entry.data);
     // A forced recovery needs no further work here. Raft has already changed the membership, and `#applyRecovery`
     // updates the state later.
@@ -180,21 +200,20 @@ export class NodeStateMachine implements StateMachine {
     else this.#onDivergence();
   };
 
-  readonly apply = (entries: readonly CommittedEntry[]): boolean => {
+  readonly apply: StateMachine['apply'] = (entries) => {
     for (const entry of entries) this.#pendingWrites.committed(entry.index, entry.term);
-    if (this.#isStateRefused) return false;
-    if (this.#sealController.isSealed || this.#state.isBehind || this.isCorrupt()) return false;
+    const unfinished = this.#unfinished;
+    this.#unfinished = undefined;
+    if (this.#isStateRefused || this.#state.isBehind || !this.#isReadable()) return false;
     const pending = this.#restores.pending;
-    // Apply nothing while a snapshot with different encryption keys is being restored. Earlier log entries may no
-    // longer decrypt, and the snapshot overwrites their changes anyway.
-    if (pending?.seal !== undefined) return false;
     try {
       for (const entry of entries) {
         if (entry.index >= (pending?.index ?? Number.POSITIVE_INFINITY)) break;
         // Skip entries that were already applied before a restart, or whose changes a snapshot restore has replaced.
         if (entry.index <= this.#state.appliedIndex) continue;
         if (this.#resumeRestore(entry)) return false;
-        this.#applyEntry(entry);
+        const current = unfinished?.index === entry.index ? unfinished : this.#beginEntry(entry);
+        if (!this.#continueEntry(current)) return { appliedCount: entries.indexOf(entry) };
       }
     } catch (error) {
       // Corruption was detected while applying. The Raft node fetches a snapshot from a peer and resumes from there.
@@ -205,11 +224,45 @@ export class NodeStateMachine implements StateMachine {
     return pending === undefined;
   };
 
+  /** Applies a transaction to a buffer that is then discarded. Never throws, because the real apply reports errors. */
+  dryRun(encoded: Uint8Array): DryRun {
+    if (!this.#isReadable()) return { work: 0 };
+    const writer = this.#state.beginDryRun();
+    const readWork = startWorkMeter(writer);
+    try {
+      const transaction = decodeTransaction(encoded);
+      const context = {
+        index: toLogIndex(this.#state.appliedIndex + 1),
+        timeMs: TimeMs(Math.max(this.lastClusterTimeMs(), transaction.decidedMs ?? 0)),
+        timeOffsetMs: this.#timeOffsetMs,
+        restoredIndex: this.#state.restored?.index ?? 0,
+      };
+      const steps = applyTransaction(writer, transaction, context, resolveEngine);
+      const { done, value } = runUntil(steps, () => writer.work >= dryRunWorkMax);
+      const isOverQuota = done === true && value.kind === 'conflict' && value.expect.kind === 'quota-exceeded';
+      // A small transaction is refused in log order. Its refusal can show that a passcode is right, and so must follow
+      // the counts of concurrent wrong guesses.
+      if (isOverQuota && writer.work >= earlyRefusalWorkMin) return { work: readWork(), refusal: value };
+    } catch {
+      // The work until the error is the best estimate.
+    }
+    return { work: readWork() };
+  }
+
+  /**
+   * A pending restore with other encryption keys makes the state unreadable. Earlier log entries may no longer decrypt
+   * either, and the snapshot overwrites their changes anyway.
+   */
+  #isReadable(): boolean {
+    return !this.#sealController.isSealed && !this.isCorrupt() && this.#restores.pending?.seal === undefined;
+  }
+
   /**
    * Loads the timestamp of the last applied entry from the state. Called after unsealing and after the state is
    * replaced.
    */
   restoreTime(): void {
+    this.#unfinished = undefined;
     // The state cannot be read if it is corrupt, or if a pending restore has already replaced the encryption keys.
     if (this.#restores.pending?.seal !== undefined || this.isCorrupt()) return;
     const stored = this.#readInternal(timeKey);
@@ -255,59 +308,65 @@ export class NodeStateMachine implements StateMachine {
     }
   }
 
-  #applyEntry(entry: CommittedEntry): void {
+  #beginEntry(entry: CommittedEntry): UnfinishedEntry {
+    const writer = this.#state.beginEntry(entry.index);
+    return { index: entry.index, writer, steps: this.#applyEntry(entry, writer) };
+  }
+
+  /** Returns false if the step ends before the entry does. */
+  #continueEntry(entry: UnfinishedEntry): boolean {
+    const readWork = startWorkMeter(entry.writer);
+    const { done = false } = runUntil(entry.steps, () => this.#stepWork + readWork() >= applyStepWorkMax);
+    this.#stepWork = done ? this.#stepWork + readWork() : 0;
+    if (!done) this.#unfinished = entry;
+    return done;
+  }
+
+  /** Changes nothing but `writer` before its last yield. */
+  *#applyEntry(entry: CommittedEntry, writer: LogEntryWriteBuffer): Generator<void, void> {
     const body = this.#open(entry);
     const results: TransactionResult[] = [];
     let events: readonly EventRecord[] = [];
     const { index: restoredIndex = 0, timeMs: restoredMs = 0 } = this.#state.restored ?? {};
-    this.#state.applyEntry(entry.index, (writer) => {
-      writeCarriedRecoveries(this.#state, writer);
-      if (entry.type === 'control') this.#applyRecovery(writer, entry);
-      if (body === undefined) return;
-      this.#advanceTime(writer, body.timeMs);
+    writeCarriedRecoveries(this.#state, writer);
+    let logTimeMs = entry.type === 'control' ? this.#applyRecovery(writer, entry) : this.#lastTimeMs;
+    let timeOffsetMs = this.#timeOffsetMs;
+    if (body !== undefined) {
+      logTimeMs = writeLogTime(writer, Math.max(body.timeMs, logTimeMs));
       for (const transaction of body.transactions) {
-        results.push(
-          // Applying must be deterministic, so it must not inherit the CPU budget of the request that triggered it.
-          withoutWorkBudget(() =>
-            applyTransaction(
-              writer,
-              decodeTransaction(transaction),
-              { index: entry.index, timeMs: this.lastClusterTimeMs(), timeOffsetMs: this.#timeOffsetMs, restoredIndex },
-              resolveEngine,
-            ),
-          ),
-        );
-        this.#timeOffsetMs = readTimeRewinds(writer.mount(internalMountId), this.#state.restored).offsetMs;
+        yield;
+        const context = { index: entry.index, timeMs: TimeMs(logTimeMs - timeOffsetMs), timeOffsetMs, restoredIndex };
+        results.push(yield* applyTransaction(writer, decodeTransaction(transaction), context, resolveEngine));
+        timeOffsetMs = readTimeRewinds(writer.mount(internalMountId), this.#state.restored).offsetMs;
       }
       // The only control entry with transactions is the bootstrap entry, which sets the first fact version.
       if (entry.type === 'control') rejectOutdatedState(writer.mount(rootNamespaceMounts.system));
       events = results.flatMap((result) => (result.kind === 'applied' ? (result.events ?? []) : []));
       appendEvents(
         writer.mount(rootNamespaceMounts.event),
-        { index: entry.index, timeMs: this.lastClusterTimeMs(), events },
+        { index: entry.index, timeMs: TimeMs(logTimeMs - timeOffsetMs), events },
         { restoredIndex, restoredMs },
       );
-    });
+    }
+    yield* this.#state.storeEntry(entry.index, writer);
+    this.#lastTimeMs = logTimeMs;
+    this.#timeOffsetMs = timeOffsetMs;
     this.#pendingWrites.entryApplied(entry.index, entry.term, results);
     if (events.length > 0) this.#pendingWrites.events.listener?.onEvents({ index: entry.index, events });
   }
 
-  #applyRecovery(writer: LogEntryWriteBuffer, { index, data }: CommittedEntry): void {
+  /** Returns the log time after the control entry. */
+  #applyRecovery(writer: LogEntryWriteBuffer, { index, data }: CommittedEntry): number {
     const system = writer.mount(rootNamespaceMounts.system);
     const { recovery } = decodeControlEntry(data);
     recordRecovery(system, recovery);
     // A recovery before the bootstrap entry rolls nothing back, and must not make the state look bootstrapped.
-    if (recovery === undefined || !this.#isBootstrapped()) return;
+    if (recovery === undefined || !this.#isBootstrapped()) return this.#lastTimeMs;
     // Give the recovery a later timestamp than every earlier log entry, even if the recovering machine's clock is
     // behind.
-    const timeMs = this.#advanceTime(writer, Math.max(recovery.atMs + this.#timeOffsetMs, this.#lastTimeMs + 1));
+    const timeMs = writeLogTime(writer, Math.max(recovery.atMs + this.#timeOffsetMs, this.#lastTimeMs + 1));
     writeLastRecovery(writer.mount(internalMountId), { ...recovery, index, timeMs }, this.#state.restored);
-  }
-
-  #advanceTime(writer: LogEntryWriteBuffer, toMs: number): TimeMs {
-    this.#lastTimeMs = Math.max(toMs, this.#lastTimeMs);
-    writer.mount(internalMountId).put(timeKey, Buffer.from(String(this.#lastTimeMs)));
-    return TimeMs(this.#lastTimeMs);
+    return timeMs;
   }
 
   #open(entry: CommittedEntry): { readonly timeMs: number; readonly transactions: readonly Uint8Array[] } | undefined {
@@ -356,11 +415,8 @@ export class NodeStateMachine implements StateMachine {
   }
 
   /** Returns the fact version that the cluster uses, or 0 if the state is unreadable. */
-  readonly neededVersion = (): number => {
-    const isReadable =
-      !this.#sealController.isSealed && !this.isCorrupt() && this.#restores.pending?.seal === undefined;
-    return isReadable ? readFactVersion(this.#state.mountState(rootNamespaceMounts.system)) : 0;
-  };
+  readonly neededVersion = (): number =>
+    this.#isReadable() ? readFactVersion(this.#state.mountState(rootNamespaceMounts.system)) : 0;
 
   readonly installedSnapshot = (): ReturnType<NonNullable<StateMachine['installedSnapshot']>> =>
     this.#state.installedSnapshot;
@@ -372,6 +428,7 @@ export class NodeStateMachine implements StateMachine {
   readonly receivedBytes: StateMachine['receivedBytes'] = (id) => this.#state.receivedBytes(id);
 
   readonly installSnapshot = (meta: SnapshotMeta, done: (ok: boolean) => void): void => {
+    this.#unfinished = undefined;
     this.#state.installSnapshot(meta, (installed) => {
       if (installed) {
         const control = this.#state.controlRecord;
@@ -385,6 +442,11 @@ export class NodeStateMachine implements StateMachine {
       done(installed);
     });
   };
+}
+
+function writeLogTime(writer: LogEntryWriteBuffer, timeMs: number): TimeMs {
+  writer.mount(internalMountId).put(timeKey, Buffer.from(String(timeMs)));
+  return TimeMs(timeMs);
 }
 
 function resolveEngine(writer: LogEntryWriteBuffer, mount: MountId): ReturnType<typeof findEngineForMountId> {

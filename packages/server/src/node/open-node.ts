@@ -330,7 +330,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
   const runtime: Runtime = new Runtime({
     ...dependencies,
     scheduler: new TurnScheduler(),
-    replicatedLog: createReplicatedLog(consensus, pendingWrites, metrics),
+    replicatedLog: createReplicatedLog(consensus, pendingWrites, dependencies.machine, metrics),
     audit,
     offload,
     resources: resourceCache,

@@ -1,12 +1,14 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { RequestRefusalReason } from '@lockstep/core/peers/peers';
-import type { Consensus, NodeStatus } from '@lockstep/core/port';
+import type { Consensus, NodeStatus, ProposeOutcome } from '@lockstep/core/port';
 import type { Member } from '@lockstep/core/raft/types';
 import { isStandbyMember } from '@lockstep/core/regions/regions';
 import type { PendingWrites, WriteOutcome } from '../apply/pending-writes.ts';
+import type { NodeStateMachine } from '../apply/state-machine.ts';
 import type { DeadlineTracker } from '../apply/wait.ts';
 import { createDiskFullError } from '../disk/disk-errors.ts';
 import type { Metrics } from '../telemetry/metrics/metrics.ts';
+import { type Proposal, ProposalWindow } from './overload/proposal-window.ts';
 import { StandbyProgress } from './standby/standby-progress.ts';
 
 /** The log time of a confirmed read, and the clock step that the cluster delayed at that time, or 0. */
@@ -15,16 +17,22 @@ export interface ReadTime {
   readonly stepMs: number;
 }
 
+export interface RecordOptions {
+  readonly allowedWhenDiskFull: boolean;
+  /** Proposes the transaction at once, without a dry run. See `Decision.isCheapToApply`. */
+  readonly isCheapToApply?: boolean;
+  /** The tenant and client in whose turn the transaction is proposed. Those without any share one turn. */
+  readonly shareKeys?: Proposal['shareKeys'];
+}
+
+type WriteMetrics = Pick<Metrics, 'recordCommit' | 'recordConflict'>;
+
 /** The Raft log as a `Runtime` uses it; `Runtime` documents the methods. A request worker reaches it through the main thread. */
 export interface ReplicatedLog {
   readonly waits: DeadlineTracker;
   readonly listMembers: () => readonly Member[];
   readonly confirmRead: (deadline: number) => Promise<ReadTime>;
-  readonly record: (
-    transaction: Uint8Array,
-    deadline: number,
-    requestOptions: { readonly allowedWhenDiskFull: boolean },
-  ) => Promise<WriteOutcome>;
+  readonly record: (transaction: Uint8Array, deadline: number, requestOptions: RecordOptions) => Promise<WriteOutcome>;
   readonly waitForStandby: (timeoutMs: number) => Promise<readonly string[]>;
 }
 
@@ -32,15 +40,9 @@ export interface ReplicatedLog {
 export function createReplicatedLog(
   consensus: Consensus,
   pendingWrites: PendingWrites,
-  metrics?: Pick<Metrics, 'recordCommit' | 'recordConflict'>,
+  machine: Pick<NodeStateMachine, 'dryRun'>,
+  metrics?: WriteMetrics,
 ): ReplicatedLog {
-  const withMetrics =
-    (resolve: (outcome: WriteOutcome) => void, startMs: number) =>
-    (outcome: WriteOutcome): void => {
-      if (outcome.kind === 'applied') metrics?.recordCommit(performance.now() - startMs, outcome.results);
-      if (outcome.kind === 'conflict') metrics?.recordConflict();
-      resolve(outcome);
-    };
   const standby = new StandbyProgress(consensus, pendingWrites.waits);
   return {
     waits: pendingWrites.waits,
@@ -59,24 +61,56 @@ export function createReplicatedLog(
           }),
         (_, reject) => reject(createReadTimeoutError()),
       ),
-    record: (transaction, deadline, requestOptions) => {
-      const startMs = performance.now();
-      return pendingWrites.waits.until<WriteOutcome>(
-        deadline,
-        (resolve, reject) =>
-          consensus.propose(
-            transaction,
-            (outcome) => {
-              if (outcome.kind === 'refused') reject(toConsensusError(outcome.reason, consensus));
-              else if (outcome.kind === 'unknown')
-                resolve({ kind: 'unknown', reason: 'the leader was lost before it responded' });
-              else pendingWrites.wait(outcome, withMetrics(resolve, startMs));
-            },
-            requestOptions,
-          ),
-        (resolve) => resolve({ kind: 'unknown', reason: 'the deadline passed while it was in flight' }),
-      );
-    },
+    record: createRecorder(consensus, pendingWrites, machine, metrics),
+  };
+}
+
+function createRecorder(
+  consensus: Consensus,
+  pendingWrites: PendingWrites,
+  machine: Pick<NodeStateMachine, 'dryRun'>,
+  metrics: WriteMetrics | undefined,
+): ReplicatedLog['record'] {
+  const window = new ProposalWindow();
+  return (transaction, deadline, options) => {
+    const startMs = performance.now();
+    let proposal: Proposal | undefined;
+    let release: (() => void) | undefined;
+    return pendingWrites.waits.until<WriteOutcome>(
+      deadline,
+      (resolve, reject) => {
+        const complete = (outcome: WriteOutcome): void => {
+          release?.();
+          if (outcome.kind === 'applied') metrics?.recordCommit(performance.now() - startMs, outcome.results);
+          if (outcome.kind === 'conflict') metrics?.recordConflict();
+          resolve(outcome);
+        };
+        const onProposed = (outcome: ProposeOutcome): void => {
+          if (outcome.kind === 'refused') {
+            release?.();
+            reject(toConsensusError(outcome.reason, consensus));
+          } else if (outcome.kind === 'unknown')
+            complete({ kind: 'unknown', reason: 'the leader was lost before it responded' });
+          else pendingWrites.wait(outcome, complete);
+        };
+        if (options.isCheapToApply === true) return consensus.propose(transaction, onProposed, options);
+        const start = (): void => {
+          const { work, refusal } = machine.dryRun(transaction);
+          release = window.charge(work);
+          if (refusal === undefined) consensus.propose(transaction, onProposed, options);
+          else complete(refusal);
+        };
+        proposal = { shareKeys: options.shareKeys ?? ['', ''], bytes: transaction.length, start };
+        if (!window.add(proposal)) reject(toConsensusError('busy', consensus));
+      },
+      (resolve, reject) => {
+        if (proposal !== undefined && window.remove(proposal))
+          reject(
+            new LockstepError('deadline-exceeded', 'the write timed out behind other writes; nothing was changed'),
+          );
+        else resolve({ kind: 'unknown', reason: 'the deadline passed while it was in flight' });
+      },
+    );
   };
 }
 

@@ -10,6 +10,7 @@ import type { Transaction, TransactionExpectation, FactApplyResult } from '../ap
 import type { RequestAuditor } from './audit/request-auditor.ts';
 import type { AclCache } from './caller-acl.ts';
 import type { ClientHeldValueEncryptor } from './client-held-value-encryptor.ts';
+import type { RecordOptions } from './replicated-log.ts';
 import type { RuntimeFeatures } from './runtime-features.ts';
 import type { TimeRewinds } from '@lockstep/contract/log.generated';
 import type { DeferredResponses } from './audit/deferred-responses.ts';
@@ -60,11 +61,7 @@ export interface LogWriter extends StateReader {
    */
   readonly bindWrites: <T>(work: () => T | Promise<T>) => Promise<T>;
   /** Proposes an encoded transaction to the leader and waits until this node has applied it. */
-  readonly record: (
-    transaction: Uint8Array,
-    deadline: number,
-    options: { readonly allowedWhenDiskFull: boolean },
-  ) => Promise<WriteOutcome>;
+  readonly record: (transaction: Uint8Array, deadline: number, options: RecordOptions) => Promise<WriteOutcome>;
   /**
    * Records facts in their own transaction, for background work or an intermediate step of a request. Only `expects` is
    * checked. If the facts depend on the state, build them in `trackReads` and pass the result of `ReadSet.take`.

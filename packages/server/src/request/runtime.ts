@@ -5,7 +5,7 @@ import { type Token, buildTokenUsedFact } from '@lockstep/auth/token/lookup';
 import type { Call, Caller, RequestNetworkOrigin, Engine, MountView } from '@lockstep/contract/engine';
 import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import type { NodeEnvironment } from '@lockstep/contract/node-environment';
-import { type MountId, TimeMs, rootNamespace } from '@lockstep/contract/ids';
+import { type MountId, TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import type { ReadSet } from '@lockstep/contract/read-set';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -17,7 +17,7 @@ import { isExpectationMet } from '../apply/expectations.ts';
 import { readLastRestoreOrRecovery } from '../apply/last-rollback.ts';
 import { areExternalCallsAllowed } from '../apply/external-calls.ts';
 import { ClientHeldValueEncryptor, type KeyringSource } from './client-held-value-encryptor.ts';
-import type { ReplicatedLog, ReadTime } from './replicated-log.ts';
+import type { ReplicatedLog, ReadTime, RecordOptions } from './replicated-log.ts';
 import { createTokenEngineRuntime } from './token-runtime.ts';
 import { revokeUndeliveredLease } from './pipeline/4-commit/revoke-undelivered-lease.ts';
 import { DeferredResponses } from './audit/deferred-responses.ts';
@@ -50,7 +50,7 @@ import type { LoginFailureLog } from './login/login-failures.ts';
 import { ServiceDenialLog } from './service-denials.ts';
 import { UseQueue } from './inventory/use-queue.ts';
 import { UseRecorder } from './inventory/use-recorder.ts';
-import { getTenantId, readScope } from './scope.ts';
+import { getTenantId, getTurnKey, readScope } from './scope.ts';
 import { readTimeRewinds } from '../apply/cluster-time.ts';
 import type { TimeRewinds } from '@lockstep/contract/log.generated';
 import { withCarriedBlocks } from '@lockstep/auth/token/containment/carried-blocks';
@@ -240,11 +240,7 @@ export class Runtime implements Authorizer, EngineRunner {
     return this.#logTimeBaseMs === undefined ? wallMs : this.#logTimeBaseMs + performance.now() - this.time.offsetMs;
   }
 
-  record(
-    transaction: Uint8Array,
-    deadline: number,
-    requestOptions: { readonly allowedWhenDiskFull: boolean },
-  ): Promise<WriteOutcome> {
+  record(transaction: Uint8Array, deadline: number, requestOptions: RecordOptions): Promise<WriteOutcome> {
     // Apply refuses the transaction if a restore follows this check.
     const bound = this.#round.getStore()?.restoredIndex;
     if (bound !== undefined && bound !== this.restoredIndex) return Promise.reject(createRestoredError());
@@ -336,8 +332,7 @@ export class Runtime implements Authorizer, EngineRunner {
     const scope = readScope(this, options.mount.view.namespace);
     const client = unauthenticatedAddress === undefined ? undefined : { address: unauthenticatedAddress, signal };
     const tenant = getTenantId(scope);
-    // A tenant can create any number of tokens, so they share one turn.
-    const slowClient = tenant === rootNamespace ? (options.caller?.tokenId ?? '') : tenant;
+    const slowClient = getTurnKey(scope, options.caller?.tokenId);
     const { network, fetch, environment, databasePlugins } = this.#outbound.forNamespace(scope, signal);
     return {
       state: this.state(options.mount.view.id),

@@ -126,6 +126,11 @@ export function getTenantId({ id, ancestors }: NamespaceView): NamespaceId {
   return ancestors[1] ?? id;
 }
 
+/** Returns the key under which a client takes turns. A tenant can create any number of tokens, so they share one key. */
+export function getTurnKey(scope: NamespaceView, tokenId = ''): string {
+  return scope.id === rootNamespace ? tokenId : getTenantId(scope);
+}
+
 /** Like {@link getTenantId}, for a namespace that may have been removed. */
 export function findTenantId(runtime: MountStateReader, id: NamespaceId): NamespaceId {
   const scope = findScope(runtime, id);

@@ -4,7 +4,12 @@ import type { Member } from '@lockstep/core/raft/types';
 import type { MessagePort } from 'node:worker_threads';
 import type { WriteOutcome } from '../../apply/pending-writes.ts';
 import { DeadlineTracker } from '../../apply/wait.ts';
-import { createReadTimeoutError, type ReplicatedLog, type ReadTime } from '../../request/replicated-log.ts';
+import {
+  createReadTimeoutError,
+  type ReplicatedLog,
+  type ReadTime,
+  type RecordOptions,
+} from '../../request/replicated-log.ts';
 import { toErrorLogFields } from '../../telemetry/log.ts';
 import {
   type EngineTaskCall,
@@ -63,15 +68,11 @@ export class MainThreadClient implements ReplicatedLog {
     );
   }
 
-  async record(
-    transaction: Uint8Array,
-    deadline: number,
-    { allowedWhenDiskFull }: { readonly allowedWhenDiskFull: boolean },
-  ): Promise<WriteOutcome> {
+  async record(transaction: Uint8Array, deadline: number, options: RecordOptions): Promise<WriteOutcome> {
     const write = {
       transaction: toCloneableBytes(transaction),
       deadline: deadline + this.#clockOffsetMs,
-      allowedWhenDiskFull,
+      options,
     };
     return decodeOutcome(await this.channel.call('record', write));
   }

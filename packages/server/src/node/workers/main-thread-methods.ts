@@ -47,13 +47,13 @@ export function createMainThreadMethods(
       // The worker's runtime converts the log time with its own state.
       return { timeMs: now + runtime.time.offsetMs, stepMs: runtime.getRequestTime(now).clockStepMs };
     },
-    record: async ({ transaction, deadline, allowedWhenDiskFull }) => {
+    record: async ({ transaction, deadline, options }) => {
       if (performance.now() > deadline)
         throw new LockstepError(
           'deadline-exceeded',
           'the node was too busy to decide this in time; nothing was changed',
         );
-      return encodeOutcome(await runtime.record(toBuffer(transaction), deadline, { allowedWhenDiskFull }));
+      return encodeOutcome(await runtime.record(toBuffer(transaction), deadline, options));
     },
     waitForStandby: (timeoutMs) => runtime.waitForStandby(timeoutMs),
     audit: (line) => recordAuditLine(runtime.audit, line),

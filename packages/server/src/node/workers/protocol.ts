@@ -19,7 +19,7 @@ import type { CompletedRequest } from '../node.ts';
 import type { EncodedOutcome, EncodedRequest, EncodedResponse } from './relay-codec.ts';
 import type { ExternalSignRequest } from '../../request/runtime-features.ts';
 import type { OffloadTask } from '../../offload/run-offloaded-function.ts';
-import type { ReadTime } from '../../request/replicated-log.ts';
+import type { ReadTime, RecordOptions } from '../../request/replicated-log.ts';
 
 /** The `workerData` of a request worker. */
 export interface WorkerSettings {
@@ -70,7 +70,7 @@ export interface MainThreadMethods extends RelayMethods {
   readonly record: (write: {
     readonly transaction: Uint8Array;
     readonly deadline: number;
-    readonly allowedWhenDiskFull: boolean;
+    readonly options: RecordOptions;
   }) => Promise<EncodedOutcome>;
   readonly waitForStandby: (timeoutMs: number) => Promise<readonly string[]>;
   /**

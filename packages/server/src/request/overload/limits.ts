@@ -32,6 +32,8 @@ export const acceptOnlyMsMax = 100;
 export const turnBudgets = {
   /** Advances the request queue, which bounds its own work. */
   admission: { ms: 0, tasks: 1 },
+  /** Requests that have yielded. */
+  continuation: { ms: 20, tasks: 2_048 },
   /** Handlers. Their time is long enough for writes to share log entries. */
   authenticated: { ms: 20, tasks: 2_048 },
   /** Handlers of requests without a token. Their time is short, because anyone can send a flood. */
@@ -44,6 +46,8 @@ export const turnBudgets = {
   /** TLS handshakes. Much of their work follows in later turns, so the time alone would not bound it. */
   handshake: { ms: 10, tasks: 8 },
 } as const;
+/** Time for checking tokens and policies in one turn, after which further requests yield before their checks. */
+export const authorizationMsPerTurnMax = 20;
 /** Handshakes per turn while refusals are waiting. More connections would then only bring more requests to refuse. */
 export const overloadedHandshakeBudget = { ms: 10, tasks: 2 } as const;
 

@@ -1,6 +1,6 @@
 import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
 import { createClientDisconnectedError } from '../../offload/client-disconnected.ts';
-import { acceptOnlyMsMax, overloadedHandshakeBudget, turnBudgets } from './limits.ts';
+import { acceptOnlyMsMax, authorizationMsPerTurnMax, overloadedHandshakeBudget, turnBudgets } from './limits.ts';
 
 /** The clock and callbacks of a thread's event loop. */
 export interface EventLoop {
@@ -17,7 +17,14 @@ export type TaskKind = keyof typeof turnBudgets;
 /** A task must not throw. Its time includes the promise callbacks that it causes. */
 export type Task = () => void;
 
-const kinds: readonly TaskKind[] = ['admission', 'authenticated', 'unauthenticated', 'refusal', 'handshake'];
+const kinds: readonly TaskKind[] = [
+  'admission',
+  'continuation',
+  'authenticated',
+  'unauthenticated',
+  'refusal',
+  'handshake',
+];
 
 /**
  * Divides the event loop turns of one thread. A turn has three parts:
@@ -33,6 +40,7 @@ export class TurnScheduler {
   readonly #loop: EventLoop;
   readonly #queues: { readonly [kind in TaskKind]: RoundRobinQueue<Task> } = {
     admission: new RoundRobinQueue(),
+    continuation: new RoundRobinQueue(),
     authenticated: new RoundRobinQueue(),
     unauthenticated: new RoundRobinQueue(),
     refusal: new RoundRobinQueue(),
@@ -40,6 +48,7 @@ export class TurnScheduler {
   };
   #isScheduled = false;
   #hasAccepted = false;
+  #authorizationMs = 0;
   #acceptingSinceMs: number | undefined;
   /** The position in `kinds`, and the part of its budget that is used. */
   #slice = { at: 0, startMs: 0, tasks: 0 };
@@ -63,6 +72,20 @@ export class TurnScheduler {
         else work().then(resolve, reject);
       });
     });
+  }
+
+  /** Resolves in a later turn, as one of its tasks. Callers with different keys take turns. */
+  waitForTurn(key: string): Promise<void> {
+    return new Promise((resolve) => this.#loop.afterIo(() => this.add('continuation', key, resolve)));
+  }
+
+  /** Whether a request may be authorized without `waitForTurn`. One confirmed read resumes many, outside of any task. */
+  get hasAuthorizationTime(): boolean {
+    return this.#authorizationMs < authorizationMsPerTurnMax;
+  }
+
+  recordAuthorization(ms: number): void {
+    this.#authorizationMs += ms;
   }
 
   /** Returns the waiting tasks of one kind. */
@@ -91,6 +114,7 @@ export class TurnScheduler {
       this.#loop.afterMicrotasks(this.#runNext);
       return task();
     }
+    this.#authorizationMs = 0;
     this.#isScheduled = kinds.some((kind) => this.#queues[kind].size > 0);
     if (this.#isScheduled) this.#loop.afterIo(this.#startTurn);
   };

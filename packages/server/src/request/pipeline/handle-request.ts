@@ -1,8 +1,10 @@
 import type { Reply } from '@lockstep/contract/engine';
+import { LockstepError } from '@lockstep/contract/errors';
 import { isEmptyValue } from '@lockstep/contract/unsupported-field';
 import type { AdmittedRequest, Attempt, Outcome } from '../admitted-request.ts';
 import { admitPluginRequest, admitRequest } from './3-admit/admit-request.ts';
 import type { ApiResponse, ApiRequest } from '../api-request.ts';
+import { findValidToken } from '../authenticate.ts';
 import type { Runtime } from '../runtime.ts';
 import type { RuntimeFeatures } from '../runtime-features.ts';
 import { ConflictError } from '../conflicts/conflict-error.ts';
@@ -17,7 +19,7 @@ import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
 import type { RequestAuditWriter } from '../audit/request-auditor.ts';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { describeLoginFailure, isLoginRoute, type LoginFailure } from '../login/login-failures.ts';
-import { type ScopedRequest, getTenantId, rootScope } from '../scope.ts';
+import { type ScopedRequest, getTenantId, getTurnKey, rootScope } from '../scope.ts';
 import { describeServiceDenial } from '../service-denials.ts';
 import { resolveRequest, resolveRoute } from './1-resolve/resolve-request.ts';
 import { decideAndCommit } from './4-commit/decide-and-commit.ts';
@@ -66,7 +68,7 @@ export async function handleRequest(
       const early =
         attempt === 1 ? await chargeAndForward(runtime, request, resolution, { now, deadline, audited }) : undefined;
       if (early !== undefined) return early;
-      const admission = admit(runtime, request, resolution, { now, deadline, measured });
+      const admission = admitInTurn(runtime, request, resolution, { now, deadline, measured });
       admitted = admission instanceof Promise ? await admission : admission;
       trace?.admitted(admitted.mount);
       progress = { now, deadline, isPublic: admitted.route.isPublic, token: admitted.token };
@@ -104,20 +106,46 @@ export async function handleRequest(
   }
 }
 
+interface AdmissionTimes {
+  readonly now: TimeMs;
+  readonly deadline: number;
+  readonly measured: RequestMeasurements;
+}
+
+/** Admits a request at once, unless others have used up this turn. Each item of a batch can spend a whole work budget here. */
+function admitInTurn(
+  runtime: Runtime,
+  request: ScopedRequest,
+  resolution: Resolution,
+  times: AdmissionTimes,
+): AdmittedRequest | Promise<AdmittedRequest> {
+  if (runtime.scheduler.hasAuthorizationTime) return admit(runtime, request, resolution, times);
+  const token = request.token && findValidToken(runtime, request.token, times.now);
+  return runtime.scheduler.waitForTurn(getTurnKey(request.scope, token?.id)).then(() => {
+    if (performance.now() > times.deadline)
+      throw new LockstepError(
+        'deadline-exceeded',
+        'the node was too busy to start this request in time; nothing was changed',
+      );
+    return admit(runtime, request, resolveRoute(runtime, request), times);
+  });
+}
+
 /** Returns a promise only for a plugin, so that any other request is admitted in the turn in which it was resolved. */
 function admit(
   runtime: Runtime,
   request: ScopedRequest,
   resolution: Resolution,
-  times: { readonly now: TimeMs; readonly deadline: number; readonly measured: RequestMeasurements },
+  times: AdmissionTimes,
 ): AdmittedRequest | Promise<AdmittedRequest> {
   const startMs = performance.now();
   let admitted: AdmittedRequest;
   try {
     admitted = admitRequest(runtime, request, resolution, times);
   } finally {
-    if (resolution.kind !== 'route' || !resolution.route.isPublic)
-      times.measured.tokenCheckMs = performance.now() - startMs;
+    const elapsedMs = performance.now() - startMs;
+    runtime.scheduler.recordAuthorization(elapsedMs);
+    if (resolution.kind !== 'route' || !resolution.route.isPublic) times.measured.tokenCheckMs = elapsedMs;
     else times.measured.isLogin = isLoginRoute({ engine: resolution.mount.engine, route: resolution.route });
   }
   runtime.features.worker?.requireSupported(admitted);

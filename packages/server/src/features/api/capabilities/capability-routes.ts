@@ -1,10 +1,9 @@
-import { setImmediate } from 'node:timers/promises';
 import { batchTokenLengthMax } from '@lockstep/auth/token/limits';
 import { findTokenByAccessor, type Token, getTokenNamespace } from '@lockstep/auth/token/lookup';
 import { type Call, type Engine, type Reply, type Route, createRouteFactory } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, listField, textField } from '@lockstep/contract/fields';
-import { mapYielding } from '@lockstep/contract/work-budget';
+import { mapYielding, yieldToEventLoop } from '@lockstep/contract/work-budget';
 import { formatResultantAcl } from '@lockstep/policy/resultant-acl';
 import { getEffectiveCapabilities } from '@lockstep/policy/policy-path';
 import { aliasField } from '@lockstep/contract/canonical';
@@ -119,7 +118,7 @@ function aclInspectionRoutes(runtime: Authorizer): readonly Route<never>[] {
           call.now,
         )?.acl;
         // Yield to the event loop between compiling and formatting the ACL. Both steps are slow for a large ACL.
-        await setImmediate();
+        await yieldToEventLoop();
         return { reply: { data: acl === undefined ? { root: false } : formatResultantAcl(acl, fields.wildcards) } };
       },
     }),

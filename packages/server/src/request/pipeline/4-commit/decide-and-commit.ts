@@ -30,6 +30,9 @@ import {
 import { requireKeyReplicated } from '../../standby/await-standby.ts';
 import { type TransactionInput, buildTransaction } from './build-transaction.ts';
 import { recordLoginUse } from '../../inventory/request-use.ts';
+import { cheapTransactionBytesMax } from '../../../limits.ts';
+import type { RecordOptions } from '../../replicated-log.ts';
+import { getTenantId, getTurnKey } from '../../scope.ts';
 
 /**
  * Runs the route's handler, commits its decision with the credentials that it issues, and runs its effects. Returns
@@ -123,9 +126,11 @@ async function runHandler(
   supersedes: IdempotentOutcome['results'] | undefined,
 ): Promise<EncodedDecision | { readonly conflict: TransactionExpectation }> {
   const { route, call, reads, fields } = admitted;
+  const waitForTurn = (): Promise<void> =>
+    runtime.scheduler.waitForTurn(getTurnKey(admitted.scope, admitted.token?.id));
   const decide = (): Promise<EncodedDecision> =>
     runtime.trackReadsAsync(reads, () =>
-      withWorkBudget(() => route.handle({ ...call, noteLogin, supersedes }, fields as never)),
+      withWorkBudget(() => route.handle({ ...call, noteLogin, supersedes }, fields as never), waitForTurn),
     );
   const kind = isUnauthenticated(admitted) ? 'unauthenticated' : 'authenticated';
   const signal = route.isPriority ? undefined : request.signal;
@@ -154,7 +159,18 @@ async function recordDecision(
   if (admitted.implied !== undefined) await admitted.implied.audit();
   // No reservation delays a revocation, a deletion or the count of a failed login.
   const unreserved = input.decision.ignoresConflicts === undefined ? retrier.expectUnreserved() : [];
-  return await runtime.record(buildTransaction({ ...input, admitted }, unreserved), deadline, { allowedWhenDiskFull });
+  const transaction = buildTransaction({ ...input, admitted }, unreserved);
+  const options: RecordOptions = isCheapToApply(input.decision, transaction)
+    ? { allowedWhenDiskFull, isCheapToApply: true }
+    : { allowedWhenDiskFull, shareKeys: [getTenantId(admitted.scope), admitted.token?.id ?? ''] };
+  return await runtime.record(transaction, deadline, options);
+}
+
+function isCheapToApply(decision: EncodedDecision, transaction: Uint8Array): boolean {
+  // The count of a wrong guess must not wait, or a right guess could overtake it and bypass the lockout.
+  if (decision.refusal !== undefined) return true;
+  const isPlainLogin = decision.login !== undefined && (decision.facts?.length ?? 0) === 0;
+  return (decision.isCheapToApply ?? isPlainLogin) && transaction.length <= cheapTransactionBytesMax;
 }
 
 /** A decision that the server refuses after the handler has accepted it. */
@@ -187,7 +203,8 @@ async function refuseGrant(
     ...bookkeeping,
   ];
   const transaction = encodeTransaction({ expects, facts, idempotency: undefined, restoredIndex, decidedMs: call.now });
-  const recorded = await runtime.record(transaction, deadline, { allowedWhenDiskFull: route.allowedWhenDiskFull });
+  const options = { allowedWhenDiskFull: route.allowedWhenDiskFull, isCheapToApply: true };
+  const recorded = await runtime.record(transaction, deadline, options);
   const outcome = toOutcome(recorded, decision);
   if (outcome.kind === 'retry') return outcome;
   throw error;
