@@ -162,6 +162,9 @@ const rows: readonly Row[] = [
     summary: "Compare the effects of variants of every route's requests with OpenBao",
     file: 'test/compatibility/route-probes/main.ts', isIsolated: true, options: '--workers 1', longOptions: '--all',
     tools: ['bao', 'ip'] },
+  { name: 'route-stalls', part: 'security', tier: 'full', limitMinutes: 30, privilege: 'namespaces',
+    summary: 'Check how long each route holds the main thread, singly and in a full batch',
+    file: 'test/compatibility/route-stalls/main.ts', isIsolated: true, tools: ['ip'] },
 
   { name: 'worker-cluster', part: 'workers', tier: 'long', limitMinutes: 30, isAlone: true,
     test: 'cluster', options: '--workers 2' },

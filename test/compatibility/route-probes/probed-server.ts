@@ -90,6 +90,21 @@ export class ProbedServer {
     return await this.#sendProbe(probe, await this.#prepare(policy));
   }
 
+  /** Like `attempt`, but `send` sends the request, any number of times, and returns the statuses. */
+  async attemptWith(
+    { method, path, body }: Omit<Probe, 'policies'>,
+    policy: Policy,
+    send: (request: { path: string; body: Fields | undefined; token: string }) => Promise<readonly number[]>,
+  ): Promise<void> {
+    const token = await this.#prepare(policy);
+    const hasBody = method.startsWith('P');
+    const filled = hasBody ? JSON.parse(this.#substitute(JSON.stringify(body))) : undefined;
+    const statuses = await send({ path: this.#substitute(path), body: filled, token });
+    const mayHaveWritten = /^[PD]/.test(method) && statuses.some((status) => status < 300 || status === 409);
+    if (mayHaveWritten) this.#leftovers = hasBody ? [path] : [];
+    if (mayHaveWritten && /revoke|logout/.test(path)) this.#tokensByPolicy.clear();
+  }
+
   /** Sends a request, by default as root. */
   async send(
     method: string,

@@ -41,7 +41,7 @@ const grantOnly = (path: string): Policy => ({ name: 'only this path', rules: { 
 const withoutSudo: Policy = { name: 'no sudo', rules: { '*': grantExcept('sudo') } };
 
 /** Paths that would seal a server or replace its keys. They never get `sudo`. */
-const disruptivePaths = /^sys\/(?:seal|step-down|rekey|rotate|generate-root)/;
+export const disruptivePaths: RegExp = /^sys\/(?:seal|step-down|rekey|rotate|generate-root)/;
 
 /** Generates the probes of one route, for an existing and for a new object. */
 export function generateProbes(route: Route, options: ProbeOptions): readonly Probe[] {

@@ -6,7 +6,7 @@ import { StatusError } from '@lockstep/agent/grpc-methods';
 import { MappingError, parseMappings } from '@lockstep/agent/run/mappings';
 import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
 import { FuzzGenerator } from './fuzz-generator.ts';
-import { stallCpuMsMax } from './run-expensive.ts';
+import { stallCpuMsMax } from './stalls.ts';
 import type { FuzzOptions, FuzzOutcome } from './run-fuzz.ts';
 
 /** Time after which a parser is interrupted, so that the run can name its input. */

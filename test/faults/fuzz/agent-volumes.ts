@@ -12,7 +12,7 @@ import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { buildSlowDsaPrivateKey } from '@lockstep/x509/hostile-keys.fixture';
 import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
 import { pollUntil } from '../../support/wait.ts';
-import { stallCpuMsMax } from './run-expensive.ts';
+import { stallCpuMsMax } from './stalls.ts';
 import type { FuzzOutcome } from './run-fuzz.ts';
 
 type Attributes = { readonly [name: string]: string };

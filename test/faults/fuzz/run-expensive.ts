@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { isObject } from '@lockstep/contract/fields';
 import { type AdminResponse, sendAdminRequest, HttpClient } from '@lockstep/dev-cluster/admin-call';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
@@ -7,9 +6,7 @@ import { FuzzGenerator } from './fuzz-generator.ts';
 import { generateLargeRequest, engineMountRequests } from './routes.ts';
 import { readInternalErrors, type FuzzOptions, type FuzzOutcome } from './run-fuzz.ts';
 import { type JsonBody, type ScenarioClient, expensiveRequestScenarios } from './scenarios.ts';
-
-/** The most CPU time that one request may use on the main thread without yielding. */
-export const stallCpuMsMax = 250;
+import { stallCpuMsMax, stallProbeArguments, watchStalls } from './stalls.ts';
 
 /**
  * Sends valid but expensive requests to one node: every scenario, then generated requests for `seconds`. Requests are
@@ -19,8 +16,7 @@ export async function runExpensiveRequests(
   { seconds, seed }: Pick<FuzzOptions, 'seconds' | 'seed'>,
   report: (line: string) => void,
 ): Promise<FuzzOutcome> {
-  const nodeArguments = ['--import', new URL('./stall-probe.ts', import.meta.url).href];
-  await using cluster = await TestCluster.start({ hasKv: true, nodeArguments });
+  await using cluster = await TestCluster.start({ hasKv: true, nodeArguments: stallProbeArguments });
   const node = cluster.first;
   for (const { path, data } of engineMountRequests) await node.call('POST', path, { body: data });
   const client = new MeasuringClient(node, cluster.rootToken);
@@ -48,23 +44,19 @@ class MeasuringClient implements ScenarioClient {
   readonly #node: TestNode;
   readonly #rootToken: string;
   readonly #agent = new HttpClient();
-  #logOffset = 0;
+  readonly #readLongestStallMs: () => Promise<number>;
 
   constructor(node: TestNode, rootToken: string) {
     this.#node = node;
     this.#rootToken = rootToken;
-    // Discard the stalls logged during startup.
-    this.#readLongestStallMs();
+    this.#readLongestStallMs = watchStalls(node);
   }
 
   async send(method: string, path: string, body?: JsonBody, token = this.#rootToken): Promise<AdminResponse> {
     const target = { address: this.#node.http, caFile: '', agent: this.#agent, withinMs: 60_000 };
     const headers = method === 'PATCH' ? { 'Content-Type': 'application/merge-patch+json' } : {};
     const response = await sendAdminRequest({ ...target, method, path, token, headers, ...(body && { body }) });
-    // Send a health request before reading the node's log. This gives the node time to log any event loop stall caused
-    // by the request above.
-    await sendAdminRequest({ ...target, method: 'GET', path: 'sys/health' });
-    const stallMs = this.#readLongestStallMs();
+    const stallMs = await this.#readLongestStallMs();
     this.sent++;
     if (stallMs > this.longest.stallMs) this.longest = { stallMs, path };
     if (stallMs > stallCpuMsMax) {
@@ -79,13 +71,5 @@ class MeasuringClient implements ScenarioClient {
     const response = await this.send('POST', path, body, token);
     if (response.status >= 300) throw new Error(`${path} returned ${response.status}: ${response.text.slice(0, 300)}`);
     return [response.body['auth'], response.body['data']].find(isObject) ?? {};
-  }
-
-  /** Returns the longest stall logged since the previous call. */
-  #readLongestStallMs(): number {
-    const log = readFileSync(this.#node.logFile, 'latin1');
-    const stalls = [...log.slice(this.#logOffset).matchAll(/"event":"stall","cpuMs":(\d+)/g)];
-    this.#logOffset = log.length;
-    return Math.max(0, ...stalls.map(([, cpuMs]) => Number(cpuMs)));
   }
 }

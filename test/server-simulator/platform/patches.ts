@@ -14,6 +14,14 @@ patchSources([
     to: publish('fact', '[engine.decodeFact ?? hostFacts.decode, record.fact]'),
   },
   { module: '/pipeline/handle-request.ts', from: "trace?.endStep('respond');", to: publish('route', 'admitted') },
+  // workloads/apply-work.ts observes the transactions that have no dry run.
+  {
+    module: '/request/replicated-log.ts',
+    from: 'const startMs = performance.now();',
+    to: publish('unmeasured-work', 'options.isCheapToApply ? machine.dryRun(transaction).work : 0'),
+  },
+  // Apply yields within ordinary entries, so that unfinished ones meet faults.
+  { module: '/server/src/limits.ts', from: '20 * applyWorkPerMs', to: '200' },
   // A database in memory has no files to verify.
   {
     module: '/log/scan-leveldb.ts',

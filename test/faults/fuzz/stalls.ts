@@ -1,0 +1,60 @@
+import { readFileSync } from 'node:fs';
+import { batchBytesMax, batchItemsMax } from '@lockstep/server/listeners/limits';
+import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
+import type { JsonFields, TestNode } from '../../support/cluster/test-node.ts';
+
+/** The most CPU time that one request may use on the main thread without yielding. SECURITY.md states both limits. */
+export const stallCpuMsMax = 250;
+/** The same limit for full batches. One turn can then have a handler, a dry run and a step of apply. */
+export const batchStallCpuMsMax = 500;
+
+/** Node.js arguments with which a node logs its stalls. */
+export const stallProbeArguments: readonly string[] = ['--import', new URL('./stall-probe.ts', import.meta.url).href];
+
+/** Returns a function that reads the node's longest stall since its previous call, in milliseconds of CPU time. */
+export function watchStalls(node: TestNode): () => Promise<number> {
+  let offset = readFileSync(node.logFile).length;
+  return async () => {
+    // The node logs a stall in its next turn, which this request awaits.
+    await node.call('GET', 'sys/health');
+    const log = readFileSync(node.logFile, 'latin1');
+    const stalls = [...log.slice(offset).matchAll(/"event":"stall","cpuMs":(\d+)/g)];
+    offset = log.length;
+    return Math.max(0, ...stalls.map(([, cpuMs]) => Number(cpuMs)));
+  };
+}
+
+export interface BatchedRequest {
+  readonly method: string;
+  /** `{n}` stands for the request's position in the batch. */
+  readonly path: string;
+  readonly body?: JsonFields | undefined;
+  readonly token?: string | undefined;
+  readonly timeoutSeconds: number;
+}
+
+/** Sends as many copies of a request as fit in a batch, and returns their statuses. */
+export async function sendFullBatch(node: TestNode, request: BatchedRequest): Promise<readonly number[]> {
+  const { method, path, body, token = node.rootToken, timeoutSeconds } = request;
+  const headers = {
+    'X-Vault-Token': token,
+    'X-Lockstep-Timeout': `${timeoutSeconds}s`,
+    ...(method === 'PATCH' && { 'Content-Type': 'application/merge-patch+json' }),
+  };
+  const requests = Array.from({ length: batchItemsMax }, (_, at) => ({
+    method,
+    path: `/v1/${path.replace('{n}', String(at))}`,
+    headers,
+    body: JSON.stringify(body),
+  }));
+  while (Buffer.byteLength(JSON.stringify({ requests })) > batchBytesMax) requests.pop();
+  const target = {
+    address: node.http,
+    caFile: node.caFile,
+    withinMs: 120_000,
+    headers: { 'Content-Type': 'application/json' },
+  };
+  const { status, text } = await sendAdminRequest({ ...target, method: 'POST', path: 'sys/batch', body: { requests } });
+  if (status !== 200) throw new Error(`a batch of ${method} ${path} returned ${status}: ${text}`);
+  return [...text.matchAll(/^\{"index":\d+,"status":(\d+)/gm)].map(([, code]) => Number(code));
+}

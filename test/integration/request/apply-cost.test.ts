@@ -1,0 +1,135 @@
+// Counts the work of small requests that change many records. The node runs no background work.
+import { randomBytes } from 'node:crypto';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
+import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
+import { Secret } from '@lockstep/contract/secret';
+import { createEmptyMemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
+import { createStaticSeal } from '@lockstep/seal/static/static-seal';
+import { encodeTransaction } from '@lockstep/server/apply/transaction';
+import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
+import { internalMountId } from '@lockstep/storage/mounts';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { buildLongHistory } from '../../support/long-history.ts';
+import {
+  openRecordReplayNode,
+  type RecordReplayNode,
+  recordReplayNodeId,
+} from '../../support/recorded-node.fixture.ts';
+import { createTemporaryFolder } from '../../support/temporary-folder.ts';
+import { waitUntil } from '../../support/wait.ts';
+
+const folder = createTemporaryFolder('lockstep-apply-cost-');
+const cluster = { clusterId: 'apply-cost', staticKey: randomBytes(32), startMs: Date.now() };
+const mounts = Array.from({ length: 8 }, (_, at) => `kv${at}`);
+let node: RecordReplayNode;
+let token: string;
+
+const membership = { voters: [recordReplayNodeId], votersOutgoing: [], learners: [], learnersNext: [] };
+const createImage = () => createEmptyMemoryLogImage({ ...membership, autoLeave: false });
+const write = (path: string, data = {}) => node.send({ operation: 'write', path, data, token });
+const countWrites = ({ state }: RecordReplayNode): number => state.operations.put + state.operations.delete;
+
+/** Returns the largest increase of `count` in one event loop turn, until `work` ends. */
+async function findLargestTurn(count: () => number, work: Promise<unknown>): Promise<number> {
+  const ended = work.then(() => true);
+  let largest = 0;
+  for (let hasEnded = false; !hasEnded; ) {
+    const before = count();
+    hasEnded = await Promise.race([ended, setImmediate(false)]);
+    largest = Math.max(largest, count() - before);
+  }
+  return largest;
+}
+
+beforeAll(async () => {
+  const seal = createStaticSeal({ key: new Secret(Buffer.from(cluster.staticKey)), random: randomBytes });
+  const bootstrap = await prepareClusterInitialization({
+    clusterId: cluster.clusterId,
+    seals: [{ kind: 'auto', seal }],
+    nowMs: cluster.startMs,
+    random: randomBytes,
+    signal: new AbortController().signal,
+  });
+  token = bootstrap.rootToken.revealText();
+  node = await openRecordReplayNode({ ...cluster, directory: folder.path, image: createImage() });
+  node.consensus.proposeControl(bootstrap.controlEntry, () => undefined);
+  await waitUntil(() => !node.sealController.isSealed && node.state.appliedIndex > 1, 'the node is initialized');
+  await write('sys/namespaces/team');
+  for (const mount of mounts) {
+    await write(`team/sys/mounts/${mount}`, { type: 'kv-v2' });
+    await write(`team/${mount}/import/a`, buildLongHistory());
+  }
+});
+
+afterAll(() => node.close());
+
+test('does not propose a move that exceeds the quota', async () => {
+  await write('sys/quotas/namespace/team', { max_storage_bytes: 1 });
+  onTestFinished(async () => void (await write('sys/quotas/namespace/team', { max_storage_bytes: 0 })));
+  const { appliedIndex } = node.state;
+  await expect(write('team/kv0/move/a', { to: 'longer' })).rejects.toThrow('max_storage_bytes');
+  expect(node.state.appliedIndex).toBe(appliedIndex);
+});
+
+test.each([
+  ['copies', (mount: string) => write(`team/${mount}/copy/a`, { to: 'b' })],
+  ['writes that prune versions', (mount: string) => write(`team/${mount}/data/a`, { data: {} })],
+])('divides %s in different mounts among entries', async (_, send) => {
+  // Whatever is proposed during the hold shares one entry.
+  const hold = node.consensus.holdTransactions();
+  const sent = Promise.all(mounts.map(send));
+  await waitUntil(() => node.consensus.status().proposalsWaiting > 0, 'a proposal');
+  for (let turn = 0; turn < 100; turn++) await setImmediate();
+  hold[Symbol.dispose]();
+  expect(await findLargestTurn(() => countWrites(node), sent)).toBeLessThan(6_000);
+});
+
+test('refuses a write whose deadline passes before it is proposed', async () => {
+  using _hold = node.consensus.holdTransactions();
+  const expects = Array.from(
+    { length: 10_000 },
+    (_, at) => ({ kind: 'absent', mount: internalMountId, key: `${at}` }) as const,
+  );
+  const transaction = encodeTransaction({ expects, facts: [], idempotency: undefined, restoredIndex: 0 });
+  const record = () => node.runtime.record(transaction, 0, { allowedWhenDiskFull: true });
+  expect((await Promise.allSettled([record(), record()]))[1]).toMatchObject({ reason: { code: 'deadline-exceeded' } });
+});
+
+test('authorizes expensive requests in different turns', async () => {
+  const denied = JSON.stringify(Array.from({ length: 5_000 }, (_, at) => `*b${at}*`));
+  await write('sys/policies/acl/slow', {
+    policy: `path "*" { policy = "write" denied_parameters = { a = ${denied} } }`,
+  });
+  const { auth } = await write('auth/token/create', { policies: ['slow'], no_default_policy: true });
+  const request = { operation: 'write', path: 'sys/tools/hash', token: auth?.clientToken ?? '' } as const;
+  const data = { a: Array.from({ length: 130 }, (_, at) => `aaaaa${at}`) };
+  const send = () => expect(node.send({ ...request, data })).rejects.toThrow('work budget');
+  const startMs = readOwnThreadCpuMs();
+  const largestMs = await findLargestTurn(readOwnThreadCpuMs, Promise.all(Array.from({ length: 10 }, send)));
+  expect(largestMs).toBeLessThan((readOwnThreadCpuMs() - startMs) / 2);
+});
+
+test('replays in bounded steps to the same state, although unfinished entries start again', async () => {
+  await write('team/kv0/move/b', { to: 'c' });
+  const { appliedIndex, integrity } = node.state;
+  const directory = join(folder.path, 'replica');
+  mkdirSync(directory);
+  const replica = await openRecordReplayNode({ ...cluster, directory, image: createImage() });
+  onTestFinished(() => replica.close());
+  await replica.consensus.close();
+  const { entries } = node.image();
+  for (const entry of entries) if (entry.type === 'control') replica.machine.control(entry);
+  await waitUntil(() => !replica.sealController.isSealed, 'the replica is unsealed');
+  // An entry starts again as after a seal. Its index selects the step.
+  for (let [index, steps] = [0, 0]; index < appliedIndex; steps++) {
+    const before = countWrites(replica);
+    expect(replica.machine.apply(entries)).not.toBe(false);
+    expect(countWrites(replica) - before).toBeLessThan(8_000);
+    if (replica.state.appliedIndex > index) [index, steps] = [replica.state.appliedIndex, 0];
+    if (steps === index % 3) replica.machine.restoreTime();
+  }
+  expect(integrity.digest).toBeDefined();
+  expect(replica.state.integrity.digestAt(appliedIndex)).toEqual(integrity.digest);
+});
