@@ -4,6 +4,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
+import { rootNamespace } from '@lockstep/contract/ids';
 import { Secret } from '@lockstep/contract/secret';
 import { createEmptyMemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
@@ -41,6 +42,28 @@ async function findLargestTurn(count: () => number, work: Promise<unknown>): Pro
     largest = Math.max(largest, count() - before);
   }
   return largest;
+}
+
+/** Returns a transaction that fills the proposal window. */
+function buildExpensiveTransaction(): Uint8Array {
+  const expects = Array.from(
+    { length: 10_000 },
+    (_, at) => ({ kind: 'absent', mount: internalMountId, key: `${at}` }) as const,
+  );
+  return encodeTransaction({ expects, facts: [], idempotency: undefined, restoredIndex: 0 });
+}
+
+/** Queues one expensive write for each of 20 tokens, and returns the number that are pending when `send` completes. */
+async function countOvertakenWrites(send: () => Promise<unknown>): Promise<number> {
+  const transaction = buildExpensiveTransaction();
+  let pendingCount = 20;
+  const writes = Array.from({ length: pendingCount }, async (_, at) => {
+    const options = { allowedWhenDiskFull: true, shareKeys: [rootNamespace, `${at}`] } as const;
+    await node.runtime.record(transaction, performance.now() + 60_000, options);
+    pendingCount--;
+  });
+  const [count] = await Promise.all([send().then(() => pendingCount), ...writes]);
+  return count;
 }
 
 beforeAll(async () => {
@@ -88,13 +111,38 @@ test.each([
 
 test('refuses a write whose deadline passes before it is proposed', async () => {
   using _hold = node.consensus.holdTransactions();
-  const expects = Array.from(
-    { length: 10_000 },
-    (_, at) => ({ kind: 'absent', mount: internalMountId, key: `${at}` }) as const,
-  );
-  const transaction = encodeTransaction({ expects, facts: [], idempotency: undefined, restoredIndex: 0 });
+  const transaction = buildExpensiveTransaction();
   const record = () => node.runtime.record(transaction, 0, { allowedWhenDiskFull: true });
   expect((await Promise.allSettled([record(), record()]))[1]).toMatchObject({ reason: { code: 'deadline-exceeded' } });
+});
+
+test('proposes a large login with the right password at once, like one with a wrong password', async () => {
+  const policies = Array.from({ length: 100 }, (_, at) => `${at}`.padEnd(100, 'p'));
+  await write('sys/auth/userpass', { type: 'userpass' });
+  await write('auth/userpass/users/alice', { password: 'right', token_policies: policies });
+  const logIn = (password: string) =>
+    node.send({ operation: 'write', path: 'auth/userpass/login/alice', data: { password } });
+  expect(await countOvertakenWrites(() => expect(logIn('wrong')).rejects.toThrow('invalid'))).toBeGreaterThan(0);
+  expect(await countOvertakenWrites(() => logIn('right'))).toBeGreaterThan(0);
+});
+
+test("proposes a revocation before the writes of its namespace's other tokens", async () => {
+  const { auth } = await write('auth/token/create');
+  expect(await countOvertakenWrites(() => write('auth/token/revoke', { token: auth?.clientToken }))).toBeGreaterThan(0);
+});
+
+test('divides concurrent writes that build a long history among entries', async () => {
+  await write('team/kv1/metadata/growing', { max_versions: 1_000 });
+  const send = () => write('team/kv1/data/growing', { data: {} });
+  await send();
+  const hold = node.consensus.holdTransactions();
+  const sent = Promise.all(Array.from({ length: 1_000 }, send));
+  await waitUntil(() => node.consensus.status().proposalsWaiting > 0, 'a proposal');
+  for (let turn = 0; turn < 1_000; turn++) await setImmediate();
+  const { proposalsWaiting } = node.consensus.status();
+  hold[Symbol.dispose]();
+  await sent;
+  expect(proposalsWaiting).toBeLessThan(800);
 });
 
 test('authorizes expensive requests in different turns', async () => {

@@ -1,3 +1,4 @@
+import { rootNamespace } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import { applyWorkPerMs, proposedWorkMax, proposedWorkTimeoutMs, waitingProposalBytesMax } from '../../limits.ts';
 import { type Proposal, ProposalWindow } from './proposal-window.ts';
@@ -57,6 +58,15 @@ test('continues after a proposal without an outcome, and never starts a removed 
 
 test("keeps memory for other clients when one client's backlog is refused", () => {
   const { window, create } = createFullWindow();
-  const add = (client: string): boolean => window.add({ ...create('a', client), bytes: 0.4 * waitingProposalBytesMax });
+  const add = (client: string): boolean =>
+    window.add({ ...create(rootNamespace, client), bytes: 0.4 * waitingProposalBytesMax });
   expect(['1', '1', '2', '3'].map(add)).toEqual([true, false, true, false]);
+});
+
+test('keeps memory for other tenants when one tenant uses many tokens', () => {
+  const { window, create } = createFullWindow();
+  const add = (tenant: string, client: string): boolean =>
+    window.add({ ...create(tenant, client), bytes: waitingProposalBytesMax / 100 });
+  for (let client = 0; client < 100; client++) add('a', `${client}`);
+  expect([add('b', '1'), add('b', '1')]).toEqual([true, true]);
 });
