@@ -19,6 +19,8 @@ export interface TransactionInput {
     readonly hasGrants: boolean;
     /** Whether the request fails after its facts are recorded. */
     readonly isRefused: boolean;
+    /** See `LoginFacts.hasCheckedPasscode`. */
+    readonly hasCheckedPasscode: boolean;
   };
 }
 

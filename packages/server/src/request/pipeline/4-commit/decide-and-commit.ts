@@ -79,6 +79,7 @@ export async function decideAndCommit(runtime: Runtime, attempt: Attempt): Promi
     expects: [...expects, ...replaceable, ...grants.expects, ...use.expects, ...charged.expects],
     hasGrants: grants.facts.length > 0,
     isRefused: refusal !== undefined,
+    hasCheckedPasscode: grants.hasCheckedPasscode,
   };
   const isEmpty = facts.length + parentFacts.length + hostChanges.facts.length === 0;
   const outcome =
@@ -160,9 +161,12 @@ async function recordDecision(
   // No reservation delays a revocation, a deletion or the count of a failed login.
   const unreserved = input.decision.ignoresConflicts === undefined ? retrier.expectUnreserved() : [];
   const transaction = buildTransaction({ ...input, admitted }, unreserved);
-  const options: RecordOptions = isCheapToApply(input.decision, transaction)
-    ? { allowedWhenDiskFull, isCheapToApply: true }
-    : { allowedWhenDiskFull, shareKeys: [getTenantId(admitted.scope), admitted.token?.id ?? ''] };
+  // A wrong guess never waits. If a right one did, its delay or timeout would identify it despite the lockout.
+  const isGuess = input.hostChanges.hasCheckedPasscode || isGuessableLogin(admitted, input.decision);
+  const options: RecordOptions =
+    isGuess || isCheapToApply(input.decision, transaction)
+      ? { allowedWhenDiskFull, isCheapToApply: true }
+      : { allowedWhenDiskFull, shareKeys: [getTenantId(admitted.scope), admitted.token?.id ?? ''] };
   return await runtime.record(transaction, deadline, options);
 }
 
