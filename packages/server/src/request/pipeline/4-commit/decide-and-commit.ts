@@ -161,12 +161,14 @@ async function recordDecision(
   // No reservation delays a revocation, a deletion or the count of a failed login.
   const unreserved = input.decision.ignoresConflicts === undefined ? retrier.expectUnreserved() : [];
   const transaction = buildTransaction({ ...input, admitted }, unreserved);
+  // A revocation must not wait for a write of each token in its namespace.
+  const tenant = `${isPriority ? 'priority/' : ''}${getTenantId(admitted.scope)}`;
   // A wrong guess never waits. If a right one did, its delay or timeout would identify it despite the lockout.
   const isGuess = input.hostChanges.hasCheckedPasscode || isGuessableLogin(admitted, input.decision);
   const options: RecordOptions =
     isGuess || isCheapToApply(input.decision, transaction)
       ? { allowedWhenDiskFull, isCheapToApply: true }
-      : { allowedWhenDiskFull, shareKeys: [getTenantId(admitted.scope), admitted.token?.id ?? ''] };
+      : { allowedWhenDiskFull, shareKeys: [tenant, admitted.token?.id ?? ''] };
   return await runtime.record(transaction, deadline, options);
 }
 
