@@ -110,7 +110,10 @@ function decideWrite(
 function isCheapToWrite(call: Call, path: string): boolean {
   const state = ignoreConflicts(call.state, 'the result affects only when the write is proposed');
   const count = readMetadata(state, path)?.versions.length ?? 0;
-  return count <= retainedVersionsDefault && !hasRotation(readSecretSettings(state, path));
+  const settings = readSecretSettings(state, path);
+  // Concurrent writes do not conflict, so the list can reach its limit before this write is applied.
+  const countMax = Math.max(count, settings.maxVersions, readKvConfig(state).maxVersions);
+  return countMax <= retainedVersionsDefault && !hasRotation(settings);
 }
 
 function requireData(request: WriteRequest): JsonObject {
