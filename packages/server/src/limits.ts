@@ -447,7 +447,7 @@ export const dryRunWorkMax = 48_000;
 export const earlyRefusalWorkMin = 1_000;
 /** Maximum size of a transaction for which `Decision.isCheapToApply` counts. */
 export const cheapTransactionBytesMax = 8_192;
-/** Maximum memory of the transactions that wait to be proposed. Half is reserved for clients that have none waiting. */
+/** Maximum memory of the transactions that wait to be proposed. A tenant may hold as much as remains free. */
 export const waitingProposalBytesMax: number = 128 * 1024 * 1024;
 /** Estimated memory of a waiting transaction besides its bytes. */
 export const waitingProposalOverheadBytes = 4_096;

@@ -1,4 +1,5 @@
 import type { Clock } from '@lockstep/core/clocks/timings';
+import { rootNamespace } from '@lockstep/contract/ids';
 import {
   applyWorkPerMs,
   proposedWorkMax,
@@ -25,6 +26,7 @@ export class ProposalWindow {
   readonly #clock: Timers;
   readonly #shares = new ShareTree<Proposal>();
   readonly #waiting = new Map<Proposal, Share<Proposal>>();
+  readonly #bytesByOwner = new Map<string, number>();
   #waitingBytes = 0;
   #work = 0;
   #isScheduled = false;
@@ -39,11 +41,10 @@ export class ProposalWindow {
       proposal.start();
       return true;
     }
-    const hasBacklog = this.#shares.find(proposal.shareKeys) !== undefined;
-    const heldBytes = this.#waitingBytes + this.#waiting.size * waitingProposalOverheadBytes;
-    if (heldBytes + proposal.bytes > waitingProposalBytesMax / (hasBacklog ? 2 : 1)) return false;
+    const ownBytes = this.#bytesByOwner.get(getOwner(proposal)) ?? 0;
+    if (ownBytes + proposal.bytes > waitingProposalBytesMax - this.#waitingBytes) return false;
     this.#waiting.set(proposal, this.#shares.add(proposal.shareKeys, proposal));
-    this.#waitingBytes += proposal.bytes;
+    this.#countBytes(proposal, 1);
     return true;
   }
 
@@ -52,7 +53,7 @@ export class ProposalWindow {
     const share = this.#waiting.get(proposal);
     if (share === undefined) return false;
     this.#shares.remove(share, proposal);
-    this.#waitingBytes -= proposal.bytes;
+    this.#countBytes(proposal, -1);
     return this.#waiting.delete(proposal);
   }
 
@@ -78,6 +79,15 @@ export class ProposalWindow {
       if (remainingMs > 0) this.#clock.setTimer(Math.min(remainingMs, proposedWorkTimeoutMs), end);
       else end();
     };
+  }
+
+  #countBytes(proposal: Proposal, sign: 1 | -1): void {
+    const owner = getOwner(proposal);
+    const addedBytes = sign * (proposal.bytes + waitingProposalOverheadBytes);
+    const ownBytes = (this.#bytesByOwner.get(owner) ?? 0) + addedBytes;
+    this.#waitingBytes += addedBytes;
+    if (ownBytes === 0) this.#bytesByOwner.delete(owner);
+    else this.#bytesByOwner.set(owner, ownBytes);
   }
 
   #startWaiting(): void {
@@ -108,3 +118,8 @@ const systemTimers: Timers = {
     return () => clearTimeout(timer);
   },
 };
+
+/** Returns the key under which memory is counted. A tenant can create any number of tokens, so they share one key. */
+function getOwner({ shareKeys: [tenant, client] }: Proposal): string {
+  return tenant === rootNamespace ? client : tenant;
+}
