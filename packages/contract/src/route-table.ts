@@ -73,7 +73,8 @@ export class RouteTable<R extends RoutePattern> {
   find(operation: Operation, path: string): RouteLookup<R> {
     const segments = path === '' ? [] : path.replace(/\/$/, '').split('/');
     let matchedLiteralCount = -1;
-    for (const compiled of this.#byFirstSegment.get(segments[0] ?? '') ?? this.#startingWithParameter) {
+    const candidates = this.#byFirstSegment.get(segments[0] ?? '') ?? this.#startingWithParameter;
+    for (const compiled of candidates) {
       if (compiled.literalCount < matchedLiteralCount) break;
       const parameters = match(compiled, segments);
       if (parameters === undefined) continue;
