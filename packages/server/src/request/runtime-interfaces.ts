@@ -72,7 +72,7 @@ export interface LogWriter extends StateReader {
   readonly recordFacts: (
     changes: Pick<Transaction, 'facts' | 'expects' | 'decidedMs'>,
     deadline?: number,
-    options?: { readonly allowedWhenDiskFull: boolean },
+    options?: RecordOptions,
   ) => Promise<readonly FactApplyResult[]>;
   /**
    * Waits until a majority of each standby region has, on disk, every entry that this node knows to be committed. Returns

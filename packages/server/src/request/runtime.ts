@@ -256,12 +256,12 @@ export class Runtime implements Authorizer, EngineRunner {
   async recordFacts(
     changes: Pick<Transaction, 'facts' | 'expects' | 'decidedMs'>,
     deadline: number = performance.now() + requestDeadlineMs,
-    { allowedWhenDiskFull }: { readonly allowedWhenDiskFull: boolean } = { allowedWhenDiskFull: true },
+    options: RecordOptions = { allowedWhenDiskFull: true },
   ): Promise<readonly FactApplyResult[]> {
     if (changes.facts.length === 0) return [];
     const { restoredIndex } = this;
     const transaction = encodeTransaction({ ...changes, idempotency: undefined, restoredIndex });
-    const recorded = await this.record(transaction, deadline, { allowedWhenDiskFull });
+    const recorded = await this.record(transaction, deadline, options);
     if (recorded.kind === 'applied') return recorded.results;
     if (recorded.kind === 'failed')
       throw new LockstepError('internal', 'a change could not be applied', { cause: recorded.cause });

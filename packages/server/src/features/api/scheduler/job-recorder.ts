@@ -30,9 +30,9 @@ export class JobRecorder {
   }
 
   /** Records a step of the run, whose facts may set the timer. */
-  readonly recordFacts: LogWriter['recordFacts'] = async (changes, deadline) => {
+  readonly recordFacts: LogWriter['recordFacts'] = async (changes, deadline, options) => {
     const wasUnchanged = this.#readVersion() === this.#version;
-    const results = await this.#runtime.recordFacts(changes, deadline);
+    const results = await this.#runtime.recordFacts(changes, deadline, options);
     if (wasUnchanged) this.#version = this.#readVersion();
     return results;
   };

@@ -84,7 +84,13 @@ export async function runEffectSteps(
       await runtime.recordFacts(changes, deadline).then(context.onLeaseCancelled, () => undefined);
       throw decision.refusal ?? new Error(`an effect of ${mount} cancelled its lease without a refusal`);
     }
-    const results = await runtime.recordFacts({ facts, expects, decidedMs: context.call.now }, context.deadline);
+    // A result such as a new access key exists only here, so it must not time out behind other writes.
+    const options = { allowedWhenDiskFull: true, isCheapToApply: true };
+    const results = await runtime.recordFacts(
+      { facts, expects, decidedMs: context.call.now },
+      context.deadline,
+      options,
+    );
     runtime.deferredResponses.markCommitted(context.reads);
     if (decision.refusal !== undefined) throw decision.refusal;
     reply = typeof decision.reply === 'function' ? decision.reply(results) : decision.reply;

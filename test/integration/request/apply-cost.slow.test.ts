@@ -5,11 +5,16 @@ import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
 import { rootNamespace } from '@lockstep/contract/ids';
+import { ReadSet } from '@lockstep/contract/read-set';
 import { Secret } from '@lockstep/contract/secret';
 import { createEmptyMemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
+import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import { encodeTransaction } from '@lockstep/server/apply/transaction';
 import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
+import { runEffectSteps } from '@lockstep/server/request/pipeline/4-commit/run-effects';
+import { resolveMount } from '@lockstep/server/request/resolve-mount';
+import { rootScope } from '@lockstep/server/request/scope';
 import { internalMountId } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { buildLongHistory } from '../../support/long-history.ts';
@@ -129,6 +134,29 @@ test('proposes a large login with the right password at once, like one with a wr
 test("proposes a revocation before the writes of its namespace's other tokens", async () => {
   const { auth } = await write('auth/token/create');
   expect(await countOvertakenWrites(() => write('auth/token/revoke', { token: auth?.clientToken }))).toBeGreaterThan(0);
+});
+
+test('proposes the result of an external call at once, because the call cannot be repeated', async () => {
+  const { runtime } = node;
+  const deadline = performance.now() + 60_000;
+  const call = runtime.createCall({
+    mount: resolveMount(runtime, rootScope, 'write', 'sys/leases/lookup') ?? expect.unreachable(),
+    caller: undefined,
+    presentedToken: undefined,
+    from: undefined,
+    now: await runtime.confirmRead(deadline),
+    signal: new AbortController().signal,
+    deadline,
+  });
+  const result = { facts: [leaseFacts.encode({ type: 'leasesDeleted', ids: [] })], reply: {} };
+  const decision = { reply: {}, effect: () => Promise.resolve(result) };
+  const run = () => runEffectSteps(runtime, { call, reads: new ReadSet(), decision, deadline });
+  // The server's other writes share one turn.
+  const transaction = buildExpensiveTransaction();
+  const others = Array.from({ length: 5 }, () => runtime.record(transaction, deadline, { allowedWhenDiskFull: true }));
+  const first = await Promise.race([run().then(() => 'result'), others.at(-2)]);
+  await Promise.all(others);
+  expect(first).toBe('result');
 });
 
 test('divides concurrent writes that build a long history among entries', async () => {
