@@ -42,7 +42,7 @@ export const mutants: readonly MutantRow[] = [
   ['svid-lacks-group-link', 'rollouts', 'wrongly-allowed/removed-group', ['/request/services/service-links.ts', ', ...grouped]', ']']],
   ['host-returns-after-restore', 'services', 'revoked-works/host-removal',
     ['/containment/carried-retirements.ts', '[...all.values()]', '[...all.values()].filter((one) => one.allowsLaterLinks)']],
-  ['old-retirements-displace-new', 'services,churn', 'revoked-works',
+  ['old-retirements-displace-new', 'churn', 'revoked-works',
     ['/containment/carryover.ts', 'retirements, context.savedMs);', 'retirements, 0); context = { ...context, isForced: true };']],
   // The block lasts an hour of cluster time, as long as an SVID, so every wrong clock deletes it.
   ['svid-works-after-rewind', 'services', 'revoked-works', ['/containment/retirement-scanner.ts', 'timeMs <= stableMs', 'timeMs - 767 * 3_600_000 <= nowMs']],

@@ -6,16 +6,26 @@ import { getContext } from '../cluster.ts';
 import { restoreSnapshot, snapshotPath } from '../faults/rollbacks.ts';
 import { retry } from '../operator.ts';
 import { sleep } from '../platform/virtual-time.ts';
-import type { Workload } from '../workload.ts';
+import { enableServiceMounts, enrollHost } from '../service-client.ts';
+import type { Operation, Workload } from '../workload.ts';
 import { ignoreFailure, inRoot, pickRecent, RequestFailure, type World } from '../world.ts';
 
 export const workload: Workload = {
   setUp: async (world) => {
     await addRetirements(world);
     const snapshots: Response[] = [];
+    await enableServiceMounts(world);
+    const { entityId, logIn } = await enrollHost(world, 'churn', 'churn');
+    world.credentials.push({ kind: 'secret ID', sources: [entityId], use: logIn });
+    // The removal follows the snapshot, so only the restore's log entry can keep it.
+    const restore: Operation = async (random) => {
+      const remove = () => world.write('sys/hosts/groups/churn/remove', { name: 'churn' });
+      await world.revoke(entityId, { kind: 'host-removal', survivesRestore: true }, remove).catch(ignoreFailure);
+      await interruptRestore(world, pickRecent(random, snapshots));
+    };
     return {
       eachRound: { save: async () => (snapshots[0] = await retry(() => world.read(snapshotPath, {}, inRoot))) },
-      betweenRounds: { interruptRestore: (random) => interruptRestore(world, pickRecent(random, snapshots)) },
+      betweenRounds: { restore },
     };
   },
 };
