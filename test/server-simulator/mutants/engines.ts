@@ -40,7 +40,7 @@ export const mutants: readonly MutantRow[] = [
     ['/engine-database/src/apply.ts', 'current: { ...next,', 'current: { ...next, secret: next.secret.slice(1),']],
   ['delegation-loses-constraint', 'ca-rotation', 'ca-rotation/invalid-chain', ['/rotation/delegations.ts', '...values,\n    accessor,', '$& permitted_dns_domains: [],']],
   ['unknown-write-acknowledged', 'kv@three-nodes', 'lost-write', ['/4-commit/decide-and-commit.ts', "case 'unknown':", "case 'unknown': return { kind: 'completed', reply: {} };"]],
-  ['pruning-write-is-cheap', 'kv', 'unmeasured-work', ['/engine-kv/src/write-secret.ts', 'count <= retainedVersionsDefault', 'true']],
+  ['pruning-write-is-cheap', 'kv', 'unmeasured-work', ['/engine-kv/src/write-secret.ts', 'countMax <= retainedVersionsDefault', 'true']],
   ['handler-has-bug', 'kv', 'error/internal', ['/engine-kv/src/replies.ts', 'version.deletionMs === 0', 'version.deletion.ms === 0']],
   ['rollback-repeats-next-version', 'kv-changes', 'kv-change/rollback',
     ['/engine-kv/src/write-secret.ts', 'secretVersionStorageKey(path, version)', 'secretVersionStorageKey(path, version + 1)']],
