@@ -78,7 +78,7 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'mocks',
-    path: 'test/integration/listeners/batch.test.ts',
+    path: 'test/integration/listeners/batch.slow.test.ts',
     because: 'counts the quorum rounds and file writes of a real node, and replaces nothing',
   },
 
