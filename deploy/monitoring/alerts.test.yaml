@@ -18,6 +18,16 @@ tests:
           - { labels: '{alertname="LockstepDown", instance="a"}', value: 1 }
           - { labels: '{alertname="LockstepSealed", instance="b"}', value: 1 }
           - { labels: '{alertname="LockstepNoLeader"}', value: 1 }
+  - name: one node cannot audit; a brief problem raises nothing
+    interval: 1m
+    input_series:
+      - { series: 'lockstep_node_problem{instance="a", problem="audit-failing"}', values: 1+0x5 }
+      - { series: 'lockstep_node_problem{instance="b", problem="catching-up"}', values: _x4 1 stale }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples:
+          - { labels: '{alertname="LockstepNodeUnhealthy", instance="a"}', value: 1 }
   - name: one node cannot reload a certificate that expires in a day
     interval: 1m
     input_series:

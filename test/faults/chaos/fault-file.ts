@@ -26,6 +26,8 @@ export type DiskFault =
 export interface FaultFile {
   readonly clock: ClockFault;
   readonly disk: DiskFault;
+  /** The threads in which HMAC-SHA-256 fails. Needs the preload hmac-faults.ts. */
+  readonly hmac?: 'failing' | 'failing-in-workers';
 }
 
 /** Replaces the fault file atomically, because the node may read it at any time. */

@@ -44,6 +44,8 @@ test.each([
   ],
   [{ health: { quarantined: true } }, 'problem', /is quarantined/, /docs\/operations\/disk\.md/],
   [{ health: { state: 'corrupt' } }, 'problem', /corrupt state/, /restart/],
+  [{ health: { problems: ['audit-failing'] } }, 'problem', /is unhealthy: audit-failing/, /node-health\.md/],
+  [{ health: { sealed: true, problems: ['sealed'] } }, 'problem', /is sealed/, /lockstep unseal/],
   [{ health: { disk: 'low' } }, 'warning', /disk is low/, /df -h/],
   [{ health: { disk: 'full' } }, 'problem', /disk is full/, /df -h/],
   [{ health: { audit_disk: 'low' } }, 'warning', /audit volume is almost full/, /max_total_bytes/],
