@@ -16,6 +16,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is sealed and serves no requests'
           description: 'Unseal it with `lockstep operator unseal`, or find out why auto-unseal failed (`unseal-failed` in its log).'
+      - alert: LockstepNodeUnhealthy
+        expr: lockstep_node_problem{problem!="sealed"} == 1
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $labels.instance }} is unhealthy: {{ $labels.problem }}'
+          description: 'Its clients move to a healthier node if there is one. docs/operations/node-health.md says what to do for each problem.'
       - alert: LockstepSealFailing
         expr: increase(lockstep_seal_call_seconds_count{outcome!="ok"}[30m]) > 2
         for: 30m

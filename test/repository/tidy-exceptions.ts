@@ -58,6 +58,11 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'mocks',
+    path: 'packages/server/src/listeners/draining.test.ts',
+    because: 'sends requests between two rounds of draining, and reaches a keepalive ping without waiting a minute',
+  },
+  {
+    rule: 'mocks',
     path: 'test/integration/leases/logins.test.ts',
     because: 'lengthens a fixed timer, so that the test asserts no speed',
   },

@@ -65,7 +65,7 @@ server:
   hostAliases: []
   shareProcessNamespace: false
 
-  # A pod is ready if it is unsealed, has a leader and has caught up. Each probe also accepts `port`, `execCommand` and the timing
+  # A pod is ready if it is unsealed, has caught up and is as healthy as the others. Each probe also accepts `port`, `execCommand` and the timing
   # fields of Kubernetes.
   readinessProbe:
     enabled: true

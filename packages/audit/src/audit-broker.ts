@@ -10,10 +10,19 @@ export interface AuditDevice {
   readonly trail: AuditTrail;
 }
 
+/** A live view of whether any device accepts lines. */
+export interface AuditProgress {
+  /** Number of writes that the devices have accepted in time. */
+  readonly acceptedCount: number;
+  /** Whether a line was submitted after the last accepted write. It is pending, or all devices have rejected it. */
+  readonly hasUnacceptedLine: boolean;
+}
+
 /** Sends each audit line to every device. Fails closed: at least one device must accept the line. */
 export class AuditBroker {
   #devices: readonly AuditDevice[];
   readonly #failures = { request: 0, response: 0 };
+  readonly #progress = { acceptedCount: 0, hasUnacceptedLine: false };
 
   constructor(devices: readonly AuditDevice[]) {
     this.#devices = requireNonEmpty(devices);
@@ -26,6 +35,10 @@ export class AuditBroker {
   /** Number of failed device writes, by line type. */
   get failures(): { readonly request: number; readonly response: number } {
     return this.#failures;
+  }
+
+  get progress(): AuditProgress {
+    return this.#progress;
   }
 
   /** Largest number of pending lines on any device. */
@@ -77,7 +90,10 @@ export class AuditBroker {
 
   async #recordOn({ trail }: AuditDevice, type: AuditLineType, members: string): Promise<void> {
     try {
+      this.#progress.hasUnacceptedLine = true;
       await trail.record(type, members);
+      this.#progress.acceptedCount++;
+      this.#progress.hasUnacceptedLine = false;
     } catch (error) {
       this.#failures[type]++;
       throw error;

@@ -10,8 +10,11 @@ export interface QueuedWriterOptions {
   readonly batchLinesMax: number;
   /** Maximum line size. A longer line is rejected before queuing, so that it cannot fail its whole batch. */
   readonly lineBytesMax?: number | undefined;
-  /** Sends lines in order and resolves when all are accepted. Must enforce its own timeout. */
-  readonly send: (lines: readonly string[]) => Promise<void>;
+  /**
+   * Sends lines in order and resolves when all are accepted or refused. Must enforce its own timeout. `refuse` fails only
+   * the line at an index, and starts no backoff.
+   */
+  readonly send: (lines: readonly string[], refuse: (at: number, cause: Error) => void) => Promise<void>;
   /** Closes open connections. The next send reconnects. */
   readonly drop: () => void | Promise<void>;
   /** Monotonic clock, in milliseconds. */
@@ -90,7 +93,10 @@ export class QueuedWriter implements AuditDeviceWriter {
       const batch = this.#waiting.slice(0, this.#options.batchLinesMax);
       this.#waiting = this.#waiting.slice(batch.length);
       try {
-        await this.#options.send(batch.map(({ text }) => text));
+        await this.#options.send(
+          batch.map(({ text }) => text),
+          (at, cause) => batch[at]?.reject(this.#createWriteError(cause)),
+        );
       } catch (cause) {
         this.#fail([...batch, ...this.#waiting.splice(0)], cause);
         break;
@@ -105,11 +111,15 @@ export class QueuedWriter implements AuditDeviceWriter {
 
   #fail(lines: readonly PendingLine[], cause: unknown): void {
     this.#backoffUntilMs = this.#nowMs() + failedDeviceBackoffMs;
-    const reason = cause instanceof Error ? explainUntrustedCertificate(cause.message, 'ca_cert') : 'unknown error';
-    const error = new LockstepError('unavailable', `cannot write to ${this.#options.label}: ${reason}`, { cause });
+    const error = this.#createWriteError(cause);
     for (const { text, reject } of lines) {
       this.#waitingChars -= text.length;
       reject(error);
     }
+  }
+
+  #createWriteError(cause: unknown): LockstepError {
+    const reason = cause instanceof Error ? explainUntrustedCertificate(cause.message, 'ca_cert') : 'unknown error';
+    return new LockstepError('unavailable', `cannot write to ${this.#options.label}: ${reason}`, { cause });
   }
 }

@@ -3766,6 +3766,8 @@ export interface SysHealthResponse {
   readonly state: string;
   /** Number of promotions and forced recoveries that the node knows of. */
   readonly epoch: number;
+  /** The problems that affect the node's clients, such as "audit-failing". Empty on a healthy node. */
+  readonly problems: readonly string[];
 }
 
 export type SysSealStatusRequest = Record<string, never>;

@@ -7,6 +7,7 @@ import type { LogSizeIndex } from './log/log-sizes.ts';
 import type { LogStore, StoredLog } from './log/log-store.ts';
 import type { PeerTermAndCommitIndexStore } from './members/member-reports.ts';
 import type { BootstrapMember } from './members/bootstrap.ts';
+import type { NodeProblemTracker } from './members/problem-tracker.ts';
 import type { BuildInfo } from './peers/node-report.ts';
 import type { EpochProof, PeerEvents, PeerTransport } from './peers/peers.ts';
 import type { SnapshotDownloader } from './peers/snapshot-transfer.ts';
@@ -107,6 +108,7 @@ export interface ConsensusNode extends Consensus {
   readonly termAt: (index: LogIndex) => Term | undefined;
   readonly status: () => NodeStatusWithMetrics;
   readonly load: () => RaftNodeLoad;
+  readonly problems: Pick<NodeProblemTracker, 'listHostProblems' | 'listOwn' | 'hasHealthierPeer'>;
 }
 
 /** Node status with driver metrics. Counters start at zero with each process. */

@@ -19,6 +19,7 @@ export function startNode(options: NodeOptions): ConsensusNode {
     readIndex: (done) => node.reads.readIndex(done),
     stateSynced: (index) => node.compaction.synced(index),
     status: () => node.status(),
+    problems: node.problems,
     load: () => getRaftNodeLoad(node),
     quarantine: () => node.quarantine,
     membershipStatus: () => node.membership.membershipStatus,

@@ -374,6 +374,12 @@ export const readinessCheckIntervalMs = 500;
  * which requests wait instead of failing.
  */
 export const readinessGraceMs = 3_000;
+/** Election timeouts without a linearizable read after which a node ends its client connections. Covers a split vote. */
+export const outOfContactElectionTimeouts = 5;
+/** Interval at which a node checks its audit devices, and probes its pipeline if a request has failed. */
+export const healthProbeIntervalMs = 500;
+/** Consecutive probes that must fail before a node reports a problem, or pass before it reports its recovery. */
+export const consecutiveHealthProbesMin = 3;
 /**
  * Maximum time that `sys/health` waits for the node to become ready. It is below Kubernetes' default probe timeout of 1
  * s.

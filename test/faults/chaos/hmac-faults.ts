@@ -1,5 +1,6 @@
 // Test-only module, loaded into a node with `node --import`. Makes HMAC-SHA-256 fail, as a faulty OpenSSL provider would.
 // Token lookups and audit lines need it but Raft does not, so the node replicates and answers requests with `internal`.
+import assert from 'node:assert/strict';
 import crypto from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
@@ -8,7 +9,9 @@ import { getEnvironmentData, isMainThread, setEnvironmentData } from 'node:worke
 import { type FaultFile, faultFileName } from './fault-file.ts';
 
 if (isMainThread) setEnvironmentData(faultFileName, dirname(process.argv[process.argv.indexOf('--config') + 1] ?? ''));
-const file = join(String(getEnvironmentData(faultFileName)), faultFileName);
+const folder = getEnvironmentData(faultFileName);
+assert(typeof folder === 'string');
+const file = join(folder, faultFileName);
 const { createHmac } = crypto;
 
 crypto.createHmac = (algorithm, ...rest) => {

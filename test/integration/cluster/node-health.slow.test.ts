@@ -112,7 +112,7 @@ test('a stop or a removal fails no request of a client that retries, and a node 
       openHttpClient({ ...options, addresses: [leaving.http, staying.http] }),
       openClient({ ...options, addresses: [`http://${leaving.grpc}`, `http://${staying.grpc}`] }),
     ];
-    onTestFinished(() => clients.forEach((client) => void client.close()));
+    onTestFinished(() => clients.forEach((client) => client.close()));
     const write = async (): Promise<void> => {
       const writes = clients.map((client, at) => client.request('write', `secret/data/${at}`, { data: { b: 'c' } }));
       expect(await Promise.all(writes)).toMatchObject([{ kind: 'applied' }, { kind: 'applied' }]);
@@ -126,7 +126,7 @@ test('a stop or a removal fails no request of a client that retries, and a node 
   await leaving.start();
   const leavingGoaway = await watchGoaway(leaving);
   await writeDuring(async () => {
-    await staying.data('POST', 'sys/cluster/remove', { node: leaving.name, force: true });
+    await staying.data('POST', 'sys/cluster/remove', { node: leaving.name });
     await waitUntil(leavingGoaway);
   });
   expect(await readHealth(leaving)).toMatch(/^530 .*removed/);

@@ -5,6 +5,8 @@ import zlib from 'node:zlib';
 import { currentProcess, delay } from './virtual-time.ts';
 
 const descriptors = new Set<number>();
+/** The paths of the files whose writes fail. */
+export const fullFiles: Set<string> = new Set();
 
 /** Returns a function that calls `work` after the delay of a disk access. */
 export function withDiskDelay<Args extends unknown[], R>(work: (...args: Args) => R): (...args: Args) => Promise<R> {
@@ -17,6 +19,7 @@ export const waitForSync = (): Promise<void> => delay(currentProcess.getStore()?
 export function closeFiles(): void {
   for (const fd of descriptors) fs.closeSync(fd);
   descriptors.clear();
+  fullFiles.clear();
 }
 
 export function installFiles(): void {
@@ -47,7 +50,10 @@ function openFile(path: string, flags: fs.OpenMode = 'r', mode?: fs.Mode): objec
     sync: waitForSync,
     datasync: waitForSync,
     read: withDiskDelay((buffer: Buffer, ...rest: []) => ({ buffer, bytesRead: fs.readSync(fd, buffer, ...rest) })),
-    write: withDiskDelay((...args: [Buffer]) => ({ bytesWritten: fs.writeSync(fd, ...args) })),
+    write: withDiskDelay((...args: [Buffer]) => {
+      if (fullFiles.has(path)) throw new Error('ENOSPC: no space left on device');
+      return { bytesWritten: fs.writeSync(fd, ...args) };
+    }),
     writeFile: withDiskDelay((data: Buffer) => fs.writeFileSync(fd, data)),
     stat: withDiskDelay(() => fs.fstatSync(fd)),
     chmod: withDiskDelay((bits: fs.Mode) => fs.fchmodSync(fd, bits)),

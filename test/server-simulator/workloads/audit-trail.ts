@@ -1,12 +1,18 @@
 // Invariants: each success and each denial has a response line in the audit log of the node that sent it. An implied or nested
 // request is audited as successful only if the enclosing request may have been committed.
+// A node that cannot audit fails its health check unless all nodes share the fault, and recovers without traffic.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Machine } from '../cluster.ts';
+import { fullFiles } from '../platform/files.ts';
+import { sleep } from '../platform/virtual-time.ts';
 import type { Workload } from '../workload.ts';
+import { anonymous, inRoot, type World } from '../world.ts';
 
 export const workload: Workload = {
   isAlways: true,
-  setUp: async ({ cluster, events, fail }) => {
+  setUp: async (world, random) => {
+    const { cluster, events, fail } = world;
     const unseen = new Map<string, string>();
     const refused = new Set<string>();
     const names = new Set<string>();
@@ -19,7 +25,12 @@ export const workload: Workload = {
       unseen.set(requestId, `${machine.name}: ${operation} ${path} -> ${status}`);
     });
     return {
-      finish: () => {
+      finish: async () => {
+        if (random.chance(0.2))
+          await fillAuditFiles(
+            world,
+            cluster.machines.filter(() => random.chance(0.6)),
+          );
         for (const name of names)
           for (const line of readFileSync(join(cluster.folder.path, name, 'audit.log'), 'utf8').split('\n')) {
             if (!line.includes('"type":"response"')) continue;
@@ -33,3 +44,24 @@ export const workload: Workload = {
     };
   },
 };
+
+async function fillAuditFiles({ cluster, call, fail, settle }: World, full: readonly Machine[]): Promise<void> {
+  const checkHealth = async (sick: readonly Machine[]): Promise<void> => {
+    for (const machine of cluster.machines) {
+      const { ok, body } = await call('read', 'sys/health', { standbyok: true }, { ...inRoot, ...anonymous, machine });
+      const isSick = sick.includes(machine);
+      if (body.includes('audit-failing') !== isSick || ok === (isSick && sick.length < cluster.machines.length))
+        fail('wrong-health', `${machine.name}: ${body.toString()}`);
+    }
+  };
+  await settle();
+  for (const machine of full) {
+    fullFiles.add(join(cluster.folder.path, machine.name, 'audit.log'));
+    await call('read', 'sys/mounts', {}, { ...inRoot, machine });
+  }
+  await sleep(7_000);
+  await checkHealth(full);
+  fullFiles.clear();
+  await sleep(3_000);
+  await checkHealth([]);
+}

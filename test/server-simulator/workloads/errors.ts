@@ -1,5 +1,6 @@
 // Invariants: no request meets a bug or fails only because others ran beside it, and no background task fails.
 import { getContext } from '../cluster.ts';
+import { fullFiles } from '../platform/files.ts';
 import { tables } from '../platform/memory-level.ts';
 import type { Workload } from '../workload.ts';
 import type { World } from '../world.ts';
@@ -27,6 +28,8 @@ export const workload: Workload = {
       if (line.includes('write queue is full') && world.rollbacks.some(({ endMs }) => endMs === Infinity)) return;
       // The workload `scrub` injects this fault.
       if (line.includes('a lookup and a scan') && [...tables.values()].some(({ lostPrefix }) => lostPrefix)) return;
+      if (event === 'audit-sink-failed' && fullFiles.size > 0) return;
+      if (event === 'node-unhealthy' && fullFiles.size === 0) fail('error/unhealthy-without-cause', line);
       if (level === 'error' && /fault|failed|corrupt|differ/.test(event)) fail(`error/${event}`, line);
     });
     return {};

@@ -29,11 +29,15 @@ export const httpDevice: AuditDeviceType = defineAuditDeviceType({
       kind: 'http',
       label: `audit server ${url.host}`,
       batchLinesMax: httpDeviceConcurrentRequestsMax,
-      send: async (lines) => void (await Promise.all(lines.map(sender.send))),
+      send: async (lines, refuse) =>
+        void (await Promise.all(lines.map((line, at) => sender.send(line, (cause) => refuse(at, cause))))),
       drop: sender.drop,
     });
   },
 });
+
+/** The statuses with which a server or firewall refuses a line's size or content, which a client can choose. */
+const lineRefusalStatuses: ReadonlySet<number> = new Set([400, 403, 413, 422]);
 
 function parseUrl(uri: string): URL {
   const url = URL.parse(uri);
@@ -68,11 +72,11 @@ function isHeaderValue(value: unknown): boolean {
 function createSender(
   url: URL,
   options: { readonly headers: HttpHeaders; readonly ca: string; readonly timeoutMs: number },
-): { readonly send: (line: string) => Promise<void>; readonly drop: () => void } {
+): { readonly send: (line: string, refuse: (cause: Error) => void) => Promise<void>; readonly drop: () => void } {
   const ca = url.protocol === 'https:' && options.ca !== '' ? checkTlsCertificates(options.ca, 'ca_cert') : undefined;
   const headers = { 'content-type': 'application/json', ...options.headers };
   const client = new HttpClient();
-  const send = async (line: string): Promise<void> => {
+  const send = async (line: string, refuse: (cause: Error) => void): Promise<void> => {
     const signal = AbortSignal.timeout(options.timeoutMs);
     const { status: statusCode } = await client
       .request(url, { method: 'POST', headers, body: line, ca, signal, responseBytesMax: 'headers-only' })
@@ -80,7 +84,10 @@ function createSender(
         throw signal.aborted ? new Error('request timed out') : error;
       });
     // Redirects are not followed, because they could send the line to another server.
-    if (statusCode >= 300) throw new Error(`server returned status ${statusCode}`);
+    if (statusCode < 300) return;
+    const error = new Error(`server returned status ${statusCode}`);
+    if (!lineRefusalStatuses.has(statusCode)) throw error;
+    refuse(error);
   };
   return { send, drop: () => client.destroy() };
 }

@@ -67,7 +67,7 @@ export function diagnoseNode(node: NodeProbeResult, now: Date): readonly HealthF
     );
   if (health['state'] === 'corrupt')
     found.push(createProblemFinding(`${name} has a corrupt state`, `on ${name}: systemctl restart lockstep`));
-  found.push(...diagnoseDisks(name, health));
+  found.push(...diagnoseDisks(name, health), ...diagnoseProblems(name, health));
   if (Math.abs(skew) > clockSkewSecondsMax)
     found.push(
       createProblemFinding(
@@ -79,6 +79,19 @@ export function diagnoseNode(node: NodeProbeResult, now: Date): readonly HealthF
     ...diagnoseCertificate(node, now, `on ${name}: replace tls_cert_file and tls_key_file: the node reloads them`),
   );
   return found.length > 0 ? found : [createOkFinding(`${name} serves requests (build ${node.version})`)];
+}
+
+/** The problems for which other fields of `sys/health`, or the certificate, give a more specific finding. */
+const detailedProblems =
+  /^(?:removed|fenced|sealed|corrupt|catching-up|out-of-contact|disk-full|disk-exhausted|certificate-expired)$/;
+
+function diagnoseProblems(name: string, { problems = [] }: JsonObject): readonly HealthFinding[] {
+  const fix = `on ${name}: journalctl -u lockstep   (docs/operations/node-health.md)`;
+  return [problems]
+    .flat()
+    .map((problem) => formatValue(problem))
+    .filter((problem) => !detailedProblems.test(problem))
+    .map((problem) => createProblemFinding(`${name} is unhealthy: ${problem}`, fix));
 }
 
 /** Reports a certificate that is not valid now, and warns about one that expires soon. */

@@ -11,7 +11,7 @@ export type MemberReportLookup = (node: NodeId) => Pick<MemberStatusReport, 'ter
  * Returns a lower-case reason why a member is unhealthy, or undefined if it is healthy.
  *
  * Applies the checks of hashicorp/raft-autopilot (last contact, term, log lag). The member must also need no snapshot,
- * and be able to lead once it is unsealed.
+ * and be able to lead and serve once it is unsealed.
  */
 export function findUnhealthyReason(
   node: NodeId,
@@ -32,7 +32,9 @@ export function findUnhealthyReason(
     return `last contact was ${silentMs} ms ago; the limit is ${rules.lastContactMs} ms`;
   const report = getReport(node);
   if (report?.spaceShortage === 'receiving') return 'not enough disk space to receive a snapshot; see its log';
-  const problem = describeInability(omitSealProblems(health?.problems ?? []), 'lead');
+  // Every node is catching up for a moment after it starts.
+  const problems = omitSealProblems(health?.problems ?? []).filter((listed) => listed !== 'catching-up');
+  const problem = describeInability(problems, 'lead');
   if (problem !== undefined) return `it ${problem}`;
   const lag = getReplicationLag(view, node);
   const isWaiting = health?.isBehindLog !== false || health.match === 0 || lag > rules.lagEntriesMax;
@@ -43,5 +45,6 @@ export function findUnhealthyReason(
   if (health.match === 0) return 'it has not acknowledged a snapshot or an entry yet';
   if (report === undefined) return 'no recent valid status report';
   if (report.term !== view.term) return `term ${report.term} differs from the leader's term ${view.term}`;
-  return undefined;
+  const servingProblem = describeInability(problems, 'serve');
+  return servingProblem && `it ${servingProblem}`;
 }

@@ -57,7 +57,7 @@ export class Driver {
   readonly #install: SnapshotInstaller;
   readonly #peers: PeerTransport;
   readonly #disk: DiskHealthMonitor;
-  readonly #problems: NodeProblemTracker;
+  readonly problems: NodeProblemTracker;
   readonly #messenger: PeerMessenger;
   readonly #applyMembership: (entry: Entry) => void;
   readonly #roles: RoleTracker;
@@ -83,7 +83,7 @@ export class Driver {
     const onApplied = (entries: readonly Entry[]): void => this.compaction.applied(entries);
     this.feed = new EntryApplier({ store, machine, stored, applied, known, enter, onApplied });
     this.#messenger = this.#newPeerMessenger();
-    this.#problems = this.#newProblemTracker();
+    this.problems = this.#newProblemTracker();
     this.clocks = this.#newClocks();
     this.#disk = this.#newDiskMonitor();
     const parts = {
@@ -104,7 +104,7 @@ export class Driver {
       acceptsRaftFrom: (peer: NodeId) => !this.#isFenced && this.#disk.isTrusted(peer),
       log: options.log,
       disk: this.#disk,
-      problems: this.#problems,
+      problems: this.problems,
       hasProvenKeys: (peer: NodeId) => this.#messenger.hasProvenKeys(peer),
       onStateReplaced: (index: LogIndex) => this.compaction.stateReplaced(index),
     };
@@ -145,10 +145,10 @@ export class Driver {
   }
 
   transferLeader(to: NodeId | undefined): void {
-    const target = to ?? this.#problems.findSuccessor();
+    const target = to ?? this.problems.findSuccessor();
     if (this.core.role !== 'leader' || target === undefined) return;
     // A peer that was just unsealed can send a request before its next report.
-    const problems = omitSealProblems(this.#problems.list(target));
+    const problems = omitSealProblems(this.problems.list(target));
     if (describeInability(problems, 'campaign') === undefined) this.core.transferLeader(target);
   }
 
@@ -253,7 +253,7 @@ export class Driver {
       machine,
       membership: () => this.membership.current,
       send: (to, message) => this.#messenger.outbox.add(to, message),
-      problems: this.#problems,
+      problems: this.problems,
       log,
     });
   }
@@ -284,7 +284,7 @@ export class Driver {
   #newDiskMonitor(): DiskHealthMonitor {
     return new DiskHealthMonitor({
       node: this.#options,
-      problems: this.#problems,
+      problems: this.problems,
       core: this.core,
       timings: this.#timings,
       memberships: this.membership.history,
@@ -442,7 +442,7 @@ export class Driver {
 
   #getCampaignConditions(): CampaignConditions {
     const isMember = this.membership.membershipStatus === 'member';
-    return { problems: this.#problems.listOwn(), isLogEmpty: this.core.lastIndex === 0, isMember };
+    return { problems: this.problems.listOwn(), isLogEmpty: this.core.lastIndex === 0, isMember };
   }
 
   #stop(): void {

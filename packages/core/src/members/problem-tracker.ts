@@ -1,15 +1,16 @@
 import type { NodeId } from '@lockstep/contract/ids';
 import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
 import type { StateMachine } from '../port.ts';
+import { listMemberIds } from '../raft/membership.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { LeaderClusterView } from './members-view.ts';
-import { describeInability, type NodeProblem } from './node-problems.ts';
+import { describeInability, hasAbility, type NodeProblem } from './node-problems.ts';
 
 export interface NodeProblemTrackerOptions {
   readonly id: NodeId;
   readonly core: Raft;
   readonly machine: Pick<StateMachine, 'encoder'>;
-  readonly disk: () => Pick<DiskHealthMonitor, 'listProblems' | 'getReport' | 'isTrusted'>;
+  readonly disk: () => Pick<DiskHealthMonitor, 'listProblems' | 'getReport' | 'isTrusted' | 'refusesWrites'>;
   readonly isFenced: () => boolean;
   readonly isCorrupt: () => boolean;
   readonly isInstalling: () => boolean;
@@ -18,6 +19,8 @@ export interface NodeProblemTrackerOptions {
 
 /** Computes this node's problems, reads its peers' from their status reports, and chooses the leader's successor. */
 export class NodeProblemTracker {
+  /** Lists the problems that only the process around the driver can find. */
+  listHostProblems: () => readonly NodeProblem[] = () => [];
   readonly #options: NodeProblemTrackerOptions;
 
   constructor(options: NodeProblemTrackerOptions) {
@@ -31,6 +34,7 @@ export class NodeProblemTracker {
     if (isCorrupt()) problems.push('corrupt');
     if (machine.encoder() === undefined) problems.push('sealed');
     if (isInstalling()) problems.push('installing');
+    problems.push(...this.listHostProblems());
     return problems;
   }
 
@@ -43,6 +47,22 @@ export class NodeProblemTracker {
     if (report === undefined) return [];
     // A stolen disk can report that it is unsealed. Only an unsealed node can check that claim.
     return machine.encoder() === undefined || hasProvenKeys(node) ? report.problems : [...report.problems, 'unproven'];
+  }
+
+  /** Returns whether another member is known to answer requests that this node cannot. */
+  hasHealthierPeer(): boolean {
+    const { id, core, disk } = this.#options;
+    // While the whole cluster refuses writes, a node with free space serves no more than a full one.
+    const own = this.listOwn().filter((problem) => problem !== 'disk-full' || !disk().refusesWrites);
+    if (hasAbility(own, 'serve')) return false;
+    const region = disk().getReport(id)?.region;
+    return listMemberIds(core.status().membership).some((node) => {
+      const report = disk().getReport(node);
+      if (node === id || report === undefined) return false;
+      if (!hasAbility(own, 'read')) return hasAbility(this.list(node), 'read');
+      // This node's clients may be unable to reach another region.
+      return report.region === region && hasAbility(this.list(node), 'serve');
+    });
   }
 
   /** Returns the view with each member's problems, as this node knows them. */

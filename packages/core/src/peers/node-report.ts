@@ -71,6 +71,12 @@ const problemBits: readonly NodeProblem[] = [
   'installing',
   'disk-stalled',
   'disk-slow',
+  'removed',
+  'catching-up',
+  'out-of-contact',
+  'audit-failing',
+  'requests-failing',
+  'certificate-expired',
 ];
 
 export function listSpaceProblems(level: FreeSpaceLevel): NodeProblem[] {

@@ -145,6 +145,11 @@ export class ConnectionTracker {
     this.#unauthenticated.touch(remote);
   }
 
+  /** Returns whether a request on the connection has a memory reservation. */
+  hasRequestInFlight(remote: string): boolean {
+    return (this.#connections.get(remote)?.heldBytes ?? 0) > 0;
+  }
+
   isAuthenticated(remote: string): boolean {
     return this.#connections.get(remote)?.kind === 'authenticated';
   }

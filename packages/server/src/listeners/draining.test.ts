@@ -19,7 +19,7 @@ const options: ListenerOptions = {
       started.resolve();
       await released.promise;
     }
-    return { kind: 'reply', requestId, reply: {} };
+    return { kind: 'reply', requestId, reply: { data: { sealed: false } } };
   },
   onRefused: async ({ refusal }) => refusal,
   onFault: (error) => expect.unreachable(String(error)),
@@ -39,7 +39,7 @@ function advance(ms: number, state: 'healthy' | 'draining'): void {
 /** Returns the `Connection` header of the response. */
 async function send(socket: Socket, path = 'fast'): Promise<string | undefined> {
   socket.write(`PUT /v1/${path} HTTP/1.1\r\nHost: a\r\nContent-Length: 0\r\n\r\n`);
-  return /^HTTP\/1.1 204 .*Connection: (\S+)/s.exec(String(await once(socket, 'data')))?.[1];
+  return /^HTTP\/1.1 200 .*Connection: (\S+)/s.exec(String(await once(socket, 'data')))?.[1];
 }
 
 test('the HTTP listener ends each connection after its request, and keeps a new one until the next round', async () => {
@@ -69,7 +69,11 @@ test('the gRPC listener sends GOAWAY in each round, and completes a call that ou
   const { port, close } = await startGrpcListener({ ...options, isServing: () => !isDraining, nowMs: Date.now });
   onTestFinished(close);
   const session = connectHttp2(`http://${options.host}:${port}`);
-  const headers = { ':method': 'POST', ':path': '/lockstep.sys.v1.SysService/Health', 'content-type': 'application/grpc' };
+  const headers = {
+    ':method': 'POST',
+    ':path': '/lockstep.sys.v1.SysService/Health',
+    'content-type': 'application/grpc',
+  };
   const call = session.request(headers).end(Buffer.alloc(5)).resume();
   const ended = Promise.race([once(call, 'trailers'), once(call, 'close')]);
   await started.promise;

@@ -145,6 +145,10 @@ export const grpcConnectionIdleMs: number = 10 * 60_000;
 export const healthWatchesMax = 256;
 /** Interval between status checks for health watches. */
 export const healthWatchIntervalMs = 500;
+/** Interval at which a listener checks whether its clients should leave. */
+export const drainCheckIntervalMs = 500;
+/** Checks between two rounds of draining. A client that has no other node reconnects at most once in each round. */
+export const checksPerDrainRound = 4;
 /** Maximum open reflection streams. A stream whose client does not read holds one response of up to about 70 KiB. */
 export const reflectionStreamsMax = 64;
 /** Maximum open reflection streams per client subnet, so that one client cannot take them all. */

@@ -28,6 +28,7 @@ export interface ApiListenerHooks {
   readonly epoch: () => number;
   /** Returns the status that the gRPC health service reports. */
   readonly isServing: () => boolean;
+  readonly isDraining: () => boolean;
   readonly getJoinCredentials: () => Promise<TlsCredentials | undefined>;
   /** The clock for gRPC deadlines. */
   readonly nowMs: () => number;
@@ -42,7 +43,7 @@ export interface ApiListeners {
 
 /** Starts the HTTP and gRPC listeners in the current thread. */
 export async function startApiListeners(settings: ApiListenerSettings, hooks: ApiListenerHooks): Promise<ApiListeners> {
-  const { onRefused, callers, onFault, isServing, nowMs } = hooks;
+  const { onRefused, callers, onFault, isServing, isDraining, nowMs } = hooks;
   const clusterEpoch = { clusterId: settings.clusterId, epoch: hooks.epoch };
   const handle = refuseLaterEpochs(hooks.handle, clusterEpoch);
   const handshakes = new HandshakeQueue({
@@ -50,7 +51,7 @@ export async function startApiListeners(settings: ApiListenerSettings, hooks: Ap
     scheduler: hooks.scheduler,
     onShed: hooks.onConnectionsShed,
   });
-  const common = { handle, onRefused, callers, handshakes, onFault, threadCount: settings.threadCount };
+  const common = { handle, onRefused, callers, handshakes, onFault, isDraining, threadCount: settings.threadCount };
   const http = await startHttpListener({
     ...common,
     ...toListenerOptions(settings.http),

@@ -22,6 +22,7 @@ export class CertificateReloader implements Disposable {
   readonly #options: CertificateReloaderOptions;
   readonly #timer: NodeJS.Timeout;
   #active: ListenerTls;
+  #validity: ReturnType<typeof getValidityPeriod>;
   #lastProblem: string | undefined;
   #reportedProblem: string | undefined;
   #validityProblem: string | undefined;
@@ -30,6 +31,7 @@ export class CertificateReloader implements Disposable {
   constructor(options: CertificateReloaderOptions) {
     this.#options = options;
     this.#active = options.tls;
+    this.#validity = getValidityPeriod(options.tls.certPem);
     this.#checkValidity();
     this.#timer = setInterval(() => {
       if (this.#pending === undefined) void this.#check();
@@ -39,7 +41,7 @@ export class CertificateReloader implements Disposable {
   get status(): ListenerCertificateStatus {
     return {
       transport: this.#options.transport,
-      ...getValidityPeriod(this.#active.certPem),
+      ...this.#validity,
       reloadError: this.#reportedProblem,
     };
   }
@@ -100,6 +102,7 @@ export class CertificateReloader implements Disposable {
     if (problem !== undefined) return `${files.chain[0]}: ${problem}`;
     setCertificate({ cert: next.certPem, key: keyPem });
     this.#active = next;
+    this.#validity = getValidityPeriod(next.certPem);
     log.info('certificate-reloaded', { transport, expires: new Date(this.status.expiresMs).toISOString() });
     return undefined;
   }

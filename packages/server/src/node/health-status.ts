@@ -19,7 +19,7 @@ export const healthFields: FieldSpecs<HealthQuery> = {
   standbyok: takeFirstValue({ ...standbyOkField, parse: (name, raw) => raw === '' || standbyOkField.parse(name, raw) }),
   activecode: statusCodeField('the active node'),
   standbycode: statusCodeField('a standby'),
-  haunhealthycode: statusCodeField('a node that is out of contact with the leader'),
+  haunhealthycode: statusCodeField('a node that is out of contact with the leader, or less healthy than another'),
   uninitcode: statusCodeField('an uninitialized node'),
   sealedcode: statusCodeField('a sealed node'),
   removedcode: statusCodeField('a node that was removed from the cluster'),

@@ -15,7 +15,8 @@ import {
   createRequestHandler,
   createRejectedRequestHandler,
 } from './node.ts';
-import { getHealthCondition, type NodeContext } from './node-context.ts';
+import type { NodeContext } from './node-context.ts';
+import { isDraining, isServing, startHealthReporting } from './node-health.ts';
 import { type RequestWorkersOptions, startRequestWorkers } from './workers/request-workers.ts';
 import { readResourceLimits } from './workers/resource-limits.ts';
 import { chooseWorkerCount } from './workers/worker-count.ts';
@@ -32,6 +33,7 @@ export async function startListeners(
   nowMs: () => number,
 ): Promise<Omit<ApiListeners, 'close'> & { readonly reloadCertificates: () => Promise<void> }> {
   const { config, log, pendingWrites } = node;
+  opened.use(startHealthReporting(node));
   await restoreSnapshotGauge(node);
   const onCompleted = createCompletionRecorder(node);
   const handle = createRequestHandler(node, onCompleted);
@@ -46,7 +48,8 @@ export async function startListeners(
     onFault: (error, requestId) => log.error('listener-fault', { request: requestId, ...toErrorLogFields(error) }),
     appliedIndex: () => pendingWrites.appliedIndex,
     epoch: () => node.consensus.epoch(),
-    isServing: () => ['active', 'standby'].includes(getHealthCondition(node)),
+    isServing: () => isServing(node),
+    isDraining: () => isDraining(node),
     getJoinCredentials: createJoinCredentialsSource(node),
     nowMs,
   };

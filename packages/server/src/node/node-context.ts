@@ -9,7 +9,7 @@ import type { MemberQuery } from '../background/member-queries.ts';
 import type { RecordedLoginFailure } from '../request/login/login-failures.ts';
 import type { CertificateReloader } from './certificate-reloader.ts';
 import type { NodeConfig } from './config/config.ts';
-import type { HealthCondition } from './health-status.ts';
+import type { PipelineMonitor } from './pipeline-monitor.ts';
 import type { ReadinessMonitor } from './readiness.ts';
 import type { Runtime } from '../request/runtime.ts';
 import type { RootLogger } from '../telemetry/log.ts';
@@ -29,6 +29,7 @@ export interface NodeContext {
   readonly consensus: ConsensusNode;
   readonly runtime: Runtime;
   readonly readiness: ReadinessMonitor;
+  readonly pipelineMonitor: PipelineMonitor;
   readonly pendingWrites: PendingWrites;
   readonly metrics: Metrics;
   /** Undefined if tracing is disabled. */
@@ -86,17 +87,6 @@ export function requireInitialized(node: Pick<NodeContext, 'consensus' | 'sealCo
       ? 'this node is still joining its cluster: try again shortly, or use another node'
       : 'the cluster is not initialized yet: run lockstep init first',
   );
-}
-
-/** Returns the condition that HTTP and gRPC health checks report. Only an `active` or `standby` node is ready. */
-export function getHealthCondition(node: NodeContext): HealthCondition {
-  const { consensus, sealController } = node;
-  if (isExcludedFromCluster(consensus.membershipStatus())) return 'removed';
-  if (consensus.quarantine() !== undefined || node.stateCorruption() !== undefined) return 'sealed';
-  if (!sealController.isInitialized) return 'uninit';
-  if (sealController.isSealed) return 'sealed';
-  if (!node.readiness.isCaughtUp) return 'haunhealthy';
-  return consensus.status().raft.role === 'leader' ? 'active' : 'standby';
 }
 
 export function getClusterName({ config }: Pick<NodeContext, 'config'>): string {

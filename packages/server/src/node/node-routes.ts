@@ -13,7 +13,8 @@ import { handleHostInfo, handleSanitizedConfig } from './diagnostic-routes.ts';
 import { getHealthStatusCode, healthFields, type HealthQuery } from './health-status.ts';
 import { logRoutes } from './log-routes.ts';
 import { monitorRoute } from './monitor-route.ts';
-import { getClusterName, getHealthCondition, type NodeContext } from './node-context.ts';
+import { getClusterName, type NodeContext } from './node-context.ts';
+import { getHealthCondition, listServingProblems } from './node-health.ts';
 import { sealRoutes } from './seal-routes.ts';
 import { features } from './open-features.ts';
 import type { AnyFeature } from '../features/feature.ts';
@@ -80,6 +81,7 @@ async function handleHealth(node: NodeContext, query: HealthQuery): Promise<Node
     sealed: isSealed,
     standby: isStandby,
     ha_connection_healthy: isCaughtUp,
+    problems: listServingProblems(node),
     performance_standby: false,
     replication_performance_mode: 'disabled',
     replication_dr_mode: getDrMode(status),

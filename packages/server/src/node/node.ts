@@ -82,6 +82,7 @@ export function createCompletionRecorder(node: NodeContext): (request: Completed
   const log = node.log.named('request');
   const limiter = new LogRateLimiter(requestsLoggedPerSecondMax, 1_000);
   return ({ requestId: request, operation, transport, remoteAddress: client, code, durationMs, measured }) => {
+    if (code === 'internal') node.pipelineMonitor.requestProbe();
     if (measured.isLogin === true) node.metrics.recordLogin(durationMs);
     if (measured.tokenCheckMs !== undefined) node.metrics.recordTokenCheck(measured.tokenCheckMs);
     node.metrics.recordResponse({ operation, transport, code, seconds: durationMs / 1000 });
@@ -123,6 +124,7 @@ export function createRejectedRequestHandler(node: NodeContext): RejectedRequest
   return async (refused) => {
     const { operation = 'unknown', transport, refusal: rejection } = refused;
     node.metrics.recordRejection({ operation, transport, code: rejection.code });
+    if (rejection.code === 'internal') node.pipelineMonitor.requestProbe();
     if (rejection.subcode === 'overloaded') node.metrics.recordShedRequest();
     return await auditOrFail(node, refused, rejection, () => node.runtime.audit.recordListenerRejection(refused));
   };

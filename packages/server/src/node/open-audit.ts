@@ -1,5 +1,6 @@
 import { realpath } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import type { AuditProgress } from '@lockstep/audit/audit-broker';
 import type { ConsensusNode } from '@lockstep/core/node';
 import { readAuditDevices, readAuditedHeaders } from '@lockstep/engine-system/audit/records';
 import type { NodeConfig } from './config/config.ts';
@@ -30,6 +31,7 @@ export interface AuditFileStatus {
 export interface AuditSubsystem {
   readonly auditFiles: AuditFileStatus;
   readonly audit: RequestAuditor;
+  readonly auditProgress: AuditProgress;
   readonly auditDevices: NodeComponents['auditDevices'];
 }
 
@@ -66,6 +68,7 @@ export async function openAudit(options: {
   const search = createClusterAuditSearch(consensus, options.memberQueries, searcher);
   return {
     audit,
+    auditProgress: devices.progress,
     auditFiles: { monitor, deletedCount: () => devices.deletedFileCount },
     auditDevices: { configured: config.audit, devices, fingerprint, search },
   };

@@ -20,6 +20,7 @@ import { postWithPinnedCa } from '../features/cluster/members/pinned-request.ts'
 import { createBootstrapCaReader } from './open-members.ts';
 import { createMetricsSource } from './metrics-source.ts';
 import { Metrics } from '../telemetry/metrics/metrics.ts';
+import { PipelineMonitor } from './pipeline-monitor.ts';
 import { ReadinessMonitor } from './readiness.ts';
 import { startPromotion } from './start-promotion.ts';
 import { stepDown } from './step-down.ts';
@@ -324,7 +325,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
   const { config, state, pendingWrites, sealController, consensus, log, wallMs, metrics, opened } = dependencies;
   const offload = opened.adopt(new WorkerPool(), (pool) => pool.close());
   const auditOptions = { ...dependencies, offload, log: log.named('audit') };
-  const { audit, auditFiles, auditDevices } = await openAudit(auditOptions);
+  const { audit, auditFiles, auditDevices, auditProgress } = await openAudit(auditOptions);
   const resourceCache = new MountResourceCache((error) => log.error('close-failed', toErrorLogFields(error)));
   opened.defer(() => resourceCache.close());
   const runtime: Runtime = new Runtime({
@@ -361,6 +362,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     runtime,
     features,
     readiness: new ReadinessMonitor(runtime, sealController),
+    pipelineMonitor: new PipelineMonitor(auditProgress),
     traces: openTraces(dependencies),
     stateCorruption,
     isAuditDiskLow: () => auditFiles.monitor.isLow,

@@ -2,7 +2,10 @@ import { expect, test } from 'vitest';
 import { PipelineMonitor } from './pipeline-monitor.ts';
 
 /** Runs one tick for each letter: the pipeline works (w), fails with `internal` (i), or its device is full (f) or hung (h). */
-async function run(pipeline: string, sendRequest: (monitor: PipelineMonitor, audit: { hasUnacceptedLine: boolean }, tick: number) => void): Promise<string> {
+async function run(
+  pipeline: string,
+  sendRequest: (monitor: PipelineMonitor, audit: { hasUnacceptedLine: boolean }, tick: number) => void,
+): Promise<string> {
   const audit = { acceptedCount: 0, hasUnacceptedLine: false };
   const monitor = new PipelineMonitor(audit);
   const resumed = Promise.withResolvers<void>();

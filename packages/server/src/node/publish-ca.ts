@@ -10,7 +10,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { caConfigMapWriteIntervalMs, caConfigMapWriteRetryMs, caConfigMapWriteTimeoutMs } from '../limits.ts';
 import { NodeIdentityStore } from './bootstrap/node-identity.ts';
 import type { CaConfigMap, NodeConfig } from './config/config.ts';
-import { getHealthCondition, type NodeContext } from './node-context.ts';
+import { canServeReads, type NodeContext } from './node-context.ts';
 import { createBootstrapCaReader } from './open-members.ts';
 
 /**
@@ -47,9 +47,9 @@ export function startCaConfigMapPublisher(node: NodeContext, opened: AsyncDispos
 }
 
 function isPublisher(node: NodeContext): boolean {
-  const condition = getHealthCondition(node);
-  if (condition !== 'standby') return condition === 'active';
+  if (!node.readiness.isCaughtUp || !canServeReads(node)) return false;
   const { id, raft, membership } = node.consensus.status();
+  if (raft.role === 'leader') return true;
   const region = getMemberRegion(membership, id);
   return region !== undefined && raft.leader !== undefined && region !== getMemberRegion(membership, raft.leader);
 }

@@ -18,6 +18,8 @@ export class ReadinessMonitor implements Disposable {
    * Start time of the last successful linearizable read. The state includes every write acknowledged before this time.
    */
   #confirmedMs = Number.NEGATIVE_INFINITY;
+  /** The last time at which the node was starting or sealed, and so attempted no read. */
+  #inactiveMs = performance.now();
 
   constructor(runtime: Pick<LogWriter, 'confirmRead'>, sealController: Pick<SealController, 'isSealed'>) {
     this.#runtime = runtime;
@@ -28,11 +30,17 @@ export class ReadinessMonitor implements Disposable {
     return performance.now() - this.#confirmedMs < readinessGraceMs;
   }
 
+  /** How long the node has tried to complete a read. */
+  get unconfirmedMs(): number {
+    return performance.now() - Math.max(this.#confirmedMs, this.#inactiveMs);
+  }
+
   /**
    * Starts the periodic reads. `prepare` runs once, after the node has caught up and before it is reported as ready.
    */
   start(prepare: () => Promise<void>): this {
     this.#prepare = prepare;
+    this.#inactiveMs = performance.now();
     this.#timer = setInterval(() => void this.#confirm(), readinessCheckIntervalMs).unref();
     return this;
   }
@@ -53,6 +61,7 @@ export class ReadinessMonitor implements Disposable {
   }
 
   async #confirm(): Promise<void> {
+    if (this.#sealController.isSealed) this.#inactiveMs = performance.now();
     if (this.#timer === undefined || this.#sealController.isSealed) return;
     this.#pending ??= this.#read()
       // Ignore a failed read. The node stops being ready if no read succeeds for `readinessGraceMs`.

@@ -78,9 +78,9 @@ export const checks: readonly Check[] = [
 
 async function checkNodes(request: Requester): Promise<Finding> {
   const members = asObjectArray((await request('sys/cluster/members')).data['members']);
-  const details = members.flatMap(({ name, is_reachable: isReachable, is_caught_up: isCaughtUp }) => {
+  const details = members.flatMap(({ name, is_reachable: isReachable, unhealthy_reason: reason }) => {
     if (isReachable !== true) return [`${asString(name)} is unreachable`];
-    return isCaughtUp === true ? [] : [`${asString(name)} has not caught up`];
+    return asString(reason) === '' ? [] : [`${asString(name)}: ${asString(reason)}`];
   });
   const summary = `${members.length - details.length} of ${formatCount(members.length, 'node')} healthy`;
   return { needsAttention: details.length > 0, summary, details };

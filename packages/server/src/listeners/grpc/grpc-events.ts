@@ -48,7 +48,7 @@ export async function serveGrpcEventStream(
     return;
   }
   const reason = await send(call, reply.subscription, AbortSignal.any([abortController.signal, closing])).then(
-    () => new LockstepError('unavailable', 'the node is stopping: resume on another node'),
+    () => new LockstepError('unavailable', 'the node is stopping or unhealthy: resume on another node'),
     (error: unknown) => error,
   );
   if (!call.cancelled) call.emit('error', toStreamError(listener, reason, requestId));

@@ -28,10 +28,12 @@ import {
   unauthenticatedConnectionsMax,
 } from '../limits.ts';
 import { rejectAllTokens, ConnectionTracker } from '../connection-tracker.ts';
+import { startDrainRounds } from '../drain-rounds.ts';
 import type { Listener, ListenerOptions } from '../listener.ts';
 import { type ClusterEpoch, epochHeader, formatEpochHeader } from '../epoch-header.ts';
 import { rpcSchemas } from './api-schema.generated.ts';
 import type { RpcSchema } from './api-schema.ts';
+import { closeSessions } from './close-sessions.ts';
 import { type BatchableMethod, type GrpcBatchListener, serveGrpcBatch } from './grpc-batch.ts';
 import { serveGrpcEventStream } from './grpc-events.ts';
 import { startGrpcAcceptor } from './grpc-acceptor.ts';
@@ -75,9 +77,8 @@ export async function startGrpcListener(options: GrpcListenerOptions): Promise<L
     ...buildGrpcServerOptions(options.bodyBytesMax ?? requestBodyBytesMax),
     interceptors: [createMessageLimitInterceptor(connections, (call) => withEpochMetadata(call, options.clusterEpoch))],
   });
-  const closing = new AbortController();
   const listener: ListenerContext = {
-    closing: closing.signal,
+    closing: new AbortController(),
     unansweredCalls: new Set(),
     methods: new Map(),
     connections,
@@ -100,12 +101,15 @@ export async function startGrpcListener(options: GrpcListenerOptions): Promise<L
   const health = new HealthService(options.isServing, Object.keys(rpcTable), listener.resolveOrigin, options);
   server.addService(getServiceDefinition(protos, 'grpc.health.v1.Health'), health.implementation);
   const acceptor = await startGrpcAcceptor(server, connections, options);
+  const stopDraining = startDrainRounds(options, () => drain(server, listener));
   return {
     port: acceptor.port,
     setCertificate: acceptor.setCertificate,
     close: async () => {
+      stopDraining();
       health.close();
-      closing.abort();
+      listener.closing.abort();
+      closeSessions(server);
       const forceTimer = setTimeout(() => {
         // A client may report a connection that closes during a call as INTERNAL, which no retry policy covers.
         for (const respond of listener.unansweredCalls) respond(shutdownStatus);
@@ -121,6 +125,12 @@ export async function startGrpcListener(options: GrpcListenerOptions): Promise<L
       clearTimeout(forceTimer);
     },
   };
+}
+
+function drain(server: Server, listener: ListenerContext): void {
+  closeSessions(server);
+  listener.closing.abort();
+  listener.closing = new AbortController();
 }
 
 /**
@@ -142,8 +152,8 @@ export function buildGrpcServerOptions(messageBytesMax: number): ServerOptions {
 const shutdownStatus = { code: status.UNAVAILABLE, details: 'the node shut down before the call completed' };
 
 interface ListenerContext extends GrpcBatchListener {
-  /** Ends the event streams, which would otherwise delay a shutdown. */
-  readonly closing: AbortSignal;
+  /** Ends the open event streams, which would otherwise keep their connections open. */
+  closing: AbortController;
   /** The callbacks of the unary calls in progress. */
   readonly unansweredCalls: Set<sendUnaryData<GrpcMessage>>;
   readonly methods: Map<string, BatchableMethod>;
@@ -194,9 +204,10 @@ function createStreamingHandler(listener: ListenerContext, rpc: RpcSchema): Hand
   };
   switch (name) {
     case 'lockstep.sys.v1.EventService.Subscribe': {
-      const options = { closing: listener.closing, parseTarget: createTypedRequestParser(getRoute(rpc), rpc.input) };
+      const parseTarget = createTypedRequestParser(getRoute(rpc), rpc.input);
       return withErrorHandler(
-        (call: ServerWritableStream<GrpcMessage, GrpcMessage>) => serveGrpcEventStream(listener, call, options),
+        (call: ServerWritableStream<GrpcMessage, GrpcMessage>) =>
+          serveGrpcEventStream(listener, call, { closing: listener.closing.signal, parseTarget }),
         onFault,
       );
     }

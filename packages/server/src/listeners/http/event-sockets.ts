@@ -114,9 +114,9 @@ export class EventWebSocketServer {
   }
 
   /** Closes all WebSockets. Clients can resume from their last position on another node. */
-  close(): void {
+  close(reason: string): void {
     for (const webSocket of this.#server.clients) {
-      webSocket.close(1001, 'the node is stopping');
+      webSocket.close(1001, reason);
       setTimeout(() => webSocket.terminate(), 1_000).unref();
     }
   }

@@ -29,6 +29,7 @@ import {
 import { toErrorReply } from '../../request/pipeline/5-respond/response-format.ts';
 import { rejectAllTokens, ConnectionTracker, type MemoryReservation } from '../connection-tracker.ts';
 import { createBatchTooLargeError, rejectDisabledBatch } from '../batch.ts';
+import { startDrainRounds } from '../drain-rounds.ts';
 import { epochHeader, formatEpochHeader } from '../epoch-header.ts';
 import type { Listener, ListenerOptions } from '../listener.ts';
 import { bindServer } from '../port-sharing.ts';
@@ -37,6 +38,7 @@ import { type BodyLimit, getContentLength, drainBody, hasBody, readBody } from '
 import { isEventUpgradeRequest, EventWebSocketServer } from './event-sockets.ts';
 import { batchPath, type HttpBatch, parseHttpBatch, serveHttpBatch } from './http-batch.ts';
 import { buildReply, type HttpReply } from './http-reply.ts';
+import { ConnectionDrainer } from './connection-drainer.ts';
 import type { ConsoleHandler } from './console-pages.ts';
 import {
   parseRequestFields,
@@ -113,32 +115,25 @@ export async function startHttpListener(options: HttpListenerOptions): Promise<L
       onActivity: (request) => connections.markActive(formatRemoteAddress(getNetworkSocket(request))),
     }),
     connections,
+    drainer: new ConnectionDrainer(),
     isClosing: false,
   };
-  const onRequest = withErrorHandler(
-    (request: IncomingMessage, response: ServerResponse) => serve(listener, request, response),
-    (error, { socket }) => {
-      options.onFault(error, '');
-      socket.destroy();
-    },
-  );
-  server.on('request', onRequest);
-  // Defer "100 Continue" until the body is needed, so that invalid headers are rejected first.
-  server.on('checkContinue', onRequest);
-  // Only event subscriptions get here: see `isEventUpgradeRequest`.
-  server.on('upgrade', (request, socket, head) => {
-    const response = new ServerResponse(request);
-    if (listener.sockets.prepareUpgrade(response, { socket, head })) onRequest(request, response);
-  });
+  serveRequests(server, listener);
   enableCustomVerbs(server, uploads);
+  const port = await bindServer(server, options);
+  const stopDraining = startDrainRounds(options, () => {
+    listener.sockets.close('the node is unhealthy');
+    listener.drainer.drain((socket) => connections.hasRequestInFlight(formatRemoteAddress(socket)));
+  });
   return {
-    port: await bindServer(server, options),
+    port,
     setCertificate: (tls) => {
       if (server instanceof TlsServer) server.setSecureContext(buildSecureContextOptions({ ...options, tls }));
     },
     close: async () => {
       listener.isClosing = true;
-      listener.sockets.close();
+      stopDraining();
+      listener.sockets.close('the node is stopping');
       await closeServer(server, connections, limits.closeGraceMs);
     },
   };
@@ -157,7 +152,26 @@ interface ListenerContext {
   readonly uploads: UploadTracker;
   readonly sockets: EventWebSocketServer;
   readonly connections: ConnectionTracker;
+  readonly drainer: ConnectionDrainer;
   isClosing: boolean;
+}
+
+function serveRequests(server: Server, listener: ListenerContext): void {
+  const onRequest = withErrorHandler(
+    (request: IncomingMessage, response: ServerResponse) => serve(listener, request, response),
+    (error, { socket }) => {
+      listener.onFault(error, '');
+      socket.destroy();
+    },
+  );
+  server.on('request', onRequest);
+  // Defer "100 Continue" until the body is needed, so that invalid headers are rejected first.
+  server.on('checkContinue', onRequest);
+  // Only event subscriptions get here: see `isEventUpgradeRequest`.
+  server.on('upgrade', (request, socket, head) => {
+    const response = new ServerResponse(request);
+    if (listener.sockets.prepareUpgrade(response, { socket, head })) onRequest(request, response);
+  });
 }
 
 const noBody = Buffer.alloc(0);
@@ -165,9 +179,12 @@ const noBody = Buffer.alloc(0);
 /** Serves one request. Rejects only if no response can be sent. */
 async function serve(listener: ListenerContext, request: IncomingMessage, response: ServerResponse): Promise<void> {
   notifyCustomVerbSocketOfRequest(request, response);
+  const socket = getNetworkSocket(request);
+  listener.drainer.recordRequest(socket);
+  if (listener.drainer.isMarked(socket)) response.shouldKeepAlive = false;
   if (listener.pages?.(request, response) === true) return;
   const { connections } = listener;
-  const remote = formatRemoteAddress(getNetworkSocket(request));
+  const remote = formatRemoteAddress(socket);
   connections.markActive(remote);
   const origin = connections.resolveOrigin(remote, (name) => request.headersDistinct[name] ?? []);
   using reservation = connections.reserve(remote);
@@ -214,15 +231,10 @@ async function serve(listener: ListenerContext, request: IncomingMessage, respon
       refusal: rejection,
     });
   }
-  if (apiResponse.kind === 'stream') {
+  if (apiResponse.kind === 'stream')
     await sendStream(response, apiResponse, (error) => listener.onFault(error, requestId));
-    return;
-  }
-  if (apiResponse.kind === 'events') {
-    listener.sockets.open(response, apiResponse);
-    return;
-  }
-  if (!response.destroyed) send(listener, response, buildReply(listener, request, known, apiResponse));
+  else if (apiResponse.kind === 'events') listener.sockets.open(response, apiResponse);
+  else if (!response.destroyed) send(listener, response, buildReply(listener, request, known, apiResponse));
 }
 
 /** Reads the envelope of a batch. It has no token, so its size is that of an unauthenticated request. */
@@ -310,9 +322,10 @@ function send(listener: ListenerContext, response: ServerResponse, reply: HttpRe
   const namespace = response.req.headers['x-vault-namespace'];
   if (typeof namespace === 'string' && /^[\u0020-\u007e]{1,512}$/.test(namespace))
     headers.push('X-Vault-Namespace', namespace);
+  const isLast = listener.isClosing || listener.drainer.isMarked(getNetworkSocket(response.req));
   // Close the connection after rejecting an `Expect: 100-continue` request. The client may still send the body, which
   // would be parsed as the next request.
-  if (listener.isClosing || (response.req.headers.expect !== undefined && !response.req.complete))
+  if (isLast || (response.req.headers.expect !== undefined && !response.req.complete))
     headers.push('Connection', 'close');
   response.writeHead(reply.status, headers);
   response.end(reply.body);

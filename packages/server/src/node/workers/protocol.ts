@@ -39,6 +39,8 @@ export interface NodeStatus {
   readonly canServeReads: boolean;
   /** Whether health checks report the node as ready. */
   readonly isReady: boolean;
+  /** Whether clients should leave the node. */
+  readonly isDraining: boolean;
   readonly members: readonly Member[];
   readonly epoch: number;
 }
@@ -57,6 +59,8 @@ export interface WorkerMethods {
   readonly readBody: (id: number) => Promise<Uint8Array | undefined>;
   readonly setPosition: (subscription: { readonly id: number; readonly position: string }) => void;
   readonly ping: (nothing: undefined) => void;
+  /** Runs `probePipeline`. A worker that relays all requests passes. */
+  readonly probe: (nothing: undefined) => Promise<boolean>;
   /** Removes and returns the uses that the worker has queued. */
   readonly takeUses: (nothing: undefined) => UnsavedUses;
   /** Drains the listeners and closes the state. */

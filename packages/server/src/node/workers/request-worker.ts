@@ -14,6 +14,7 @@ import type { KeyringSource } from '../../request/client-held-value-encryptor.ts
 import { classifyRequest } from '../../request/overload/classify-request.ts';
 import { LoadShedder } from '../../request/overload/load-shedder.ts';
 import { handleRequest } from '../../request/pipeline/handle-request.ts';
+import { probePipeline } from '../../request/pipeline/probe-pipeline.ts';
 import { resolveRoute } from '../../request/pipeline/1-resolve/resolve-request.ts';
 import { resolveRequestScope } from '../../request/pipeline/1-resolve/resolve-scope.ts';
 import { tooManyRequests } from '../../request/pipeline/5-respond/response-format.ts';
@@ -83,6 +84,10 @@ export class RequestWorker {
       setPosition: ({ id, position }) => this.#relay.setPosition(id, position),
       takeUses: () => this.#useQueue.takeAll(),
       ping: () => undefined,
+      probe: async () => {
+        const runtime = this.#findHost(() => true);
+        return runtime === undefined || (await probePipeline(runtime));
+      },
       close: async () => {
         await (await this.#listeners)?.close();
         this.#setKeyring(undefined);
@@ -138,6 +143,7 @@ export class RequestWorker {
       appliedIndex: () => Math.max(this.#replica.appliedIndex, this.#relay.appliedIndex),
       epoch: () => this.#main.status.epoch,
       isServing: () => this.#main.status.isReady,
+      isDraining: () => this.#main.status.isDraining,
       getJoinCredentials: () => channel.call('getJoinCredentials', undefined),
       nowMs: this.#wallMs,
     };

@@ -134,8 +134,11 @@ class RequestWorkers {
       mainClockOriginMs: getClockOriginMs(),
     });
     this.#threads.add(thread);
+    const { probes } = this.#components.node.pipelineMonitor;
+    probes.add(thread.probe);
     void thread.exited.then((reason) => {
       this.#threads.delete(thread);
+      probes.delete(thread.probe);
       Atomics.store(this.#inFlight, slot, 0);
       if (this.#isClosed) return;
       this.#components.node.log.error('request-worker-exited', { worker: slot + 1, ...reason });
@@ -159,9 +162,11 @@ class RequestWorkers {
   /** Sends the workers the current keyring and status. On a sealed node, resolves once no worker has keys. */
   async #update(): Promise<void> {
     const { node, hooks } = this.#components;
+    const isReady = hooks.isServing();
     const status = {
       canServeReads: canServeReads(node),
-      isReady: hooks.isServing(),
+      isReady,
+      isDraining: !isReady && hooks.isDraining(),
       members: node.consensus.status().members,
       epoch: hooks.epoch(),
     };

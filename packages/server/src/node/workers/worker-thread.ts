@@ -124,6 +124,10 @@ export class WorkerThread {
       this.#terminate({ error: 'it fell too far behind the state' });
   }
 
+  /** Probes the worker's pipeline. A worker that is starting or has exited passes, because it gets no requests. */
+  readonly probe = async (): Promise<boolean> =>
+    !this.isListening || (await this.#channel.call('probe', undefined).catch(() => true));
+
   /** Moves the worker's uses to the main thread's queue. If that fails, resolves once the thread has exited. */
   async collectUses(): Promise<void> {
     if (!this.#mayHaveUses) return;

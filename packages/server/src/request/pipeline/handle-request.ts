@@ -203,6 +203,7 @@ function chargeAndForward(
   resolution: Resolution,
   context: Parameters<RuntimeFeatures['forward']>[1],
 ): Promise<ApiResponse | undefined> {
+  if (request.isProbe === true) return Promise.resolve(undefined);
   const { worker, forward } = runtime.features;
   if (worker !== undefined) return worker.accept(request, resolution, context.now);
   chargeRateLimitQuota(runtime, request, context.now, resolution);

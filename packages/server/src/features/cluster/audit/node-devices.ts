@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { type AuditDevice, AuditBroker } from '@lockstep/audit/audit-broker';
+import { type AuditDevice, AuditBroker, type AuditProgress } from '@lockstep/audit/audit-broker';
 import type { DeletedAuditFile } from '@lockstep/audit/file/rotated-files';
 import type { AuditLineFormat } from '@lockstep/audit/line-format';
 import { type AuditLineType, AuditTrail, type AuditChainHead } from '@lockstep/audit/trail';
@@ -70,6 +70,10 @@ export class NodeAuditDevices {
   /** Number of rotated files that retention limits have deleted since the process started. */
   get deletedFileCount(): number {
     return this.#opener.deletedFileCount;
+  }
+
+  get progress(): AuditProgress {
+    return this.#all.progress;
   }
 
   get waitingCount(): number {
