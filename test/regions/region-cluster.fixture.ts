@@ -132,6 +132,7 @@ export class RegionCluster implements AsyncDisposable {
   async tryRead(node: RegionNode, path: string): Promise<JsonObject | undefined> {
     const client = openHttpClient({
       addresses: [node.address],
+      learnMembers: false,
       caFile: this.caFile,
       token: this.token,
       attemptsMax: 1,

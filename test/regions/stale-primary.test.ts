@@ -37,6 +37,7 @@ const getOptions = (name: string, listener: 'address' | 'grpcAddress'): ClientOp
   caFile: cluster.caFile,
   token: cluster.token,
   attemptsMax: 2,
+  learnMembers: false,
 });
 
 function closeLater<Opened extends Client>(client: Opened): Opened {

@@ -123,7 +123,7 @@ function startRegisterLoad(): AsyncDisposable & { readonly workload: KvRegisterW
   const workload = new KvRegisterWorkload(Math.random, `secret/data/registers-${loadCount++}`);
   const options = { fallbackAddresses: [], attemptsMax: 1, deadlineMs: 3_000, idempotencyKeys: 'none' } as const;
   const clients: readonly Client[] = cluster.nodes.map(({ region, address }) =>
-    cluster.openClient(region, { ...options, addresses: [address] }),
+    cluster.openClient(region, { ...options, addresses: [address], learnMembers: false }),
   );
   const stopping = new AbortController();
   const run = async (): Promise<void> => {

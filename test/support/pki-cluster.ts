@@ -14,7 +14,7 @@ export function openNodeClient(
   transport: Transport,
   options: Partial<ClientOptions> = {},
 ): Client {
-  return openFailoverClient(cluster, [node], transport, options);
+  return openFailoverClient(cluster, [node], transport, { learnMembers: false, ...options });
 }
 
 /** Opens a client that starts at the first node and fails over to the others. */

@@ -1,13 +1,8 @@
 import { setTimeout } from 'node:timers/promises';
-import { loadCaPem, parseAddress } from '@lockstep/client/addresses';
+import { transientErrorCodes } from '@lockstep/client/attempts';
 import type { JsonObject, Operation } from '@lockstep/client/client';
-import { buildListQuery, buildRequestTarget } from '@lockstep/client/http-client';
-import {
-  sendHttpRequest,
-  type HttpRequestResult,
-  type HttpNodeConnectionPool,
-  openHttpNodeConnectionPool,
-} from '@lockstep/client/http-exchange';
+import { buildListQuery, buildRequestTarget, parseResponse as parseAttempt } from '@lockstep/client/http-client';
+import { sendHttpRequest, type HttpRequest, type HttpRequestResult } from '@lockstep/client/http-exchange';
 import type { subscribeToEvents, SubscriptionResult } from '@lockstep/client/http-events';
 import { download, type StreamRequest, upload } from '@lockstep/client/http-streams';
 import { getObjectField, parseExactJson } from '@lockstep/contract/json';
@@ -21,10 +16,10 @@ import {
   RequestPreviewedError,
 } from './failure.ts';
 import { resolveNamespacePath } from './namespace-path.ts';
+import { type NodeConnection, NodeSelector } from './node-selector.ts';
 import { buildRequestFailure, createConnectionError, createNoResponseError } from './request-failure.ts';
 import type { ClientSettings } from './settings.ts';
-import { defaultPort, restrictTokenToAddress } from './token-source.ts';
-import { readTextFile } from './text-input.ts';
+import { restrictTokenToAddress } from './token-source.ts';
 
 /** A successful API response. */
 export interface NodeResponse {
@@ -46,8 +41,9 @@ interface UploadBody {
   readonly headers?: { readonly [name: string]: string };
 }
 
-/** An HTTP API client for one node. Failed requests throw a `CliError`. */
+/** An HTTP API client for one node at a time. Failed requests throw a `CliError`. */
 export interface ApiClient {
+  /** The address that received the last request, or else the first one. */
   readonly address: string;
   readonly hasToken: boolean;
   /** The namespace of the requests, such as `team/web/`. Empty for the root namespace. */
@@ -87,61 +83,29 @@ export interface ApiClient {
 
 /** Creates a client that connects on first use. Throws if the address is invalid or a TLS file is unreadable. */
 export function createApiClient(settings: ClientSettings): ApiClient {
-  const node = openNode(settings);
+  const nodes = new NodeSelector(settings);
   const apiFor = (current: ClientSettings): ApiClient => ({
-    address: current.address,
+    get address() {
+      return nodes.address;
+    },
     hasToken: current.token !== undefined,
     namespace: current.namespace,
-    call: async (operation, path, data) => await call({ node, settings: current }, operation, path, data ?? {}),
+    call: async (operation, path, data) => await call({ nodes, settings: current }, operation, path, data ?? {}),
     warn: current.onWarning,
     download: async (path, onChunk, query = {}) =>
-      await downloadFrom({ node, settings: current }, buildRequestTarget(path, query), onChunk),
-    upload: async (path, body) => await uploadTo({ node, settings: current }, path, body),
+      await downloadFrom(await nodes.select(path, current), buildRequestTarget(path, query), onChunk),
+    upload: async (path, body) => await uploadTo(await nodes.select(path, current), path, body),
     listen: async (path, query, options) =>
-      await listenTo({ node, settings: current }, buildRequestTarget(path, query), options),
-    at: (address) => createApiClient(restrictTokenToAddress({ ...current, address })),
+      await listenTo(await nodes.select(path, current), buildRequestTarget(path, query), options),
+    at: (address) => createApiClient(restrictTokenToAddress({ ...current, address, isPinned: true })),
     atMember: (address) => createApiClient({ ...current, address }),
-    forLookup: () => apiFor({ ...current, wrapTtl: undefined, preview: undefined }),
+    forLookup: () => apiFor({ ...current, wrapTtl: undefined, preview: undefined, isLookup: true }),
     withToken: (token) =>
       apiFor({ ...current, token, tokenSource: { kind: token === undefined ? 'none' : 'command' } }),
     withTimeout: (timeoutMs) => apiFor({ ...current, timeoutMs }),
     inNamespace: (path) => apiFor({ ...current, namespace: resolveNamespacePath(current.namespace, path) }),
   });
   return apiFor(settings);
-}
-
-function openNode(settings: ClientSettings): HttpNodeConnectionPool {
-  const certificate = readClientCertificate(settings);
-  try {
-    return openHttpNodeConnectionPool(parseAddress(settings.address, defaultPort), {
-      ca: settings.caFile === undefined ? undefined : loadCaPem({ caFile: settings.caFile }),
-      skipVerify: settings.skipVerify,
-      selectProxy: settings.selectProxy,
-      ...certificate,
-      ...(settings.serverName === undefined ? {} : { serverName: settings.serverName }),
-    });
-  } catch (error) {
-    if (error instanceof CliError) throw error;
-    if (error instanceof TypeError) throw createLocalError(error.message, 'Set LOCKSTEP_ADDR or --address.');
-    throw createLocalError(
-      `cannot read the CA file ${settings.caFile}`,
-      'Set LOCKSTEP_CACERT or --ca-cert to a PEM file, or to a folder that has one.',
-    );
-  }
-}
-
-/** Reads the TLS client certificate and key, which certificate login uses. */
-export function readClientCertificate({ certFile, keyFile }: ClientSettings): {
-  readonly cert?: string;
-  readonly key?: string;
-} {
-  if (certFile === undefined && keyFile === undefined) return {};
-  if (certFile === undefined || keyFile === undefined)
-    throw createLocalError(
-      'a client certificate needs both a certificate file and a key file',
-      'Set --client-cert and --client-key.',
-    );
-  return { cert: readTextFile(certFile), key: readTextFile(keyFile) };
 }
 
 const methods: { readonly [O in Operation]: string } = {
@@ -159,7 +123,7 @@ export function normalizeApiPath(path: string): string {
 }
 
 async function call(
-  { node, settings }: { readonly node: HttpNodeConnectionPool; readonly settings: ClientSettings },
+  { nodes, settings }: { readonly nodes: NodeSelector; readonly settings: ClientSettings },
   operation: Operation,
   path: string,
   data: JsonObject,
@@ -175,14 +139,39 @@ async function call(
   };
   if (settings.preview !== undefined) {
     const { formatRequestPreview } = await import('./request-preview.ts');
-    throw new RequestPreviewedError(formatRequestPreview({ ...request, operation, path: apiPath }, settings));
+    throw new RequestPreviewedError(
+      formatRequestPreview({ ...request, operation, path: apiPath }, { ...settings, address: nodes.address }),
+    );
   }
   for (let retriesLeft = settings.rateLimitRetriesMax ?? 0; ; retriesLeft--) {
-    const result = await sendHttpRequest(node, { ...request, timeoutMs: settings.timeoutMs });
-    const response = requireResponse(result, { settings, takesBody });
+    const { result, settings: used } = await sendWithFailover(nodes, settings, apiPath, request);
+    const response = requireResponse(result, { settings: used, takesBody });
     if (retriesLeft === 0 || getHeader(response, 'x-lockstep-subcode') !== 'rate-limit-quota')
-      return parseResponse({ request: `${methods[operation]} ${formatUrl(settings, target)}`, settings }, response);
+      return parseResponse({ request: `${methods[operation]} ${formatUrl(used, target)}`, settings: used }, response);
     await setTimeout(1000);
+  }
+}
+
+/** Repeats a request that had no effect, at most once on each other node. Returns the last result, and the settings of its node. */
+async function sendWithFailover(
+  nodes: NodeSelector,
+  settings: ClientSettings,
+  path: string,
+  request: Omit<HttpRequest, 'timeoutMs'>,
+): Promise<{ readonly result: HttpRequestResult; readonly settings: ClientSettings }> {
+  const tried = new Set<NodeConnection['node']>();
+  for (let connection = await nodes.select(path, settings); ; ) {
+    const { node, record } = connection;
+    tried.add(node);
+    const result = await sendHttpRequest(node, { ...request, timeoutMs: settings.timeoutMs });
+    const last = { result, settings: connection.settings };
+    const isApplied = result.kind === 'response' && result.status < 400;
+    const attempt = isApplied ? ({ kind: 'applied' } as const) : parseAttempt(result, node, path);
+    record(attempt);
+    if (attempt.kind !== 'not-sent' && !(attempt.kind === 'refused' && transientErrorCodes.has(attempt.code)))
+      return last;
+    connection = await nodes.select(path, settings);
+    if (tried.has(connection.node)) return last;
   }
 }
 
@@ -191,11 +180,6 @@ async function call(
  * finished, and large transfers can stall.
  */
 const streamIdleMs = 20 * 60_000;
-
-interface NodeConnection {
-  readonly node: HttpNodeConnectionPool;
-  readonly settings: ClientSettings;
-}
 
 async function downloadFrom(
   { node, settings }: NodeConnection,
@@ -228,13 +212,14 @@ async function uploadTo({ node, settings }: NodeConnection, path: string, body: 
 }
 
 async function listenTo(
-  { node, settings }: NodeConnection,
+  { node, settings, record }: NodeConnection,
   target: string,
   options: Parameters<typeof subscribeToEvents>[2],
 ): Promise<Exclude<SubscriptionResult, { kind: 'response' }>> {
   // Only a subscription needs the WebSocket library, which is slow to load.
   const events = await import('@lockstep/client/http-events');
   const result = await events.subscribeToEvents(node, { target, headers: buildHeaders(settings, 'read') }, options);
+  if (!options.signal.aborted) record(events.classifySubscription(result, node));
   if (result.kind !== 'response') return result;
   const request = `GET ${formatUrl(settings, target)}`;
   parseResponse({ request, settings }, result);

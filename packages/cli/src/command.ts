@@ -23,10 +23,15 @@ export interface CommandSession {
 /** Creates a session from the running command's options, of which `overrides` replaces some. */
 export type SessionFactory = (command: Command, overrides?: GlobalOptions) => CommandSession;
 
+/** The commands that change or examine the node that receives them. They never move to another node. */
+const nodeCommands =
+  /^(?:(?:operator )?(?:init|unseal|seal|rekey|generate-root)|status|doctor|debug|monitor|cluster (?:join|leave))$/;
+
 export function createSessionFactory(terminal: Terminal, exitWith: (code: number) => void): SessionFactory {
   return (command, overrides) => {
     const options: GlobalOptions = { ...command.optsWithGlobals(), ...overrides };
-    const settings = resolveClientSettings(options, terminal);
+    const isPinned = nodeCommands.test(getCommandPath(command));
+    const settings = { ...resolveClientSettings(options, terminal), isPinned };
     return {
       api: createApiClient(settings),
       settings,

@@ -7,7 +7,7 @@ import type { GlobalOptions } from './settings.ts';
 export function addGlobalOptions(program: Command): Command {
   return program
     .option('--context <name>', 'the saved cluster settings to use (LOCKSTEP_CONTEXT); see lockstep context')
-    .option('--address <url>', "the node's address (LOCKSTEP_ADDR, VAULT_ADDR)")
+    .option('--address <url>', "the node's address, or a comma-separated list (LOCKSTEP_ADDR, VAULT_ADDR)")
     .option(
       '--ca-cert <file>',
       'the CA file or folder that verifies the node (LOCKSTEP_CACERT, VAULT_CACERT, VAULT_CAPATH)',

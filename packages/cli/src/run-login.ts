@@ -3,8 +3,9 @@
 import { existsSync } from 'node:fs';
 import type { AgentSettings } from '@lockstep/agent/config/agent-config';
 import type { ServiceLogin } from '@lockstep/agent/run/service-login';
+import { readSavedMembers } from '@lockstep/agent/workload/saved-cluster';
 import { workloadNamePattern, workloadNameRule } from '@lockstep/agent/workload/workload-name';
-import { shuffleAddresses } from '@lockstep/client/address-selector';
+import { shuffleAddresses } from '@lockstep/client/addresses';
 import type { ClientOptions } from '@lockstep/client/client';
 import { CliError, createLocalError } from './failure.ts';
 import { selectStandardProxy } from './proxy-variables.ts';
@@ -54,12 +55,19 @@ export function toGlobalOptions({
   return { context: '', caCert: caFile, namespace, ...(address === undefined ? {} : { address }) };
 }
 
-/** Returns all nodes of the agent's file, so that a run fails over like the agent. */
+/** Returns the agent's configured and learned nodes, so that a run fails over like the agent. */
 export function listAgentAddresses({
   addresses,
   fallbackAddresses = [],
+  learnMembers,
+  stateDirectory,
 }: Partial<AgentSettings>): Partial<ClientOptions> {
-  return addresses === undefined ? {} : shuffleAddresses({ addresses, fallbackAddresses });
+  const saved = stateDirectory === undefined ? '' : readSavedMembers(stateDirectory);
+  return {
+    learnMembers,
+    memberStore: { saved, onChange: () => undefined },
+    ...(addresses && shuffleAddresses({ addresses, fallbackAddresses })),
+  };
 }
 
 /** Adds to a failure how to find its cause. */

@@ -26,7 +26,12 @@ export interface GlobalOptions {
 }
 
 export interface ClientSettings {
+  /** One address, or a comma-separated list. */
   readonly address: string;
+  /** True if all requests go to the first address, even if its node cannot serve. */
+  readonly isPinned?: boolean;
+  /** True if the command itself needs the responses. Any node may then answer a path such as `sys/health`. */
+  readonly isLookup?: boolean;
   /** The name of the context in use. */
   readonly context: string | undefined;
   readonly token: string | undefined;

@@ -17,24 +17,36 @@ interface TokenSettings {
 
 export const defaultPort = 8200;
 
-/** Removes a stored token from settings whose address is not the one for which it was stored. */
+/** Removes a stored token from settings with an address for which it was not stored. */
 export function restrictTokenToAddress<T extends TokenSettings>(settings: T): T {
   const { tokenSource: source, address } = settings;
-  const isAllowed = source.kind !== 'stored' || source.address === undefined || isSameAddress(source.address, address);
+  const isAllowed = source.kind !== 'stored' || source.address === undefined || includesAll(source.address, address);
   return isAllowed ? settings : { ...settings, token: undefined };
 }
 
-/** Compares the scheme, host and port of two addresses. A malformed address equals only itself. */
+/** Splits a comma-separated list of addresses. */
+export function splitAddresses(list: string): readonly [string, ...string[]] {
+  const [first = '', ...others] = list.split(',').map((address) => address.trim());
+  return [first, ...others];
+}
+
+/** Compares the schemes, hosts and ports of two lists of addresses, in any order. A malformed address equals only itself. */
 export function isSameAddress(first: string, second: string): boolean {
-  const normalize = (text: string): string => {
+  return includesAll(first, second) && includesAll(second, first);
+}
+
+function includesAll(list: string, wanted: string): boolean {
+  const listed = new Set(splitAddresses(list).map(normalizeAddress));
+  return splitAddresses(wanted).every((address) => listed.has(normalizeAddress(address)));
+}
+
+function normalizeAddress(text: string): string {
+  try {
     const { isPlain, host, port } = parseAddress(text, defaultPort);
     return `${isPlain} ${host.toLowerCase()} ${port}`;
-  };
-  try {
-    return normalize(first) === normalize(second);
   } catch {
     // The client reports a malformed address when it connects.
-    return first === second;
+    return text;
   }
 }
 

@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto';
 import { opendirSync, readFileSync, statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
@@ -25,6 +26,17 @@ export function parseAddress(text: string, defaultPort: number): Address {
   if (match === null || host === undefined || port < 1 || port > 65_535)
     throw new TypeError(`address must be like node.example:${defaultPort}, not "${text}"`);
   return { text, host, port, isPlain: match[1] === 'http', isIp: isIP(host) !== 0 };
+}
+
+type AddressOptions = Pick<ClientOptions, 'addresses' | 'fallbackAddresses'>;
+
+/** Starts each list at a random address. A client begins with its first address, so this spreads a fleet over the nodes. */
+export function shuffleAddresses({ addresses, fallbackAddresses = [] }: AddressOptions): Required<AddressOptions> {
+  const rotate = (list: readonly string[]): readonly string[] => {
+    const first = randomInt(Math.max(1, list.length));
+    return [...list.slice(first), ...list.slice(0, first)];
+  };
+  return { addresses: rotate(addresses), fallbackAddresses: rotate(fallbackAddresses) };
 }
 
 /** Returns the CA certificate from `caPem`, or reads it from `caFile`. */

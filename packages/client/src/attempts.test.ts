@@ -1,14 +1,30 @@
 import { describe, expect, test } from 'vitest';
-import { AddressSelector } from './address-selector.ts';
 import { type RequestAttemptResult, RequestRetrier, type RequestAttemptParams } from './attempts.ts';
 import type { ClientOptions, ErrorCode, Operation } from './client.ts';
-import { regionReturnDelayMsMax, requestBackoffMsInitial } from './limits.ts';
+import { EndpointPool } from './endpoints/endpoint-pool.ts';
+import { returnDelayMsMax } from './endpoints/limits.ts';
+import { requestBackoffMsInitial } from './limits.ts';
 
 const refused = (code: ErrorCode): RequestAttemptResult<string> => ({ kind: 'refused', code, message: code });
 const lost: RequestAttemptResult<string> = { kind: 'unknown', message: 'lost' };
 const broken: RequestAttemptResult<string> = { kind: 'unknown', code: 'internal', message: 'broken' };
 const unreached: RequestAttemptResult<string> = { kind: 'not-sent', message: 'unreached' };
 const applied: RequestAttemptResult<string> = { kind: 'applied', data: 'x', address: 'a' };
+
+const [a, b, c, d] = ['127.0.0.10', '127.0.0.11', '127.0.0.12', '127.0.0.13'] as const;
+const getIndex = ({ endpoint }: Pick<RequestAttemptParams, 'endpoint'>): number => Number(endpoint.address.host.at(-1));
+
+/** By default, every probe succeeds, and none is reused, so only the results of the attempts move requests. */
+function createRetrier(options: ClientOptions, isDown = (_index: number) => false, now?: () => number): RequestRetrier {
+  let nowMs = 0;
+  const pool = new EndpointPool(
+    options,
+    'http',
+    async (endpoint) => (isDown(getIndex({ endpoint })) ? undefined : { status: 200, body: {} }),
+    now ?? (() => (nowMs += 1_000)),
+  );
+  return new RequestRetrier(options, pool);
+}
 
 /** Runs one request against scripted attempt results. Returns the outcome and the attempts made. */
 async function run(
@@ -17,12 +33,12 @@ async function run(
   options: Partial<ClientOptions> = {},
 ) {
   const sent: RequestAttemptParams[] = [];
-  const attempts = new RequestRetrier({ addresses: ['a', 'b', 'c'], attemptsMax: 7, ...options });
+  const attempts = createRetrier({ addresses: [a, b, c], attemptsMax: 7, ...options });
   const outcome = await attempts.run(operation, {}, async (attemptContext) => {
     sent.push(attemptContext);
     return script[sent.length - 1] ?? script.at(-1) ?? applied;
   });
-  return { outcome, sent, addresses: sent.map(({ address }) => address).join('') };
+  return { outcome, sent, addresses: sent.map(getIndex).join('') };
 }
 
 describe('does not retry', () => {
@@ -50,7 +66,7 @@ describe('does not retry', () => {
 describe('retries', () => {
   test("a read with the caller's idempotency key like a write, because it may create a lease", async () => {
     const keys: unknown[] = [];
-    const retrier = new RequestRetrier({ addresses: ['a', 'b'], attemptsMax: 2 });
+    const retrier = createRetrier({ addresses: [a, b], attemptsMax: 2 });
     const outcome = await retrier.run('read', { idempotencyKey: 'k' }, async ({ idempotencyKey }) => {
       keys.push(idempotencyKey);
       return lost;
@@ -117,10 +133,11 @@ describe('retry limits and outcomes', () => {
   });
 
   test('starts with the address that responded last', async () => {
-    const attempts = new RequestRetrier({ addresses: ['a', 'b'] });
+    const attempts = createRetrier({ addresses: [a, b] });
     const triedAddresses: number[] = [];
     const once = async (reply: (address: number) => RequestAttemptResult<string>): Promise<unknown> =>
-      await attempts.run('read', {}, async ({ address }) => {
+      await attempts.run('read', {}, async (attempt) => {
+        const address = getIndex(attempt);
         triedAddresses.push(address);
         return reply(address);
       });
@@ -132,7 +149,7 @@ describe('retry limits and outcomes', () => {
   test('reserves time for other nodes if one hangs', async () => {
     const { sent } = await run('write', [lost, lost, applied], { deadlineMs: 8000 });
     expect(sent[0]?.timeoutMs).toBeCloseTo(4000, -3);
-    expect((await run('write', [applied], { deadlineMs: 8000, addresses: ['a'] })).sent[0]?.timeoutMs).toBeGreaterThan(
+    expect((await run('write', [applied], { deadlineMs: 8000, addresses: [a] })).sent[0]?.timeoutMs).toBeGreaterThan(
       7900,
     );
   });
@@ -160,7 +177,7 @@ describe('overloaded nodes', () => {
   });
 
   test('get 100 retries, and then one for every ten successes', async () => {
-    const retrier = new RequestRetrier({ addresses: ['a', 'b'], attemptsMax: 2 });
+    const retrier = createRetrier({ addresses: [a, b], attemptsMax: 2 });
     const countAttempts = async (requests: number, result: RequestAttemptResult<string>): Promise<number> => {
       let attempts = 0;
       const send = async (): Promise<RequestAttemptResult<string>> => {
@@ -177,38 +194,48 @@ describe('overloaded nodes', () => {
   });
 
   test('are the only ones with a budget, so any number of requests fail over from a quarantined node', async () => {
-    const retrier = new RequestRetrier({ addresses: ['quarantined', 'healthy'] });
-    const send = async ({ address }: RequestAttemptParams): Promise<RequestAttemptResult<string>> =>
-      address === 0 ? refused('unavailable') : applied;
+    const retrier = createRetrier({ addresses: [a, b] });
+    const send = async (attempt: RequestAttemptParams): Promise<RequestAttemptResult<string>> =>
+      getIndex(attempt) === 0 ? refused('unavailable') : applied;
     const outcomes = await Promise.all(Array.from({ length: 300 }, () => retrier.run('read', {}, send)));
     expect(outcomes.filter(({ kind }) => kind !== 'applied').length).toBe(0);
   });
 });
 
 test('a client needs an address', () => {
-  expect(() => new RequestRetrier({ addresses: [] })).toThrow('a client needs at least one address');
+  expect(() => createRetrier({ addresses: [] })).toThrow('a client needs at least one address');
 });
 
 describe('with fallback addresses', () => {
   /** Addresses 0 and 1 are preferred. `request` takes the addresses that are down, and returns those that it tried. */
   function openRetrier(extra: Partial<ClientOptions> = {}) {
-    const options = { addresses: ['a', 'b'], fallbackAddresses: ['c', 'd'], ...extra };
+    const options = { addresses: [a, b], fallbackAddresses: [c, d], ...extra };
     let nowMs = 0;
-    const retrier = new RequestRetrier(options, new AddressSelector(options, () => nowMs));
+    let unreachable = '';
+    const retrier = createRetrier(
+      options,
+      (index) => unreachable.includes(String(index)),
+      () => nowMs,
+    );
     const request = async (down: string): Promise<string> => {
       let tried = '';
-      await retrier.run('write', {}, async ({ address }) => {
+      unreachable = down;
+      nowMs += 1_000;
+      await retrier.run('write', {}, async (attempt) => {
+        const address = getIndex(attempt);
         tried += address;
         return down.includes(String(address)) ? unreached : applied;
       });
+      // Let the probes in the background end.
+      await new Promise(setImmediate);
       return tried;
     };
-    return { request, wait: () => (nowMs += regionReturnDelayMsMax) };
+    return { request, wait: () => (nowMs += returnDelayMsMax) };
   }
 
   test('uses one only after every preferred address has failed, and keeps it', async () => {
     const { request } = openRetrier();
-    expect([await request('0'), await request('01'), await request('')]).toEqual(['01', '102', '2']);
+    expect([await request('0'), await request('01'), await request('')]).toEqual(['01', '12', '2']);
   });
 
   test('stays in its region while the nodes restart one at a time', async () => {
@@ -216,19 +243,19 @@ describe('with fallback addresses', () => {
     expect([await request('0'), await request('1'), await request('0')]).toEqual(['01', '10', '01']);
   });
 
-  test('tries one preferred address in each interval, and returns when one works', async () => {
+  test('probes one preferred address in each interval, and returns when one works', async () => {
     const { request, wait } = openRetrier();
     await request('012');
     wait();
-    expect(await Promise.all([request('01'), request('01')])).toEqual(['03', '3']);
+    expect(await Promise.all([request('01'), request('01')])).toEqual(['3', '3']);
     wait();
-    expect([await request('0'), await request('0')]).toEqual(['1', '1']);
+    expect([await request('0'), await request('0')]).toEqual(['3', '1']);
   });
 
   test('returns at once if the fallback addresses fail', async () => {
     const { request } = openRetrier();
     await request('01');
-    expect(await request('23')).toBe('230');
+    expect(await request('23')).toBe('20');
   });
 
   test('does not spend the only attempt of a request on an address that has failed', async () => {

@@ -1,6 +1,5 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import { AddressSelector } from './address-selector.ts';
 import type {
   AppliedOutcome,
   ClientOptions,
@@ -10,7 +9,10 @@ import type {
   RefusedOutcome,
   RequestOptions,
 } from './client.ts';
-import { EpochTracker } from './epoch-tracker.ts';
+import type { EndpointPool } from './endpoints/endpoint-pool.ts';
+import type { Endpoint } from './endpoints/endpoint.ts';
+import { silenceMsMax } from './endpoints/limits.ts';
+import type { EpochTracker } from './epoch-tracker.ts';
 import {
   attemptTimeoutMsMin,
   defaultRequestAttemptsMax,
@@ -35,7 +37,7 @@ export type RequestAttemptResult<Data> =
 
 /** Per-attempt parameters passed to the transport. */
 export interface RequestAttemptParams {
-  readonly address: number;
+  readonly endpoint: Endpoint;
   /** Timeout for this attempt. */
   readonly timeoutMs: number;
   readonly token: string | undefined;
@@ -91,29 +93,31 @@ function findMalformedHeader(values: { readonly [field: string]: string | undefi
   };
 }
 
-/** Retries requests across the configured addresses, starting with the one that responded last. */
+/** Retries requests at the endpoints that a pool selects, and reports each attempt to the pool. */
 export class RequestRetrier {
-  readonly #addresses: AddressSelector;
+  readonly #pool: EndpointPool;
   readonly #options: ClientOptions;
-  readonly #epochs: EpochTracker;
   /** Shared by all requests, like gRPC's retry throttling (gRFC A6). */
   #retryBudget = retryBudgetMax;
 
-  constructor(options: ClientOptions, addresses = new AddressSelector(options)) {
-    this.#addresses = addresses;
+  constructor(options: ClientOptions, pool: EndpointPool) {
+    this.#pool = pool;
     this.#options = options;
-    this.#epochs = options.epochs ?? new EpochTracker();
   }
 
+  /** @param isAboutNode - True if the request concerns only its node. A client with one address then uses no other. */
   async run<Data>(
     operation: Operation,
     requestOptions: RequestOptions,
     send: RequestAttemptSender<Data>,
+    isAboutNode = false,
   ): Promise<Outcome<Data>> {
     // A read with an idempotency key may create a lease, so it is retried and reported like a write.
     const isRead = readOperations.has(operation) && requestOptions.idempotencyKey === undefined;
     const { token = this.#options.token, namespace = this.#options.namespace ?? '' } = requestOptions;
     const { wrapSeconds, signal } = requestOptions;
+    const { configured, epochs } = this.#pool;
+    const isPinned = isAboutNode && configured.length === 1;
     const isCancelled = (): boolean => signal?.aborted === true;
     let idempotencyKey = isRead ? undefined : this.#getIdempotencyKey(requestOptions);
     const malformed = findMalformedHeader({ token: token?.trim(), namespace });
@@ -128,27 +132,20 @@ export class RequestRetrier {
     let unknownMessage: string | undefined;
     let retryAfterMs = 0;
     for (let count = 0; count < attemptsMax; count++) {
-      if (count > 0 && count % this.#addresses.count === 0) {
-        if (!(await backOff(count / this.#addresses.count, retryAfterMs, deadline, signal))) break;
+      if (count > 0 && count % configured.length === 0) {
+        if (!(await backOff(count / configured.length, retryAfterMs, deadline, signal))) break;
         retryAfterMs = 0;
       }
+      const endpoint = isPinned ? configured[0] : await this.#pool.select((deadline - performance.now()) / 2, signal);
       const remainingMs = deadline - performance.now();
       if (remainingMs <= 0 || isCancelled()) break;
       const isRepeatable = isRead || idempotencyKey !== undefined;
-      const address =
-        (count === 0 && attemptsMax > 1 ? this.#addresses.takeProbe() : undefined) ?? this.#addresses.current;
-      const timeoutMs = isRepeatable && this.#addresses.count > 1 ? limitAttemptTimeout(remainingMs) : remainingMs;
-      last = await send({
-        address,
-        timeoutMs,
-        token,
-        namespace,
-        idempotencyKey,
-        wrapSeconds,
-        signal,
-        epochs: this.#epochs,
-      });
-      if (last.kind === 'applied') return this.#recordSuccess(last, address);
+      const timeoutMs = isRepeatable && configured.length > 1 ? limitAttemptTimeout(remainingMs) : remainingMs;
+      const attempt = { endpoint, timeoutMs, token, namespace, idempotencyKey, wrapSeconds, signal, epochs };
+      last = await (isPinned
+        ? send(attempt)
+        : this.#sendAndJudge(send, attempt, isRepeatable && count + 1 < attemptsMax));
+      if (last.kind === 'applied') return this.#recordSuccess(last);
       // A node refuses an idempotency key if the request issues a credential that is not stored, such as a batch token.
       // Retry without the key, unless the caller supplied it or an earlier attempt may have been applied.
       const isKeyOptional = requestOptions.idempotencyKey === undefined && unknownMessage === undefined;
@@ -161,13 +158,35 @@ export class RequestRetrier {
         // Do not retry internal errors, which are likely to recur.
         if (!isRepeatable || last.code === 'internal') break;
       } else if (last.kind === 'refused' && !transientErrorCodes.has(last.code)) break;
-      if (!isCancelled()) this.#addresses.recordFailure(address);
       // Other refusals, such as `no-leader`, do not come from load, and usually end sooner than their `Retry-After`.
       if (last.kind !== 'refused' || last.code !== 'unavailable') continue;
       if (count + 1 === attemptsMax || !this.#chargeRetry(last)) break;
       retryAfterMs = Math.max(retryAfterMs, last.retryAfterMs ?? 0);
     }
     return toOutcome(isCancelled() ? cancelledOutcome : last, isRead ? undefined : unknownMessage);
+  }
+
+  /** @param mayAbandon - True if the request can be repeated elsewhere, so that it need not wait for an ejected endpoint. */
+  async #sendAndJudge<Data>(
+    send: RequestAttemptSender<Data>,
+    attempt: RequestAttemptParams,
+    mayAbandon: boolean,
+  ): Promise<RequestAttemptResult<Data>> {
+    const { endpoint, timeoutMs, signal } = attempt;
+    const startedMs = performance.now();
+    let timer: NodeJS.Timeout | undefined;
+    const result = await new Promise<RequestAttemptResult<Data>>((resolve, reject) => {
+      send(attempt).then(resolve, reject);
+      const check = async (): Promise<void> => {
+        if ((await this.#pool.checkSilence(endpoint)) && mayAbandon)
+          resolve({ kind: 'unknown', message: `no response from ${endpoint.address.text}, whose health check fails` });
+      };
+      if (timeoutMs > silenceMsMax) timer = setInterval(() => void check(), silenceMsMax).unref();
+    }).finally(() => clearInterval(timer));
+    const isHurried = timeoutMs < attemptTimeoutMsMin && performance.now() - startedMs > timeoutMs / 2;
+    if (result.kind !== 'applied' && (isHurried || signal?.aborted === true)) this.#pool.recordGiveUp(endpoint);
+    else this.#pool.record(endpoint, result);
+    return result;
   }
 
   /** Returns whether the budget allows a retry. Only overload is charged, so that failover from a broken node always works. */
@@ -178,8 +197,7 @@ export class RequestRetrier {
     return true;
   }
 
-  #recordSuccess<Data>(outcome: AppliedOutcome<Data>, address: number): AppliedOutcome<Data> {
-    this.#addresses.recordSuccess(address);
+  #recordSuccess<Data>(outcome: AppliedOutcome<Data>): AppliedOutcome<Data> {
     this.#retryBudget = Math.min(retryBudgetMax, this.#retryBudget + retriesPerSuccess);
     return outcome;
   }
@@ -219,18 +237,4 @@ async function backOff(
   const ms = (longest / 2) * (1 + randomInt(1_001) / 1_000);
   if (performance.now() + ms >= deadline) return false;
   return await pause(ms, true, { signal }).catch(() => false);
-}
-
-/** Returns the result of `promise`, or undefined as soon as `signal` aborts. */
-export function resolveUndefinedOnAbort<T>(
-  promise: Promise<T>,
-  signal: AbortSignal | undefined,
-): Promise<T | undefined> {
-  if (signal === undefined) return promise;
-  return new Promise((resolve, reject) => {
-    const onAbort = (): void => resolve(undefined);
-    if (signal.aborted) onAbort();
-    signal.addEventListener('abort', onAbort);
-    void promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
-  });
 }

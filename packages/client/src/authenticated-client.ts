@@ -8,7 +8,8 @@ import type {
   RequestOptions,
   SubscribeOptions,
 } from './client.ts';
-import { cancelledOutcome, resolveUndefinedOnAbort } from './attempts.ts';
+import { cancelledOutcome } from './attempts.ts';
+import { resolveUndefinedOnAbort } from './waits.ts';
 import { RequestError } from './request-error.ts';
 import { type FailedOutcome, type LoginConfig, ManagedToken } from './rotation/managed-token.ts';
 import { buildTypedMethods, getUnaryMethod } from './typed-methods.ts';

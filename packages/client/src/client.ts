@@ -27,7 +27,7 @@ export interface AppliedOutcome<Data = JsonObject> {
   readonly warnings?: readonly string[];
   /** Over HTTP, the entity tag of a KV secret or a service. `sys/revalidate` reports whether it is still current. */
   readonly etag?: string;
-  /** Address of the responding node, as listed in `ClientOptions`. */
+  /** Address of the responding node, as listed in `ClientOptions` or as learned. */
   readonly address: string;
 }
 
@@ -194,7 +194,7 @@ export interface Client {
 /**
  * Connection and retry settings.
  *
- * The client uses the node that responded last, and fails over if that node is unreachable, sealed or without a leader.
+ * The client uses the node that responded last, and moves to another if that node fails or does not respond.
  * It retries only requests that had no effect, reads, and writes with an idempotency key. Retries are bounded by
  * `attemptsMax` and the deadline.
  *
@@ -202,13 +202,23 @@ export interface Client {
  * `Retry-After` before the next round. Such retries share a budget of 100, and ten successful requests earn one more.
  */
 export interface ClientOptions {
-  /** One or more node addresses: `host:port`, or `http://host:port` to disable TLS. */
+  /** One or more node addresses: `host:port`, or `http://host:port` to disable TLS. A name may have several IP addresses. */
   readonly addresses: readonly string[];
   /**
-   * Addresses of the nodes in other regions. The client uses them after all of `addresses` have failed. It then sends one request
-   * to one of `addresses` every 15 to 30 seconds, and returns as soon as such a request succeeds.
+   * Addresses of the nodes in other regions. The client uses them after all of `addresses` have failed. While it sends requests, it
+   * then probes one of `addresses` every 15 to 30 seconds, and returns as soon as one serves.
    */
   readonly fallbackAddresses?: readonly string[];
+  /**
+   * By default, a client with `caPem` or `caFile` learns the members' addresses over TLS, and uses them while the configured ones
+   * fail. Set it to false if all requests must go to the configured addresses, such as that of a load balancer.
+   */
+  readonly learnMembers?: boolean | undefined;
+  /**
+   * Keeps the learned addresses across restarts: store the text that `onChange` receives, and pass it as `saved`. The text holds no
+   * secret, but protect it like `addresses`. It is ignored if it is malformed or the addresses differ. `onChange` must not throw.
+   */
+  readonly memberStore?: { readonly saved: string; readonly onChange: (text: string) => void };
   /**
    * The epochs that the client has seen. After one response from a promoted region, it treats the old primary as unavailable. By
    * default, each client has its own tracker in memory.

@@ -7,7 +7,7 @@ import {
   type RequestRetrier,
   transientErrorCodes,
 } from './attempts.ts';
-import type { RefusedOutcome, SubscribeOptions } from './client.ts';
+import type { Outcome, RefusedOutcome, SubscribeOptions } from './client.ts';
 import { buildMetadata, createResultMapper, type GrpcMethod, type GrpcNodeConnection } from './grpc-call.ts';
 import { waitForConnection } from './grpc-channel.ts';
 import { resubscribeDelayMs } from './limits.ts';
@@ -17,7 +17,7 @@ import { fromResponseMessage, toRequestMessage } from './typed-message.ts';
 
 export interface EventSource {
   readonly retrier: RequestRetrier;
-  readonly getNode: (attempt: RequestAttemptParams) => GrpcNodeConnection;
+  readonly useNode: <T>(attempt: RequestAttemptParams, send: (node: GrpcNodeConnection) => Promise<T>) => Promise<T>;
   readonly method: GrpcMethod;
   /** Aborts when the client is closed. */
   readonly closed: AbortSignal;
@@ -38,16 +38,15 @@ interface OpenStream {
  * @throws {RequestError} If the first subscription fails, or a later one fails permanently.
  */
 export async function* streamEvents(
-  { retrier, getNode, method, closed }: EventSource,
+  source: EventSource,
   request: object,
   options: SubscribeOptions = {},
 ): AsyncGenerator<EventSubscribeResponse> {
+  const { closed } = source;
   const signal = options.signal === undefined ? closed : AbortSignal.any([closed, options.signal]);
   let message = toRequestMessage('EventSubscribeRequest', request);
   for (let isFirst = true; !signal.aborted; isFirst = false) {
-    const opened = await retrier.run('read', { ...options, signal }, (attempt) =>
-      openStream(getNode(attempt), method, message, attempt),
-    );
+    const opened = await subscribe(source, message, { ...options, signal });
     let last: RequestAttemptResult<unknown> = opened;
     if (opened.kind === 'applied') {
       let next: RequestAttemptResult<Message> = { ...opened, data: opened.data.first };
@@ -66,6 +65,23 @@ export async function* streamEvents(
     // The pause rejects only if the signal aborts, which ends the loop.
     await pause(resubscribeDelayMs, undefined, { signal }).catch(() => undefined);
   }
+}
+
+async function subscribe(
+  { retrier, useNode, method }: EventSource,
+  message: Message,
+  options: SubscribeOptions,
+): Promise<Outcome<OpenStream>> {
+  const attempts: Promise<RequestAttemptResult<OpenStream>>[] = [];
+  const outcome = await retrier.run('read', options, (attempt) => {
+    const opening = useNode(attempt, (node) => openStream(node, method, message, attempt));
+    attempts.push(opening);
+    return opening;
+  });
+  // An abandoned attempt can still open a stream.
+  for (const opening of attempts)
+    void opening.then((result) => result !== outcome && result.kind === 'applied' && result.data.cancel());
+  return outcome;
 }
 
 function isTransient({ code }: RefusedOutcome): boolean {

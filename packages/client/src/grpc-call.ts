@@ -9,7 +9,7 @@ import { responseBytesMax } from './limits.ts';
 import type { Message, MessageCodec } from './message-codec.ts';
 
 export interface GrpcNodeConnection {
-  /** The address as listed in `ClientOptions`. */
+  /** The address as listed in `ClientOptions`, or as learned. */
   readonly address: string;
   readonly channel: Channel;
 }

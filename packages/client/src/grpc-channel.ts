@@ -1,11 +1,12 @@
 import { checkServerIdentity, createSecureContext } from 'node:tls';
 import { ChannelCredentials, type ChannelOptions, connectivityState, Client as GrpcClient } from '@grpc/grpc-js';
-import type { Address, TlsMaterial } from './addresses.ts';
-import { resolveUndefinedOnAbort } from './attempts.ts';
+import type { TlsMaterial } from './addresses.ts';
+import { resolveUndefinedOnAbort } from './waits.ts';
+import type { Endpoint } from './endpoints/endpoint.ts';
 import { connectTimeoutMs, responseBytesMax } from './limits.ts';
 
 /** Opens a persistent gRPC channel to one node. */
-export function openChannel(address: Address, { ca, ...identity }: TlsMaterial): GrpcClient {
+export function openChannel({ address, ip }: Endpoint, { ca, ...identity }: TlsMaterial): GrpcClient {
   const options: ChannelOptions = {
     'grpc.max_receive_message_length': responseBytesMax,
     // RequestRetrier handles retries, because it knows which requests are safe to repeat.
@@ -13,7 +14,8 @@ export function openChannel(address: Address, { ca, ...identity }: TlsMaterial):
     'grpc.service_config_disable_resolution': 1,
     'grpc.initial_reconnect_backoff_ms': 100,
     'grpc.max_reconnect_backoff_ms': 1_000,
-    'grpc.keepalive_time_ms': 20_000,
+    // A subscription has no deadline, so only these pings detect that its node has stopped.
+    'grpc.keepalive_time_ms': 5_000,
     'grpc.keepalive_timeout_ms': 5_000,
     'grpc.use_local_subchannel_pool': 1,
     'grpc.enable_channelz': 0,
@@ -21,8 +23,11 @@ export function openChannel(address: Address, { ca, ...identity }: TlsMaterial):
     // SNI does not allow IP addresses (RFC 6066 §3), so send a placeholder. The certificate is still verified against
     // the IP.
     ...(address.isIp && !address.isPlain ? { 'grpc.ssl_target_name_override': 'node.lockstep.invalid' } : {}),
+    ...(ip === undefined ? {} : { 'grpc.default_authority': `${address.host}:${address.port}` }),
+    ...(ip === undefined || address.isPlain ? {} : { 'grpc.ssl_target_name_override': address.host }),
   };
-  const target = address.host.includes(':') ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`;
+  const host = ip?.address ?? address.host;
+  const target = `${host.includes(':') ? `[${host}]` : host}:${address.port}`;
   const trust = ca === undefined ? {} : { ca, allowPartialTrustChain: true };
   const credentials = address.isPlain
     ? ChannelCredentials.createInsecure()

@@ -1,8 +1,7 @@
 import { setMaxListeners } from 'node:events';
-import { listAddresses } from './address-selector.ts';
-import { loadTlsMaterial, parseAddress } from './addresses.ts';
+import { loadTlsMaterial } from './addresses.ts';
 import type { TypedMethods } from './api.generated.ts';
-import { type RequestAttemptParams, RequestRetrier } from './attempts.ts';
+import { type RequestAttemptSender, RequestRetrier, transientErrorCodes } from './attempts.ts';
 import type {
   AppliedOutcome,
   Client,
@@ -12,6 +11,12 @@ import type {
   Outcome,
   RequestOptions,
 } from './client.ts';
+import { EndpointConnections } from './endpoints/endpoint-connections.ts';
+import { EndpointPool } from './endpoints/endpoint-pool.ts';
+import type { HealthResponse } from './endpoints/endpoint-prober.ts';
+import type { Endpoint } from './endpoints/endpoint.ts';
+import { probeTimeoutMs } from './endpoints/limits.ts';
+import { isNodePath } from './endpoints/node-paths.ts';
 import { type EventSource, streamEvents } from './event-stream.ts';
 import { combineGrpcCalls, type UnarySender } from './grpc-batch.ts';
 import { callUnary, type GrpcMethod, type GrpcNodeConnection } from './grpc-call.ts';
@@ -29,7 +34,6 @@ export interface GrpcClient extends Client, TypedMethods {}
 
 type Rpc = Pick<RpcSchema, 'path' | 'request' | 'response'>;
 
-const defaultPort = 8202;
 const callRpc: Rpc = { path: '/lockstep.sys.v1.SysService/Call', request: 'CallRequest', response: 'CallResponse' };
 const batchRpc: Rpc = { path: '/lockstep.sys.v1.SysService/Batch', request: 'BatchRequest', response: 'BatchResponse' };
 const subscribeRpc: Rpc = {
@@ -48,6 +52,9 @@ const nodeLocalMethods: ReadonlySet<string> = new Set([
   'cluster.join',
   'cluster.leave',
 ]);
+
+/** RPC methods that describe the node that receives them. */
+const nodeStatusMethods: ReadonlySet<string> = new Set(['sys.health', 'sys.sealStatus', 'sys.initStatus']);
 
 /** The values of the enum lockstep.sys.v1.Operation. */
 const operationNumbers: { readonly [O in Operation]: number } = {
@@ -78,9 +85,8 @@ export function openClient(options: ClientOptions): GrpcClient {
   return {
     ...methods,
     request: async (operation, path, data, requestOptions = {}) => {
-      const json = Buffer.from(data === undefined ? '' : JSON.stringify(data));
-      const message = { operation: operationNumbers[operation], path, data_json: json };
-      const outcome = await transport.call(callRpc, { operation, message }, requestOptions);
+      const call = { operation, message: buildCallRequest(operation, path, data), isAboutNode: isNodePath(path) };
+      const outcome = await transport.call(callRpc, call, requestOptions);
       return outcome.kind === 'applied' ? { ...outcome, ...decodeCallResponse(outcome.data) } : outcome;
     },
     issueCertificate: methods.pki.issueCertificate,
@@ -90,21 +96,30 @@ export function openClient(options: ClientOptions): GrpcClient {
 
 interface GrpcNode extends GrpcNodeConnection {
   readonly send: UnarySender;
+  readonly close: () => void;
+}
+
+interface GrpcCall {
+  readonly operation: Operation;
+  readonly message: Message;
+  readonly isAboutNode: boolean;
 }
 
 class GrpcTransport {
   readonly #retrier: RequestRetrier;
-  readonly #nodes: readonly GrpcNode[];
+  readonly #pool: EndpointPool;
+  readonly #nodes: EndpointConnections<GrpcNode>;
   /** The codecs by gRPC path. They are compiled on first use, because a service calls few of the RPCs. */
   readonly #methods = new Map<string, GrpcMethod>();
   readonly #closing = new AbortController();
 
   constructor(options: ClientOptions) {
-    this.#retrier = new RequestRetrier(options);
+    this.#pool = new EndpointPool(options, 'grpc', (endpoint, query) => this.#readHealth(endpoint, query));
+    this.#retrier = new RequestRetrier(options, this.#pool);
     const tls = loadTlsMaterial(options);
-    const addresses = listAddresses(options).map((text) => parseAddress(text, defaultPort));
-    this.#nodes = addresses.map((address) => {
-      const node = { address: address.text, channel: openChannel(address, tls) };
+    this.#nodes = new EndpointConnections(this.#pool, (endpoint): GrpcNode => {
+      const channel = openChannel(endpoint, tls);
+      const node = { address: endpoint.address.text, channel, close: () => channel.close() };
       if (options.batch === false) return { ...node, send: (...call) => callUnary(node, ...call) };
       return { ...node, send: combineGrpcCalls(node, () => this.#getMethod(batchRpc), options.batch?.delayMs) };
     });
@@ -112,22 +127,18 @@ class GrpcTransport {
     setMaxListeners(0, this.#closing.signal);
   }
 
-  call(
-    rpc: Rpc,
-    { operation, message }: { readonly operation: Operation; readonly message: Message },
-    options: RequestOptions,
-  ): Promise<Outcome<Message>> {
+  call(rpc: Rpc, { operation, message, isAboutNode }: GrpcCall, options: RequestOptions): Promise<Outcome<Message>> {
     const method = this.#getMethod(rpc);
-    return this.#retrier.run(operation, options, async (attempt) =>
+    const send: RequestAttemptSender<Message> = async (attempt) =>
       this.#closing.signal.aborted
         ? { kind: 'refused', code: 'cancelled', message: 'the client is closed' }
-        : await this.#getNode(attempt).send(method, message, attempt),
-    );
+        : await this.#nodes.use(attempt.endpoint, (node) => node.send(method, message, attempt));
+    return this.#retrier.run(operation, options, send, isAboutNode);
   }
 
   async callTyped(rpc: RpcSchema, request: object, options: RequestOptions): Promise<Outcome<object>> {
     const name = `${rpc.service}.${rpc.method}`;
-    if (nodeLocalMethods.has(name) && this.#nodes.length > 1)
+    if (nodeLocalMethods.has(name) && this.#pool.configured.length > 1)
       throw new TypeError(`${name} changes the node that receives it; use a client with only that node's address`);
     let message: Message;
     try {
@@ -136,7 +147,9 @@ class GrpcTransport {
       if (error instanceof RequestError) return error.outcome;
       throw error;
     }
-    const outcome = await this.call(rpc, { operation: rpc.kind === 'read' ? 'read' : 'write', message }, options);
+    const operation = rpc.kind === 'read' ? 'read' : 'write';
+    const isAboutNode = nodeLocalMethods.has(name) || nodeStatusMethods.has(name);
+    const outcome = await this.call(rpc, { operation, message, isAboutNode }, options);
     if (outcome.kind === 'applied') return { ...outcome, ...decodeTypedResponse(rpc.response, outcome.data) };
     if (outcome.kind === 'refused' && outcome.field?.endsWith(jsonSuffix) === true)
       return { ...outcome, field: outcome.field.slice(0, -jsonSuffix.length) };
@@ -146,7 +159,7 @@ class GrpcTransport {
   getEventSource(): EventSource {
     return {
       retrier: this.#retrier,
-      getNode: (attempt) => this.#getNode(attempt),
+      useNode: ({ endpoint }, send) => this.#nodes.use(endpoint, send),
       method: this.#getMethod(subscribeRpc),
       closed: this.#closing.signal,
     };
@@ -154,13 +167,22 @@ class GrpcTransport {
 
   close(): void {
     this.#closing.abort();
-    for (const { channel } of this.#nodes) channel.close();
+    this.#pool.close();
+    this.#nodes.close();
   }
 
-  #getNode({ address }: RequestAttemptParams): GrpcNode {
-    const node = this.#nodes[address];
-    if (node === undefined) throw new Error(`no address ${address}`);
-    return node;
+  /** Uses `SysService.Call`, because grpc.health.v1 names neither the cluster nor its members. */
+  async #readHealth(endpoint: Endpoint, query: JsonObject): Promise<HealthResponse | undefined> {
+    const anonymous = { token: undefined, namespace: '', idempotencyKey: undefined, wrapSeconds: undefined };
+    const { signal } = this.#closing;
+    const attempt = { ...anonymous, endpoint, timeoutMs: probeTimeoutMs, signal, epochs: this.#pool.epochs };
+    const message = buildCallRequest('read', 'sys/health', query);
+    const result = await this.#nodes.use(endpoint, (node) =>
+      callUnary(node, this.#getMethod(callRpc), message, attempt),
+    );
+    if (result.kind === 'refused') return { status: transientErrorCodes.has(result.code) ? 503 : 400, body: {} };
+    if (result.kind !== 'applied') return undefined;
+    return { status: Number(result.data['status'] ?? 200), body: Object(decodeCallResponse(result.data).data) };
   }
 
   #getMethod({ path, request, response }: Rpc): GrpcMethod {
@@ -172,6 +194,11 @@ class GrpcTransport {
     this.#methods.set(path, method);
     return method;
   }
+}
+
+function buildCallRequest(operation: Operation, path: string, data: JsonObject | undefined): Message {
+  const json = Buffer.from(data === undefined ? '' : JSON.stringify(data));
+  return { operation: operationNumbers[operation], path, data_json: json };
 }
 
 /** Extracts the lease and the warnings from a gRPC response message. */

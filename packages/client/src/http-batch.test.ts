@@ -156,7 +156,8 @@ test('with a delay, keeps to one connection unless a batch stalls', async () => 
       if (later.length === 0) later.push(write('c'), write('d'));
       answer(items, response);
     },
-    { batch: { delayMs: 1 } },
+    // A longer wait would also open a connection for a probe.
+    { batch: { delayMs: 1 }, deadlineMs: 5_000 },
   );
   await write('a', 'b');
   await Promise.all(later);

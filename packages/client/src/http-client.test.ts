@@ -310,3 +310,51 @@ test.each([200, 302, 400, 401, 403, 404])(
     expect(await read(await servePage({ 'X-Lockstep-Epoch': 'c:0' }))).not.toMatchObject({ code: 'unavailable' });
   },
 );
+
+test.each<[string, Handler]>([
+  ['an internal error', json(500, { errors: [] }, { 'X-Lockstep-Error': 'internal' })],
+  ['a full disk', json(507, { errors: [] }, { 'X-Lockstep-Error': 'disk-full' })],
+  ["a proxy's 502", (_request, response) => response.writeHead(502).end()],
+  ['a lost response', (request) => request.socket.destroy()],
+])('does not repeat a write without a key after %s, but moves the next one', async (_name, handler) => {
+  const [sick, serving] = [await startServer(handler), await startServer(ok)];
+  const client = createClient([sick, serving], { idempotencyKeys: 'none' });
+  expect((await client.request('write', 'a')).kind).not.toBe('applied');
+  expect(await client.request('write', 'a')).toMatchObject({ address: serving });
+});
+
+test("repeats a read after a proxy's 502", async () => {
+  const [proxy, serving] = [await startServer((_, response) => response.writeHead(502).end()), await startServer(ok)];
+  expect(await createClient([proxy, serving]).request('read', 'a')).toMatchObject({ address: serving });
+});
+
+test('reconnects if a load balancer has routed its connection to a sealed node', async () => {
+  let first: unknown;
+  const sealed = json(503, { errors: [] }, { 'X-Lockstep-Error': 'sealed' });
+  const balancer = await startServer((...exchange) =>
+    ((first ??= exchange[1].socket) === exchange[1].socket ? sealed : ok)(...exchange),
+  );
+  expect(await createClient([balancer], { attemptsMax: 2 }).request('read', 'a')).toMatchObject({ kind: 'applied' });
+});
+
+test('completes a write in flight when another request ejects its node', async () => {
+  let finish: (() => void) | undefined;
+  const address = await startServer((...exchange) => {
+    if (exchange[0].url === '/v1/slow') finish = () => ok(...exchange);
+    else json(500, { errors: [] }, { 'X-Lockstep-Error': 'internal' })(...exchange);
+  });
+  const client = createClient([address], { idempotencyKeys: 'none' });
+  const slow = client.request('write', 'slow');
+  await expect.poll(() => finish).toBeDefined();
+  await client.request('write', 'bad');
+  await client.request('write', 'bad');
+  finish?.();
+  expect(await slow).toMatchObject({ kind: 'applied' });
+});
+
+test("stays with a node that misses a caller's short deadline", async () => {
+  const first = await startServer((...exchange) => (exchange[0].url === '/v1/slow' ? undefined : ok(...exchange)));
+  const client = createClient([first, await startServer(ok)]);
+  await client.request('read', 'slow', {}, { deadlineMs: 20 });
+  expect(await client.request('read', 'a')).toMatchObject({ address: first });
+});

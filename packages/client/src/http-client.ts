@@ -1,7 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { parseResponseJson } from './parse-json.ts';
-import { listAddresses } from './address-selector.ts';
-import { loadTlsMaterial, parseAddress, reloadCaPem } from './addresses.ts';
+import { loadTlsMaterial, reloadCaPem } from './addresses.ts';
 import {
   discardStaleResult,
   type RequestAttemptResult,
@@ -20,7 +19,14 @@ import type {
   RefusedOutcome,
 } from './client.ts';
 import { ConnectBackoff } from './connect-backoff.ts';
-import { epochHeader } from './epoch-tracker.ts';
+import { EndpointConnections } from './endpoints/endpoint-connections.ts';
+import { parseObject } from './endpoints/endpoint-list.ts';
+import { EndpointPool } from './endpoints/endpoint-pool.ts';
+import type { HealthResponse, ReadHealth } from './endpoints/endpoint-prober.ts';
+import { createLookup, type Endpoint } from './endpoints/endpoint.ts';
+import { probeTimeoutMs, silenceMsMax } from './endpoints/limits.ts';
+import { isNodePath } from './endpoints/node-paths.ts';
+import { epochHeader, type EpochTracker } from './epoch-tracker.ts';
 import { combineHttpRequests } from './http-batch.ts';
 import {
   formatTimeout,
@@ -36,8 +42,6 @@ import {
 import { type WrapInfo, parseWrapInfo } from './wrap-info.ts';
 import type { SelectProxy } from './proxy-tunnel.ts';
 
-const defaultPort = 8200;
-
 export interface HttpClientOptions extends ClientOptions {
   /** Name to verify in the nodes' certificates, if it differs from the host in their addresses. */
   readonly serverName?: string | undefined;
@@ -45,6 +49,12 @@ export interface HttpClientOptions extends ClientOptions {
   readonly skipVerify?: boolean | undefined;
   /** By default, the client connects directly. It reads no proxy variables. */
   readonly selectProxy?: SelectProxy | undefined;
+  /** The pool of another open HTTP client with the same addresses and CA. Both clients then move together. */
+  readonly endpoints?: EndpointPool;
+}
+
+export interface HttpClient extends Client {
+  readonly endpoints: EndpointPool;
 }
 
 /**
@@ -56,9 +66,9 @@ export interface HttpClientOptions extends ClientOptions {
  * const outcome = await client.request('read', 'secret/data/app');
  * client.close();
  */
-export function openHttpClient(options: HttpClientOptions): Client {
-  const attempts = new RequestRetrier(options);
+export function openHttpClient(options: HttpClientOptions): HttpClient {
   const transport = openHttpTransport(options);
+  const attempts = new RequestRetrier(options, transport.endpoints);
   const send = <Data>(
     request: RequestParams,
     attemptContext: RequestAttemptParams,
@@ -68,19 +78,24 @@ export function openHttpClient(options: HttpClientOptions): Client {
     );
   return {
     request: (operation, path, data, requestOptions = {}) =>
-      attempts.run(operation, requestOptions, (attemptContext) =>
-        send<JsonObject>({ operation, path, data }, attemptContext),
+      attempts.run(
+        operation,
+        requestOptions,
+        (attemptContext) => send<JsonObject>({ operation, path, data }, attemptContext),
+        isNodePath(path),
       ),
     issueCertificate: ({ mount = 'pki', role, ...fields }, requestOptions = {}) =>
       attempts.run('write', requestOptions, (attemptContext) =>
         send<IssuedCertificate>({ operation: 'write', path: `${mount}/issue/${role}`, data: fields }, attemptContext),
       ),
+    endpoints: transport.endpoints,
     close: transport.close,
   };
 }
 
 /** The connections to all nodes. */
 export interface HttpTransport {
+  readonly endpoints: EndpointPool;
   /** Makes one attempt. It returns the result of `parseResult`, unless the node is in an earlier epoch. */
   readonly send: <Data>(
     request: HttpRequest,
@@ -92,41 +107,85 @@ export interface HttpTransport {
 
 export function openHttpTransport(options: HttpClientOptions): HttpTransport {
   const tls = loadTlsSettings(options);
-  const nodes = listAddresses(options).map((text) => openHttpNodeConnectionPool(parseAddress(text, defaultPort), tls));
-  const senders = nodes.map((node) => createSender(node, options));
-  const send: HttpTransport['send'] = async (request, attemptContext, parseResult) => {
-    const [node, sendRequest] = [nodes[attemptContext.address], senders[attemptContext.address]];
-    if (node === undefined || sendRequest === undefined) throw new Error(`no address ${attemptContext.address}`);
-    const response = await sendRequest(request);
-    const result = parseResult(response, node);
-    if (response.kind !== 'response' || attemptContext.epochs.accept(response.headers[epochHeader])) return result;
-    // Retries would keep the connection alive. DNS or a load balancer may route a new one to the promoted region.
-    for (const socket of Object.values(node.agent.freeSockets).flat()) socket?.destroy();
-    return discardStaleResult(result, node.address.text);
-  };
+  const readHealth: ReadHealth = (endpoint, query, mayWait) =>
+    connections.use(endpoint, (one) => readHttpHealth(mayWait ? one.send : one.sendAlone, query, endpoints.epochs));
+  const endpoints = options.endpoints ?? new EndpointPool(options, 'http', readHealth);
+  // A backoff outlasts a dropped connection.
+  const backoffs = new WeakMap<Endpoint, ConnectBackoff>();
+  const connections = new EndpointConnections(endpoints, (endpoint) => {
+    const backoff = backoffs.get(endpoint) ?? new ConnectBackoff(options.connectBackoffMsMax ?? 0);
+    backoffs.set(endpoint, backoff);
+    return createConnection(openEndpoint(endpoint, tls), backoff, options);
+  });
   return {
-    send,
+    endpoints,
+    send: (request, { endpoint, epochs }, parseResult) =>
+      connections.use(endpoint, async ({ node, send }) => {
+        const response = await send(request);
+        const result = parseResult(response, node);
+        if (response.kind !== 'response' || epochs.accept(response.headers[epochHeader])) return result;
+        // Retries would keep the connection alive. DNS or a load balancer may route a new one to the promoted region.
+        for (const socket of Object.values(node.agent.freeSockets).flat()) socket?.destroy();
+        return discardStaleResult(result, node.address.text);
+      }),
     close: () => {
-      for (const { agent } of nodes) agent.destroy();
+      if (options.endpoints === undefined) endpoints.close();
+      connections.close();
     },
   };
 }
 
-function createSender(
+/** Creates the keep-alive connections of an endpoint. They open on first use. */
+export function openEndpoint(endpoint: Endpoint, tls: TlsSettings): HttpNodeConnectionPool {
+  return openHttpNodeConnectionPool(endpoint.address, { ...tls, lookup: createLookup(endpoint) });
+}
+
+type Send = (request: HttpRequest) => Promise<HttpRequestResult>;
+
+/** Implements {@link ReadHealth} for the endpoint to which `send` connects. */
+export async function readHttpHealth(
+  send: Send,
+  query: JsonObject,
+  epochs: EpochTracker,
+): Promise<HealthResponse | undefined> {
+  const [target, headers] = [buildRequestTarget('sys/health', query), { 'X-Vault-Request': 'true' }];
+  const result = await send({
+    method: 'GET',
+    target,
+    headers,
+    body: undefined,
+    timeoutMs: probeTimeoutMs,
+    isBackground: true,
+  });
+  if (result.kind !== 'response' || !epochs.accept(result.headers[epochHeader])) return undefined;
+  return { status: result.status, body: parseObject(result.body.toString('utf8')) };
+}
+
+interface HttpConnection {
+  readonly node: HttpNodeConnectionPool;
+  /** Combines concurrent requests, unless batches are off. */
+  readonly send: Send;
+  readonly sendAlone: Send;
+  readonly close: () => void;
+}
+
+function createConnection(
   node: HttpNodeConnectionPool,
+  backoff: ConnectBackoff,
   options: HttpClientOptions,
-): (request: HttpRequest) => Promise<HttpRequestResult> {
-  const backoff = new ConnectBackoff(options.connectBackoffMsMax ?? 0);
-  const send = (request: HttpRequest | StreamedHttpRequest): Promise<HttpRequestResult> => {
+): HttpConnection {
+  const sendAlone = (request: HttpRequest | StreamedHttpRequest): Promise<HttpRequestResult> => {
     // An overloaded node refuses new connections, but serves the established ones.
     if (Object.keys(node.agent.freeSockets).length > 0) return sendHttpRequest(node, request);
     return backoff.run(() => {
       // The nodes may have moved to another CA since the last connection.
       setTrustedCa(node, reloadCaPem(options));
-      return sendHttpRequest(node, request);
+      return sendHttpRequest(node, { ...request, connectTimeoutMs: silenceMsMax });
     }, request.signal);
   };
-  return options.batch === false ? send : combineHttpRequests(send, node.address.text, options.batch?.delayMs);
+  const { batch } = options;
+  const send = batch === false ? sendAlone : combineHttpRequests(sendAlone, node.address.text, batch?.delayMs);
+  return { node, send, sendAlone, close: () => node.agent.destroy() };
 }
 
 /** Returns the settings for a connection to any of a client's nodes. */
@@ -224,7 +283,7 @@ export function parseResponse<Data>(
   // sys/health uses non-2xx statuses to report the node's state. On other paths, such a status without Vault's JSON
   // envelope is a failure, possibly from a proxy.
   if (status >= 300 && !isEnveloped && !(isJson && path === 'sys/health'))
-    return toFailedAttempt(inferErrorCode(status, headers), [`${address.text} returned status ${status}`], {});
+    return parseBareStatus(status, headers, `${address.text} returned status ${status}`);
   if (isForeignPage(headers))
     return { kind: 'unknown', message: `${address.text} returned a web page instead of an API response` };
   const warnings = parsed.warnings ?? [headers['x-lockstep-warning'] ?? []].flat();
@@ -293,12 +352,15 @@ function toFailedAttempt(
 }
 
 /**
- * Infers the error code of a response that is not in the API's format. A load balancer's 403 or 404 says nothing about a token,
+ * Classifies a response that is not in the API's format. A load balancer's 403 or 404 says nothing about a token,
  * a lease or a secret, so it counts as an outage. Only a node sends the epoch.
  */
-function inferErrorCode(status: number, headers: IncomingHttpHeaders): ErrorCode {
-  const code = statusToErrorCode(status);
-  return !(epochHeader in headers) && ['denied', 'not-found', 'invalid-input'].includes(code) ? 'unavailable' : code;
+function parseBareStatus(status: number, headers: IncomingHttpHeaders, message: string): RequestAttemptResult<never> {
+  const [code, isProxy] = [statusToErrorCode(status), !(epochHeader in headers)];
+  // The proxy may have passed the request on, so this is a lost response.
+  if (isProxy && [502, 503, 504].includes(status)) return { kind: 'unknown', message };
+  const isOutage = isProxy && ['denied', 'not-found', 'invalid-input'].includes(code);
+  return toFailedAttempt(isOutage ? 'unavailable' : code, [message], {});
 }
 
 /** A maintenance or sign-in page can have the status 200, and would be read as a secret without fields. */

@@ -1,6 +1,6 @@
 import { Agent as PlainAgent, type IncomingMessage, request as plainRequest } from 'node:http';
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
-import { isIP } from 'node:net';
+import { isIP, type LookupFunction } from 'node:net';
 import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
 import type { Address } from './addresses.ts';
 import { responseBytesMax, socketsPerNodeMax } from './limits.ts';
@@ -20,6 +20,8 @@ export interface TlsSettings {
   readonly cert?: string;
   readonly key?: string;
   readonly selectProxy?: SelectProxy | undefined;
+  /** Resolves the host of a direct connection. */
+  readonly lookup?: LookupFunction;
 }
 
 /** Creates a keep-alive connection pool for one node. */
@@ -31,7 +33,7 @@ export function openHttpNodeConnectionPool(address: Address, tls: TlsSettings): 
 }
 
 function createAgent(address: Address, tls: TlsSettings): PlainAgent {
-  const common = { keepAlive: true, maxSockets: socketsPerNodeMax, noDelay: true };
+  const common = { keepAlive: true, maxSockets: socketsPerNodeMax, noDelay: true, lookup: tls.lookup };
   if (address.isPlain) return new PlainAgent(common);
   return new TlsAgent({
     ...common,
@@ -62,6 +64,10 @@ export interface HttpRequest {
   /** Size above which the response counts as lost. Defaults to `responseBytesMax`. */
   readonly responseBytesMax?: number;
   readonly timeoutMs: number;
+  /** A shorter time limit for a new connection. */
+  readonly connectTimeoutMs?: number;
+  /** True if the request must not keep the process alive. */
+  readonly isBackground?: boolean;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -88,7 +94,7 @@ export function sendHttpRequest(
   request: HttpRequest | StreamedHttpRequest,
 ): Promise<HttpRequestResult> {
   return new Promise((resolve) => {
-    const { method, target: path, body } = request;
+    const { method, target: path, body, connectTimeoutMs, isBackground } = request;
     const headers =
       body === undefined || typeof body === 'function'
         ? request.headers
@@ -102,8 +108,11 @@ export function sendHttpRequest(
       // A request that waits for a socket, as for a proxy's tunnel, reports its error only when it gets one.
       if (outgoing.socket === null) fail(error);
     }, request.timeoutMs);
+    if (isBackground === true) timer.unref();
+    let connectTimer: NodeJS.Timeout | undefined;
     const end = (result: HttpRequestResult): void => {
       clearTimeout(timer);
+      clearTimeout(connectTimer);
       resolve(result);
     };
     const fail = (error: Error): void =>
@@ -114,11 +123,15 @@ export function sendHttpRequest(
       );
     const onConnect = (): void => {
       isConnected = true;
+      clearTimeout(connectTimer);
       if (typeof body === 'function') outgoing.end(body());
     };
     outgoing.once('socket', (socket) => {
-      if (!socket.connecting) onConnect();
-      else socket.once(address.isPlain ? 'connect' : 'secureConnect', onConnect);
+      if (isBackground === true) socket.unref();
+      if (!socket.connecting) return onConnect();
+      socket.once(address.isPlain ? 'connect' : 'secureConnect', onConnect);
+      if (connectTimeoutMs !== undefined && connectTimeoutMs < request.timeoutMs)
+        connectTimer = setTimeout(() => outgoing.destroy(new Error('the connection timed out')), connectTimeoutMs);
     });
     outgoing.once('response', (response) =>
       'readResponse' in request

@@ -4,7 +4,7 @@ export { type AwsLoginFields, type AwsLoginOptions, type AwsSigningClient, signA
 export type * from './client.ts';
 export { EpochTracker } from './epoch-tracker.ts';
 export { type GrpcClient, openClient } from './grpc-client.ts';
-export { type HttpClientOptions, openHttpClient } from './http-client.ts';
+export { type HttpClient, type HttpClientOptions, openHttpClient } from './http-client.ts';
 export { completeMfaLogin, type MfaChallenge, type PasscodeProvider } from './login-mfa.ts';
 export { RequestError, requireApplied } from './request-error.ts';
 export type { DatabaseCredentials, DatabasePool } from './rotation/leased-pool.ts';

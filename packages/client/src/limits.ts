@@ -13,8 +13,6 @@ export const retriesPerSuccess = 0.1;
 export const connectTimeoutMs = 2_000;
 /** Minimum timeout per attempt, if the deadline allows. A write needs time for a quorum to fsync. */
 export const attemptTimeoutMsMin = 1_000;
-/** Longest time between two attempts to return from a fallback address. Each failed attempt delays one request. */
-export const regionReturnDelayMsMax = 30_000;
 /** Maximum response size. Allows for CRLs of several megabytes. */
 export const responseBytesMax: number = 64 * 1024 * 1024;
 /** Maximum HTTP connections per node. */
@@ -36,8 +34,8 @@ export const batchRetryDelayMs: number = 10 * 60_000;
 export const resubscribeDelayMs = 250;
 /** Maximum size of one event. Events contain only metadata. */
 export const eventBytesMax: number = 1024 * 1024;
-/** Idle timeout for an event stream: three of the node's 30-second ping intervals. */
-export const eventStreamIdleMsMax = 90_000;
+/** Interval between pings on a WebSocket. A node that sends nothing from one ping to the next counts as stopped. */
+export const eventPingIntervalMs = 3_000;
 /** First delay after a failed connection, if `connectBackoffMsMax` is set. It doubles with each failure. */
 export const connectBackoffMsInitial = 1_000;
 /** Clusters whose epochs are remembered, and sent with each request. A client meets several only if its cluster is rebuilt. */

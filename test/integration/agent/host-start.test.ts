@@ -42,7 +42,9 @@ async function measureStart(name: string): Promise<{ requests: number; connectio
     .split('\n')
     .filter((line) => line.includes('"type":"response"') && !/"path":"(sys\/hosts|spiffe\/rotation)"/.test(line));
   const connections = new Set(requests.map(({ socket }) => socket)).size;
-  return { requests: requests.length, connections, items: items.length };
+  // The read of the members follows a timer, so only a slow start includes it.
+  const { length } = requests.filter(({ path }) => !path.startsWith('/v1/sys/health?members'));
+  return { requests: length, connections, items: items.length };
 }
 
 test('a host starts ten services with 15 requests, over one connection beside its subscription', async () => {

@@ -7,7 +7,7 @@ import { type LoginMethod, readCredentialFile } from '@lockstep/agent/login/logi
 import { openSession } from '@lockstep/agent/login/session';
 import { MountLookups } from '@lockstep/agent/sources/mount-lookups';
 import { openSource, type SourceClient, type SourceOptions } from '@lockstep/agent/sources/source';
-import { type AuthenticatedClient, type Client, openHttpClient, requireApplied } from '@lockstep/client';
+import { type AuthenticatedClient, type HttpClient, openHttpClient, requireApplied } from '@lockstep/client';
 import { requireText } from '@lockstep/client/rotation/responses';
 import { Secret } from '@lockstep/contract/secret';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -15,7 +15,7 @@ import { waitUntil } from '../../support/wait.ts';
 import { SecretsCluster } from './secrets-cluster.fixture.ts';
 
 let cluster: SecretsCluster;
-let client: Client;
+let client: HttpClient;
 beforeAll(async () => {
   cluster = await SecretsCluster.start();
   client = openHttpClient(cluster.connection);
@@ -191,7 +191,7 @@ describe('a source without a lease', () => {
     await cluster.write('auth/approle/role/host', { token_policies: 'events' });
     await cluster.query(cluster.postgresql.admin, 'CREATE ROLE orders LOGIN');
     await cluster.write('database/static-roles/orders', { db_name: 'test', username: 'orders', rotation_period: '1h' });
-    const feeds = new ChangeFeeds(cluster.connection, () => undefined);
+    const feeds = new ChangeFeeds({ ...cluster.connection, endpoints: client.endpoints }, () => undefined);
     const { source, refresh, getDelayMs } = await open(cluster.admin, 'database/static-creds/orders', {
       changes: feeds.getWatcher(logIn(login)),
     });

@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import type { JsonObject } from '@lockstep/client/client';
-import { resolveUndefinedOnAbort } from '@lockstep/client/attempts';
+import { resolveUndefinedOnAbort } from '@lockstep/client/waits';
 import { requireText } from '@lockstep/client/rotation/responses';
 import { Secret } from '@lockstep/contract/secret';
 import { svidBatchDelayMs, svidBatchSizeMax } from '../workload/limits.ts';

@@ -1,14 +1,16 @@
 // Learns of changed secrets and trust bundles from the cluster's events. An event only causes a read, with the token of whoever
 // needs the value. Polling covers every event that is missed.
 import { randomInt } from 'node:crypto';
-import { AddressSelector, listAddresses, shuffleAddresses } from '@lockstep/client/address-selector';
-import { parseAddress } from '@lockstep/client/addresses';
 import type { AuthenticatedClient } from '@lockstep/client/authenticated-client';
-import type { ClientOptions } from '@lockstep/client/client';
-import { buildRequestTarget, loadTlsSettings } from '@lockstep/client/http-client';
-import { type SubscriptionResult, subscribeToEvents } from '@lockstep/client/http-events';
-import { openHttpNodeConnectionPool } from '@lockstep/client/http-exchange';
-import { resolveUndefinedOnAbort } from '@lockstep/client/attempts';
+import type { EndpointPool } from '@lockstep/client/endpoints/endpoint-pool';
+import {
+  buildRequestTarget,
+  type HttpClientOptions,
+  loadTlsSettings,
+  openEndpoint,
+} from '@lockstep/client/http-client';
+import { classifySubscription, type SubscriptionResult, subscribeToEvents } from '@lockstep/client/http-events';
+import { resolveUndefinedOnAbort } from '@lockstep/client/waits';
 import { pickRenewalDelayMs, RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import type { WatchChanges } from '../sources/source.ts';
 import type { Log } from '../workload/item-health.ts';
@@ -19,15 +21,16 @@ import {
   resubscribeDelayMsMax,
 } from './limits.ts';
 
+type Connection = HttpClientOptions & { readonly endpoints: EndpointPool };
 type Subscriber = Pick<AuthenticatedClient, 'getToken' | 'getTokenSignal'>;
 
 /** An agent's subscriptions. Each session has one while something watches, so all workloads of a host share the host's. */
 export class ChangeFeeds {
-  readonly #connection: ClientOptions;
+  readonly #connection: Connection;
   readonly #log: Log;
   readonly #feeds = new Map<Subscriber, ChangeFeed>();
 
-  constructor(connection: ClientOptions, log: Log) {
+  constructor(connection: Connection, log: Log) {
     this.#connection = connection;
     this.#log = log;
   }
@@ -56,22 +59,22 @@ export class ChangeFeeds {
 class ChangeFeed {
   readonly watches = new Set<{ readonly apiPath: string; readonly notify: () => void }>();
   isConnected = false;
-  readonly #connection: ClientOptions;
+  readonly #connection: Connection;
   readonly #session: Subscriber;
   readonly #log: Log;
   readonly #loop: RefreshLoop;
   readonly #changedPaths = new Set<string>();
   readonly #wake = (): void => this.#loop.wake(randomInt(resubscribeDelayMsMax));
-  readonly #selector: AddressSelector;
+  /** Reports the end of the last subscription to the pool. It waits for the next one, so that a node's subscribers move apart. */
+  #recordEnd: (() => void) | undefined;
   /** The ID of the event after which the subscription resumes, on any node. */
   #position = '';
   #loggedMessage = '';
 
-  constructor(connection: ClientOptions, session: Subscriber, log: Log) {
-    this.#connection = { ...connection, ...shuffleAddresses(connection) };
+  constructor(connection: Connection, session: Subscriber, log: Log) {
+    this.#connection = connection;
     this.#session = session;
     this.#log = log;
-    this.#selector = new AddressSelector(connection);
     // Requests report an outage, so a subscription that fails for the same reason is retried silently.
     this.#loop = new RefreshLoop(
       { action: 'subscribe', onError: () => undefined, run: (signal) => this.#run(signal) },
@@ -85,6 +88,8 @@ class ChangeFeed {
   }
 
   async #run(signal: AbortSignal): Promise<number> {
+    this.#recordEnd?.();
+    this.#recordEnd = undefined;
     const token = await resolveUndefinedOnAbort(this.#session.getToken(), signal);
     if (token === undefined) return Infinity;
     const replaced = this.#session.getTokenSignal();
@@ -113,17 +118,20 @@ class ChangeFeed {
   }
 
   async #subscribe(token: string, signal: AbortSignal): Promise<SubscriptionResult> {
-    const { namespace = '', epochs } = this.#connection;
-    const index = this.#selector.takeProbe() ?? this.#selector.current;
-    const address = parseAddress(listAddresses(this.#connection)[index] ?? '', 8200);
-    const node = openHttpNodeConnectionPool(address, loadTlsSettings(this.#connection));
+    const { namespace = '', endpoints } = this.#connection;
+    const { epochs, members } = endpoints;
+    const endpoint = await endpoints.select(Infinity, signal);
+    const node = openEndpoint(endpoint, loadTlsSettings(this.#connection));
     const request = {
       target: buildRequestTarget('sys/events/subscribe/*', { json: true, after: this.#position || undefined }),
       headers: { 'X-Vault-Token': token, ...(namespace === '' ? {} : { 'X-Vault-Namespace': namespace }) },
     };
+    let removeSubscription: (() => void) | undefined;
+    const onMembersChange = (): void => members.noteChange();
     const onOpen = (): void => {
       this.isConnected = true;
-      this.#selector.recordSuccess(index);
+      endpoints.record(endpoint, { kind: 'applied' });
+      removeSubscription = members.addSubscription();
       this.#logChange('subscribed to changes');
     };
     const onEvent = (text: string): void => {
@@ -131,12 +139,14 @@ class ChangeFeed {
       // The data path of a rollout's event is the definition, which has not changed.
       this.#noteEvent(type === 'service/rollout' ? event?.metadata?.path : event?.metadata?.data_path);
     };
-    const expiry = this.#selector.isFallback(index) ? AbortSignal.timeout(fallbackSubscriptionMsMax) : undefined;
+    const expiry = endpoint.isFallback ? AbortSignal.timeout(fallbackSubscriptionMsMax) : undefined;
     try {
       const stop = expiry === undefined ? signal : AbortSignal.any([signal, expiry]);
-      return await subscribeToEvents(node, request, { onOpen, onEvent, signal: stop, epochs });
+      const result = await subscribeToEvents(node, request, { onOpen, onEvent, onMembersChange, signal: stop, epochs });
+      if (!stop.aborted) this.#recordEnd = () => endpoints.record(endpoint, classifySubscription(result, node));
+      return result;
     } finally {
-      if (expiry?.aborted !== true) this.#selector.recordFailure(index);
+      removeSubscription?.();
       this.isConnected = false;
       node.agent.destroy();
     }

@@ -4,7 +4,7 @@ export const notificationDelayMsMax = 2_000;
 export const resubscribeDelayMsMax = 5_000;
 /** Average delay after a policy or a limit has refused a subscription. Each attempt costs a TLS handshake and an audit line. */
 export const refusedSubscriptionDelayMs: number = 15 * 60_000;
-/** Lifetime of a subscription in another region. The agent then tries its own region, and resumes without missing an event. */
+/** Lifetime of a subscription in another region. The agent then resumes on the node that has its requests, without missing an event. */
 export const fallbackSubscriptionMsMax = 300_000;
 /** Time for which workloads poll by themselves after the cluster has refused `sys/revalidate`. */
 export const refusedRevalidationDelayMs: number = 15 * 60_000;

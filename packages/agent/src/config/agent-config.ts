@@ -14,6 +14,7 @@ export interface AgentSettings {
   readonly addresses: readonly string[] | undefined;
   /** The addresses of the regions other than the agent's own. */
   readonly fallbackAddresses: readonly string[] | undefined;
+  readonly learnMembers?: boolean | undefined;
   readonly caFile: string | undefined;
   readonly namespace: string | undefined;
   readonly directory: string;
@@ -32,6 +33,7 @@ export interface AgentConfig extends AgentSettings, AgentWorkloads {}
 export const agentKeys: readonly string[] = [
   'address',
   'region',
+  'learn_members',
   'ca_cert',
   'namespace',
   'directory',
@@ -103,6 +105,7 @@ function parseAgentSettings(root: Setting, file: string): AgentSettings {
   return {
     host,
     ...parseAddresses(root.get('address'), root.get('region')),
+    learnMembers: root.get('learn_members').optional?.asBoolean(),
     caFile: getPath('ca_cert'),
     namespace: root.get('namespace').optional?.asText(/^[!-~]+$/, "a namespace's path"),
     directory,

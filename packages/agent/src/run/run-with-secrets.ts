@@ -102,6 +102,8 @@ class Run {
   constructor(options: RunOptions) {
     this.#options = options;
     const client = openHttpClient(options.connection);
+    const connection = { ...options.connection, endpoints: client.endpoints };
+    client.endpoints.probeFirst();
     const { signal } = this.#requestsCancelled;
     this.#client = {
       ...client,
@@ -110,6 +112,7 @@ class Run {
     };
     this.#session = new RunSession(this.#client, {
       ...options,
+      connection,
       onError: (error) => (this.#hasEnded && error.action !== 'revoke the token' ? undefined : this.#warn(error)),
       onToken: options.passesToken === true ? () => this.#restartIfChanged() : undefined,
       onEnd: (reason) => this.#stopForExpiry(reason),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { resolveUndefinedOnAbort } from '@lockstep/client/attempts';
+import { resolveUndefinedOnAbort } from '@lockstep/client/waits';
 import { RequestError } from '@lockstep/client/request-error';
 import { pickRenewalDelayMs, RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { isTransientFailure } from '@lockstep/client/rotation/responses';

@@ -1,4 +1,4 @@
-import { resolveUndefinedOnAbort } from '@lockstep/client/attempts';
+import { resolveUndefinedOnAbort } from '@lockstep/client/waits';
 import { mountSharingMs } from './limits.ts';
 import { locateInKvMount, locateSecret, type SecretLocation } from './read-secret.ts';
 

@@ -15,7 +15,7 @@ import type { Log } from './item-health.ts';
 import { limitRequests } from './limit-requests.ts';
 import { batchDelayMs, connectBackoffMsMax, refreshIntervalMsDefault, rsaGenerationsMax } from './limits.ts';
 import { StepQueue } from './step-queue.ts';
-import { openSavedEpochs } from './saved-epochs.ts';
+import { openSavedEpochs, openSavedMembers } from './saved-cluster.ts';
 
 export interface AgentContextOptions {
   /** The cluster's addresses, its CA and the namespace. It must have no token. */
@@ -27,7 +27,7 @@ export interface AgentContextOptions {
   readonly refreshIntervalMs?: number | undefined;
   /** Names this agent in the status of a rotation. Defaults to the machine's name. */
   readonly hostName?: string;
-  /** The directories that keep the cluster's newest epoch for the next start. */
+  /** The directories that keep the cluster's newest epoch and its members' addresses for the next start. */
   readonly epochDirectories?: readonly string[];
   /** Identifies the host's enrollment, if it has one. A workload reuses no credential of another enrollment. */
   readonly enrollment?: string | undefined;
@@ -55,8 +55,13 @@ export interface AgentContext extends AgentContextOptions {
 
 export function openAgentContext(options: AgentContextOptions): AgentContext {
   const { epochDirectories = [], refreshIntervalMs = refreshIntervalMsDefault } = options;
-  const connection = { ...options.connection, epochs: openSavedEpochs(epochDirectories, options.log) };
-  const client = openHttpClient({ connectBackoffMsMax, batch: { delayMs: batchDelayMs }, ...connection });
+  const own = {
+    ...options.connection,
+    epochs: openSavedEpochs(epochDirectories, options.log),
+    memberStore: openSavedMembers(epochDirectories, options.log),
+  };
+  const client = openHttpClient({ connectBackoffMsMax, batch: { delayMs: batchDelayMs }, ...own });
+  const connection = { ...own, endpoints: client.endpoints };
   const [steps, schedule] = [new StepQueue(), new PollSchedule(refreshIntervalMs)];
   return {
     ...options,

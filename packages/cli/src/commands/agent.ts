@@ -10,7 +10,7 @@ import type { AgentStatus } from '@lockstep/agent/daemon/metrics';
 import { isAgentReady, readAgentStatus } from '@lockstep/agent/daemon/read-status';
 import type { ItemStatus, WorkloadStatus } from '@lockstep/agent/workload/options';
 import type { JsonObject } from '@lockstep/client/client';
-import { shuffleAddresses } from '@lockstep/client/address-selector';
+import { shuffleAddresses } from '@lockstep/client/addresses';
 import { RequestError } from '@lockstep/client/request-error';
 import { tryParseDuration } from '@lockstep/contract/duration';
 import type { Command } from 'commander';
@@ -21,6 +21,7 @@ import { collectRepeatedOption } from '../option-values.ts';
 import { formatJson, replaceControlCharacters } from '../output.ts';
 import { type GlobalOptions, resolveClientSettings, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
+import { splitAddresses } from '../token-source.ts';
 import { readVersion } from '../version.ts';
 import { formatFittedTable } from '../terminal-width.ts';
 
@@ -159,10 +160,11 @@ export function buildEnvironment(
     { caCert: settings.caFile, namespace: settings.namespace, ...options, context: '' },
     terminal,
   );
-  const { addresses = [address], fallbackAddresses = [] } = options.address === undefined ? settings : {};
+  const { addresses = splitAddresses(address), fallbackAddresses = [] } = options.address === undefined ? settings : {};
   return {
     connection: {
       ...shuffleAddresses({ addresses, fallbackAddresses }),
+      learnMembers: settings.learnMembers,
       namespace: namespace.slice(0, -1),
       skipVerify,
       serverName,

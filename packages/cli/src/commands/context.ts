@@ -16,7 +16,7 @@ import { parseNamespacePath } from '../namespace-path.ts';
 import { formatJson } from '../output.ts';
 import { type GlobalOptions, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
-import { defaultPort, isSameAddress } from '../token-source.ts';
+import { defaultPort, isSameAddress, splitAddresses } from '../token-source.ts';
 import { formatFittedTable } from '../terminal-width.ts';
 
 /** Builds the `lockstep context` command, which saves the settings of clusters under names. */
@@ -67,7 +67,9 @@ function set({ homeDirectory: home, print, printError }: Terminal): Command {
 function requireAddress(address: string | undefined): string {
   if (address === undefined) throw createLocalError('a new context needs --address');
   try {
-    return parseAddress(address, defaultPort).text;
+    return splitAddresses(address)
+      .map((one) => parseAddress(one, defaultPort).text)
+      .join(',');
   } catch (error) {
     throw error instanceof TypeError ? createLocalError(error.message) : error;
   }

@@ -53,7 +53,7 @@ async function inviteHost(session: CommandSession, name: string, options: HostOp
   if (settings.wrapTtl !== undefined)
     throw createLocalError('host invite does not support --wrap-ttl', 'Its token is already wrapped.');
   const given = options.hostAddress?.map(requireAddress);
-  const own = requireAddress(settings.address);
+  const own = requireAddress(api.address);
   const trust = await describeTrust(settings, own);
   const invitation = decodeReport<HostInvitation>(await api.call('write', getGroupPath(options, 'invite'), { name }));
   const token = encodeEnrollmentToken({

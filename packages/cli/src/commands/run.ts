@@ -12,9 +12,10 @@ import type { HttpClientOptions } from '@lockstep/client/http-client';
 import { RequestError } from '@lockstep/client/request-error';
 import { tryParseDuration } from '@lockstep/contract/duration';
 import type { Command } from 'commander';
-import { createApiClient, readClientCertificate } from '../api.ts';
+import { createApiClient } from '../api.ts';
 import { command } from '../command.ts';
 import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
+import { readClientCertificate } from '../node-selector.ts';
 import { collectRepeatedOption } from '../option-values.ts';
 import { replaceControlCharacters } from '../output.ts';
 import { createConnectionError } from '../request-failure.ts';
@@ -26,7 +27,7 @@ import {
   selectLogin,
   toGlobalOptions,
 } from '../run-login.ts';
-import { describeTokenSource } from '../token-source.ts';
+import { describeTokenSource, splitAddresses } from '../token-source.ts';
 import { type ClientSettings, resolveClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { readTextFile } from '../text-input.ts';
@@ -39,6 +40,7 @@ interface RunFlags extends LoginFlags {
   readonly stopTimeout?: string;
   readonly keepToken?: boolean;
   readonly mask?: boolean;
+  readonly learnMembers?: boolean;
 }
 
 const mappingFileDefault = '.lockstep-env';
@@ -91,6 +93,7 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
       'in GitHub Actions: if the runner is not found, print the masks, which contain the values, to stderr',
     )
     .option('--no-mask', 'in GitHub Actions: do not tell the runner to mask the values')
+    .option('--no-learn-members', "use only the given addresses, and never those of the cluster's other members")
     .action(async (args: readonly string[], _options: object, self: Command) => {
       requireIntactCommand(args, self);
       exitWith(finishLike(await runCommand(args, self.optsWithGlobals(), terminal), args[0] ?? ''));
@@ -124,7 +127,11 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
       mappings: await selectMappings(flags, { hasAgent: agent !== undefined, keepsToken, log }),
       restart: parseRestart(flags),
       stopTimeoutMs: parseMs('--stop-timeout', flags.stopTimeout ?? '10s'),
-      connection: { ...toConnection(settings), ...(agent && listAgentAddresses(agent)) },
+      connection: {
+        ...toConnection(settings),
+        ...(agent && listAgentAddresses(agent)),
+        ...(flags.learnMembers === false && { learnMembers: false }),
+      },
       login,
       passesToken,
       inheritance: { ...inherited, environment },
@@ -194,7 +201,7 @@ function toConnection(settings: ClientSettings): HttpClientOptions {
   const { address, token, caFile, namespace, skipVerify, serverName, selectProxy, timeoutMs } = settings;
   const { cert, key } = readClientCertificate(settings);
   return {
-    addresses: [address],
+    addresses: splitAddresses(address),
     namespace: namespace.slice(0, -1),
     deadlineMs: timeoutMs,
     attemptsMax,
@@ -209,7 +216,9 @@ function toConnection(settings: ClientSettings): HttpClientOptions {
 
 /** An inherited `VAULT_ADDR` may name another server, which must not receive the service's token. */
 function toVaultVariables({ address, namespace, caFile }: ClientSettings): Environment {
-  return { VAULT_ADDR: address, VAULT_NAMESPACE: namespace || undefined, ...(caFile && { VAULT_CACERT: caFile }) };
+  // Vault's clients take one address.
+  const [first] = splitAddresses(address);
+  return { VAULT_ADDR: first, VAULT_NAMESPACE: namespace || undefined, ...(caFile && { VAULT_CACERT: caFile }) };
 }
 
 function removeTokens(environment: Environment, loginVariables: readonly string[] = []): Environment {

@@ -48,12 +48,12 @@ export function buildLogoutCommand(connect: SessionFactory): Command {
       const { api, settings, terminal } = connect(self);
       const { homeDirectory: home } = terminal;
       const context = settings.context === undefined ? undefined : readContext(home, settings.context);
-      const { token, address } = context ?? { token: readTokenFile(home), address: api.address };
+      const { token, address } = context ?? { token: readTokenFile(home), address: settings.address };
       const store = describeTokenStore(context?.name);
       if (settings.tokenSource.kind === 'variable')
         terminal.printError(`WARNING! ${settings.tokenSource.name} is set. Its token is not affected.\n`);
       if (token === undefined) return terminal.print(`There is no token in ${store}.\n`);
-      if (revoke && !isSameAddress(address, api.address))
+      if (revoke && !isSameAddress(address, settings.address))
         throw createLocalError(`the token in ${store} is for ${address}`, `Add --address=${address}, or --no-revoke.`);
       const outcome = revoke ? await revokeToken(api.forLookup().withToken(token)) : 'It was not revoked.';
       if (context === undefined) deleteTokenFile(home);

@@ -8,7 +8,7 @@ import { replaceControlCharacters } from '../output.ts';
 import { type GlobalOptions, resolveClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { readFileOrStdin } from '../text-input.ts';
-import { defaultPort } from '../token-source.ts';
+import { defaultPort, splitAddresses } from '../token-source.ts';
 import { readVersion } from '../version.ts';
 import { type AgentFiles, requireWritableFiles, writeAgentFiles } from './agent-files.ts';
 import { decodeEnrollmentToken } from './enrollment-token.ts';
@@ -33,7 +33,7 @@ export async function enroll(terminal: Terminal, options: EnrollOptions, source 
       'Only --address can replace one.',
     );
   const token = decodeEnrollmentToken(await readToken(terminal, source));
-  const regions = options.address === undefined ? token.regions : [['', [options.address]] as const];
+  const regions = options.address === undefined ? token.regions : [['', splitAddresses(options.address)] as const];
   const addresses = regions.flatMap(([, list]) => list);
   const settings = resolveClientSettings({ context: '' }, terminal);
   const parsed = addresses.map((address) => parseAddress(address, defaultPort));

@@ -4,7 +4,7 @@ import { createMigrationClient, type MigrationClient } from '@lockstep/importer/
 import { buildNamespaceHeader } from '../api.ts';
 import { createLocalError } from '../failure.ts';
 import type { ClientSettings } from '../settings.ts';
-import { defaultPort } from '../token-source.ts';
+import { defaultPort, splitAddresses } from '../token-source.ts';
 
 /** Creates a client from CLI settings. `tokenName` is the environment variable to suggest if the token is missing. */
 export function createClientFromSettings(
@@ -23,7 +23,7 @@ export function openConnectionPool(settings: ClientSettings): HttpNodeConnection
   try {
     const ca = caFile === undefined ? undefined : loadCaPem({ caFile });
     const tls = { ca, skipVerify, selectProxy, ...(serverName === undefined ? {} : { serverName }) };
-    return openHttpNodeConnectionPool(parseAddress(address, defaultPort), tls);
+    return openHttpNodeConnectionPool(parseAddress(splitAddresses(address)[0], defaultPort), tls);
   } catch (error) {
     throw createLocalError(error instanceof Error ? error.message : String(error));
   }

@@ -24,6 +24,8 @@ export interface ApiListenerHooks {
   readonly onConnectionsShed: (count: number) => void;
   readonly onFault: (error: unknown, requestId: string) => void;
   readonly appliedIndex: () => number;
+  /** Returns the log index of the last membership change. */
+  readonly membersIndex: () => number;
   /** Returns the number of forced recoveries. */
   readonly epoch: () => number;
   /** Returns the status that the gRPC health service reports. */
@@ -59,6 +61,7 @@ export async function startApiListeners(settings: ApiListenerSettings, hooks: Ap
     streamedUploadPaths,
     contextFor: createJoinTlsResolver(hooks.getJoinCredentials),
     pages: settings.hasConsole ? createConsoleHandler(consoleAssetsDirectory) : undefined,
+    membersIndex: hooks.membersIndex,
     stateIndex: { ...clusterEpoch, applied: hooks.appliedIndex },
   });
   try {

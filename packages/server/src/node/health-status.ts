@@ -8,6 +8,7 @@ export type HealthCondition = keyof typeof defaultCodes;
 /** The query parameters of `sys/health`. */
 export type HealthQuery = { readonly [C in HealthCondition as `${C}code`]: number | undefined } & {
   readonly standbyok: boolean;
+  readonly members: boolean;
 };
 
 const standbyOkField = booleanField({
@@ -17,6 +18,7 @@ const standbyOkField = booleanField({
 
 export const healthFields: FieldSpecs<HealthQuery> = {
   standbyok: takeFirstValue({ ...standbyOkField, parse: (name, raw) => raw === '' || standbyOkField.parse(name, raw) }),
+  members: booleanField({ description: "Also list the members' HTTP and gRPC addresses", default: false }),
   activecode: statusCodeField('the active node'),
   standbycode: statusCodeField('a standby'),
   haunhealthycode: statusCodeField('a node that is out of contact with the leader, or less healthy than another'),

@@ -15,7 +15,7 @@ import {
   createRequestHandler,
   createRejectedRequestHandler,
 } from './node.ts';
-import type { NodeContext } from './node-context.ts';
+import { getMembersIndex, type NodeContext } from './node-context.ts';
 import { isDraining, isServing, startHealthReporting } from './node-health.ts';
 import { type RequestWorkersOptions, startRequestWorkers } from './workers/request-workers.ts';
 import { readResourceLimits } from './workers/resource-limits.ts';
@@ -46,6 +46,7 @@ export async function startListeners(
     onRefused: createRejectedRequestHandler(node),
     callers: createTokenChecker(node),
     onFault: (error, requestId) => log.error('listener-fault', { request: requestId, ...toErrorLogFields(error) }),
+    membersIndex: () => getMembersIndex(node),
     appliedIndex: () => pendingWrites.appliedIndex,
     epoch: () => node.consensus.epoch(),
     isServing: () => isServing(node),

@@ -93,6 +93,11 @@ export function getClusterName({ config }: Pick<NodeContext, 'config'>): string 
   return `lockstep-${config.clusterId.slice(0, 8)}`;
 }
 
+/** Returns the log index of the last membership change. */
+export function getMembersIndex({ consensus }: Pick<NodeContext, 'consensus'>): number {
+  return consensus.status().membership.memberList?.index ?? 0;
+}
+
 export function canServeReads(node: NodeContext): boolean {
   try {
     requireNodeCanServeReads(node);

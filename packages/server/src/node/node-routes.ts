@@ -13,7 +13,7 @@ import { handleHostInfo, handleSanitizedConfig } from './diagnostic-routes.ts';
 import { getHealthStatusCode, healthFields, type HealthQuery } from './health-status.ts';
 import { logRoutes } from './log-routes.ts';
 import { monitorRoute } from './monitor-route.ts';
-import { getClusterName, type NodeContext } from './node-context.ts';
+import { getClusterName, getMembersIndex, type NodeContext } from './node-context.ts';
 import { getHealthCondition, listServingProblems } from './node-health.ts';
 import { sealRoutes } from './seal-routes.ts';
 import { features } from './open-features.ts';
@@ -98,8 +98,19 @@ async function handleHealth(node: NodeContext, query: HealthQuery): Promise<Node
     build_version: version,
     cluster_name: getClusterName(node),
     cluster_id: node.config.clusterId,
+    ...(query.members ? listMemberAddresses(node) : {}),
   };
   return { kind: 'flat', status: getHealthStatusCode(getHealthCondition(node), query), body };
+}
+
+/** Returns the addresses that clients learn. The index orders the lists of different nodes. */
+function listMemberAddresses(node: NodeContext): JsonObject {
+  const members = node.consensus.status().members.map(({ apiAddress, grpcAddress, region = '' }) => ({
+    api_address: apiAddress,
+    grpc_address: grpcAddress,
+    region,
+  }));
+  return { members, members_index: getMembersIndex(node) };
 }
 
 /** Makes the leader transfer leadership. A follower forwards the request to the leader. */

@@ -52,15 +52,18 @@ export class EventWebSocketServer {
   readonly #startPositions = new WeakMap<IncomingMessage, string>();
   readonly #onFault: (error: unknown, requestId: string) => void;
   readonly #onActivity: (request: IncomingMessage) => void;
+  readonly #membersIndex: (() => number) | undefined;
 
   constructor(parts: {
     readonly onFault: (error: unknown, requestId: string) => void;
     readonly clusterEpoch: ClusterEpoch | undefined;
+    readonly membersIndex?: () => number;
     /** Called when a client responds to a ping. */
     readonly onActivity: (request: IncomingMessage) => void;
   }) {
     this.#onFault = parts.onFault;
     this.#onActivity = parts.onActivity;
+    this.#membersIndex = parts.membersIndex;
     // Send the start position, so that a client disconnected before its first event can resume.
     this.#server.on('headers', (headers, request) => {
       headers.push(`X-Lockstep-Events-After: ${this.#startPositions.get(request) ?? ''}`);
@@ -124,6 +127,7 @@ export class EventWebSocketServer {
   #keepAlive(webSocket: WebSocket, request: IncomingMessage, position: () => string): void {
     let isAlive = true;
     let receivedBytes = 0;
+    let reportedIndex = this.#membersIndex?.();
     request.socket.on('data', (data: Buffer) => {
       receivedBytes += data.length;
       if (receivedBytes > bytesFromSubscriberBetweenPingsMax) webSocket.terminate();
@@ -141,7 +145,12 @@ export class EventWebSocketServer {
       this.#onActivity(request);
     });
     webSocket.on('ping', (data) => {
-      if (webSocket.bufferedAmount < eventBufferBytesMax) webSocket.pong(data);
+      if (webSocket.bufferedAmount >= eventBufferBytesMax) return;
+      webSocket.pong(data);
+      // This saves agents from polling the members. Other clients ignore an unsolicited pong (RFC 6455, section 5.5.3).
+      const index = this.#membersIndex?.();
+      if (index !== reportedIndex) webSocket.pong('members');
+      reportedIndex = index;
     });
     // The stream is one-way, so any client message is an error.
     webSocket.on('message', () => webSocket.close(1003, 'client messages are not supported'));

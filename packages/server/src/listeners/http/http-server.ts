@@ -80,6 +80,8 @@ export interface HttpListenerOptions extends ListenerOptions {
   readonly pages?: ConsoleHandler | undefined;
   /** Source of `X-Vault-Index` and `X-Lockstep-Epoch`. If omitted, neither is sent. */
   readonly stateIndex?: VaultIndexHeaderInputs;
+  /** Returns the log index of the last membership change. Event subscribers are told when it changes. */
+  readonly membersIndex?: () => number;
 }
 
 /** Starts the HTTP listener and resolves once it accepts connections. */
@@ -110,7 +112,7 @@ export async function startHttpListener(options: HttpListenerOptions): Promise<L
     onFault: options.onFault,
     uploads,
     sockets: new EventWebSocketServer({
-      onFault: options.onFault,
+      ...options,
       clusterEpoch: options.stateIndex,
       onActivity: (request) => connections.markActive(formatRemoteAddress(getNetworkSocket(request))),
     }),

@@ -27,7 +27,14 @@ import type { OffloadTask } from '../../offload/run-offloaded-function.ts';
 export class MainThreadClient implements ReplicatedLog {
   readonly channel: ThreadChannel<MainThreadMethods>;
   readonly waits: DeadlineTracker = new DeadlineTracker();
-  status: NodeStatus = { canServeReads: false, isReady: false, isDraining: false, members: [], epoch: 0 };
+  status: NodeStatus = {
+    canServeReads: false,
+    isReady: false,
+    isDraining: false,
+    members: [],
+    epoch: 0,
+    membersIndex: 0,
+  };
   /** Added to a time of this thread's `performance.now()`, gives that of the main thread. */
   readonly #clockOffsetMs: number;
   /** The formats that the audit devices have needed so far. */

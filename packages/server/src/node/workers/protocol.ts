@@ -43,6 +43,7 @@ export interface NodeStatus {
   readonly isDraining: boolean;
   readonly members: readonly Member[];
   readonly epoch: number;
+  readonly membersIndex: number;
 }
 
 /** The methods that a worker serves. */

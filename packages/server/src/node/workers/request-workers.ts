@@ -169,6 +169,7 @@ class RequestWorkers {
       isDraining: !isReady && hooks.isDraining(),
       members: node.consensus.status().members,
       epoch: hooks.epoch(),
+      membersIndex: hooks.membersIndex(),
     };
     const statusJson = JSON.stringify(status);
     const dropping = [...this.#threads].map((thread) => thread.update(status, statusJson));

@@ -1,5 +1,6 @@
 import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import type { ClientOptions } from '@lockstep/client/client';
 import { EpochTracker } from '@lockstep/client/epoch-tracker';
 import { hasErrorCode } from '../directory/open-directory.ts';
 import type { Log } from './item-health.ts';
@@ -28,6 +29,30 @@ export function openSavedEpochs(directories: readonly string[], log: Log): Epoch
   // A reboot may have emptied one of the directories.
   if (epochs.text !== '') save(epochs.text);
   return epochs;
+}
+
+/**
+ * Keeps the learned addresses in the file `members` of each directory, so that the agent can start after all of its configured nodes
+ * were replaced. A failed write is logged.
+ */
+export function openSavedMembers(directories: readonly string[], log: Log): NonNullable<ClientOptions['memberStore']> {
+  const onChange = (text: string): void => {
+    try {
+      for (const directory of directories) writeDurably(join(directory, 'members'), text);
+    } catch (error) {
+      log('warn', `cannot save the members' addresses, so a restart would forget them: ${String(error)}`);
+    }
+  };
+  return { saved: directories.map(readSavedMembers).find(Boolean) ?? '', onChange };
+}
+
+/** Returns the text for `memberStore.saved`. It is empty if the file cannot be read, because the configured addresses may work. */
+export function readSavedMembers(directory: string): string {
+  try {
+    return readFileSync(join(directory, 'members'), 'utf8');
+  } catch {
+    return '';
+  }
 }
 
 function readIfPresent(path: string): string {

@@ -1,0 +1,45 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
+import { createTerminal, runCli } from './run-cli.fixture.ts';
+import { restrictTokenToAddress } from './token-source.ts';
+
+/** Runs a command with two nodes, of which the first has the given health status and error code. Lists the writes that they receive. */
+async function run(line: string, health: number | 'hung', code = 'sealed') {
+  const writes: string[] = [];
+  const start = async (name: string): Promise<string> => {
+    const server = createServer(({ method, url = '' }, response) => {
+      if (method === 'PUT') writes.push(name);
+      if (name === 'second') response.writeHead(204).end();
+      else if (!url.includes('sys/health')) response.writeHead(503, { 'X-Lockstep-Error': code }).end();
+      else if (health !== 'hung') response.writeHead(health).end();
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => server.close().closeAllConnections());
+    return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  };
+  const environment = { LOCKSTEP_ADDR: `${await start('first')},${await start('second')}`, LOCKSTEP_TOKEN: 't' };
+  return { ...(await runCli(line, createTerminal('/nonexistent', environment))), writes };
+}
+
+test.each([503, 'hung'] as const)('sends no write to a node whose health is %s', async (health) => {
+  expect(await run('write a b=c', health)).toMatchObject({ code: 0, writes: ['second'] });
+});
+
+test('repeats a refused write on another node, but not one with an unknown outcome', async () => {
+  expect(await run('write a b=c', 200)).toMatchObject({ code: 0 });
+  expect((await run('write a b=c', 200, 'outcome-unknown')).writes).toHaveLength(1);
+});
+
+test.each(['unseal share', 'operator seal', 'write -f sys/seal'])('sends %s only to the first node', async (line) => {
+  expect(await run(line, 503)).toMatchObject({ writes: ['first'], err: expect.stringContaining('concerns one node') });
+});
+
+test("sends a context's token only if the context has every address", () => {
+  const tokenSource = { kind: 'stored', context: 'prod', address: 'a,b' } as const;
+  const tokens = ['b', 'b, a', 'a,c'].map(
+    (address) => restrictTokenToAddress({ address, token: 't', tokenSource }).token,
+  );
+  expect(tokens).toEqual(['t', 't', undefined]);
+});

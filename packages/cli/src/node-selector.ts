@@ -1,0 +1,95 @@
+import { loadCaPem } from '@lockstep/client/addresses';
+import type { Endpoint } from '@lockstep/client/endpoints/endpoint';
+import { EndpointPool, type JudgedResult } from '@lockstep/client/endpoints/endpoint-pool';
+import { isNodePath } from '@lockstep/client/endpoints/node-paths';
+import { openEndpoint, readHttpHealth } from '@lockstep/client/http-client';
+import { type HttpNodeConnectionPool, sendHttpRequest, type TlsSettings } from '@lockstep/client/http-exchange';
+import { CliError, createLocalError } from './failure.ts';
+import type { ClientSettings } from './settings.ts';
+import { readTextFile } from './text-input.ts';
+import { splitAddresses } from './token-source.ts';
+
+export interface NodeConnection {
+  readonly node: HttpNodeConnectionPool;
+  /** The caller's settings, with the address of this node. */
+  readonly settings: ClientSettings;
+  /** Reports the result of a request, so that the next one can move to another node. */
+  readonly record: (result: JudgedResult) => void;
+}
+
+/**
+ * Selects the node for each request of a command. If there is a choice, the first request waits for a node that reports that it
+ * serves. The CLI learns no addresses.
+ */
+export class NodeSelector {
+  /** The address that was selected last. */
+  address: string;
+  readonly #pool: EndpointPool;
+  readonly #tls: TlsSettings;
+  readonly #nodes = new WeakMap<Endpoint, HttpNodeConnectionPool>();
+  #hasProbed = false;
+
+  /** @throws {CliError} If an address is invalid, or a TLS file is unreadable. */
+  constructor(settings: ClientSettings) {
+    const { caFile, skipVerify, selectProxy, serverName } = settings;
+    const addresses = splitAddresses(settings.address);
+    const certificate = readClientCertificate(settings);
+    [this.address] = addresses;
+    try {
+      this.#pool = new EndpointPool({ addresses, selectProxy, learnMembers: false }, 'http', (endpoint, query) =>
+        readHttpHealth((request) => sendHttpRequest(this.#getNode(endpoint), request), query, this.#pool.epochs),
+      );
+      const ca = caFile === undefined ? undefined : loadCaPem({ caFile });
+      this.#tls = { ca, skipVerify, selectProxy, ...certificate, ...(serverName === undefined ? {} : { serverName }) };
+      // Reports an invalid proxy variable.
+      this.#getNode(this.#pool.configured[0]);
+    } catch (error) {
+      if (error instanceof CliError) throw error;
+      if (error instanceof TypeError) throw createLocalError(error.message, 'Set LOCKSTEP_ADDR or --address.');
+      throw createLocalError(
+        `cannot read the CA file ${caFile}`,
+        'Set LOCKSTEP_CACERT or --ca-cert to a PEM file, or to a folder that has one.',
+      );
+    }
+  }
+
+  /** @param path - The request's API path, without `/v1/`. */
+  async select(path: string, settings: ClientSettings): Promise<NodeConnection> {
+    const isPinned = settings.isPinned === true || (isNodePath(path) && settings.isLookup !== true);
+    const endpoint = isPinned ? this.#pool.configured[0] : await this.#selectServing();
+    this.address = endpoint.address.text;
+    if (isPinned && this.#pool.configured.length > 1)
+      settings.onWarning(`This request concerns one node, and goes to ${this.address}. Select another with --address.`);
+    return {
+      node: this.#getNode(endpoint),
+      settings: { ...settings, address: this.address },
+      record: (result) => (isPinned || this.#pool.size === 1 ? undefined : this.#pool.record(endpoint, result)),
+    };
+  }
+
+  #selectServing(): Promise<Endpoint> {
+    if (!this.#hasProbed) this.#pool.probeFirst();
+    this.#hasProbed = true;
+    return this.#pool.select();
+  }
+
+  #getNode(endpoint: Endpoint): HttpNodeConnectionPool {
+    const node = this.#nodes.get(endpoint) ?? openEndpoint(endpoint, this.#tls);
+    this.#nodes.set(endpoint, node);
+    return node;
+  }
+}
+
+/** Reads the TLS client certificate and key, which certificate login uses. */
+export function readClientCertificate({ certFile, keyFile }: ClientSettings): {
+  readonly cert?: string;
+  readonly key?: string;
+} {
+  if (certFile === undefined && keyFile === undefined) return {};
+  if (certFile === undefined || keyFile === undefined)
+    throw createLocalError(
+      'a client certificate needs both a certificate file and a key file',
+      'Set --client-cert and --client-key.',
+    );
+  return { cert: readTextFile(certFile), key: readTextFile(keyFile) };
+}
