@@ -106,6 +106,7 @@ test('does not extend the restart delay for the calls that it refuses meanwhile'
 test.each([
   ['crash.js', async () => 'export const plugin = { verify: () => process.exit(3) };', /exit code 3/],
   ['broken.js', async () => 'throw new Error("hunter2");', /failed to load/],
+  ['exiting', async () => '#!/bin/sh\necho "invalid -password hunter2" >&2\nexit 3\n', /exit code 3/],
   [
     'crash',
     () => buildFakePluginSource('{ Initialize: () => { console.error("panic: hunter2"); process.exit(3); } }'),

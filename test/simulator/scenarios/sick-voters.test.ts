@@ -85,6 +85,41 @@ test('a leader neither transfers leadership nor leaves if no other voter can lea
   expect([...outcomes, change(harness, 'remove', leader)]).toMatchObject([refusal, refusal, refusal]);
 });
 
+/** Elects a new leader that cannot send the snapshot that a voter needs. Returns the leader, that voter and the third. */
+function electBesideLaggingVoter(harness: ScenarioHarness): readonly [SimulatedNode, SimulatedNode, SimulatedNode] {
+  const [former, lagging, leader] = settle(harness);
+  lagging.crash();
+  for (const value of ['a', 'b', 'c']) harness.writeUntilApplied(former, value);
+  harness.advance(reportMs);
+  for (const node of [former, leader]) node.consensus?.compactNow();
+  (leader.machine ?? expect.unreachable()).canTakeSnapshots = false;
+  former.consensus?.transferLeader(leader.id);
+  harness.advance(reportMs);
+  lagging.start();
+  harness.advance(reportMs);
+  return [leader, lagging, former];
+}
+
+test('a new leader keeps a healthy voter while the other one waits for a snapshot', () => {
+  using harness = new ScenarioHarness(3, { compaction: { everyEntries: 5_000, tailEntries: 0 } });
+  const [leader, lagging, healthy] = electBesideLaggingVoter(harness);
+  const outcome = change(harness, 'remove', healthy);
+  expect(harness.waitForResult(harness.write(leader, 'after')).kind).toBe('applied');
+  expect(outcome).toMatchObject({ reason: 'quorum-lost', text: expect.stringContaining(`node ${lagging.id} is`) });
+  expect(change(harness, 'remove', lagging).kind).toBe('changed');
+});
+
+test('a leader chooses no successor that waits for a snapshot', () => {
+  using harness = new ScenarioHarness(3, { compaction: { everyEntries: 5_000, tailEntries: 0 } });
+  const [leader, , other] = electBesideLaggingVoter(harness);
+  other.seal();
+  harness.advance(reportMs);
+  const outcomes: LeaderTransferOutcome[] = [];
+  leader.consensus?.requestLeaderTransfer(undefined, (outcome) => outcomes.push(outcome));
+  harness.advanceUntil(() => outcomes.length === 1);
+  expect(outcomes).toMatchObject([{ reason: 'no-target', text: expect.stringContaining('snapshot') }]);
+});
+
 test('the last voter survives a power cut after the other was removed across an election', () => {
   for (let delayMs = 0; delayMs < 8; delayMs += 0.5) {
     using harness = new ScenarioHarness(2);

@@ -109,6 +109,13 @@ test('restores the last lines of a deleted file without waiting for another writ
   await expect.poll(() => read(file)).toBe('one\n');
 });
 
+test('warns once that its file was deleted', async () => {
+  await writer.write('one\n');
+  rmSync(file);
+  for (const line of ['two\n', 'three\n']) await writeLater(line);
+  expect(warnings).toEqual([expect.stringContaining('was deleted')]);
+});
+
 test('rejects writes after its directory is deleted, until it can recreate the file', async () => {
   await writer.write('one\n');
   rmSync(folder, { recursive: true });
