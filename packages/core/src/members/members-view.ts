@@ -1,7 +1,7 @@
 import type { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { membersPerRefusalMax } from '../limits.ts';
 import { findMemberById } from '../raft/member-list.ts';
-import type { Membership } from '../raft/types.ts';
+import type { Membership, PeerProgress } from '../raft/types.ts';
 import { describeInability, type NodeAbility, type NodeProblem } from './node-problems.ts';
 
 /** The leader's current view of the cluster. All membership decisions are based on it. */
@@ -48,6 +48,12 @@ export function findMemberHealth(view: LeaderClusterView, node: NodeId): MemberH
 /** Returns the number of entries by which a member trails the leader. */
 export function getReplicationLag(view: LeaderClusterView, node: NodeId): number {
   return view.lastIndex - (findMemberHealth(view, node)?.match ?? 0);
+}
+
+/** Returns whether a member needs or is receiving a snapshot from a leader whose log begins at `firstIndex`. */
+export function needsSnapshot({ state, match, next }: PeerProgress, firstIndex: LogIndex): boolean {
+  // A new leader has no match index for such a member, but the member's rejection has lowered `next`.
+  return state === 'snapshot' || (state === 'probe' && (match > 0 ? match + 1 : next) < firstIndex);
 }
 
 /** Returns whether the leader has heard from a member in the last `silentMsMax`. */

@@ -7,7 +7,7 @@ import type { Raft } from '../raft/raft.ts';
 import { decodeMemberListUpdate } from '../raft/member-list-codec.ts';
 import type { Entry, Membership, MembershipChange, MembershipStep, ProposeResult } from '../raft/types.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
-import type { LeaderClusterView } from './members-view.ts';
+import { type LeaderClusterView, needsSnapshot } from './members-view.ts';
 import type { NodeProblemTracker } from './problem-tracker.ts';
 import {
   buildMembershipChange,
@@ -65,11 +65,11 @@ export class MembershipChanges {
       const contactMs = node === id ? nowMs : lastContactAtMs(node);
       return contactMs === undefined ? undefined : Math.round(nowMs - contactMs);
     };
-    const health = progress.map(({ node, match, state }) => ({
-      node,
-      match,
-      silentMs: silentMs(node),
-      isBehindLog: state === 'snapshot' || (state === 'probe' && match > 0 && match + 1 < firstIndex),
+    const health = progress.map((peer) => ({
+      node: peer.node,
+      match: peer.match,
+      silentMs: silentMs(peer.node),
+      isBehindLog: needsSnapshot(peer, firstIndex),
     }));
     const { hasCommittedInTerm: isReady, isMembershipPending: isChangePending } = core;
     const view = { leader, term, commit, lastIndex, membership: membership(), isReady, isChangePending, health };

@@ -3,7 +3,7 @@ import type { DiskHealthMonitor } from '../disk/disk-health-monitor.ts';
 import type { StateMachine } from '../port.ts';
 import { listMemberIds } from '../raft/membership.ts';
 import type { Raft } from '../raft/raft.ts';
-import type { LeaderClusterView } from './members-view.ts';
+import { type LeaderClusterView, needsSnapshot } from './members-view.ts';
 import { describeInability, hasAbility, type NodeProblem } from './node-problems.ts';
 
 export interface NodeProblemTrackerOptions {
@@ -75,9 +75,10 @@ export class NodeProblemTracker {
    * ignore the transfer, which blocks writes for an election timeout.
    */
   findSuccessor(isEligible: (node: NodeId) => boolean = () => true): NodeId | undefined {
-    const { id, progress } = this.#options.core.status();
+    const { id, progress, firstIndex } = this.#options.core.status();
     return progress
       .filter(({ node, isLearner, isRecentlyActive }) => node !== id && !isLearner && isRecentlyActive)
+      .filter((peer) => !needsSnapshot(peer, firstIndex))
       .filter(({ node }) => isEligible(node) && describeInability(this.list(node), 'campaign') === undefined)
       .toSorted((a, b) => b.match - a.match)[0]?.node;
   }
