@@ -86,12 +86,12 @@ export class VaultPlugin {
     try {
       return this.#monitor(await startVaultPluginProcess(this.#file, this.#protocol, this.#closing.signal));
     } catch (error) {
-      this.#reportFailure(
-        error instanceof LockstepError ? error.message : `the plugin "${this.name}" can't be started`,
-      );
+      const { code, message } =
+        error instanceof LockstepError ? error : createPluginUnavailableError(this.name, "can't be started");
+      this.#reportFailure(code === 'unavailable' ? omitPluginOutput(message) : message);
       // Do not apply the restart backoff if the plugin file failed verification. The plugin can then start as soon as
       // the file is fixed.
-      if (!(error instanceof LockstepError) || error.code === 'unavailable') this.#recordCrash();
+      if (code === 'unavailable') this.#recordCrash();
       throw error;
     }
   }
@@ -104,8 +104,7 @@ export class VaultPlugin {
       this.#processes.delete(process);
       if (this.#next === next) this.#next = undefined;
       if (process.isStopping) return;
-      // Omit the plugin's output, which follows the colon and may contain passwords.
-      this.#reportFailure(`the plugin "${this.name}" ${reason.replace(/:.*/s, '')}`);
+      this.#reportFailure(`the plugin "${this.name}" ${omitPluginOutput(reason)}`);
       if (performance.now() - startedMs > pluginStableUptimeMs) this.#crashCount = 0;
       this.#recordCrash();
     });
@@ -136,4 +135,9 @@ export class VaultPlugin {
       setTimeout(resolve, remainingMs);
     });
   }
+}
+
+/** Removes the plugin's output, which follows the first colon of a failure's reason and may contain passwords. */
+function omitPluginOutput(reason: string): string {
+  return reason.replace(/:.*/s, '');
 }
