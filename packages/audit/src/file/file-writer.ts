@@ -252,8 +252,11 @@ class FileWriter implements AuditDeviceWriter {
     const isUsable = await isOnlyRenamed(this.#target.file);
     if (!isUsable) this.#toRepeat.push(...this.#unchecked.splice(0));
     const mayCreate = !isUsable || performance.now() - move.sinceMs >= waitMs;
+    const isDeleted = (await this.#target.file.stat().catch(() => undefined))?.nlink === 0;
     try {
       await syncAndClose(await this.#switchFile(mayCreate));
+      if (isDeleted)
+        this.#options.onWarning?.(`${this.#path} was deleted while in use; if logrotate did that, add delaycompress`);
     } catch (error) {
       if (!isUsable || !(error instanceof LockstepError)) throw error;
       if (!mayCreate || move.isReported) return;
