@@ -1,14 +1,12 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import { connect } from 'node:http2';
 import { text } from 'node:stream/consumers';
 import { openClient } from '@lockstep/client/grpc-client';
 import { openHttpClient } from '@lockstep/client/http-client';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { writeFaultFile } from '../../faults/chaos/fault-file.ts';
 import { reservePorts } from '../../support/cluster/ports.ts';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
-import type { TestNode } from '../../support/cluster/test-node.ts';
+import { readHealth, watchGoaway } from '../../support/node-health.fixture.ts';
 import { fetchNodeMetrics } from '../../support/node-metrics.ts';
 import { subscribeToEvents } from '../../support/subscriber.fixture.ts';
 import { waitUntil } from '../../support/wait.ts';
@@ -38,22 +36,7 @@ afterAll(async () => {
   auditServer.close().closeAllConnections();
 });
 
-/** Returns the status and the problems, such as `474 audit-failing`. */
-async function readHealth(node: TestNode): Promise<string> {
-  const { status, body } = await node.call('GET', 'sys/health?standbyok=true', { token: '' });
-  return [status, body['problems']].flat().join(' ');
-}
-
 const readAll = (): Promise<readonly string[]> => Promise.all(cluster.nodes.map(readHealth));
-
-async function watchGoaway(node: TestNode): Promise<() => boolean> {
-  const session = connect(`http://${node.grpc}`);
-  onTestFinished(() => session.destroy());
-  let isReceived = false;
-  session.on('goaway', () => (isReceived = true));
-  await once(session, 'remoteSettings');
-  return () => isReceived;
-}
 
 test('a line that the audit server refuses fails only its own request', async () => {
   const { first } = cluster;
@@ -145,23 +128,4 @@ test('an expired certificate takes a node out unless all have expired', async ()
   await expect.poll(readBoth).toEqual(['474 certificate-expired', '200']);
   pair.getNode(1).clockErrorMs = pair.first.clockErrorMs;
   await expect.poll(readBoth).toEqual(Array(2).fill('200 certificate-expired'));
-});
-
-test('a node with a request worker finds internal errors in either thread, and drains when it is sealed', async () => {
-  await using single = await TestCluster.create({ workers: 1 });
-  const node = single.first;
-  node.preloads.push(import.meta.resolve('../../faults/chaos/hmac-faults.ts'));
-  writeFaultFile(node.configFile, {});
-  await single.start();
-  for (const hmac of ['failing', 'failing-in-workers'] as const) {
-    writeFaultFile(node.configFile, { hmac });
-    await waitUntil(async () => (await node.call('GET', 'auth/token/lookup-self')).status === 500);
-    await expect.poll(() => readHealth(node)).toBe('200 requests-failing');
-    writeFaultFile(node.configFile, {});
-    await expect.poll(() => readHealth(node)).toBe('200');
-  }
-  const goaway = await watchGoaway(node);
-  await node.data('PUT', 'sys/seal');
-  await waitUntil(goaway);
-  expect(await readHealth(node)).toBe('503 sealed');
 });

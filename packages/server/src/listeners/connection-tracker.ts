@@ -22,7 +22,7 @@ export interface ProxyConfig {
 
 /** The token lookups that a listener needs to classify its connections. */
 export interface TokenChecker {
-  /** Returns whether the token is valid according to this node's applied state. Never throws. */
+  /** Returns whether the token is valid according to this node's applied state. An exception counts as false. */
   readonly isAlive: (token: Secret) => boolean;
   /**
    * Waits until this node has caught up with the leader, in case the token was just created. Rejects if the node cannot
@@ -162,9 +162,8 @@ export class ConnectionTracker {
     const connection = this.#connections.get(remote);
     // A proxy sends many clients' requests over one connection, so check the token of each request from a proxy.
     if (connection?.kind === 'authenticated')
-      return !connection.source.isTrustedProxy || (token !== undefined && this.#tokenChecker.isAlive(token));
-    if (token === undefined || connection?.kind !== 'unauthenticated' || !this.#tokenChecker.isAlive(token))
-      return false;
+      return !connection.source.isTrustedProxy || (token !== undefined && this.#isAlive(token));
+    if (token === undefined || connection?.kind !== 'unauthenticated' || !this.#isAlive(token)) return false;
     const network = getNetworkPrefix({ remoteAddress: connection.clientAddress });
     this.#handshakeLimiter.exempt(network);
     if (!this.#authenticated.hasRoom) return true;
@@ -223,6 +222,15 @@ export class ConnectionTracker {
       },
       [Symbol.dispose]: () => change(-reservedBytes),
     };
+  }
+
+  #isAlive(token: Secret): boolean {
+    try {
+      return this.#tokenChecker.isAlive(token);
+    } catch {
+      // In a gRPC interceptor, the error would end the process. The request's own lookup reports it.
+      return false;
+    }
   }
 
   #shedOnArrival(remoteAddress: string, handshakes: HandshakeQueue | undefined): boolean {
