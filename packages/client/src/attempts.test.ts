@@ -42,14 +42,11 @@ async function run(
 }
 
 describe('does not retry', () => {
-  test.each<ErrorCode>(['invalid-input', 'denied', 'not-found', 'rate-limited', 'too-large', 'deadline-exceeded'])(
-    '%s',
-    async (code) => {
-      const { outcome, addresses } = await run('write', [refused(code)]);
-      expect(outcome).toEqual({ kind: 'refused', code, message: code });
-      expect(addresses).toBe('0');
-    },
-  );
+  test.each<ErrorCode>(['invalid-input', 'denied', 'not-found', 'rate-limited', 'too-large'])('%s', async (code) => {
+    const { outcome, addresses } = await run('write', [refused(code)]);
+    expect(outcome).toEqual({ kind: 'refused', code, message: code });
+    expect(addresses).toBe('0');
+  });
 
   test('a write without an idempotency key whose response was lost', async () => {
     const { outcome, addresses } = await run('write', [lost], { idempotencyKeys: 'none' });
@@ -84,6 +81,11 @@ describe('retries', () => {
       expect(addresses).toBe('012');
     },
   );
+
+  test("a node's timeout, three times and only while a second remains", async () => {
+    expect((await run('write', [refused('deadline-exceeded')])).addresses).toBe('0120');
+    expect((await run('write', [refused('deadline-exceeded')], { deadlineMs: 900 })).addresses).toBe('0');
+  });
 
   test('an address that cannot be reached, even for a write without a key', async () => {
     expect((await run('write', [unreached, applied], { idempotencyKeys: 'none' })).addresses).toBe('01');

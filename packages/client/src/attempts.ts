@@ -21,6 +21,7 @@ import {
   requestBackoffMsMax,
   retriesPerSuccess,
   retryBudgetMax,
+  timeoutRetriesMax,
 } from './limits.ts';
 
 /** Result of one attempt to send a request to one address. */
@@ -157,7 +158,7 @@ export class RequestRetrier {
         unknownMessage = last.message;
         // Do not retry internal errors, which are likely to recur.
         if (!isRepeatable || last.code === 'internal') break;
-      } else if (last.kind === 'refused' && !transientErrorCodes.has(last.code)) break;
+      } else if (last.kind === 'refused' && !shouldRetry(last.code, count, deadline)) break;
       // Other refusals, such as `no-leader`, do not come from load, and usually end sooner than their `Retry-After`.
       if (last.kind !== 'refused' || last.code !== 'unavailable') continue;
       if (count + 1 === attemptsMax || !this.#chargeRetry(last)) break;
@@ -218,6 +219,12 @@ function toOutcome<Data>(last: RequestAttemptResult<Data>, unknownMessage: strin
     return { kind: 'refused', code: 'unavailable', subcode: 'not-sent', message: last.message };
   if (last.kind === 'unknown') return { kind: 'refused', code: last.code ?? 'unavailable', message: last.message };
   return last;
+}
+
+/** A node can time out before the request does, for example while it leaves the cluster. */
+function shouldRetry(code: ErrorCode, retryCount: number, deadline: number): boolean {
+  if (code !== 'deadline-exceeded') return transientErrorCodes.has(code);
+  return retryCount < timeoutRetriesMax && deadline - performance.now() >= attemptTimeoutMsMin;
 }
 
 /** Returns half of the remaining time, so that a hung node cannot consume the whole deadline. */

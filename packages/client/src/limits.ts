@@ -13,6 +13,8 @@ export const retriesPerSuccess = 0.1;
 export const connectTimeoutMs = 2_000;
 /** Minimum timeout per attempt, if the deadline allows. A write needs time for a quorum to fsync. */
 export const attemptTimeoutMsMin = 1_000;
+/** Retries after which a node's timeout ends a request. The request itself may be too expensive. */
+export const timeoutRetriesMax = 3;
 /** Maximum response size. Allows for CRLs of several megabytes. */
 export const responseBytesMax: number = 64 * 1024 * 1024;
 /** Maximum HTTP connections per node. */
