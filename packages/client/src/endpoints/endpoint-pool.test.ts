@@ -91,6 +91,13 @@ test('waits only once for a learned address that a firewall blocks', async () =>
   expect(await Promise.race([pool.select(), new Promise(setImmediate)])).toBe(pool.configured[0]);
 });
 
+test('leaves a node that does not respond, even if every caller gives up early', async () => {
+  const { pool, nodes, wait } = open([], { addresses: [at(1), at(2)] });
+  nodes[1] = 'down';
+  pool.recordGiveUp(await pool.select());
+  await expect.poll(() => wait(0)).toBe(2);
+});
+
 test('forgets a member that has left', async () => {
   const { pool, cluster, nodes, learn, fail, wait } = open([member(2), member(3)]);
   await learn();

@@ -36,7 +36,7 @@ export class EndpointPool {
   readonly #failed = new Set<Endpoint>();
   #current: Endpoint;
   #failover: Promise<void> | undefined;
-  #giveUpTimer: NodeJS.Timeout | undefined;
+  #isCheckScheduled = false;
   #returnAtMs = 0;
   #returnCount = 0;
   #isClosed = false;
@@ -105,8 +105,10 @@ export class EndpointPool {
 
   /** A caller that gives up early says nothing about the endpoint. A probe decides, unless another response arrives first. */
   recordGiveUp(endpoint: Endpoint): void {
-    this.#giveUpTimer ??= setTimeout(() => {
-      this.#giveUpTimer = undefined;
+    if (this.#isCheckScheduled) return;
+    this.#isCheckScheduled = true;
+    setTimeout(() => {
+      this.#isCheckScheduled = false;
       void this.checkSilence(endpoint);
     }, probeIntervalMsMin).unref();
   }
