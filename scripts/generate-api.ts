@@ -55,7 +55,7 @@ function listServices(node: protobuf.ReflectionObject): readonly protobuf.Servic
 }
 
 /**
- * Builds a gRPC service config with retry policies (gRFCs A2, A6 and A17). UNAVAILABLE is retried only for RPCs that
+ * Builds a gRPC service config with deadlines and retry policies (gRFCs A2, A6 and A17). UNAVAILABLE is retried only for RPCs that
  * are safe to repeat, because gRPC libraries also report it if the connection breaks after the request was sent.
  * ABORTED is always safe to retry, because nodes return it only if nothing changed.
  */
@@ -67,17 +67,26 @@ function buildServiceConfig(services: readonly protobuf.Service[]): object {
     backoffMultiplier: 2,
     retryableStatusCodes,
   });
-  const repeatable = services.flatMap(({ fullName, methodsArray }) =>
-    methodsArray
-      .filter((method) => method.options?.['idempotency_level'] !== undefined && method.responseStream !== true)
-      .map((method) => ({ service: fullName.slice(1), method: method.name })),
-  );
+  const listMethods = (isIncluded: (method: protobuf.Method) => boolean): readonly object[] =>
+    services.flatMap(({ fullName, methodsArray }) =>
+      methodsArray.filter(isIncluded).map((method) => ({ service: fullName.slice(1), method: method.name })),
+    );
+  const isStream = (method: protobuf.Method): boolean =>
+    method.requestStream === true || method.responseStream === true;
+  const repeatable = listMethods((method) => method.options?.['idempotency_level'] !== undefined && !isStream(method));
+  // A caller cannot extend this timeout, so it is as long as the server's default.
+  const timeout = '30s';
   return {
     loadBalancingConfig: [{ round_robin: {} }],
     healthCheckConfig: { serviceName: '' },
     methodConfig: [
-      { name: services.map(({ fullName }) => ({ service: fullName.slice(1) })), retryPolicy: retryPolicy(['ABORTED']) },
-      { name: repeatable, retryPolicy: retryPolicy(['ABORTED', 'UNAVAILABLE']) },
+      {
+        name: services.map(({ fullName }) => ({ service: fullName.slice(1) })),
+        timeout,
+        retryPolicy: retryPolicy(['ABORTED']),
+      },
+      { name: repeatable, timeout, retryPolicy: retryPolicy(['ABORTED', 'UNAVAILABLE']) },
+      { name: listMethods(isStream), retryPolicy: retryPolicy(['ABORTED']) },
     ],
   };
 }

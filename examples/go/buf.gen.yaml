@@ -2,6 +2,7 @@ version: v2
 inputs:
   - directory: ../../protos
     paths:
+      - ../../protos/lockstep/auth
       - ../../protos/lockstep/pki
 # The protos declare the Go packages lockstep/api/…, which are part of this module. For a module with another name, set
 # go_package_prefix with buf's managed mode.

@@ -1,9 +1,9 @@
 #!/bin/sh
-# Issues a certificate through each of the given nodes with a client that is generated from protos/.
-# Usage: run.sh CA_FILE TOKEN ROLE NODE [NODE...]      NODE is a gRPC address, such as 127.0.0.1:8202
+# Generates stubs from protos/, and runs the example of docs/delivery/grpc.md. `run.sh --build` does not run it.
+# Usage: run.sh TARGET CA_FILE PKI_ROLE      TARGET is a gRPC target, such as dns:///lockstep.example.com:8202
 # Needs Python 3.9 or later with venv, and PyPI. Packages and generated code are cached in LOCKSTEP_PYTHON_DIR.
 set -eu
-if [ $# -lt 4 ]; then
+if [ $# -ne 3 ] && [ "$*" != --build ]; then
   sed -n 's/^# \(Usage.*\)/\1/p' "$0" >&2
   exit 1
 fi
@@ -18,5 +18,6 @@ if [ ! -e "$work/installed" ]; then
   touch "$work/installed"
 fi
 "$work/venv/bin/python" -m grpc_tools.protoc -I "$protos" --python_out="$work" --grpc_python_out="$work" \
-  lockstep/pki/v1/pki.proto
-PYTHONPATH=$work exec "$work/venv/bin/python" "$here/issue.py" "$@"
+  lockstep/auth/v1/login.proto lockstep/auth/v1/token.proto lockstep/pki/v1/pki.proto
+[ "$1" != --build ] || exit 0
+PYTHONPATH=$work exec "$work/venv/bin/python" -u "$here/issue.py" "$protos/service-config.json" "$@"

@@ -96,7 +96,7 @@ test('a Go module imports the stubs by the path that the protos declare', async 
     `go_package = "${goModule}/pki/v1;`,
   );
   const example = readFileSync(join(repositoryRoot, 'examples/go/main.go'), 'utf8');
-  writeFileSync(join(cwd, 'main.go'), example.replace('"lockstep/api/', `"${goModule}/`));
+  writeFileSync(join(cwd, 'main.go'), example.replaceAll('"lockstep/api/', `"${goModule}/`));
   const edit = `go mod edit -require ${goModule}@v${version} -replace ${goModule}=./go`;
   await bash(
     `(cd go && go build ./...); go mod init example.com/app; ${edit}; cp go/go.sum .; go build -mod=mod .`,

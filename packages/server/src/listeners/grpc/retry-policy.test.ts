@@ -22,10 +22,12 @@ let listeners: readonly Listener[];
 let client: Client;
 /** The index of the listener that received each request. */
 let received: number[];
+let lastDeadlineMs: number | undefined;
 /** The error with which the next request fails. `disconnect` closes the listener instead of responding. */
 let nextFailure: ErrorCode | 'disconnect' | undefined;
 
-async function handle(index: number): Promise<ApiResponse> {
+async function handle(index: number, deadlineMs: number | undefined): Promise<ApiResponse> {
+  lastDeadlineMs = deadlineMs;
   received.push(index);
   const failure = nextFailure;
   nextFailure = undefined;
@@ -46,7 +48,7 @@ beforeEach(async () => {
         isServing: () => true,
         onFault: (error) => expect.fail(String(error)),
         onRefused: async ({ refusal }) => refusal,
-        handle: () => handle(index),
+        handle: ({ deadlineMs }) => handle(index, deadlineMs),
       }),
     ),
   );
@@ -81,6 +83,18 @@ async function expectAttempts(
   const code = await call(rpc);
   expect({ failure, isOk: code === status.OK, count: received.length }).toEqual({ failure, isOk: count > 1, count });
 }
+
+test('gives a deadline to a call that has none', async () => {
+  for (const rpc of [get, put]) {
+    await call(rpc);
+    expect(lastDeadlineMs).toBeLessThan(31_000);
+  }
+});
+
+test('gives no deadline to a subscription', () => {
+  const name = expect.arrayContaining([{ service: 'lockstep.sys.v1.EventService', method: 'Subscribe' }]);
+  expect(JSON.parse(serviceConfig).methodConfig).toContainEqual({ name, retryPolicy: expect.anything() });
+});
 
 test('retries a read after a refusal or a shutdown', async () => {
   for (const failure of ['sealed', 'no-leader', 'disconnect'] as const) await expectAttempts(get, failure, 2);
