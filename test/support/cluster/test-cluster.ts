@@ -33,7 +33,11 @@ export interface TestClusterOptions extends TestNodeOptions {
   readonly directory?: string;
 }
 
-type NewNodeOptions = TestNodeOptions & { readonly ports?: NodePorts };
+type NewNodeOptions = TestNodeOptions & {
+  readonly ports?: NodePorts;
+  readonly host?: string;
+  readonly caFile?: string;
+};
 
 /** A paused node accepts a connection and never responds, so the search for a leader gives up on it sooner. */
 const leaderProbeTimeoutMs = 10_000;
@@ -155,7 +159,7 @@ export class TestCluster implements AsyncDisposable {
   async createNode(name: string, options: NewNodeOptions = {}): Promise<TestNode> {
     const ports = options.ports ?? (await reservePorts());
     const folder = join(this.directory, name);
-    const at = (listener: keyof NodePorts): string => `127.0.0.1:${ports[listener]}`;
+    const at = (listener: keyof NodePorts): string => `${options.host ?? '127.0.0.1'}:${ports[listener]}`;
     const config = {
       node: { name },
       data_dir: 'data',
@@ -169,7 +173,7 @@ export class TestCluster implements AsyncDisposable {
     mkdirSync(folder);
     const files = {
       configFile: join(folder, 'node.json'),
-      caFile: join(folder, 'data', 'identity', 'ca.pem'),
+      caFile: options.caFile ?? join(folder, 'data', 'identity', 'ca.pem'),
     };
     writeFileSync(files.configFile, JSON.stringify(config));
     return this.#add(
