@@ -32,7 +32,13 @@ test('repeats a refused write on another node, but not one with an unknown outco
   expect((await run('write a b=c', 200, 'outcome-unknown')).writes).toHaveLength(1);
 });
 
-test.each(['unseal share', 'operator seal', 'write -f sys/seal'])('sends %s only to the first node', async (line) => {
+test.each([
+  'unseal share',
+  'operator seal',
+  'write -f sys/seal',
+  'write -f sys/regions/promote',
+  'write -f sys/break-glass',
+])('sends %s only to the first node', async (line) => {
   expect(await run(line, 503)).toMatchObject({ writes: ['first'], err: expect.stringContaining('concerns one node') });
 });
 

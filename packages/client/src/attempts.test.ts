@@ -48,6 +48,10 @@ describe('does not retry', () => {
     expect(addresses).toBe('0');
   });
 
+  test('a write without an idempotency key that timed out, possibly after its first steps', async () => {
+    expect((await run('write', [refused('deadline-exceeded')], { idempotencyKeys: 'none' })).addresses).toBe('0');
+  });
+
   test('a write without an idempotency key whose response was lost', async () => {
     const { outcome, addresses } = await run('write', [lost], { idempotencyKeys: 'none' });
     expect(outcome).toEqual({ kind: 'unknown', message: 'lost' });

@@ -314,6 +314,8 @@ test.each([200, 302, 400, 401, 403, 404])(
 test.each<[string, Handler]>([
   ['an internal error', json(500, { errors: [] }, { 'X-Lockstep-Error': 'internal' })],
   ['a full disk', json(507, { errors: [] }, { 'X-Lockstep-Error': 'disk-full' })],
+  ["a proxy's 408", (_request, response) => response.writeHead(408).end()],
+  ["a proxy's page in place of a node's 409", (_request, response) => response.writeHead(409).end()],
   ["a proxy's 502", (_request, response) => response.writeHead(502).end()],
   ['a lost response', (request) => request.socket.destroy()],
 ])('does not repeat a write without a key after %s, but moves the next one', async (_name, handler) => {

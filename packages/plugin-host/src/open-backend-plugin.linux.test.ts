@@ -1,4 +1,5 @@
-import { mkdtempSync, readdirSync, readlinkSync, rmSync, statSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { mkdtempSync, readdirSync, readlinkSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client, credentials } from '@grpc/grpc-js';
@@ -276,4 +277,19 @@ test('fails a storage listing whose names are too large in total', async () => {
   const large = await open(shared.plugin, { storage: createMemoryStorage(entries) });
   expect(await run(large, { do: 'list', key: '' })).toEqual([{ error: expect.stringContaining('storage listing') }]);
   await large.close();
+});
+
+test('reports the output of a failed start only in the hint, which is not logged', async () => {
+  const [path, script] = [join(folder, 'exiting'), '#!/bin/sh\necho "invalid -password: hunter2" >&2\nexit 3\n'];
+  writeFileSync(path, script, { mode: 0o700 });
+  const plugin = openBackendPlugin({
+    name: 'exiting',
+    path,
+    sha256: createHash('sha256').update(script).digest('hex'),
+  });
+  plugins.push(plugin);
+  await expect(open(plugin)).rejects.toMatchObject({
+    message: 'the plugin "exiting" exited (exit code 3)',
+    hint: 'invalid -password: hunter2',
+  });
 });

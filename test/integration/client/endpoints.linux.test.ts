@@ -143,3 +143,11 @@ test.concurrent('clients and a restarted agent continue after their only configu
   expect(await sendAll('read', 'sys/seal-status')).toMatchObject([{ subcode: 'not-sent' }, { subcode: 'not-sent' }]);
   await openAgent(context, old, [old.http], () => undefined);
 });
+
+test.concurrent("a node reports which members have proven the cluster's keys", async () => {
+  await using cluster = await TestCluster.create({ nodes: 3, isInProcess: true });
+  await Promise.all(cluster.nodes.slice(0, 2).map((member) => member.open()));
+  await cluster.initialize();
+  const read = async () => JSON.stringify((await cluster.first.call('GET', 'sys/health?members=true')).body['members']);
+  await waitUntil(async () => (await read()).match(/true|false/g)?.join() === 'true,true,false');
+});

@@ -145,6 +145,35 @@ test('the last voter survives a power cut after the other was removed across an 
   }
 });
 
+test('two of four voters survive a power cut after one has died and another was removed', () => {
+  for (let delayMs = 0; delayMs < 8; delayMs += 1) {
+    using harness = new ScenarioHarness(4);
+    const [leader, leaving, dead] = settle(harness);
+    const remaining = [leader, ...harness.followers().filter((node) => node !== leaving && node !== dead)];
+    const request = { steps: [{ kind: 'remove', node: leaving.id }] } as const;
+    const isRemoved = (): boolean => leaving.consensus?.membershipStatus() === 'removed';
+    const cutPower = (): void => {
+      for (const node of remaining) node.crash();
+      for (const node of remaining) node.start();
+    };
+    dead.retire();
+    harness.advance(2 * reportMs);
+    harness.change(leaving, request);
+    harness.advance(delayMs);
+    cutPower();
+    for (const node of remaining) node.seal();
+    if (!harness.cluster.advance(800, isRemoved)) {
+      for (const node of remaining) node.unseal();
+      harness.cluster.advance(reportMs, isRemoved);
+      harness.change(leaving, request);
+      harness.advanceUntil(isRemoved);
+    }
+    leaving.retire();
+    cutPower();
+    harness.writeUntilApplied(harness.leader(), 'after');
+  }
+});
+
 test('autopilot promotes a learner of a short log only after it has installed its snapshot', () => {
   const rules = {
     lastContactMs: 3_000,

@@ -6,7 +6,7 @@ import type { ReadHealth } from './endpoint-prober.ts';
 import { learnedAddressesMax, returnDelayMsMax } from './limits.ts';
 
 const at = (port: number): string => `https://127.0.0.1:${port}`;
-const member = (port: number, region = ''): JsonObject => ({ api_address: at(port), region });
+const member = (port: number, region = ''): JsonObject => ({ api_address: at(port), region, keys_proven: true });
 
 /** The pool is configured with node 1. `nodes` overrides the health of a node, by port. */
 function open(members: readonly JsonObject[], options: Partial<EndpointOptions> = {}) {
@@ -49,7 +49,9 @@ test.each<[string, Partial<EndpointOptions>]>([
 });
 
 test('ignores plaintext, malformed and surplus addresses', async () => {
-  const { pool, cluster, learn } = open([{ api_address: 'http://127.0.0.1:2' }, { api_address: 'a/b' }, {}]);
+  const { pool, cluster, learn } = open(
+    ['http://127.0.0.1:2', 'a/b', null].map((api_address) => ({ ...member(2), api_address })),
+  );
   await learn();
   expect(pool.size).toBe(1);
   cluster.members = Array.from({ length: 100 }, (_, index) => member(index + 2));
@@ -134,4 +136,25 @@ test('uses saved members only with the addresses for which they were saved', asy
   expect(await open([], { memberStore }).fail()).toBe(2);
   expect(await open([], { memberStore, addresses: [at(9)] }).fail()).toBe(9);
   expect(await open([], { memberStore, learnMembers: false }).fail()).toBe(1);
+});
+
+test("learns a member only after it has proven the cluster's keys, and then keeps it", async () => {
+  const memberStore = { saved: '', onChange: (text: string) => void (memberStore.saved = text) };
+  const unproven = (port: number): JsonObject => ({ ...member(port), keys_proven: false });
+  const { cluster, learn, fail } = open([unproven(2), member(3)], { memberStore });
+  await learn();
+  cluster.members = [unproven(2), unproven(3)];
+  await learn();
+  expect([await fail(), await open([], { memberStore }).fail()]).toEqual([3, 3]);
+});
+
+test('leaves a learned address that another cluster has taken, although it answers requests', async () => {
+  const { pool, nodes, learn, fail, wait } = open([member(2), member(3)]);
+  await learn();
+  nodes[1] = 'down';
+  expect(await fail()).toBe(2);
+  nodes[2] = { cluster_id: 'theirs' };
+  await fail({ kind: 'refused', code: 'denied' });
+  pool.members.noteChange();
+  await expect.poll(() => wait(0)).toBe(3);
 });
