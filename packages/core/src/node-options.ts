@@ -108,7 +108,10 @@ export interface ConsensusNode extends Consensus {
   readonly termAt: (index: LogIndex) => Term | undefined;
   readonly status: () => NodeStatusWithMetrics;
   readonly load: () => RaftNodeLoad;
-  readonly problems: Pick<NodeProblemTracker, 'listHostProblems' | 'listOwn' | 'hasHealthierPeer'>;
+  readonly problems: Pick<
+    NodeProblemTracker,
+    'listHostProblems' | 'listOwn' | 'hasHealthierPeer' | 'hasEverProvenKeys'
+  >;
 }
 
 /** Node status with driver metrics. Counters start at zero with each process. */

@@ -21,6 +21,8 @@ export class EndpointList {
   readonly configured: readonly [Endpoint, ...Endpoint[]];
   /** The cluster of the learned addresses. */
   clusterId: string | undefined;
+  /** True if a listed member is not used until it proves the cluster's keys. */
+  hasUnprovenMember = false;
   readonly #options: EndpointOptions;
   readonly #protocol: Protocol;
   readonly #onRemove: (endpoint: Endpoint) => void;
@@ -86,7 +88,7 @@ export class EndpointList {
     this.#membersIndex = index;
     if (!source.isFallback && typeof region === 'string') this.#ownRegion = region;
     const before = this.#learned;
-    const listed = members.slice(0, learnedAddressesMax);
+    const listed = this.#selectProven(members.slice(0, learnedAddressesMax));
     this.#learned = listed.flatMap((member) => this.#toEndpoint(member) ?? []);
     for (const old of before) if (!this.#learned.includes(old)) this.#onRemove(old);
     if (before.length + this.#learned.length === 0) return;
@@ -94,6 +96,22 @@ export class EndpointList {
     const text = JSON.stringify({ configured: this.#key, ...saved });
     if (text !== this.#savedText) this.#options.memberStore?.onChange(text);
     this.#savedText = text;
+  }
+
+  /**
+   * A join token alone gets its holder a membership and a certificate for any address, so a new member must have proven the keys.
+   * A known one stays, because a restarted node has no proof from a member that is down.
+   */
+  #selectProven(members: readonly (JsonObject | null)[]): readonly JsonObject[] {
+    this.hasUnprovenMember = false;
+    return members.flatMap((member) => {
+      if (member?.['keys_proven'] === true) return [member];
+      const endpoint = this.#toEndpoint(member);
+      if (endpoint === undefined) return [];
+      if (this.#learned.includes(endpoint)) return [{ ...member, keys_proven: true }];
+      this.hasUnprovenMember = true;
+      return [];
+    });
   }
 
   #toEndpoint(member: JsonObject | null): Endpoint | undefined {

@@ -156,7 +156,7 @@ export class EndpointPool {
     if (!this.#list.canLearnFrom(endpoint)) return true;
     const result = await this.#prober.read(endpoint, true);
     this.#learn(endpoint, result);
-    if (result.condition === 'serving') return true;
+    if (result.condition === 'serving') return !this.#list.hasUnprovenMember;
     if (result.condition === 'sick') this.#eject(endpoint, 'sick');
     else await this.checkSilence(endpoint);
     return false;

@@ -11,7 +11,7 @@ export class MemberRefresher {
   #subscriptionCount = 0;
   #isStale = true;
 
-  /** @param refresh - Returns whether a serving node has responded. It must not reject. */
+  /** @param refresh - Returns false if the members must be read again, even without a change. It must not reject. */
   constructor(refresh: () => Promise<boolean>) {
     this.#refresh = refresh;
   }

@@ -277,7 +277,7 @@ export class Driver {
       isFenced: () => this.#isFenced,
       isCorrupt: () => this.state.isRefetching,
       isInstalling: () => this.#install.isInstalling,
-      hasProvenKeys: (peer) => this.#messenger.hasProvenKeys(peer),
+      keyProofs: this.#messenger,
     });
   }
 

@@ -90,6 +90,10 @@ export class PeerMessenger {
     return this.#sealed.hasProvenKeys(node);
   }
 
+  hasEverProvenKeys(node: NodeId): boolean {
+    return this.#sealed.hasEverProvenKeys(node);
+  }
+
   disconnected(node: NodeId): void {
     this.outbox.disconnected(node);
     this.#sealed.disconnected(node);

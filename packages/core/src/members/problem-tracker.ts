@@ -14,7 +14,7 @@ export interface NodeProblemTrackerOptions {
   readonly isFenced: () => boolean;
   readonly isCorrupt: () => boolean;
   readonly isInstalling: () => boolean;
-  readonly hasProvenKeys: (node: NodeId) => boolean;
+  readonly keyProofs: Readonly<Record<'hasProvenKeys' | 'hasEverProvenKeys', (node: NodeId) => boolean>>;
 }
 
 /** Computes this node's problems, reads its peers' from their status reports, and chooses the leader's successor. */
@@ -40,13 +40,20 @@ export class NodeProblemTracker {
 
   /** Lists a member's known problems. A member without a recent report has none, so also check that it is reachable. */
   list(node: NodeId): readonly NodeProblem[] {
-    const { id, machine, disk, hasProvenKeys } = this.#options;
+    const { id, machine, disk, keyProofs } = this.#options;
     if (node === id) return this.listOwn();
     if (!disk().isTrusted(node)) return ['untrusted'];
     const report = disk().getReport(node);
     if (report === undefined) return [];
     // A stolen disk can report that it is unsealed. Only an unsealed node can check that claim.
-    return machine.encoder() === undefined || hasProvenKeys(node) ? report.problems : [...report.problems, 'unproven'];
+    return machine.encoder() === undefined || keyProofs.hasProvenKeys(node)
+      ? report.problems
+      : [...report.problems, 'unproven'];
+  }
+
+  /** Returns whether a member is this node, or has proven the cluster's keys since this node started. */
+  hasEverProvenKeys(node: NodeId): boolean {
+    return node === this.#options.id || this.#options.keyProofs.hasEverProvenKeys(node);
   }
 
   /** Returns whether another member is known to answer requests that this node cannot. */

@@ -129,6 +129,11 @@ export class EncryptedPeerChannel {
     return this.#vouched.has(node);
   }
 
+  /** Returns whether the peer has proven the keys on any connection since this process started. */
+  hasEverProvenKeys(node: NodeId): boolean {
+    return this.#lastReceived.has(node);
+  }
+
   disconnected(node: NodeId): void {
     this.#provenPeers.delete(node);
     this.#unverifiedProofs.delete(node);

@@ -105,10 +105,11 @@ async function handleHealth(node: NodeContext, query: HealthQuery): Promise<Node
 
 /** Returns the addresses that clients learn. The index orders the lists of different nodes. */
 function listMemberAddresses(node: NodeContext): JsonObject {
-  const members = node.consensus.status().members.map(({ apiAddress, grpcAddress, region = '' }) => ({
+  const members = node.consensus.status().members.map(({ node: id, apiAddress, grpcAddress, region = '' }) => ({
     api_address: apiAddress,
     grpc_address: grpcAddress,
     region,
+    keys_proven: node.consensus.problems.hasEverProvenKeys(id),
   }));
   return { members, members_index: getMembersIndex(node) };
 }
