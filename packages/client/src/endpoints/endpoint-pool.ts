@@ -157,7 +157,7 @@ export class EndpointPool {
     const result = await this.#prober.read(endpoint, true);
     this.#learn(endpoint, result);
     if (result.condition === 'serving') return !this.#list.hasUnprovenMember;
-    if (result.condition === 'sick') this.#eject(endpoint, 'sick');
+    if (result.condition === 'sick' || result.isForeign === true) this.#eject(endpoint, result.condition);
     else await this.checkSilence(endpoint);
     return false;
   }

@@ -22,6 +22,8 @@ export type ReadHealth = (
 
 export interface ProbeResult {
   readonly condition: Endpoint['condition'];
+  /** True if a learned endpoint has named another cluster. */
+  readonly isForeign?: boolean;
   readonly body: JsonObject;
 }
 
@@ -56,9 +58,10 @@ export class EndpointProber {
   async read(endpoint: Endpoint, mayWait: boolean): Promise<ProbeResult> {
     const query = { ...(this.#list.canLearnFrom(endpoint) && { members: true }), standbyok: true };
     const response = await this.#readHealth(endpoint, query, mayWait).catch(() => undefined);
-    if (response === undefined || (endpoint.isLearned && response.body['cluster_id'] !== this.#list.clusterId))
-      return { condition: 'silent', body: {} };
+    if (response === undefined) return { condition: 'silent', body: {} };
     const { status, body } = response;
+    if (endpoint.isLearned && body['cluster_id'] !== this.#list.clusterId)
+      return { condition: 'silent', body: {}, isForeign: 'cluster_id' in body };
     // A proxy or a quota that refuses the probe says nothing about the node.
     const isRefused = status < 500 && !('initialized' in body);
     return { condition: status === 200 || isRefused ? 'serving' : 'sick', body };

@@ -32,14 +32,19 @@ export function createEndpoint(
 
 /**
  * Returns the IP addresses of an endpoint. The first one stays first while DNS has it, so that a probe reaches the same node as
- * the requests.
+ * the requests. An endpoint keeps its own IP address while DNS has it or fails. After that, the address may belong to another server.
  */
 export async function resolveEndpoint(endpoint: Endpoint): Promise<readonly LookupAddress[]> {
-  if (endpoint.ip !== undefined) return [endpoint.ip];
+  const { ip: own } = endpoint;
   const found = await new Promise<LookupAddress[]>((resolve, reject) => {
     const options = { all: true, hints: dns.ADDRCONFIG } as const;
-    dns.lookup(endpoint.address.host, options, (error, all) => (error === null ? resolve(all) : reject(error)));
+    dns.lookup(endpoint.address.host, options, (error, all) => {
+      if (error === null) resolve(all);
+      else if (own === undefined) reject(error);
+      else resolve([own]);
+    });
   });
+  if (own !== undefined && found.some(({ address }) => address === own.address)) return [own];
   const first = found.filter(({ address }) => address === endpoint.resolved[0]?.address);
   const distinct = new Map([...first, ...found].map((ip) => [ip.address, ip]));
   endpoint.resolved = [...distinct.values()].slice(0, addressesPerNameMax);
