@@ -158,7 +158,7 @@ export class RequestRetrier {
         unknownMessage = last.message;
         // Do not retry internal errors, which are likely to recur.
         if (!isRepeatable || last.code === 'internal') break;
-      } else if (last.kind === 'refused' && !shouldRetry(last.code, count, deadline)) break;
+      } else if (last.kind === 'refused' && !shouldRetry(last.code, isRepeatable, count, deadline)) break;
       // Other refusals, such as `no-leader`, do not come from load, and usually end sooner than their `Retry-After`.
       if (last.kind !== 'refused' || last.code !== 'unavailable') continue;
       if (count + 1 === attemptsMax || !this.#chargeRetry(last)) break;
@@ -222,9 +222,10 @@ function toOutcome<Data>(last: RequestAttemptResult<Data>, unknownMessage: strin
 }
 
 /** A node can time out before the request does, for example while it leaves the cluster. */
-function shouldRetry(code: ErrorCode, retryCount: number, deadline: number): boolean {
+function shouldRetry(code: ErrorCode, isRepeatable: boolean, retryCount: number, deadline: number): boolean {
   if (code !== 'deadline-exceeded') return transientErrorCodes.has(code);
-  return retryCount < timeoutRetriesMax && deadline - performance.now() >= attemptTimeoutMsMin;
+  // A write to an external system can time out after some of its steps.
+  return isRepeatable && retryCount < timeoutRetriesMax && deadline - performance.now() >= attemptTimeoutMsMin;
 }
 
 /** Returns half of the remaining time, so that a hung node cannot consume the whole deadline. */

@@ -358,7 +358,7 @@ function toFailedAttempt(
 function parseBareStatus(status: number, headers: IncomingHttpHeaders, message: string): RequestAttemptResult<never> {
   const [code, isProxy] = [statusToErrorCode(status), !(epochHeader in headers)];
   // The proxy may have passed the request on, so this is a lost response.
-  if (isProxy && [502, 503, 504].includes(status)) return { kind: 'unknown', message };
+  if (isProxy && [408, 409, 502, 503, 504].includes(status)) return { kind: 'unknown', message };
   const isOutage = isProxy && ['denied', 'not-found', 'invalid-input'].includes(code);
   return toFailedAttempt(isOutage ? 'unavailable' : code, [message], {});
 }
