@@ -29,6 +29,7 @@ export async function applyClusterFileOnFirstStart(
   // Skip TLS verification, because this client connects to a listener in the same process.
   const api = createApiClient({
     ...resolveClientSettings({ address, tlsSkipVerify: true }, { ...terminal, environment }),
+    isPinned: true,
     onWarning: (warning) => log.warn('first-start-warning', { warning }),
   });
   let failures = 0;
