@@ -205,14 +205,10 @@ export async function startVaultPluginProcess(
     });
     const abortStartup = (error: unknown): LockstepError => {
       program.kill();
-      const reason = error instanceof Error ? error.message : String(error);
-      return new LockstepError(
-        'unavailable',
-        redact(`the plugin "${file.name}" ${reason}`, Object.values(configuredEnv)),
-        {
-          cause: error,
-        },
-      );
+      const text = redact(error instanceof Error ? error.message : String(error), Object.values(configuredEnv));
+      // The plugin's output follows the first colon. The log and the mount's clients get the message, but not the hint.
+      const [reason, hint] = protocol.quotesOutput ? [text] : text.split(/: (.*)/s);
+      return new LockstepError('unavailable', `the plugin "${file.name}" ${reason}`, { cause: error, hint });
     };
     try {
       const handshake = await awaitHandshake(program, folder, protocol);

@@ -330,6 +330,7 @@ async function detectBackendType(
     const advice = `register it at sys/plugins/catalog/TYPE/${file.name}`;
     throw new LockstepError('failed-precondition', `cannot detect the type, because ${cause.message}; ${advice}`, {
       cause,
+      hint: cause.hint,
     });
   } finally {
     await plugin.close();
