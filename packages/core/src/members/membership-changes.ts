@@ -7,7 +7,7 @@ import type { Raft } from '../raft/raft.ts';
 import { decodeMemberListUpdate } from '../raft/member-list-codec.ts';
 import type { Entry, Membership, MembershipChange, MembershipStep, ProposeResult } from '../raft/types.ts';
 import type { Clock, RaftTimings } from '../clocks/timings.ts';
-import { type LeaderClusterView, needsSnapshot } from './members-view.ts';
+import { findMemberProblem, type LeaderClusterView, needsSnapshot } from './members-view.ts';
 import type { NodeProblemTracker } from './problem-tracker.ts';
 import {
   buildMembershipChange,
@@ -80,8 +80,9 @@ export class MembershipChanges {
     const { core, problems } = this.#options;
     const { change, ifMembershipIndex, votersMin } = request;
     const wanted = { steps: change.steps, ...decodeMemberListUpdate(change.context) };
-    const plan = planMembershipChange(this.view(), wanted, {
-      ...getDefaultMembershipChangeRules(this.#options.timings),
+    const [view, rules] = [this.view(), getDefaultMembershipChangeRules(this.#options.timings)];
+    const plan = planMembershipChange(view, wanted, {
+      ...rules,
       ifMembershipIndex: ifMembershipIndex === 0 ? undefined : LogIndex(ifMembershipIndex),
       votersMin,
     });
@@ -102,7 +103,10 @@ export class MembershipChanges {
     }
     const { voters, quorum } = plan.before;
     const removals = change.steps.filter(({ kind, node }) => kind === 'remove' && voters.includes(node));
-    if (voters.length - removals.length < quorum) return this.#removeNeededVoters(change, removals, done);
+    const remaining = voters
+      .filter((voter) => !removals.some(({ node }) => node === voter))
+      .filter((voter) => findMemberProblem(view, voter, 'append', rules.silentMsMax) === undefined);
+    if (removals.length > 0 && remaining.length < quorum) return this.#removeNeededVoters(change, removals, done);
     return this.append(change, done);
   }
 
