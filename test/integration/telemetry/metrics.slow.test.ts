@@ -194,6 +194,7 @@ test('metrics have help text and a type, counters end in _total, and no label is
     'le',
     'operation',
     'outcome',
+    'problem',
     'result',
     'seal',
     'state',

@@ -61,7 +61,7 @@ export interface NodeStatusReport {
 const levels = ['ok', 'low', 'full', 'exhausted'] as const satisfies readonly FreeSpaceLevel[];
 const shortages = [undefined, 'sending', 'receiving'] as const;
 /** Each problem is the bit at its index, so add new problems only at the end. A reader ignores unknown bits. */
-const problemBits: readonly NodeProblem[] = [
+export const problemBits: readonly NodeProblem[] = [
   'fenced',
   'disk-unresponsive',
   'disk-exhausted',

@@ -3,6 +3,7 @@ import { Gauge } from 'prom-client';
 import { defaultRaftTimings } from '@lockstep/core/clocks/timings';
 import { leaderTransferRetryMs } from '@lockstep/core/limits';
 import { hasAbility, type NodeProblem } from '@lockstep/core/members/node-problems';
+import { problemBits } from '@lockstep/core/peers/node-report';
 import { isExcludedFromCluster } from '../features/cluster/members/excluded-node.ts';
 import { healthProbeIntervalMs, outOfContactElectionTimeouts } from '../limits.ts';
 import { probePipeline } from '../request/pipeline/probe-pipeline.ts';
@@ -33,7 +34,11 @@ export function startHealthReporting(node: NodeContext): Disposable {
 
 /** Lists the node's problems that affect its clients, even if all nodes share them. */
 export function listServingProblems({ consensus }: NodeContext): readonly NodeProblem[] {
-  return consensus.problems.listOwn().filter((problem) => !hasAbility([problem], 'serve'));
+  return consensus.problems.listOwn().filter(affectsClients);
+}
+
+function affectsClients(problem: NodeProblem): boolean {
+  return !hasAbility([problem], 'serve');
 }
 
 /** Returns the condition that selects the status of `sys/health`. */
@@ -89,12 +94,13 @@ function registerGauges(node: NodeContext): void {
   });
   const problems: Gauge<'problem'> = new Gauge({
     name: 'lockstep_node_problem',
-    help: "1 for each current problem that affects the node's clients",
+    help: '1 while the node has the problem, even if all nodes share it',
     labelNames: ['problem'],
     registers,
     collect: () => {
-      problems.reset();
-      for (const problem of listServingProblems(node)) problems.set({ problem }, 1);
+      const current = listServingProblems(node);
+      for (const problem of problemBits.filter(affectsClients))
+        problems.set({ problem }, Number(current.includes(problem)));
     },
   });
 }
