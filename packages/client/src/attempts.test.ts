@@ -58,6 +58,16 @@ describe('does not retry', () => {
     expect(addresses).toBe('0');
   });
 
+  test('a change of one node, such as sys/seal, on another node', async () => {
+    const indexes: number[] = [];
+    const send = async (attempt: RequestAttemptParams): Promise<RequestAttemptResult<string>> => {
+      indexes.push(getIndex(attempt));
+      return lost;
+    };
+    await createRetrier({ addresses: [a, b, c], attemptsMax: 3 }).run('write', {}, send, true);
+    expect(indexes).toEqual([0, 0, 0]);
+  });
+
   test('an internal server error', async () => {
     expect((await run('write', [broken])).outcome).toEqual({ kind: 'unknown', message: 'broken' });
     expect((await run('read', [broken])).outcome).toEqual({ kind: 'refused', code: 'internal', message: 'broken' });

@@ -106,7 +106,10 @@ export class RequestRetrier {
     this.#options = options;
   }
 
-  /** @param isAboutNode - True if the request concerns only its node. A client with one address then uses no other. */
+  /**
+   * @param isAboutNode - True if the request concerns only its node. A write then goes only to the first address, and so does a
+   * read if no other is configured.
+   */
   async run<Data>(
     operation: Operation,
     requestOptions: RequestOptions,
@@ -118,7 +121,7 @@ export class RequestRetrier {
     const { token = this.#options.token, namespace = this.#options.namespace ?? '' } = requestOptions;
     const { wrapSeconds, signal } = requestOptions;
     const { configured, epochs } = this.#pool;
-    const isPinned = isAboutNode && configured.length === 1;
+    const isPinned = isAboutNode && (!isRead || configured.length === 1);
     const isCancelled = (): boolean => signal?.aborted === true;
     let idempotencyKey = isRead ? undefined : this.#getIdempotencyKey(requestOptions);
     const malformed = findMalformedHeader({ token: token?.trim(), namespace });
