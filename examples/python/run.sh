@@ -1,7 +1,7 @@
 #!/bin/sh
 # Generates stubs from protos/, and runs the example of docs/delivery/grpc.md. `run.sh --build` does not run it.
 # Usage: run.sh TARGET CA_FILE PKI_ROLE      TARGET is a gRPC target, such as dns:///lockstep.example.com:8202
-# Needs Python 3.9 or later with venv, and PyPI. Packages and generated code are cached in LOCKSTEP_PYTHON_DIR.
+# Needs Python 3.10 or later with venv, and PyPI. Packages and generated code are cached in LOCKSTEP_PYTHON_DIR.
 set -eu
 if [ $# -ne 3 ] && [ "$*" != --build ]; then
   sed -n 's/^# \(Usage.*\)/\1/p' "$0" >&2
