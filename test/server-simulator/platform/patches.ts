@@ -18,7 +18,7 @@ patchSources([
   {
     module: '/request/replicated-log.ts',
     from: 'const startMs = performance.now();',
-    to: publish('unmeasured-work', 'options.isCheapToApply ? machine.dryRun(transaction).work : 0'),
+    to: publish('unmeasured-work', 'options.skipsProposalWindow ? machine.dryRun(transaction).work : 0'),
   },
   // Apply yields within ordinary entries, so that unfinished ones meet faults.
   { module: '/server/src/limits.ts', from: '20 * applyWorkPerMs', to: '200' },

@@ -19,8 +19,8 @@ export interface ReadTime {
 
 export interface RecordOptions {
   readonly allowedWhenDiskFull: boolean;
-  /** Proposes the transaction at once, without a dry run. See `Decision.isCheapToApply`. */
-  readonly isCheapToApply?: boolean;
+  /** Proposes the transaction at once, without a dry run. The caller must bound its work. See docs/design/apply-cost.md. */
+  readonly skipsProposalWindow?: boolean;
   /** The tenant and client in whose turn the transaction is proposed. Those without any share one turn. */
   readonly shareKeys?: Proposal['shareKeys'];
 }
@@ -93,7 +93,7 @@ function createRecorder(
             complete({ kind: 'unknown', reason: 'the leader was lost before it responded' });
           else pendingWrites.wait(outcome, complete);
         };
-        if (options.isCheapToApply === true) return consensus.propose(transaction, onProposed, options);
+        if (options.skipsProposalWindow === true) return consensus.propose(transaction, onProposed, options);
         const start = (): void => {
           const { work, refusal } = machine.dryRun(transaction);
           release = window.charge(work);

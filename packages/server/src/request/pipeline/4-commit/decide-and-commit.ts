@@ -163,18 +163,22 @@ async function recordDecision(
   const transaction = buildTransaction({ ...input, admitted }, unreserved);
   // A revocation must not wait for a write of each token in its namespace.
   const tenant = `${isPriority ? 'priority/' : ''}${getTenantId(admitted.scope)}`;
-  // A wrong guess never waits. If a right one did, its delay or timeout would identify it despite the lockout.
-  const isGuess = input.hostChanges.hasCheckedPasscode || isGuessableLogin(admitted, input.decision);
   const options: RecordOptions =
-    isGuess || isCheapToApply(input.decision, transaction)
-      ? { allowedWhenDiskFull, isCheapToApply: true }
+    isGuess(admitted, input) || isCheapToApply(input.decision, transaction)
+      ? { allowedWhenDiskFull, skipsProposalWindow: true }
       : { allowedWhenDiskFull, shareKeys: [tenant, admitted.token?.id ?? ''] };
   return await runtime.record(transaction, deadline, options);
 }
 
+/**
+ * Reports whether the transaction records the check of a password or passcode. If a wrong guess waited, a right one could
+ * overtake its count. If a right one waited, its delay would identify it despite the lockout.
+ */
+function isGuess(admitted: AdmittedRequest, { decision, hostChanges }: Omit<TransactionInput, 'admitted'>): boolean {
+  return hostChanges.isRefused || hostChanges.hasCheckedPasscode || isGuessableLogin(admitted, decision);
+}
+
 function isCheapToApply(decision: EncodedDecision, transaction: Uint8Array): boolean {
-  // The count of a wrong guess must not wait, or a right guess could overtake it and bypass the lockout.
-  if (decision.refusal !== undefined) return true;
   const isPlainLogin = decision.login !== undefined && (decision.facts?.length ?? 0) === 0;
   return (decision.isCheapToApply ?? isPlainLogin) && transaction.length <= cheapTransactionBytesMax;
 }
@@ -209,7 +213,7 @@ async function refuseGrant(
     ...bookkeeping,
   ];
   const transaction = encodeTransaction({ expects, facts, idempotency: undefined, restoredIndex, decidedMs: call.now });
-  const options = { allowedWhenDiskFull: route.allowedWhenDiskFull, isCheapToApply: true };
+  const options = { allowedWhenDiskFull: route.allowedWhenDiskFull, skipsProposalWindow: true };
   const recorded = await runtime.record(transaction, deadline, options);
   const outcome = toOutcome(recorded, decision);
   if (outcome.kind === 'retry') return outcome;

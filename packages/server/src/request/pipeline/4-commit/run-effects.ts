@@ -85,7 +85,7 @@ export async function runEffectSteps(
       throw decision.refusal ?? new Error(`an effect of ${mount} cancelled its lease without a refusal`);
     }
     // A result such as a new access key exists only here, so it must not time out behind other writes.
-    const options = { allowedWhenDiskFull: true, isCheapToApply: true };
+    const options = { allowedWhenDiskFull: true, skipsProposalWindow: true };
     const results = await runtime.recordFacts(
       { facts, expects, decidedMs: context.call.now },
       context.deadline,
