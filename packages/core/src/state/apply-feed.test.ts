@@ -1,6 +1,7 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import { EntryApplier } from './apply-feed.ts';
+import { logReplayReadBytesMax } from '../limits.ts';
 import { createEmptyMemoryLogImage, MemoryLog } from '../log/memory-log.fixture.ts';
 import type { StateMachine } from '../port.ts';
 import type { Entry, SnapshotMeta } from '../raft/types.ts';
@@ -94,4 +95,20 @@ test('offers nothing until the next turn after the state machine yields', () => 
   expect([applied, feed.applied, turns.length]).toEqual([[1], 1, 1]);
   for (const run of turns) run();
   expect([applied, feed.applied]).toEqual([[1, 2, 3], 3]);
+});
+
+test.each([
+  ['keeps entries that are committed during a yield in memory', 1, 3],
+  ['reads a large backlog from the log instead', logReplayReadBytesMax, 2],
+])('%s', (_, bytes, appliedInNextTurn) => {
+  const entries = [entry(1), entry(2), { ...entry(3), data: Buffer.alloc(bytes) }];
+  const { feed, applied, taker, turns } = createFeed(entries);
+  taker.entriesPerStep = 1;
+  feed.committed(entries.slice(0, 2), []);
+  feed.committed(entries.slice(2), []);
+  taker.entriesPerStep = 2;
+  turns.shift()?.();
+  expect(feed.applied).toBe(appliedInNextTurn);
+  for (const run of turns) run();
+  expect(applied).toEqual([1, 2, 3]);
 });

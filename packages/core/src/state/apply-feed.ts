@@ -37,8 +37,8 @@ export class EntryApplier {
   #unsaved: LogIndex[] = [];
   #isRefused = false;
   #isPaused = false;
-  /** True until the loop iteration in which the state machine continues. */
-  #isYielding = false;
+  /** While the state machine yields, the entries with which it continues in the next loop iteration. */
+  #backlog: readonly Entry[] | undefined;
   #isReading = false;
   readonly #terms: { readonly firstIndex: LogIndex; readonly term: Term }[];
 
@@ -186,6 +186,7 @@ export class EntryApplier {
   }
 
   #offer(entries: readonly Entry[]): void {
+    if (this.#backlog !== undefined) this.#backlog = extendBacklog(this.#backlog, entries);
     if (!this.#canApply()) return;
     const until = this.#getApplyLimit();
     const next = entries.filter((entry) => entry.index > this.#applied && entry.index <= until);
@@ -204,16 +205,17 @@ export class EntryApplier {
   #yield(entries: readonly Entry[], appliedCount: number): void {
     this.#applied = LogIndex(this.#applied + appliedCount);
     if (appliedCount > 0) this.#options.onApplied(entries.slice(0, appliedCount));
-    this.#isYielding = true;
+    this.#backlog = entries.slice(appliedCount);
     this.#options.enter(() => {
-      this.#isYielding = false;
-      this.#offer(entries);
+      const backlog = this.#backlog ?? [];
+      this.#backlog = undefined;
+      this.#offer(backlog);
       this.advance();
     });
   }
 
   #canApply(): boolean {
-    return !this.#isRefused && !this.#isPaused && !this.#isYielding;
+    return !this.#isRefused && !this.#isPaused && this.#backlog === undefined;
   }
 
   /** Returns the highest index that the state machine may apply. */
@@ -225,4 +227,11 @@ export class EntryApplier {
   #recordTerm(entry: Entry): void {
     if (this.#terms.at(-1)?.term !== entry.term) this.#terms.push({ firstIndex: entry.index, term: entry.term });
   }
+}
+
+/** Appends entries that follow the backlog and fit. Otherwise a busy node would read most entries back from its log. */
+function extendBacklog(backlog: readonly Entry[], entries: readonly Entry[]): readonly Entry[] {
+  if (entries[0]?.index !== (backlog.at(-1)?.index ?? 0) + 1) return backlog;
+  const extended = [...backlog, ...entries];
+  return extended.reduce((bytes, { data }) => bytes + data.length, 0) <= logReplayReadBytesMax ? extended : backlog;
 }
