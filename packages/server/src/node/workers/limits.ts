@@ -28,3 +28,5 @@ export const workerBacklogBytesMax: number = 256 * 1024 * 1024;
 export const replicaRefreshIntervalMs = 100;
 /** Interval at which the positions of event subscriptions are sent to a worker. Listeners report them far less often. */
 export const subscriptionPositionIntervalMs = 1_000;
+/** Audit lines that a worker sends at once, and from its backlog for each turn of the main thread. A full batch of KV moves has about 100,000. */
+export const auditLinesPerTurnMax = 1_024;

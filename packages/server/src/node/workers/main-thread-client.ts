@@ -11,6 +11,7 @@ import {
   type RecordOptions,
 } from '../../request/replicated-log.ts';
 import { toErrorLogFields } from '../../telemetry/log.ts';
+import { auditLinesPerTurnMax } from './limits.ts';
 import {
   type EngineTaskCall,
   getLineFormatIndex,
@@ -42,8 +43,12 @@ export class MainThreadClient implements ReplicatedLog {
   /** The read confirmation that has not been sent yet. Every read that starts before it is sent may share it. */
   #unsentRead: Promise<ReadTime> | undefined;
   #lastTaskId = 0;
+  /** Number of audit lines that were sent without waiting and have no result yet. New lines can overtake a backlog. */
+  #pendingLineCount = 0;
+  /** Resumes each line that waits to be sent. The running requests bound their number. */
+  readonly #waitingLines: (() => void)[] = [];
 
-  constructor(port: MessagePort, { mainClockOriginMs }: WorkerSettings) {
+  constructor(port: MessagePort, { mainClockOriginMs }: Pick<WorkerSettings, 'mainClockOriginMs'>) {
     this.#clockOffsetMs = getClockOriginMs() - mainClockOriginMs;
     this.channel = new ThreadChannel({
       port,
@@ -91,15 +96,33 @@ export class MainThreadClient implements ReplicatedLog {
 
   /** Formats an audit line in this thread, and resolves when the main thread has written it to a device. */
   async recordAuditLine(type: AuditLineType, format: (form: AuditLineFormat) => string): Promise<void> {
+    const mustWait = this.#pendingLineCount >= auditLinesPerTurnMax;
+    if (mustWait) await this.#waitToSendLine();
+    else this.#pendingLineCount++;
     const formatted: (string | undefined)[] = [];
-    // Each attempt adds a format, and there are only four.
-    for (;;) {
-      for (const [index, form] of this.#lineFormats) formatted[index] ??= format(form);
-      const missing = await this.channel.call('audit', [type, formatted]);
-      if (missing === undefined) return;
-      const index = getLineFormatIndex(missing);
-      if (!this.#lineFormats.has(index)) this.#lineFormats.set(index, missing);
+    try {
+      // Each attempt adds a format, and there are only four.
+      for (;;) {
+        for (const [index, form] of this.#lineFormats) formatted[index] ??= format(form);
+        const missing = await this.channel.call('audit', [type, formatted]);
+        if (missing === undefined) return;
+        const index = getLineFormatIndex(missing);
+        if (!this.#lineFormats.has(index)) this.#lineFormats.set(index, missing);
+      }
+    } finally {
+      if (!mustWait) this.#pendingLineCount--;
     }
+  }
+
+  /** Waits for the main thread and not for the devices, so that the lines for a hung device still time out together. */
+  #waitToSendLine(): Promise<void> {
+    const resumeNext = (): void => {
+      for (const resume of this.#waitingLines.splice(0, auditLinesPerTurnMax)) resume();
+      if (this.#waitingLines.length > 0) ping();
+    };
+    const ping = (): void => void this.channel.call('ping', undefined).then(resumeNext, resumeNext);
+    if (this.#waitingLines.length === 0) ping();
+    return new Promise((resolve) => void this.#waitingLines.push(resolve));
   }
 
   // The casts are those of `WorkerPool`: only the caller knows the type of a task's result.

@@ -57,6 +57,7 @@ export function createMainThreadMethods(
     },
     waitForStandby: (timeoutMs) => runtime.waitForStandby(timeoutMs),
     audit: (line) => recordAuditLine(runtime.audit, line),
+    ping: () => undefined,
     admitUnauthenticatedLine: (address) => runtime.audit.admitUnauthenticatedLine(address),
     chargeQuotas: (charges) => {
       for (const charge of charges) runtime.rateLimits.count(...charge);

@@ -85,6 +85,8 @@ export interface MainThreadMethods extends RelayMethods {
   readonly audit: (
     line: readonly [type: AuditLineType, formatted: readonly (string | undefined)[]],
   ) => Promise<AuditLineFormat | undefined>;
+  /** Does nothing. Its result is sent at the end of the event loop turn that received the earlier calls. */
+  readonly ping: (nothing: undefined) => void;
   readonly admitUnauthenticatedLine: (address: string) => boolean | Promise<boolean>;
   /** Counts a request against the node's rate limit quotas. Throws `rate-limited` if one is exceeded. */
   readonly chargeQuotas: (charges: readonly RateLimitCharge[]) => void;
