@@ -3,7 +3,14 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { buildLongHistory } from '../../support/long-history.ts';
-import { type BatchedRequest, batchStallCpuMsMax, sendFullBatch, stallProbeArguments, watchStalls } from './stalls.ts';
+import {
+  type BatchedRequest,
+  batchStallCpuMsMax,
+  sendFullBatch,
+  stallCpuMsMax,
+  stallProbeArguments,
+  watchStalls,
+} from './stalls.ts';
 
 const times = <T>(count: number, make: (index: number) => T): T[] => Array.from({ length: count }, (_, at) => make(at));
 
@@ -21,7 +28,11 @@ async function startCluster(nodes: number): Promise<TestCluster> {
 }
 
 /** Sends a batch to each node while another client writes, checks that nothing stalls, and returns the batches' statuses. */
-async function sendBesideWriter({ nodes, first }: TestCluster, request: BatchedRequest): Promise<readonly number[]> {
+async function sendBesideWriter(
+  { nodes, first }: TestCluster,
+  request: BatchedRequest,
+  stallMsMax = batchStallCpuMsMax,
+): Promise<readonly number[]> {
   const readers = nodes.map(watchStalls);
   const progress = { isRunning: true, writes: 0, longestWriteMs: 0 };
   const batches = Promise.all(nodes.map((node) => sendFullBatch(node, request))).finally(
@@ -37,7 +48,7 @@ async function sendBesideWriter({ nodes, first }: TestCluster, request: BatchedR
   process.stderr.write(
     `${request.path}: stalls of ${stallsMs.join(', ')} ms; ${progress.writes} other writes, each within ${progress.longestWriteMs} ms\n`,
   );
-  expect(Math.max(...stallsMs)).toBeLessThanOrEqual(batchStallCpuMsMax);
+  expect(Math.max(...stallsMs)).toBeLessThanOrEqual(stallMsMax);
   expect(progress.longestWriteMs).toBeLessThan(10_000);
   return (await batches).flat();
 }
@@ -88,6 +99,22 @@ describe('a node does not stall', () => {
     await Promise.all(times(256, (at) => write(`kv/import/wide/${at}`, buildLongHistory(16, 'a'.repeat(2_000)))));
     const move = { method: 'POST', path: 'team/kv/move/wide', body: { to: 'moved', recursive: true } };
     expect(await sendBesideWriter(cluster, { ...move, timeoutSeconds: 60 })).toContain(200);
+  });
+
+  test('on expensive policy checks for a route that the node serves itself', async () => {
+    const denied = JSON.stringify(times(5_000, (at) => `*b${at}*`));
+    const policy = `path "sys/*" { policy = "sudo" denied_parameters = { a = ${denied} } }`;
+    await cluster.first.data('POST', 'sys/policies/acl/slow', { policy });
+    const { text } = await cluster.first.call('POST', 'auth/token/create', { body: { policies: ['slow'] } });
+    const request = {
+      method: 'POST',
+      path: 'sys/loggers',
+      body: { a: times(130, (at) => `aaaaa${at}`) },
+      timeoutSeconds: 4,
+    };
+    expect(
+      await sendBesideWriter(cluster, { ...request, token: JSON.parse(text).auth.client_token }, stallCpuMsMax),
+    ).toContain(400);
   });
 
   test('on requests that each exceed the work budget of a policy check', async () => {

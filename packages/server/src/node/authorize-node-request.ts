@@ -7,11 +7,11 @@ import { getRequestDeadline } from '../apply/wait.ts';
 import { breakGlassFields, consumeBreakGlassProof } from '../features/cluster/seals/break-glass.ts';
 import { generateRootRequestsPerMinute } from '../limits.ts';
 import type { ApiRequest } from '../request/api-request.ts';
-import { authenticateRequest } from '../request/authenticate.ts';
+import { authenticateRequest, findValidToken } from '../request/authenticate.ts';
 import { canonicalizeNodeRequestTarget } from '../request/pipeline/1-resolve/canonicalize.ts';
 import { type NodeRouteDescription, needsSudo } from '../request/node-route.ts';
 import { requireAllowedByPolicy } from '../request/pipeline/3-admit/require-allowed.ts';
-import { type MaybeScopedRequest, requireAvailableScope, rootScope } from '../request/scope.ts';
+import { getTurnKey, type MaybeScopedRequest, requireAvailableScope, rootScope } from '../request/scope.ts';
 import { consumeTokenUse, consumeTokenUseOnFailure } from '../request/pipeline/4-commit/token-uses.ts';
 import { type NodeContext, requireInitialized } from './node-context.ts';
 
@@ -59,6 +59,11 @@ async function authorizeToken(
   const deadline = getRequestDeadline(request, performance.now());
   const now = await runtime.confirmRead(deadline);
   const { scope = rootScope } = request;
+  // Each item of a batch can spend a whole work budget on its policies.
+  if (!runtime.scheduler.hasAuthorizationTime)
+    await runtime.scheduler.waitForTurn(getTurnKey(scope, findValidToken(runtime, request.token, now)?.id));
+  const startMs = performance.now();
+  const recordTime = (): void => runtime.scheduler.recordAuthorization(performance.now() - startMs);
   const caller = authenticateRequest(runtime, request, scope, now);
   requireAvailableScope(runtime, scope);
   const capability = route.operation === 'write' ? 'update' : route.operation;
@@ -73,7 +78,9 @@ async function authorizeToken(
       target,
       canWrap: false,
     });
+    recordTime();
   } catch (error) {
+    recordTime();
     throw await consumeTokenUseOnFailure(runtime, request, { now, deadline }, error);
   }
   await runtime.audit.beginLocal(request);

@@ -19,7 +19,7 @@ import { tooManyRequests } from '../request/pipeline/5-respond/response-format.t
 import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
 import { requestsLoggedPerSecondMax } from '../telemetry/limits.ts';
 import { LogRateLimiter } from '../telemetry/log-rate-limiter.ts';
-import { createRootOnlyError, type MaybeScopedRequest, rootScope } from '../request/scope.ts';
+import { getTurnKey, createRootOnlyError, type MaybeScopedRequest, rootScope } from '../request/scope.ts';
 import { parseWrapTtl } from '../request/wrapping/wrapping-token.ts';
 import { chargeNodeRequest, mayBeNamespacedNodeRequest, resolveNodeRequestScope } from './scope-node-request.ts';
 import { warnUnlessReplicated } from '../request/standby/await-standby.ts';
@@ -202,6 +202,9 @@ async function handleNodeRequest(
   const { values, unknown } = parseFields(route.fields, request.data, parameters);
   const call: NodeCall = { request, authorizedAt, unknownFields: unknown };
   const deadline = getRequestDeadline(request, performance.now());
+  // One audit write resumes all items of a batch. Public routes are cheap, and health checks must not wait.
+  if (route.access !== 'public')
+    await node.runtime.scheduler.waitForTurn(getTurnKey(scope, node.runtime.audit.findCallerToken(request)?.id));
   let reply = await route.handle(node, values as never, call as never);
   if (route.waitsForStandby === true) reply = await addStandbyWarning(node, reply, deadline);
   const response: ApiResponse = 'kind' in reply ? reply : { kind: 'reply', requestId, reply };
