@@ -95,7 +95,7 @@ export class ProbedServer {
     { method, path, body }: Omit<Probe, 'policies'>,
     policy: Policy,
     send: (request: { path: string; body: Fields | undefined; token: string }) => Promise<readonly number[]>,
-  ): Promise<void> {
+  ): Promise<readonly number[]> {
     const token = await this.#prepare(policy);
     const hasBody = method.startsWith('P');
     const filled = hasBody ? JSON.parse(this.#substitute(JSON.stringify(body))) : undefined;
@@ -103,6 +103,7 @@ export class ProbedServer {
     const mayHaveWritten = /^[PD]/.test(method) && statuses.some((status) => status < 300 || status === 409);
     if (mayHaveWritten) this.#leftovers = hasBody ? [path] : [];
     if (mayHaveWritten && /revoke|logout/.test(path)) this.#tokensByPolicy.clear();
+    return statuses;
   }
 
   /** Sends a request, by default as root. */

@@ -13,17 +13,20 @@ import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { startFakeJwtIssuer } from '../differential/issuer.ts';
 import { buildBody, engineMounts, fillPath, groupByFixture } from '../route-probes/fixtures.ts';
 import { ProbedServer } from '../route-probes/probed-server.ts';
-import { disruptivePaths } from '../route-probes/probes.ts';
+import { disruptivePaths, type Probe } from '../route-probes/probes.ts';
 import { listRoutes } from '../route-probes/routes.ts';
 
-const usage = `usage: npm run test:system -- route-stalls [--route REGEXP]
+const usage = `usage: npm run test:system -- route-stalls [--route REGEXP] [--verbose]
 
   --route REGEXP  probe only the routes whose path matches
+  --verbose       print the statuses and times of each operation
 `;
 /** Routes that stream, or that change the cluster itself. */
 const skippedPaths = /^sys\/(?:monitor|events\/subscribe|storage|pprof)/;
 
-const { values: options } = parseArgs({ options: { route: { type: 'string' }, help: { type: 'boolean' } } });
+const { values: options } = parseArgs({
+  options: { route: { type: 'string' }, verbose: { type: 'boolean' }, help: { type: 'boolean' } },
+});
 if (options.help === true) {
   process.stdout.write(usage);
   process.exit(0);
@@ -46,27 +49,49 @@ const routes = listRoutes((await server.send('GET', 'sys/internal/specs/openapi'
 );
 const readStallMs = watchStalls(node);
 const policy = { name: 'everything', rules: { '*': { policy: 'sudo', capabilities: ['patch'] } } };
-const counts = { passed: 0, failed: 0, singleMs: 0, batchMs: 0 };
+const counts = { passed: 0, failed: 0 };
+const newTotals = () => ({ successCount: 0, stallMs: 0, slowest: 'none' });
+const modes = [
+  { name: 'singly', isBatch: false, stallMsMax: stallCpuMsMax, totals: newTotals() },
+  { name: 'in a batch', isBatch: true, stallMsMax: batchStallCpuMsMax, totals: newTotals() },
+];
 
 for (const [fixture, group] of groupByFixture(routes)) {
   console.log(`${group.length} routes from ${group[0]?.template}`);
-  server.use(fixture, []);
+  // A request that times out can leave a lease. Nothing listens at the fixture's endpoint, so it would block the unmount.
+  const revocations = fixture.remove?.includes('sys/mounts/aws') === true ? ['POST sys/leases/revoke-force/aws'] : [];
+  server.use({ ...fixture, remove: [...revocations, ...(fixture.remove ?? [])] }, []);
   for (const route of group)
-    for (const method of route.methods) {
-      const probe = { method, path: fillPath(route, fixture, 'old'), body: buildBody(route, fixture) };
-      const measure = (send: Parameters<ProbedServer['attemptWith']>[2]): Promise<number> =>
-        server.attemptWith(probe, policy, async (request) => readStallMs().then(() => send(request))).then(readStallMs);
-      const singleMs = await measure(async ({ path, body, token }) => [
-        (await server.send(method, path, body, token)).status,
-      ]);
-      const batchMs = await measure((request) => sendFullBatch(node, { ...request, method, timeoutSeconds: 1 }));
-      const hasStalled = singleMs > stallCpuMsMax || batchMs > batchStallCpuMsMax;
-      if (hasStalled) console.log(`FAIL ${method} ${route.template}: ${singleMs} ms singly, ${batchMs} ms in a batch`);
-      counts[hasStalled ? 'failed' : 'passed']++;
-      counts.singleMs = Math.max(counts.singleMs, singleMs);
-      counts.batchMs = Math.max(counts.batchMs, batchMs);
-    }
+    for (const method of route.methods)
+      await checkOperation(`${method} ${route.template}`, {
+        method,
+        path: fillPath(route, fixture, 'old'),
+        body: buildBody(route, fixture),
+      });
 }
-console.log(`longest stall: ${counts.singleMs} ms singly, ${counts.batchMs} ms in a batch`);
+console.log(`${routes.length} routes with ${routes.flatMap(({ methods }) => methods).length} operations`);
+for (const { name, totals } of modes)
+  console.log(`${name}: ${totals.successCount} succeeded; longest stall ${totals.stallMs} ms (${totals.slowest})`);
 console.log(`${counts.passed} passed, ${counts.failed} failed`);
 process.exitCode = counts.failed === 0 && counts.passed > 0 ? 0 : 1;
+
+async function checkOperation(operation: string, probe: Omit<Probe, 'policies'>): Promise<void> {
+  const { method } = probe;
+  for (const { name, isBatch, stallMsMax, totals } of modes) {
+    const startMs = performance.now();
+    const statuses = await server.attemptWith(probe, policy, async (request) => {
+      // Discard the stalls of restoring the fixture.
+      await readStallMs();
+      if (isBatch) return await sendFullBatch(node, { ...request, method, timeoutSeconds: 1 });
+      return [(await server.send(method, request.path, request.body, request.token)).status];
+    });
+    const stallMs = await readStallMs();
+    const hasStalled = stallMs > stallMsMax;
+    counts[hasStalled ? 'failed' : 'passed']++;
+    if (statuses.some((status) => status < 300)) totals.successCount++;
+    if (stallMs > totals.stallMs) Object.assign(totals, { stallMs, slowest: operation });
+    const result = `status ${[...new Set(statuses)].join()}; stall of ${stallMs} ms in ${Math.round(performance.now() - startMs)} ms`;
+    if (hasStalled || options.verbose === true)
+      console.log(`${hasStalled ? 'FAIL' : 'ok'} ${operation} ${name}: ${result}`);
+  }
+}

@@ -1,4 +1,5 @@
-import { readFileSync } from 'node:fs';
+import { createReadStream, statSync } from 'node:fs';
+import { buffer } from 'node:stream/consumers';
 import { batchBytesMax, batchItemsMax } from '@lockstep/server/listeners/limits';
 import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import type { JsonFields, TestNode } from '../../support/cluster/test-node.ts';
@@ -13,13 +14,13 @@ export const stallProbeArguments: readonly string[] = ['--import', new URL('./st
 
 /** Returns a function that reads the node's longest stall since its previous call, in milliseconds of CPU time. */
 export function watchStalls(node: TestNode): () => Promise<number> {
-  let offset = readFileSync(node.logFile).length;
+  let offset = statSync(node.logFile).size;
   return async () => {
     // The node logs a stall in its next turn, which this request awaits.
     await node.call('GET', 'sys/health');
-    const log = readFileSync(node.logFile, 'latin1');
-    const stalls = [...log.slice(offset).matchAll(/"event":"stall","cpuMs":(\d+)/g)];
-    offset = log.length;
+    const log = await buffer(createReadStream(node.logFile, { start: offset }));
+    const stalls = [...log.toString('latin1').matchAll(/"event":"stall","cpuMs":(\d+)/g)];
+    offset += log.length;
     return Math.max(0, ...stalls.map(([, cpuMs]) => Number(cpuMs)));
   };
 }
