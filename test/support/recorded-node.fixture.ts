@@ -58,6 +58,7 @@ export interface RecordedRequest {
   readonly data?: { readonly [name: string]: unknown };
   readonly token?: string;
   readonly idempotencyKey?: string;
+  readonly wrapTtl?: string;
   readonly consoleMode?: 'login';
   /** Aborts when the client disconnects. */
   readonly signal?: AbortSignal;
@@ -343,7 +344,7 @@ function buildApiRequest(request: RecordedRequest): ApiRequest {
     namespace: undefined,
     idempotencyKey: request.idempotencyKey,
     ...(request.consoleMode && { consoleMode: request.consoleMode }),
-    wrapTtl: undefined,
+    wrapTtl: request.wrapTtl,
     deadlineMs: scenarioStepTimeoutMs,
     signal: request.signal ?? new AbortController().signal,
   };

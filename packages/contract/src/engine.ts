@@ -165,6 +165,11 @@ export interface Decision<Fact> {
    * facts touch a few small records, whatever the state holds. See docs/design/apply-cost.md.
    */
   readonly isCheapToApply?: boolean;
+  /**
+   * True if the facts record a right or wrong guess under a lockout. They then never wait behind other writes, where the two
+   * could fail differently without being counted. A login does not need it.
+   */
+  readonly isGuess?: boolean;
 }
 
 /** The result of {@link Decision.effect}. */
@@ -747,6 +752,7 @@ export function defineEngine<Fact>(spec: EngineSpec<Fact>): Engine {
     if (timer === 'ca-rotation') return { ...encoded, hasKeyFact: true };
     return call.cluster.requireStandby().then(() => ({ ...encoded, hasKeyFact: true }));
   };
+  const routeSecretFields = spec.routes.flatMap(({ fields }) => listSecretFieldNames(fields));
   return {
     class: spec.class ?? 'secret',
     kind: spec.kind,
@@ -767,9 +773,7 @@ export function defineEngine<Fact>(spec: EngineSpec<Fact>): Engine {
       ...credentials,
       revoke: async (call, keys) => encode(call, await credentials.revoke(call, keys)),
     },
-    secretFields: [
-      ...new Set([...(spec.secretFields ?? []), ...spec.routes.flatMap(({ fields }) => listSecretFieldNames(fields))]),
-    ],
+    secretFields: [...new Set([...(spec.secretFields ?? []), ...routeSecretFields])],
     vaultFields: spec.vaultFields ?? [],
     standby,
     hasSecretBodies: spec.hasSecretBodies ?? false,

@@ -57,10 +57,10 @@ export function checkCode(call: Call, request: { readonly name: string; readonly
   // concurrent guesses could bypass the lockout.
   const counter = findTimeStep(key, code, call.now);
   if (counter === undefined)
-    return { facts: buildFailureFacts(call, name, count + 1), reply: { data: { valid: false } } };
+    return { facts: buildFailureFacts(call, name, count + 1), isGuess: true, reply: { data: { valid: false } } };
   if (readUsedTimeSteps(call.state, name).includes(counter) || wasValidBeforeRollback(call, name, key, counter))
     throw new LockstepError('invalid-input', 'code already used; wait until the next time period');
-  return { facts: [{ type: 'codeUsed', name, counter }], reply: { data: { valid: true } } };
+  return { facts: [{ type: 'codeUsed', name, counter }], isGuess: true, reply: { data: { valid: true } } };
 }
 
 function buildFailureFacts(call: Call, name: string, count: number): readonly TotpFact[] {

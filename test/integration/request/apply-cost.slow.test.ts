@@ -4,13 +4,14 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { readOwnThreadCpuMs } from '@lockstep/contract/cpu-time.fixture';
-import { rootNamespace } from '@lockstep/contract/ids';
+import { MountId, rootNamespace } from '@lockstep/contract/ids';
 import { ReadSet } from '@lockstep/contract/read-set';
 import { Secret } from '@lockstep/contract/secret';
 import { createEmptyMemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import { encodeTransaction } from '@lockstep/server/apply/transaction';
+import { InstanceStorage } from '@lockstep/server/features/api/plugins/instance-storage';
 import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
 import { runEffectSteps } from '@lockstep/server/request/pipeline/4-commit/run-effects';
 import { resolveMount } from '@lockstep/server/request/resolve-mount';
@@ -25,6 +26,7 @@ import {
 } from '../../support/recorded-node.fixture.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { waitUntil } from '../../support/wait.ts';
+import { recordPluginMount } from '../recordings/plugin-scenario.fixture.ts';
 
 const folder = createTemporaryFolder('lockstep-apply-cost-');
 const cluster = { clusterId: 'apply-cost', staticKey: randomBytes(32), startMs: Date.now() };
@@ -58,10 +60,10 @@ function buildExpensiveTransaction(): Uint8Array {
   return encodeTransaction({ expects, facts: [], idempotency: undefined, restoredIndex: 0 });
 }
 
-/** Queues one expensive write for each of 20 tokens, and returns the number that are pending when `send` completes. */
-async function countOvertakenWrites(send: () => Promise<unknown>): Promise<number> {
+/** Queues one expensive write for each token, and returns the number that are pending when `send` completes. */
+async function countOvertakenWrites(send: () => Promise<unknown>, tokenCount = 20): Promise<number> {
   const transaction = buildExpensiveTransaction();
-  let pendingCount = 20;
+  let pendingCount = tokenCount;
   const writes = Array.from({ length: pendingCount }, async (_, at) => {
     const options = { allowedWhenDiskFull: true, shareKeys: [rootNamespace, `${at}`] } as const;
     await node.runtime.record(transaction, performance.now() + 60_000, options);
@@ -69,6 +71,16 @@ async function countOvertakenWrites(send: () => Promise<unknown>): Promise<numbe
   });
   const [count] = await Promise.all([send().then(() => pendingCount), ...writes]);
   return count;
+}
+
+/** Queues expensive writes in the server's own turn, and returns whether `send` completes before the last of them. */
+async function overtakesServerWrites(send: () => Promise<unknown>, count = 4): Promise<boolean> {
+  const transaction = buildExpensiveTransaction();
+  const record = () => node.runtime.record(transaction, performance.now() + 60_000, { allowedWhenDiskFull: true });
+  const others = Promise.all(Array.from({ length: count }, record));
+  const isFirst = await Promise.race([send().then(() => true), others.then(() => false)]);
+  await others;
+  return isFirst;
 }
 
 beforeAll(async () => {
@@ -131,6 +143,27 @@ test('proposes a large login with the right password at once, like one with a wr
   expect(await countOvertakenWrites(() => logIn('right'))).toBeGreaterThan(0);
 });
 
+test('proposes a reservation at once, because only a right password has conflicts and waits for one', async () => {
+  const reserve = () =>
+    node.runtime.conflicts.reservations.reserve({ holder: 'a', tenant: rootNamespace, keyHashes: [] });
+  expect(await overtakesServerWrites(reserve)).toBe(true);
+});
+
+test('proposes the checks of right and wrong TOTP codes at once', async () => {
+  await write('sys/mounts/totp', { type: 'totp' });
+  for (const name of 'ab')
+    await write(`totp/keys/${name}`, { generate: true, exported: false, issuer: 'a', account_name: 'a' });
+  const { data } = await node.send({ operation: 'read', path: 'totp/code/a', token });
+  const check = async (): Promise<void> => {
+    const replies = await Promise.all([
+      write('totp/code/a', { code: data?.['code'] }),
+      write('totp/code/b', { code: 'wrong!' }),
+    ]);
+    expect(replies).toMatchObject([{ data: { valid: true } }, { data: { valid: false } }]);
+  };
+  expect(await countOvertakenWrites(check, 8)).toBeGreaterThan(0);
+});
+
 test("proposes a revocation before the writes of its namespace's other tokens", async () => {
   const { auth } = await write('auth/token/create');
   expect(await countOvertakenWrites(() => write('auth/token/revoke', { token: auth?.clientToken }))).toBeGreaterThan(0);
@@ -151,12 +184,23 @@ test('proposes the result of an external call at once, because the call cannot b
   const result = { facts: [leaseFacts.encode({ type: 'leasesDeleted', ids: [] })], reply: {} };
   const decision = { reply: {}, effect: () => Promise.resolve(result) };
   const run = () => runEffectSteps(runtime, { call, reads: new ReadSet(), decision, deadline });
-  // The server's other writes share one turn.
-  const transaction = buildExpensiveTransaction();
-  const others = Array.from({ length: 5 }, () => runtime.record(transaction, deadline, { allowedWhenDiskFull: true }));
-  const first = await Promise.race([run().then(() => 'result'), others.at(-2)]);
-  await Promise.all(others);
-  expect(first).toBe('result');
+  expect(await overtakesServerWrites(run)).toBe(true);
+});
+
+test("proposes a plugin's entry at once, because it may hold the result of an external call", async () => {
+  const { runtime } = node;
+  const { factVersion } = runtime;
+  await recordPluginMount((mount, facts) =>
+    runtime.recordFacts({ facts: facts.map((fact) => ({ mount, factVersion, fact })), expects: [] }),
+  );
+  const storage = await InstanceStorage.claim(runtime, MountId('recorded-plugin'), { node: 1, term: 3 });
+  expect(await overtakesServerWrites(() => storage.put('password', Buffer.from('new')))).toBe(true);
+});
+
+test("proposes a wrapped response in its client's turn, and not in the server's", async () => {
+  const wrap = () =>
+    node.send({ operation: 'write', path: 'sys/wrapping/wrap', data: { a: 'b' }, token, wrapTtl: '1h' });
+  expect(await overtakesServerWrites(wrap, 8)).toBe(true);
 });
 
 test('divides concurrent writes that build a long history among entries', async () => {

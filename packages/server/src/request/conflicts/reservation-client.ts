@@ -8,13 +8,18 @@ import { hostFacts, type KeysReserved, type StoredReservations } from '../../app
 import { readReservations } from '../../apply/reservations.ts';
 import { reservationLifetimeMs } from '../../limits.ts';
 import type { Transaction } from '../../apply/transaction.ts';
+import type { RecordOptions } from '../replicated-log.ts';
 import { reservationPollIntervalMs } from './limits.ts';
 
 /** The part of a `Runtime` that reservations use. */
 export interface ReservationRuntime {
   readonly factVersion: number;
   readonly state: (mount: MountId) => ReadableState;
-  readonly recordFacts: (changes: Pick<Transaction, 'facts' | 'expects'>, deadline: number) => Promise<unknown>;
+  readonly recordFacts: (
+    changes: Pick<Transaction, 'facts' | 'expects'>,
+    deadline: number,
+    options: RecordOptions,
+  ) => Promise<unknown>;
   readonly estimateNowMs: (wallMs: number) => number;
 }
 
@@ -43,8 +48,10 @@ export class ReservationClient {
     const facts = [
       { mount: internalMountId, factVersion, fact: hostFacts.encode({ type: 'keysReserved', ...reservation }) },
     ];
+    // Among concurrent logins, only one with the right password has conflicts. A long wait would identify it.
+    const options = { allowedWhenDiskFull: true, skipsProposalWindow: true };
     try {
-      await this.#runtime.recordFacts({ facts, expects: [] }, performance.now() + reservationLifetimeMs);
+      await this.#runtime.recordFacts({ facts, expects: [] }, performance.now() + reservationLifetimeMs, options);
     } catch (error) {
       if (error instanceof LockstepError) return undefined;
       throw error;

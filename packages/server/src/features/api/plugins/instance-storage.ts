@@ -128,9 +128,11 @@ export class InstanceStorage implements BackendStorage {
       idempotency: undefined,
       restoredIndex: this.#restoredIndex,
     });
-    const allowedWhenDiskFull = fact.type !== 'entryStored';
+    const isEntry = fact.type === 'entryStored';
     const outcome = await this.#runtime.record(transaction, performance.now() + requestDeadlineMs, {
-      allowedWhenDiskFull,
+      allowedWhenDiskFull: !isEntry,
+      // An entry may be the only copy of a new password, so it must not time out behind other writes. `#pace` bounds the work.
+      skipsProposalWindow: isEntry,
     });
     if (outcome.kind === 'applied') return;
     if (outcome.kind === 'conflict' && outcome.expect.kind === 'quota-exceeded')

@@ -21,11 +21,12 @@ export async function wrapReplyIfRequested(
   const path = request.operation === 'list' || request.operation === 'scan' ? `${request.path}/` : request.path;
   const terms = { path, ttlSeconds, isPublic: isPublicReply(admitted, reply) };
   const retried = { tenant: getTenantId(admitted.scope), route: 'wrap', deadline, signal: request.signal };
+  const options = { allowedWhenDiskFull: true, shareKeys: [retried.tenant, admitted.token?.id ?? ''] } as const;
   // Another request may take the slot of a public wrapping token.
   return await retryConflicts(runtime.conflicts, retried, async (retrier) => {
     const { wrapped, facts, expects } = buildWrappingToken(runtime, admitted, reply, terms);
     const all = [...expects, ...retrier.expectUnreserved()];
-    await runtime.recordFacts({ facts, expects: all, decidedMs: admitted.call.now }, deadline);
+    await runtime.recordFacts({ facts, expects: all, decidedMs: admitted.call.now }, deadline, options);
     return { wrapped };
   });
 }

@@ -175,7 +175,8 @@ async function recordDecision(
  * overtake its count. If a right one waited, its delay would identify it despite the lockout.
  */
 function isGuess(admitted: AdmittedRequest, { decision, hostChanges }: Omit<TransactionInput, 'admitted'>): boolean {
-  return hostChanges.isRefused || hostChanges.hasCheckedPasscode || isGuessableLogin(admitted, decision);
+  const { isRefused, hasCheckedPasscode } = hostChanges;
+  return decision.isGuess === true || isRefused || hasCheckedPasscode || isGuessableLogin(admitted, decision);
 }
 
 function isCheapToApply(decision: EncodedDecision, transaction: Uint8Array): boolean {
