@@ -16,6 +16,7 @@ function open(members: readonly JsonObject[], options: Partial<EndpointOptions> 
   const readHealth: ReadHealth = async ({ address }) => {
     const node = nodes[address.port] ?? {};
     if (node === 'hung') return await new Promise(() => undefined);
+    if (node !== 'down' && node['isSlow'] === true) await new Promise(setImmediate);
     return node === 'down' ? undefined : { status: Number(node['status'] ?? 200), body: { ...cluster, ...node } };
   };
   const pool = new EndpointPool({ addresses: [at(1)], caPem: 'ca', ...options }, 'http', readHealth, () => nowMs);
@@ -82,6 +83,15 @@ test('keeps its load balancer and its connections if only a request fails', asyn
   pool.onDrop(() => (dropCount += 1));
   await learn();
   expect([await fail({ kind: 'refused', code: 'unavailable' }), dropCount]).toEqual([1, 0]);
+});
+
+test('waits for the probe of its only address before it selects that address again', async () => {
+  const { pool, nodes, learn, wait } = open([member(2)]);
+  await learn();
+  await wait(1_000);
+  nodes[1] = { status: 474, isSlow: true };
+  pool.record(await pool.select(), { kind: 'refused', code: 'unavailable' });
+  expect((await pool.select()).address.port).toBe(2);
 });
 
 test('waits only once for a learned address that a firewall blocks', async () => {

@@ -99,8 +99,8 @@ export class EndpointPool {
     if (verdict === 'sick' || verdict === 'silent') return this.#eject(endpoint, verdict);
     // An overloaded node refuses new connections but serves the established ones, so those stay. A gRPC channel has only one.
     if (verdict === 'unreachable') endpoint.condition = 'silent';
-    if (verdict === 'suspect' || (verdict === 'unreachable' && this.#protocol === 'grpc')) void this.#check(endpoint);
-    this.#leave(endpoint);
+    if (verdict === 'unreachable' && this.#protocol === 'grpc') void this.#check(endpoint);
+    this.#leave(endpoint, verdict === 'suspect' ? this.#check(endpoint) : undefined);
   }
 
   /** A caller that gives up early says nothing about the endpoint. A probe decides, unless another response arrives first. */
@@ -176,12 +176,12 @@ export class EndpointPool {
   }
 
   /** Concurrent failures of one endpoint cause one failover. */
-  #leave(endpoint: Endpoint): void {
+  #leave(endpoint: Endpoint, check?: Promise<void>): void {
     if (endpoint !== this.#current || this.#failover !== undefined) return;
     this.#failed.add(endpoint);
     // The address may now belong to another server, so it gets no request that cannot wait for the probes.
     if (endpoint.isLearned && endpoint.condition === 'silent') [this.#current] = this.configured;
-    this.#startFailover(() => this.#findSuccessor(endpoint));
+    this.#startFailover(() => this.#findSuccessor(endpoint, check));
   }
 
   #startFailover(find: () => Promise<Endpoint>): void {
@@ -194,7 +194,9 @@ export class EndpointPool {
     });
   }
 
-  async #findSuccessor(failed: Endpoint): Promise<Endpoint> {
+  async #findSuccessor(failed: Endpoint, check: Promise<void> | undefined): Promise<Endpoint> {
+    // With one address, only a failed probe yields other candidates. The next attempt could otherwise hang on the same node.
+    if (check !== undefined && this.configured.length === 1) await waitAtMost(check, optionalWaitMs);
     const isEjected = failed.condition !== 'serving';
     if (isEjected) await waitAtMost(this.#list.resolveNames(), optionalWaitMs);
     const { all } = this.#list;
