@@ -2,7 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import { transientErrorCodes } from '@lockstep/client/attempts';
 import type { JsonObject, Operation } from '@lockstep/client/client';
 import { buildListQuery, buildRequestTarget, parseResponse as parseAttempt } from '@lockstep/client/http-client';
-import { sendHttpRequest, type HttpRequest, type HttpRequestResult } from '@lockstep/client/http-exchange';
+import type { HttpRequest, HttpRequestResult } from '@lockstep/client/http-exchange';
 import type { subscribeToEvents, SubscriptionResult } from '@lockstep/client/http-events';
 import { download, type StreamRequest, upload } from '@lockstep/client/http-streams';
 import { getObjectField, parseExactJson } from '@lockstep/contract/json';
@@ -161,9 +161,9 @@ async function sendWithFailover(
 ): Promise<{ readonly result: HttpRequestResult; readonly settings: ClientSettings }> {
   const tried = new Set<NodeConnection['node']>();
   for (let connection = await nodes.select(path, settings); ; ) {
-    const { node, record } = connection;
+    const { node, send, record } = connection;
     tried.add(node);
-    const result = await sendHttpRequest(node, { ...request, timeoutMs: settings.timeoutMs });
+    const result = await send({ ...request, timeoutMs: settings.timeoutMs });
     const last = { result, settings: connection.settings };
     const isApplied = result.kind === 'response' && result.status < 400;
     const attempt = isApplied ? ({ kind: 'applied' } as const) : parseAttempt(result, node, path);

@@ -12,6 +12,8 @@ async function run(line: string, health: number | 'hung', code = 'sealed') {
     const server = createServer(({ method, url = '' }, response) => {
       if (method === 'PUT') writes.push(name);
       if (name === 'second') response.writeHead(204).end();
+      else if (code === 'hung' && method === 'PUT') return;
+      else if (code === 'hung' && writes.length > 0) response.writeHead(503).end();
       else if (!url.includes('sys/health')) response.writeHead(503, { 'X-Lockstep-Error': code }).end();
       else if (health !== 'hung') response.writeHead(health).end();
     });
@@ -30,6 +32,11 @@ test.each([503, 'hung'] as const)('sends no write to a node whose health is %s',
 test('repeats a refused write on another node, but not one with an unknown outcome', async () => {
   expect(await run('write a b=c', 200)).toMatchObject({ code: 0 });
   expect((await run('write a b=c', 200, 'outcome-unknown')).writes).toHaveLength(1);
+});
+
+test('stops waiting for a node that becomes unhealthy during a write, and does not repeat the write', async () => {
+  const err = expect.stringContaining('health check fails');
+  expect(await run('write a b=c', 200, 'hung')).toMatchObject({ code: 2, writes: ['first'], err });
 });
 
 test.each([

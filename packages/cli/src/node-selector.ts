@@ -1,9 +1,16 @@
 import { loadCaPem } from '@lockstep/client/addresses';
 import type { Endpoint } from '@lockstep/client/endpoints/endpoint';
 import { EndpointPool, type JudgedResult } from '@lockstep/client/endpoints/endpoint-pool';
+import { silenceMsMax } from '@lockstep/client/endpoints/limits';
 import { isNodePath } from '@lockstep/client/endpoints/node-paths';
 import { openEndpoint, readHttpHealth } from '@lockstep/client/http-client';
-import { type HttpNodeConnectionPool, sendHttpRequest, type TlsSettings } from '@lockstep/client/http-exchange';
+import {
+  type HttpNodeConnectionPool,
+  type HttpRequest,
+  type HttpRequestResult,
+  sendHttpRequest,
+  type TlsSettings,
+} from '@lockstep/client/http-exchange';
 import { CliError, createLocalError } from './failure.ts';
 import type { ClientSettings } from './settings.ts';
 import { readTextFile } from './text-input.ts';
@@ -13,6 +20,8 @@ export interface NodeConnection {
   readonly node: HttpNodeConnectionPool;
   /** The caller's settings, with the address of this node. */
   readonly settings: ClientSettings;
+  /** Sends a request. If another node serves, it stops waiting for one that fails its health check. */
+  readonly send: (request: HttpRequest) => Promise<HttpRequestResult>;
   /** Reports the result of a request, so that the next one can move to another node. */
   readonly record: (result: JudgedResult) => void;
 }
@@ -60,11 +69,26 @@ export class NodeSelector {
     this.address = endpoint.address.text;
     if (isPinned && this.#pool.configured.length > 1)
       settings.onWarning(`This request concerns one node, and goes to ${this.address}. Select another with --address.`);
+    const node = this.#getNode(endpoint);
+    const hasChoice = !isPinned && this.#pool.size > 1;
     return {
-      node: this.#getNode(endpoint),
+      node,
+      send: (request) => (hasChoice ? this.#sendWhileServing(endpoint, request) : sendHttpRequest(node, request)),
       settings: { ...settings, address: this.address },
-      record: (result) => (isPinned || this.#pool.size === 1 ? undefined : this.#pool.record(endpoint, result)),
+      record: (result) => (hasChoice ? this.#pool.record(endpoint, result) : undefined),
     };
+  }
+
+  async #sendWhileServing(endpoint: Endpoint, request: HttpRequest): Promise<HttpRequestResult> {
+    const abandoned = new AbortController();
+    const check = async (): Promise<void> => {
+      if (await this.#pool.checkSilence(endpoint)) abandoned.abort();
+    };
+    const timer = setInterval(() => void check(), silenceMsMax / 2).unref();
+    const result = await sendHttpRequest(this.#getNode(endpoint), { ...request, signal: abandoned.signal });
+    clearInterval(timer);
+    if (result.kind === 'response' || !abandoned.signal.aborted) return result;
+    return { ...result, message: `no response from ${endpoint.address.text}, whose health check fails` };
   }
 
   #selectServing(): Promise<Endpoint> {
