@@ -147,7 +147,7 @@ export class Site implements AsyncDisposable {
     writeFileSync(join(node.folder, 'fault'), '');
     node.preloads.push(
       new URL(`../../support/cluster/dial-from.ts?source=${host}`, import.meta.url).href,
-      new URL(`./node-faults.ts?file=${join(node.folder, 'fault')}`, import.meta.url).href,
+      `${new URL('./node-faults.ts', import.meta.url).href}?file=${join(node.folder, 'fault')}`,
     );
     return node;
   }
