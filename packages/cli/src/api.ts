@@ -45,6 +45,9 @@ interface UploadBody {
 export interface ApiClient {
   /** The address that received the last request, or else the first one. */
   readonly address: string;
+  /** Selects the node for the next requests, and returns its address. */
+  readonly selectAddress: () => Promise<string>;
+  readonly timeoutMs: number;
   readonly hasToken: boolean;
   /** The namespace of the requests, such as `team/web/`. Empty for the root namespace. */
   readonly namespace: string;
@@ -88,6 +91,8 @@ export function createApiClient(settings: ClientSettings): ApiClient {
     get address() {
       return nodes.address;
     },
+    selectAddress: async () => (await nodes.select('', current)).settings.address,
+    timeoutMs: current.timeoutMs,
     hasToken: current.token !== undefined,
     namespace: current.namespace,
     call: async (operation, path, data) => await call({ nodes, settings: current }, operation, path, data ?? {}),

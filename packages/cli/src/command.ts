@@ -25,7 +25,7 @@ export type SessionFactory = (command: Command, overrides?: GlobalOptions) => Co
 
 /** The commands that change or examine the node that receives them. They never move to another node. */
 const nodeCommands =
-  /^(?:(?:operator )?(?:init|unseal|seal|rekey|generate-root)|status|doctor|debug|monitor|cluster (?:join|leave))$/;
+  /^(?:(?:operator )?(?:init|unseal|seal|rekey|generate-root)|status|debug|monitor|cluster (?:join|leave))$/;
 
 export function createSessionFactory(terminal: Terminal, exitWith: (code: number) => void): SessionFactory {
   return (command, overrides) => {

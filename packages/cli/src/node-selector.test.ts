@@ -8,10 +8,12 @@ import { restrictTokenToAddress } from './token-source.ts';
 /** Runs a command with two nodes, of which the first has the given health status and error code. Lists the writes that they receive. */
 async function run(line: string, health: number | 'hung', code = 'sealed') {
   const writes: string[] = [];
+  const memberReads: string[] = [];
   const start = async (name: string): Promise<string> => {
     const server = createServer(({ method, url = '' }, response) => {
       if (method === 'PUT') writes.push(name);
-      if (name === 'second') response.writeHead(204).end();
+      if (url.includes('sys/cluster/members')) memberReads.push(name);
+      if (name === 'second') response.writeHead(200, { 'Content-Type': 'application/json' }).end('{}');
       else if (code === 'hung' && method === 'PUT') return;
       else if (code === 'hung' && writes.length > 0) response.writeHead(503).end();
       else if (!url.includes('sys/health')) response.writeHead(503, { 'X-Lockstep-Error': code }).end();
@@ -22,7 +24,7 @@ async function run(line: string, health: number | 'hung', code = 'sealed') {
     return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   };
   const environment = { LOCKSTEP_ADDR: `${await start('first')},${await start('second')}`, LOCKSTEP_TOKEN: 't' };
-  return { ...(await runCli(line, createTerminal('/nonexistent', environment))), writes };
+  return { ...(await runCli(line, createTerminal('/nonexistent', environment))), writes, memberReads };
 }
 
 test.each([503, 'hung'] as const)('sends no write to a node whose health is %s', async (health) => {
@@ -47,6 +49,10 @@ test.each([
   'write -f sys/break-glass',
 ])('sends %s only to the first node', async (line) => {
   expect(await run(line, 503)).toMatchObject({ writes: ['first'], err: expect.stringContaining('concerns one node') });
+});
+
+test('doctor checks the cluster through a node that serves', async () => {
+  expect((await run('doctor', 503)).memberReads).toEqual(['second']);
 });
 
 test("sends a context's token only if the context has every address", () => {

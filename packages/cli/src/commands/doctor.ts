@@ -6,6 +6,7 @@ import { checkCluster } from '../doctor/check-cluster.ts';
 import { diagnoseLocalFiles } from '../doctor/machine.ts';
 import { formatJson, formatPrintable } from '../output.ts';
 import { listResultLines } from '../terminal-width.ts';
+import { splitAddresses } from '../token-source.ts';
 import { requestCorrection } from './time.ts';
 
 const exitProblem = 2;
@@ -30,7 +31,7 @@ export function buildDoctorCommand(connect: SessionFactory): Command {
     .option('--node <name>', "this node's name in the cluster file (default: chosen by hostname)")
     .addOption(new Option('--config <file>', 'as -f, for a node configuration').conflicts(['file', 'node']))
     .action(async ({ config, file, node: nodeName }: DoctorOptions, self: Command) => {
-      const { api, format, terminal, exitWith } = connect(self);
+      const { api, settings, format, terminal, exitWith } = connect(self);
       const { node, addresses } = await readLocalFiles(
         { config, file, nodeName, nameOption: '--node' },
         terminal.printError,
@@ -41,7 +42,8 @@ export function buildDoctorCommand(connect: SessionFactory): Command {
         node === undefined
           ? undefined
           : () => requestCorrection('rewind', { ...self.opts<DoctorOptions>(), dryRun: true }, terminal);
-      const findings = [...(await checkCluster(api, addresses, readLocalTime)), ...localFindings];
+      const known = [...splitAddresses(settings.address), ...addresses];
+      const findings = [...(await checkCluster(api.forLookup(), known, readLocalTime)), ...localFindings];
       findings.sort((a, b) => Number(b.level === 'problem') - Number(a.level === 'problem'));
       terminal.print(
         format === 'json' ? formatJson(findings.map((item) => ({ ...item }))) : findings.map(formatFinding).join(''),

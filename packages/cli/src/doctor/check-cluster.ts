@@ -6,6 +6,7 @@ import type { ApiClient } from '../api.ts';
 import { containmentPath, listContainments } from '../containment/requests.ts';
 import { CliError } from '../failure.ts';
 import { formatValue } from '../output.ts';
+import { isSameAddress } from '../token-source.ts';
 import { diagnoseCluster } from './cluster.ts';
 import { diagnoseMembers, listCertificateExpiries } from './diagnostics.ts';
 import { checkExternalKeys } from './external-keys.ts';
@@ -19,7 +20,7 @@ import { checkServices } from './services.ts';
 import { checkTimeWithoutToken } from './time.ts';
 
 /**
- * Runs the cluster checks through the node or load balancer at `api.address`. Starts with `sys/health`, which works even
+ * Runs the cluster checks through the node or load balancer that `api` selects. Starts with `sys/health`, which works even
  * without a token or a quorum.
  *
  * @param addresses - The nodes to probe directly if the cluster cannot report on them.
@@ -30,9 +31,9 @@ export async function checkCluster(
   addresses: readonly string[],
   readLocalTime?: () => Promise<JsonObject>,
 ): Promise<readonly HealthFinding[]> {
-  const entry = await probeNode(api, { name: 'the node', address: api.address });
+  const entry = await probeNode(api, { name: 'the node' });
   const probeDirectly = async (): Promise<readonly HealthFinding[]> => {
-    const others = [...new Set(addresses)].filter((address) => address !== api.address.replace(/\/$/, ''));
+    const others = [...new Set(addresses)].filter((address) => !isSameAddress(address, entry.address));
     const probes = await Promise.all(others.map((address) => probeNode(api, { name: address, address })));
     return [entry, ...probes].flatMap((probe) => diagnoseNode(probe, new Date()));
   };
@@ -78,7 +79,7 @@ export async function checkCluster(
 
 function suggestFix({ subcode, hint }: CliError): string {
   if (subcode === 'policy') return 'use a token with the policy for doctor   (docs/operations/troubleshooting.md)';
-  return hint ?? 'run lockstep status on each node; docs/operations/recovery.md covers a lost quorum';
+  return hint ?? "try another node's --address; if all fail, docs/operations/recovery.md covers a lost quorum";
 }
 
 async function checkMembers(

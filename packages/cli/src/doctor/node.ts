@@ -152,14 +152,19 @@ function diagnoseFailedProbe({ name, address, failure, certificateEnds }: NodePr
   return createProblemFinding(`${name} does not answer at ${address}${reason}`, inspect);
 }
 
-/** Fetches a node's health, clock skew and certificate expiry. Does not throw if the node is unreachable. */
+/**
+ * Fetches a node's health, clock skew and certificate expiry. Does not throw if the node is unreachable. Without an address,
+ * it probes the node that `api` selects.
+ */
 export async function probeNode(
   api: ApiClient,
-  { name, address }: Pick<NodeProbeResult, 'name' | 'address'>,
+  { name, address: given }: { readonly name: string; readonly address?: string },
 ): Promise<NodeProbeResult> {
+  const address = given ?? (await api.selectAddress());
+  const node = given === undefined ? api : api.at(given);
   const from = Date.now();
   const [{ health, failure }, presented] = await Promise.all([
-    fetchHealth(api.at(address)),
+    fetchHealth(node.withTimeout(Math.min(api.timeoutMs, healthTimeoutMs))),
     fetchValidityPeriod(address),
   ]);
   const middle = (from + Date.now()) / 2_000;
@@ -189,6 +194,8 @@ export async function fetchHealth(api: ApiClient): Promise<Pick<NodeProbeResult,
 }
 
 const handshakeMs = 5_000;
+/** A frozen node must not delay the report for the whole request timeout. */
+const healthTimeoutMs = 10_000;
 
 /** Reads the TLS certificate's validity period without verifying it. The `sys/health` request does the verification. */
 async function fetchValidityPeriod(address: string): Promise<{ readonly start: Date; readonly end: Date } | undefined> {

@@ -66,7 +66,11 @@ export async function requireReplaceable(
     isIntendedVoter: (node: Member['node']) => readDesiredMemberRole(state, node)?.isVoter ?? true,
   };
   const blocker = findReplacementBlocker(input, old.node);
-  if (blocker !== undefined) throw buildConflictError(code, old, blocker);
+  if (blocker !== undefined)
+    throw new LockstepError(
+      code,
+      `${old.name} is a member already, with another disk; its automatic replacement waits: ${blocker}`,
+    );
   return getMembershipIndex(snapshot.view.membership);
 }
 
