@@ -3,6 +3,8 @@ import { CliError, remoteErrorExitCode } from '../failure.ts';
 
 /** Enough attempts for a round-robin load balancer to select each node of a large cluster. */
 const attemptsMax = 10;
+/** A firewall may drop the packets to the leader's own address. */
+const probeTimeoutMs = 5_000;
 
 /**
  * Sends a request that only the leader serves. If the leader's own address is unreachable, repeats the request at
@@ -14,7 +16,7 @@ export async function sendToLeader(
 ): Promise<NodeResponse> {
   const { data = {} } = await api.call('read', 'sys/leader');
   const leader = typeof data['leader_address'] === 'string' ? data['leader_address'] : '';
-  const isDirect = data['is_self'] !== true && leader !== '' && (await isReachable(api.atMember(leader)));
+  const isDirect = leader !== '' && (await canBypass(api, leader, data['is_self'] === true));
   const address = isDirect ? leader : api.address;
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     try {
@@ -31,10 +33,18 @@ export async function sendToLeader(
   );
 }
 
-async function isReachable(node: ApiClient): Promise<boolean> {
+/**
+ * Returns whether the leader's own address works. That address is better even if a load balancer has selected the leader, because
+ * a node fails its health checks during a restore, and the load balancer then closes its connections.
+ */
+async function canBypass(api: ApiClient, leader: string, hasReachedLeader: boolean): Promise<boolean> {
+  const direct = api.atMember(leader).withToken(undefined).withTimeout(probeTimeoutMs);
+  const readClusterId = async (node: ApiClient): Promise<unknown> =>
+    (await node.forLookup().call('read', 'sys/seal-status')).data?.['cluster_id'];
   try {
-    await node.call('read', 'sys/leader');
-    return true;
+    await direct.call('read', 'sys/leader');
+    // Behind a forwarded port, a loopback address can belong to another cluster on this machine.
+    return !hasReachedLeader || (await readClusterId(direct)) === (await readClusterId(api));
   } catch (error) {
     if (error instanceof CliError) return false;
     throw error;

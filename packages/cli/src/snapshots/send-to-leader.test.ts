@@ -1,0 +1,27 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
+import { createApiClient } from '../api.ts';
+import { createTerminal } from '../run-cli.fixture.ts';
+import { resolveClientSettings } from '../settings.ts';
+import { sendToLeader } from './send-to-leader.ts';
+
+async function serve(body: object): Promise<string> {
+  const server = createServer((_request, response) => {
+    response.writeHead(200, { 'Content-Type': 'application/json' }).end(JSON.stringify(body));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => server.close().closeAllConnections());
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+test.each([
+  ['bypasses a load balancer that has selected the leader', 'ours', 'advertised'],
+  ['keeps to a forwarded port if the advertised address belongs to another cluster', 'other', 'configured'],
+])('%s', async (_name, clusterId, expected) => {
+  const advertised = await serve({ name: 'advertised', cluster_id: clusterId });
+  const address = await serve({ name: 'configured', cluster_id: 'ours', is_self: true, leader_address: advertised });
+  const api = createApiClient(resolveClientSettings({ address }, createTerminal('/nonexistent', {})));
+  expect((await sendToLeader(api, (node) => node.call('write', 'a'))).data?.['name']).toBe(expected);
+});
