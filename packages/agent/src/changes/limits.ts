@@ -1,7 +1,10 @@
 /** A change is announced after a random delay of up to this, so that a fleet does not read the secret at the same moment. */
 export const notificationDelayMsMax = 2_000;
-/** A subscription that has ended resumes after a random delay of up to this, so that a node's subscribers return apart. */
-export const resubscribeDelayMsMax = 5_000;
+/**
+ * A subscription that has ended resumes after a random delay of up to this, so that a node's subscribers return apart. Detecting a sick
+ * node takes about 7 s, and a change must still arrive within 15 s.
+ */
+export const resubscribeDelayMsMax = 2_500;
 /** Average delay after a policy or a limit has refused a subscription. Each attempt costs a TLS handshake and an audit line. */
 export const refusedSubscriptionDelayMs: number = 15 * 60_000;
 /** Lifetime of a subscription in another region. The agent then resumes on the node that has its requests, without missing an event. */
