@@ -29,11 +29,11 @@ const methods = { read: 'GET', list: 'GET', scan: 'GET', write: 'PUT', patch: 'P
 /** Returns the request as an item of a batch, or undefined if an item cannot express it. */
 export function toBatchItem(
   request: Pick<ApiRequest, 'operation' | 'path'> &
-    Partial<Pick<ApiRequest, 'namespace' | 'idempotencyKey' | 'wrapTtl' | 'remoteAddress'>>,
+    Partial<Pick<ApiRequest, 'namespace' | 'idempotencyKey' | 'wrapTtl' | 'remoteAddress' | 'items'>>,
   data: object,
   token: string,
 ): object | undefined {
-  const { operation, path, namespace, idempotencyKey, wrapTtl, remoteAddress: _, ...rest } = request;
+  const { operation, path, namespace, idempotencyKey, wrapTtl, items, remoteAddress: _, ...rest } = request;
   const takesBody = operation === 'write' || operation === 'patch';
   if (Object.keys(rest).length > 0 || path.includes('sys/storage/') || path.includes('..')) return undefined;
   if (!takesBody && Object.values(data).some((value) => typeof value === 'object')) return undefined;
@@ -47,7 +47,7 @@ export function toBatchItem(
       'x-vault-wrap-ttl': wrapTtl,
       'idempotency-key': idempotencyKey,
     },
-    body: takesBody ? JSON.stringify(data) : undefined,
+    body: takesBody ? JSON.stringify(items ?? data) : undefined,
   };
   return JSON.stringify(item).length > itemBytesMax ? undefined : item;
 }

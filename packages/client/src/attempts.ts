@@ -48,6 +48,8 @@ export interface RequestAttemptParams {
   readonly wrapSeconds: number | undefined;
   readonly signal: AbortSignal | undefined;
   readonly epochs: EpochTracker;
+  /** The number of calls in a combined certificate request. */
+  readonly callCount?: number | undefined;
 }
 
 export type RequestAttemptSender<Data> = (attemptContext: RequestAttemptParams) => Promise<RequestAttemptResult<Data>>;

@@ -11,6 +11,8 @@ import {
 export interface CombinedRequest {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
+  /** The number of calls in a combined certificate request. */
+  readonly callCount?: number | undefined;
 }
 
 /** How a protocol sends requests to one node. */
@@ -59,6 +61,8 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
   readonly #queue = new Set<Call<Request, Result>>();
   /** The calls that have left the queue, and have no result yet. */
   readonly #inFlight = new Set<Call<Request, Result>>();
+  /** The sum of their `callCount`. */
+  #inFlightCount = 0;
   /** Whether a flush is scheduled, or waits for the batch in flight. */
   #isBusy = false;
   #unsupportedUntilMs = 0;
@@ -84,7 +88,9 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
       const timer = setTimeout(() => giveUp(`no response within ${Math.round(timeoutMs)} ms`), timeoutMs);
       signal?.addEventListener('abort', onAbort);
       const release = (): void => {
-        if (this.#inFlight.delete(call)) this.#schedule();
+        if (!this.#inFlight.delete(call)) return;
+        this.#inFlightCount -= request.callCount ?? 1;
+        this.#schedule();
       };
       const settle = (result: Result | Promise<Result>): void => {
         call.state = 'settled';
@@ -107,7 +113,7 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
   }
 
   #canDispatch(): boolean {
-    return this.#queue.size > 0 && this.#inFlight.size < combinedCallsMax;
+    return this.#queue.size > 0 && this.#inFlightCount < combinedCallsMax;
   }
 
   #schedule(): void {
@@ -157,7 +163,9 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
       if (calls.length === batchItemsMax || (calls.length > 0 && bytes > batchBytesMax)) break;
       calls.push(call);
       this.#queue.delete(call);
-      if (this.#inFlight.add(call).size === combinedCallsMax) break;
+      this.#inFlight.add(call);
+      this.#inFlightCount += call.request.callCount ?? 1;
+      if (this.#inFlightCount >= combinedCallsMax) break;
     }
     return calls;
   }

@@ -183,7 +183,7 @@ export interface Client {
     data?: JsonObject,
     options?: RequestOptions,
   ) => Promise<Outcome>;
-  /** Issues a certificate and private key from a PKI role. Over gRPC, this uses a dedicated typed RPC. */
+  /** Issues a certificate and private key from a PKI role. Concurrent calls are combined: see `ClientOptions.batch`. */
   readonly issueCertificate: (
     request: CertificateRequest,
     options?: CallOptions,
@@ -251,7 +251,8 @@ export interface ClientOptions {
   readonly idempotencyKeys?: 'each-write' | 'none';
   /**
    * By default, calls that start in the same event loop turn are sent in one batch, and a lone call is sent by itself. Each call keeps
-   * its own token, deadline, retries and outcome. `false` turns batches off.
+   * its own token, deadline, retries and outcome. Calls for certificates of one role are also combined into one request, if they
+   * have the same options. `false` turns both off.
    *
    * With `delayMs`, the client collects calls for that many milliseconds, and sends a node one batch at a time, so that it needs one
    * connection. The next batch also starts if the last has returned no result for half of an attempt's timeout, or for 250 ms if

@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events';
 import { loadTlsMaterial } from './addresses.ts';
 import type { TypedMethods } from './api.generated.ts';
 import { type RequestAttemptSender, RequestRetrier, transientErrorCodes } from './attempts.ts';
+import { CertificateCombiner } from './certificate-combiner.ts';
 import type {
   AppliedOutcome,
   Client,
@@ -84,11 +85,7 @@ export function openClient(options: ClientOptions): GrpcClient {
   );
   return {
     ...methods,
-    request: async (operation, path, data, requestOptions = {}) => {
-      const call = { operation, message: buildCallRequest(operation, path, data), isAboutNode: isNodePath(path) };
-      const outcome = await transport.call(callRpc, call, requestOptions);
-      return outcome.kind === 'applied' ? { ...outcome, ...decodeCallResponse(outcome.data) } : outcome;
-    },
+    request: (operation, path, data, requestOptions = {}) => transport.request(operation, path, data, requestOptions),
     issueCertificate: methods.pki.issueCertificate,
     close: () => transport.close(),
   };
@@ -99,14 +96,9 @@ interface GrpcNode extends GrpcNodeConnection {
   readonly close: () => void;
 }
 
-interface GrpcCall {
-  readonly operation: Operation;
-  readonly message: Message;
-  readonly isAboutNode: boolean;
-}
-
 class GrpcTransport {
   readonly #retrier: RequestRetrier;
+  readonly #certificates: CertificateCombiner;
   readonly #pool: EndpointPool;
   readonly #nodes: EndpointConnections<GrpcNode>;
   /** The codecs by gRPC path. They are compiled on first use, because a service calls few of the RPCs. */
@@ -116,6 +108,10 @@ class GrpcTransport {
   constructor(options: ClientOptions) {
     this.#pool = new EndpointPool(options, 'grpc', (endpoint, query) => this.#readHealth(endpoint, query));
     this.#retrier = new RequestRetrier(options, this.#pool);
+    this.#certificates = new CertificateCombiner(options, this.#retrier, async (path, items, attempt) => {
+      const result = await this.#createSender(callRpc, buildCallRequest('write', path, items))(attempt);
+      return result.kind === 'applied' ? { ...result, ...decodeCallResponse(result.data) } : result;
+    });
     const tls = loadTlsMaterial(options);
     this.#nodes = new EndpointConnections(this.#pool, (endpoint): GrpcNode => {
       const channel = openChannel(endpoint, tls);
@@ -127,13 +123,23 @@ class GrpcTransport {
     setMaxListeners(0, this.#closing.signal);
   }
 
-  call(rpc: Rpc, { operation, message, isAboutNode }: GrpcCall, options: RequestOptions): Promise<Outcome<Message>> {
+  request(operation: Operation, path: string, data: JsonObject | undefined, options: RequestOptions): Promise<Outcome> {
+    const sendAlone = async (fields: JsonObject | undefined, own: RequestOptions): Promise<Outcome> => {
+      const send = this.#createSender(callRpc, buildCallRequest(operation, path, fields));
+      const outcome = await this.#retrier.run(operation, own, send, isNodePath(path));
+      return outcome.kind === 'applied' ? { ...outcome, ...decodeCallResponse(outcome.data) } : outcome;
+    };
+    const combined =
+      operation === 'write' ? this.#certificates.tryAdd({ path, data: data ?? {}, options, sendAlone }) : undefined;
+    return combined ?? sendAlone(data, options);
+  }
+
+  #createSender(rpc: Rpc, message: Message): RequestAttemptSender<Message> {
     const method = this.#getMethod(rpc);
-    const send: RequestAttemptSender<Message> = async (attempt) =>
+    return async (attempt) =>
       this.#closing.signal.aborted
         ? { kind: 'refused', code: 'cancelled', message: 'the client is closed' }
         : await this.#nodes.use(attempt.endpoint, (node) => node.send(method, message, attempt));
-    return this.#retrier.run(operation, options, send, isAboutNode);
   }
 
   async callTyped(rpc: RpcSchema, request: object, options: RequestOptions): Promise<Outcome<object>> {
@@ -147,9 +153,27 @@ class GrpcTransport {
       if (error instanceof RequestError) return error.outcome;
       throw error;
     }
+    const combined = name === 'pki.issueCertificate' ? this.#tryCombine(rpc, message, options) : undefined;
+    return await (combined ?? this.#sendTyped(rpc, message, options));
+  }
+
+  #tryCombine(rpc: RpcSchema, message: Message, options: RequestOptions): Promise<Outcome<object>> | undefined {
+    const { mount = '', role, ...data } = message;
+    if (typeof mount !== 'string' || typeof role !== 'string' || role.includes('/')) return undefined;
+    return this.#certificates.tryAdd({
+      path: `${mount || 'pki'}/issue/${role}`,
+      data,
+      options,
+      sendAlone: (_, own) => this.#sendTyped(rpc, message, own),
+      convert: (item) => fromResponseMessage(rpc.response, item),
+    });
+  }
+
+  async #sendTyped(rpc: RpcSchema, message: Message, options: RequestOptions): Promise<Outcome<object>> {
+    const name = `${rpc.service}.${rpc.method}`;
     const operation = rpc.kind === 'read' ? 'read' : 'write';
     const isAboutNode = nodeLocalMethods.has(name) || nodeStatusMethods.has(name);
-    const outcome = await this.call(rpc, { operation, message, isAboutNode }, options);
+    const outcome = await this.#retrier.run(operation, options, this.#createSender(rpc, message), isAboutNode);
     if (outcome.kind === 'applied') return { ...outcome, ...decodeTypedResponse(rpc.response, outcome.data) };
     if (outcome.kind === 'refused' && outcome.field?.endsWith(jsonSuffix) === true)
       return { ...outcome, field: outcome.field.slice(0, -jsonSuffix.length) };
@@ -196,7 +220,7 @@ class GrpcTransport {
   }
 }
 
-function buildCallRequest(operation: Operation, path: string, data: JsonObject | undefined): Message {
+function buildCallRequest(operation: Operation, path: string, data: object | undefined): Message {
   const json = Buffer.from(data === undefined ? '' : JSON.stringify(data));
   return { operation: operationNumbers[operation], path, data_json: json };
 }

@@ -7,6 +7,7 @@ import {
   RequestRetrier,
   type RequestAttemptParams,
 } from './attempts.ts';
+import { CertificateCombiner } from './certificate-combiner.ts';
 import type {
   AppliedOutcome,
   Client,
@@ -16,7 +17,9 @@ import type {
   IssuedCertificate,
   JsonObject,
   Operation,
+  Outcome,
   RefusedOutcome,
+  RequestOptions,
 } from './client.ts';
 import { ConnectBackoff } from './connect-backoff.ts';
 import { EndpointConnections } from './endpoints/endpoint-connections.ts';
@@ -76,18 +79,32 @@ export function openHttpClient(options: HttpClientOptions): HttpClient {
     transport.send(buildHttpRequest(request, attemptContext), attemptContext, (response, node) =>
       parseResponse<Data>(response, node, request.path),
     );
-  return {
-    request: (operation, path, data, requestOptions = {}) =>
+  const certificates = new CertificateCombiner(options, attempts, (path, items, attempt) =>
+    send({ operation: 'write', path, data: undefined, items }, attempt),
+  );
+  const request = <Data>(
+    operation: Operation,
+    path: string,
+    data?: JsonObject,
+    requestOptions: RequestOptions = {},
+  ): Promise<Outcome<Data>> => {
+    const sendAlone = (fields: JsonObject | undefined, own: RequestOptions): Promise<Outcome<Data>> =>
       attempts.run(
         operation,
-        requestOptions,
-        (attemptContext) => send<JsonObject>({ operation, path, data }, attemptContext),
+        own,
+        (attempt) => send<Data>({ operation, path, data: fields }, attempt),
         isNodePath(path),
-      ),
-    issueCertificate: ({ mount = 'pki', role, ...fields }, requestOptions = {}) =>
-      attempts.run('write', requestOptions, (attemptContext) =>
-        send<IssuedCertificate>({ operation: 'write', path: `${mount}/issue/${role}`, data: fields }, attemptContext),
-      ),
+      );
+    const combined =
+      operation === 'write'
+        ? certificates.tryAdd({ path, data: data ?? {}, options: requestOptions, sendAlone })
+        : undefined;
+    return combined ?? sendAlone(data, requestOptions);
+  };
+  return {
+    request,
+    issueCertificate: ({ mount = 'pki', role, ...fields }, requestOptions) =>
+      request<IssuedCertificate>('write', `${mount}/issue/${role}`, fields, requestOptions),
     endpoints: transport.endpoints,
     close: transport.close,
   };
@@ -198,6 +215,8 @@ interface RequestParams {
   readonly operation: Operation;
   readonly path: string;
   readonly data: JsonObject | undefined;
+  /** The bodies of a combined request, which replace `data`. */
+  readonly items?: readonly JsonObject[];
 }
 
 const methods: { readonly [O in Operation]: string } = {
@@ -209,7 +228,10 @@ const methods: { readonly [O in Operation]: string } = {
   scan: 'GET',
 };
 
-function buildHttpRequest({ operation, path, data }: RequestParams, attemptContext: RequestAttemptParams): HttpRequest {
+function buildHttpRequest(
+  { operation, path, data, items }: RequestParams,
+  attemptContext: RequestAttemptParams,
+): HttpRequest {
   const takesBody = operation === 'write' || operation === 'patch';
   const headers = buildAttemptHeaders(attemptContext);
   headers['X-Vault-Request'] = 'true';
@@ -218,9 +240,10 @@ function buildHttpRequest({ operation, path, data }: RequestParams, attemptConte
     method: methods[operation],
     target: buildRequestTarget(path, takesBody ? {} : { ...data, ...buildListQuery(operation) }),
     headers,
-    body: takesBody ? JSON.stringify(data ?? {}) : undefined,
+    body: takesBody ? JSON.stringify(items ?? data ?? {}) : undefined,
     timeoutMs: attemptContext.timeoutMs,
     signal: attemptContext.signal,
+    callCount: attemptContext.callCount,
   };
 }
 

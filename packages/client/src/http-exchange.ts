@@ -68,6 +68,8 @@ export interface HttpRequest {
   readonly connectTimeoutMs?: number;
   /** True if the request must not keep the process alive. */
   readonly isBackground?: boolean;
+  /** The number of calls in a combined certificate request. */
+  readonly callCount?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 

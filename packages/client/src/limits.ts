@@ -32,6 +32,14 @@ export const batchStallMs = 250;
 export const batchSilenceMs = 2_000;
 /** Time for which a client sends single requests to an address that refused a batch. The server may then have been replaced. */
 export const batchRetryDelayMs: number = 10 * 60_000;
+/** The server's limits for a combined certificate request: its items, its bytes, and the values of all fields. */
+export const combinedItemsMax = 32;
+export const combinedBytesMax: number = 8 * 1024;
+export const combinedValuesMax = 192;
+/** Time for which a token's requests to a role are sent singly after a node has declined to combine them. */
+export const combiningPauseMs = 60_000;
+/** Maximum pairs of a token and a role for which a client remembers that. */
+export const pausedTargetsMax = 1_024;
 /** Delay before an event subscription is resumed, so that a failing node is not called in a tight loop. */
 export const resubscribeDelayMs = 250;
 /** Maximum size of one event. Events contain only metadata. */

@@ -32,7 +32,7 @@ import type { BuiltInAction, BuiltInRouteMembers } from './built-in.ts';
 import type { CredentialStore } from './credential-store.ts';
 import type { Link } from './provenance.generated.ts';
 import { type EngineInventory, type RouteDeclaration, type RouteFactory, withShorthands } from './inventory.ts';
-import type { SecretRevision } from './secret-revision.ts';
+import type { SecretRevision, Validator } from './secret-revision.ts';
 import type { ImpliedRequest } from './implied-request.ts';
 
 /**
@@ -450,6 +450,11 @@ export interface Route<Fact> extends RouteDeclaration {
    * only restrict it. If the request is invalid, `fields` has only the path parameters.
    */
   readonly authorizedAs?: ((call: Call, fields: never) => ImpliedRequest) | undefined;
+  /**
+   * Returns whether the server may run the handler for several bodies under one admission, and merge the decisions. The handler
+   * must be fast, and the route's authorization must depend only on its path. See docs/reference/batches.md.
+   */
+  readonly isCombinable?: ((call: Call, pathParameters: { readonly [name: string]: string }) => boolean) | undefined;
   readonly summary: string;
   readonly fields: Fields;
   /** Hints for the console's form. Only a write route has them. */
@@ -503,12 +508,6 @@ export interface Route<Fact> extends RouteDeclaration {
   readonly handle: (call: Call, fields: never) => Decision<Fact> | Promise<Decision<Fact>>;
 }
 
-/** Identifies the result of a read without disclosing it. */
-export interface Validator {
-  readonly etag: string;
-  readonly revision?: SecretRevision;
-}
-
 /**
  * - `revocation`: the route lists, looks up or revokes credentials. It serves tokens of namespaces above the lock, and
  *   only the policies of those namespaces apply.
@@ -554,6 +553,7 @@ export function createRouteFactory<Fact>(): RouteFactory<DefineRoute<Fact>> {
     aliasOf: definition.aliasOf,
     restrictedBy: definition.restrictedBy,
     authorizedAs: definition.authorizedAs,
+    isCombinable: definition.isCombinable,
     summary: definition.summary,
     fields: definition.fields,
     form: definition.form,

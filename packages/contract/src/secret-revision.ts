@@ -6,3 +6,9 @@ export interface SecretRevision {
   /** The `ReadableState.version` of its data, which orders the revisions. */
   readonly stateVersion: number;
 }
+
+/** Identifies the result of a read without disclosing it. */
+export interface Validator {
+  readonly etag: string;
+  readonly revision?: SecretRevision;
+}

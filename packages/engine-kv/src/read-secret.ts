@@ -1,5 +1,5 @@
-import type { Call, Decision, Validator } from '@lockstep/contract/engine';
-import type { SecretRevision } from '@lockstep/contract/secret-revision';
+import type { Call, Decision } from '@lockstep/contract/engine';
+import type { SecretRevision, Validator } from '@lockstep/contract/secret-revision';
 import { assert } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { KvFact, SecretVersion } from './facts.generated.ts';

@@ -33,7 +33,12 @@ import { certificateGauges } from './certificates/expiring.ts';
 import { importCertificatesRoute } from './certificates/import-certificates.ts';
 import { issueCertificate, revokeLeasedCertificate } from './certificates/issue-certificate.ts';
 import { issueFields, issuerPathFields, rolePathFields, signFields } from './certificates/issue-fields.ts';
-import { issueCertificateBatch, batchIssuanceFields, signCsrBatch } from './certificates/issue-many.ts';
+import {
+  issueCertificateBatch,
+  batchIssuanceFields,
+  isIssuanceCombinable,
+  signCsrBatch,
+} from './certificates/issue-many.ts';
 import { detailedListFields, listCertificateDetails } from './certificates/list-detailed.ts';
 import { pageFields } from './certificates/list-page.ts';
 import * as certificates from './certificates/read-certificates.ts';
@@ -102,7 +107,7 @@ const serial = textField({
 
 // biome-ignore format: a table, one row for each route
 const issuanceRoutes: readonly Route<PkiFact>[] = [
-  route({ operation: 'write', path: 'issue/:role', ...issuesWithRole, summary: 'Generate a key and certificate', fields: { ...issueFields, ...expectedIssuerRefFields }, onRepeat: 'supersede', handle: withIssuerRefMismatchCheck(issueCertificate) }),
+  route({ operation: 'write', path: 'issue/:role', ...issuesWithRole, summary: 'Generate a key and certificate', fields: { ...issueFields, ...expectedIssuerRefFields }, onRepeat: 'supersede', isCombinable: isIssuanceCombinable, handle: withIssuerRefMismatchCheck(issueCertificate) }),
   route({ operation: 'write', path: 'issuer/:issuer_ref/issue/:role', ...issuesWithRole, restrictedBy: ['issue/:role'], summary: 'Generate a key and certificate with a specific issuer', fields: { ...issueFields, ...issuerPathFields }, onRepeat: 'supersede', handle: issueCertificate }),
   route({ operation: 'write', path: 'sign/:role', ...issuesWithRole, summary: 'Sign a CSR', fields: { ...signFields, ...expectedIssuerRefFields }, handle: withIssuerRefMismatchCheck(signCsr) }),
   route({ operation: 'write', path: 'issuer/:issuer_ref/sign/:role', ...issuesWithRole, restrictedBy: ['sign/:role'], summary: 'Sign a CSR with a specific issuer', fields: { ...signFields, ...issuerPathFields }, handle: signCsr }),

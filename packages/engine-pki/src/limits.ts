@@ -163,3 +163,5 @@ export const externalOcspSignaturesPerMinuteMax = { stored: 600, other: 60 } as 
 export const concurrentExternalOcspSignaturesMax = 2;
 /** Maximum OCSP responses of external keys that a node caches for a mount. A typical one has 500 bytes. */
 export const cachedOcspResponsesMax = 1_000;
+/** Longest CA chain in a combined request. The audit line repeats its HMACs for each item, and must fit in a datagram. */
+export const combinedChainLengthMax = 4;

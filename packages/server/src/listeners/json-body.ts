@@ -2,27 +2,50 @@ import { isUtf8 } from 'node:buffer';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { parseExactJson } from '@lockstep/contract/json';
-import type { RequestFields } from '../request/api-request.ts';
-import { jsonDepthMax, verbatimJsonNumbersPerBodyMax, jsonTokensMax } from './limits.ts';
+import type { ApiRequest, RequestFields } from '../request/api-request.ts';
+import {
+  combinedBytesMax,
+  combinedItemsMax,
+  combinedValuesMax,
+  jsonDepthMax,
+  verbatimJsonNumbersPerBodyMax,
+  jsonTokensMax,
+} from './limits.ts';
 
 /**
  * Parses an untrusted JSON object. The bytes are scanned first, because a crafted megabyte blocks `JSON.parse` for
  * hundreds of milliseconds. The last duplicate key wins, and `null` is treated as an empty object.
  *
+ * @param target - The request, if `bytes` is its whole body. A request for certificates may then be an array of objects.
  * @throws {LockstepError} `invalid-input` for malformed JSON, exceeded limits or prototype-polluting keys.
  */
-export function parseJsonObject(bytes: Buffer): RequestFields {
+export function parseJsonObject(bytes: Buffer, target?: Pick<ApiRequest, 'operation' | 'path'>): RequestFields {
   if (!isUtf8(bytes)) throwInvalidBody('is not UTF-8');
   const found = scanJson(bytes, { byteReads: 0 });
   const value = parse(bytes);
   if (value === null) return { data: {} };
-  if (!isObject(value)) return throwInvalidBody('must be a JSON object');
   if (found.isSuspicious) rejectForbiddenKeys(value);
+  if (Array.isArray(value) && target?.operation === 'write' && /\/issue\/[^/]+$/.test(target.path))
+    return parseCombinedItems(value, bytes.length, found);
+  if (!isObject(value)) return throwInvalidBody('must be a JSON object');
   if (!found.hasInexactNumbers) return { data: value };
   const data = found.roundedNumbers.length === 0 ? value : JSON.parse(quoteRanges(bytes, found.roundedNumbers));
   const text = bytes.toString('utf8');
   let exactData: RequestFields['data'] | undefined;
   return { data, readExactData: () => (exactData ??= parseExactJson(text) as RequestFields['data']) };
+}
+
+function parseCombinedItems(items: readonly unknown[], byteCount: number, found: JsonScan): RequestFields {
+  if (items.length === 0 || items.length > combinedItemsMax || byteCount > combinedBytesMax || !items.every(isObject))
+    return throwInvalidBody(
+      `must be a JSON object, or an array of 1 to ${combinedItemsMax} objects in ${combinedBytesMax} bytes`,
+    );
+  const values = items.flatMap((item) => Object.values(item).flat());
+  if (values.length > combinedValuesMax || found.hasInexactNumbers || values.some((one) => typeof one === 'object'))
+    throwInvalidBody(
+      `is an array, so its fields can hold only ${combinedValuesMax} strings, booleans and plain numbers`,
+    );
+  return { data: { requests: items }, items };
 }
 
 type ByteRange = readonly [start: number, end: number];

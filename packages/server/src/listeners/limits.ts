@@ -181,3 +181,11 @@ export const bytesFromSubscriberBetweenPingsMax: number = 16 * KiB;
 export const webSocketCloseReasonBytesMax = 123;
 /** Maximum form of a POST to the OIDC authorization page. As a query it can grow threefold, and must fit in `headerBytesMax`. */
 export const authorizationFormBytesMax: number = 16 * KiB;
+
+/**
+ * Limits of a combined request: its items, its bytes, and the values of all fields. With them, its audit lines hash each value
+ * separately and fit in a datagram.
+ */
+export const combinedItemsMax = 32;
+export const combinedBytesMax: number = 8 * 1024;
+export const combinedValuesMax = 192;

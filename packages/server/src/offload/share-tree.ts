@@ -42,18 +42,18 @@ export class ShareTree<T> {
     return selectItem(this.#root, mayStart);
   }
 
-  /** Counts a waiting item as running until `finish` is called. */
-  start(leaf: Share<T>, item: T): void {
+  /** Counts a waiting item as `weight` running ones, until `finish` is called with the same weight. */
+  start(leaf: Share<T>, item: T, weight = 1): void {
     for (let share = leaf; share.parent !== undefined; share = share.parent) {
-      share.running += 1;
+      share.running += weight;
       share.parent.backlogged.delete(share);
       share.parent.backlogged.add(share);
     }
     this.remove(leaf, item);
   }
 
-  finish(leaf: Share<T>): void {
-    for (let share = leaf; share.parent !== undefined; share = share.parent) share.running -= 1;
+  finish(leaf: Share<T>, weight = 1): void {
+    for (let share = leaf; share.parent !== undefined; share = share.parent) share.running -= weight;
     prune(leaf);
   }
 

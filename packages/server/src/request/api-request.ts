@@ -21,6 +21,8 @@ export interface ApiRequest {
   readonly data: { readonly [name: string]: unknown };
   /** Returns `data` with its numbers as they were written (see `parseExactJson`). Absent if `data` reproduces them. */
   readonly readExactData?: () => ApiRequest['data'];
+  /** The bodies of a combined request (see `combined-request.ts`). `data` then has them as `requests`. */
+  readonly items?: readonly ApiRequest['data'][];
   /** The unparsed body, for non-JSON content types (see `rawTypes` in http-request.ts). `data` is then empty. */
   readonly rawBody?: Uint8Array;
   /** The client token, or the console's session cookie (see `isSessionCredential`). */
@@ -127,4 +129,4 @@ export interface RejectedRequest
 export type RejectedRequestHandler = (refused: RejectedRequest) => Promise<RejectedRequest['refusal']>;
 
 /** The decoded body or query of a request. */
-export type RequestFields = Pick<ApiRequest, 'data' | 'readExactData'>;
+export type RequestFields = Pick<ApiRequest, 'data' | 'readExactData' | 'items'>;

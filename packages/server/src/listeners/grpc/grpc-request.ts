@@ -16,10 +16,14 @@ export type RouteRequest = Pick<ApiRequest, 'operation' | 'path' | 'expectedMoun
 export const jsonSuffix = '_json';
 
 /** Parses a bytes field that holds a JSON object. Empty bytes are an empty object. */
-export function parseJsonField(field: string, json: unknown): RequestFields {
+export function parseJsonField(
+  field: string,
+  json: unknown,
+  target?: Pick<ApiRequest, 'operation' | 'path'>,
+): RequestFields {
   if (!Buffer.isBuffer(json)) throw fieldError(field, 'must be bytes');
   try {
-    return json.length === 0 ? { data: {} } : parseJsonObject(json);
+    return json.length === 0 ? { data: {} } : parseJsonObject(json, target);
   } catch (cause) {
     if (!(cause instanceof LockstepError)) throw cause;
     throw new LockstepError(cause.code, `${field} is invalid: ${cause.message}`, { cause, field });
@@ -43,11 +47,8 @@ export function parseGenericCall(message: GrpcMessage): RouteRequest {
   if (operation === undefined) throw fieldError('operation', `must be one of ${Object.keys(operations).join(', ')}`);
   const path = message['path'];
   if (typeof path !== 'string' || path === '') throw fieldError('path', 'is required');
-  return {
-    operation,
-    path: normalizePathFromField('path', path),
-    ...parseJsonField('data_json', message['data_json'] ?? Buffer.alloc(0)),
-  };
+  const target = { operation, path: normalizePathFromField('path', path) };
+  return { ...target, ...parseJsonField('data_json', message['data_json'] ?? Buffer.alloc(0), target) };
 }
 
 /** The metadata and connection accessors shared by unary and streaming calls. */

@@ -1,6 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ApiRequest, ApiResponse } from '../../request/api-request.ts';
 import { type ErrorReply, isEmptyReadResult, toErrorReply } from '../../request/pipeline/5-respond/response-format.ts';
+import { rejectDisabledBatch } from '../batch.ts';
 import { toGrpcError } from './grpc-error.ts';
 import type { toGenericCallResponse } from './grpc-reply.ts';
 import {
@@ -29,7 +30,7 @@ type UnaryAnswer =
 
 /** Runs a unary call, which may be an item of a batch. Rejects only if no response can be built. */
 export async function answerUnaryCall(
-  listener: GrpcStreamCallbacks,
+  listener: GrpcStreamCallbacks & { readonly refusesBatches: boolean },
   method: UnaryMethod,
   { call, request }: { readonly call: GrpcCall; readonly request: GrpcMessage | UndecodableMessage },
   handle: (request: Omit<ApiRequest, 'signal'>) => Promise<ApiResponse>,
@@ -42,6 +43,7 @@ export async function answerUnaryCall(
     if (!method.canWrap && context.wrapTtl !== undefined)
       throw new LockstepError('invalid-input', 'this RPC does not support x-vault-wrap-ttl; use SysService.Call');
     target = method.target(request);
+    if (target.items !== undefined && listener.refusesBatches) rejectDisabledBatch();
     const reply = await handle({ ...context, ...target, requestId });
     if (reply.kind === 'error') return toError(method.nameInvalidField(reply, request));
     if (reply.kind === 'stream') {

@@ -152,7 +152,9 @@ export function parseRequestFields(head: RequestHead, body: Buffer): RequestFiel
   const first = firstByte(body);
   if (first === undefined) return { data: {} };
   const isJson = first === 0x7b || first === 0x5b;
-  return head.isForm && !isJson ? { data: parseQuery(body.toString('latin1').trim()) } : parseJsonObject(body);
+  return head.isForm && !isJson
+    ? { data: parseQuery(body.toString('latin1').trim()) }
+    : parseJsonObject(body, head.known);
 }
 
 function firstByte(body: Buffer): number | undefined {

@@ -62,6 +62,7 @@ export function createMainThreadMethods(
     chargeQuotas: (charges) => {
       for (const charge of charges) runtime.rateLimits.count(...charge);
     },
+    tryCountAll: ({ charges, times }) => runtime.rateLimits.tryCountAll(charges, times),
     reject: ({ token, ...rejected }) =>
       hooks.onRefused({ ...rejected, token: token === undefined ? undefined : Secret.fromText(token) }),
     checkToken: async ({ token, address }) => {

@@ -90,6 +90,8 @@ export interface MainThreadMethods extends RelayMethods {
   readonly admitUnauthenticatedLine: (address: string) => boolean | Promise<boolean>;
   /** Counts a request against the node's rate limit quotas. Throws `rate-limited` if one is exceeded. */
   readonly chargeQuotas: (charges: readonly RateLimitCharge[]) => void;
+  /** See `RateLimiter.tryCountAll`. */
+  readonly tryCountAll: (counted: { readonly charges: readonly RateLimitCharge[]; readonly times: number }) => boolean;
   readonly runTask: (queued: { readonly task: EncodedTask; readonly tenant: string }) => Promise<unknown>;
   readonly runSlowTask: (slow: {
     readonly id: number;

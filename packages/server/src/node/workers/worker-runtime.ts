@@ -104,6 +104,7 @@ function createWorkerFeatures(runtime: Runtime, main: MainThreadClient): Runtime
         return undefined;
       },
       chargeQuotas,
+      tryCountAll: (charges, times) => main.channel.call('tryCountAll', { charges, times }),
       requireSupported: ({ engine, route }) => {
         if (!isWorkerRoute(engine, route)) throw createMountChangedError();
       },

@@ -39,7 +39,8 @@ export class LoadShedder {
 
   /** Passes the request to `handle` when its turn comes, with its timeout reduced by the wait. */
   run(request: ApiRequest, handle: RequestHandler): Promise<ApiResponse> {
-    const free = this.#queue.tryStart();
+    const weight = request.items?.length ?? 1;
+    const free = this.#queue.tryStart(weight);
     if (free !== undefined) return this.#runInSlot(free, request, handle);
     return new Promise((resolve) => {
       const { kind, isProtected, shareKeys } = this.#options.classify(request);
@@ -50,6 +51,7 @@ export class LoadShedder {
         // Each kind forms one share, so the first two overtake a backlog but take at most half of a contended window.
         shareKeys: deferral?.shareKeys ?? [kind, ...shareKeys],
         isProtected,
+        weight,
         isDeferred: deferral !== undefined,
         isAbandoned: (waitedMs) =>
           waitedMs >= (deferral?.waitMsMax ?? timeoutMs) || (request.signal.aborted && kind !== 'priority'),

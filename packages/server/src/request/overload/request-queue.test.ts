@@ -230,3 +230,28 @@ test('bounds the running and waiting requests while nothing completes', () => {
   expect(node.runningMax).toBeLessThan(200);
   expect(node.queue.waitingCount).toBe(8_192);
 });
+
+test('counts a combined request by its weight, in the window and among the shares', () => {
+  const { queue } = new Simulation(0);
+  const first = [1, 2, 3, 4, 5].flatMap(() => queue.tryStart(32) ?? []);
+  expect(first).toHaveLength(4);
+  const started = { combined: 0, single: 0 };
+  for (let sent = 0; sent < 100; sent++)
+    for (const [client, weight] of [
+      ['combined', 32],
+      ['single', 1],
+    ] as const) {
+      const start = (): void => void (started[client] += weight);
+      queue.add({
+        shareKeys: [client],
+        weight,
+        isProtected: false,
+        isAbandoned: () => false,
+        start,
+        drop: () => undefined,
+      });
+    }
+  for (const slot of first) queue.complete(slot);
+  queue.advance();
+  expect(started).toEqual({ combined: 64, single: 64 });
+});

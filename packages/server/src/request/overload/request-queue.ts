@@ -25,6 +25,8 @@ export interface QueuedRequest {
   readonly isProtected: boolean;
   /** Exempts the request from shedding and from the queue's limits. The queue's owner bounds such requests. */
   readonly isDeferred?: boolean;
+  /** The number of requests as which it counts in the window, in its share and in the length of the backlog. Defaults to 1. */
+  readonly weight?: number;
   /** Reports whether nobody needs the result any more. */
   readonly isAbandoned: (waitedMs: number) => boolean;
   readonly start: (slot: Slot, waitedMs: number) => void;
@@ -34,6 +36,7 @@ export interface QueuedRequest {
 /** A running request's place in the window. */
 export interface Slot {
   readonly startedMs: number;
+  readonly weight: number;
   readonly share: Share<QueuedRequest> | undefined;
   /** The reserve that the slot belongs to, if it is beyond the window. */
   readonly reserve?: Reserve | undefined;
@@ -63,9 +66,11 @@ export class RequestQueue {
   readonly #waiting = new Map<QueuedRequest, QueueEntry>();
   /** The waiting requests that may be shed, oldest first. Only their delay starts shedding. */
   readonly #sheddable = new Map<QueuedRequest, QueueEntry>();
+  #sheddableWeight = 0;
   #deferredCount = 0;
   /** Oldest first. */
   readonly #slots = new Set<Slot>();
+  #runningWeight = 0;
   /** Indexed by the depth of a share. */
   readonly #reserves: Reserve[] = [];
   #window = windowSlotsMin;
@@ -87,13 +92,14 @@ export class RequestQueue {
   }
 
   /** Returns a slot if a request may start at once. Otherwise the request must be passed to `add`. */
-  tryStart(): Slot | undefined {
-    if (this.#waiting.size > 0 || this.#slots.size >= this.#window) return undefined;
-    const slot = { startedMs: this.#loop.nowMs(), share: undefined };
+  tryStart(weight = 1): Slot | undefined {
+    if (this.#waiting.size > 0 || this.#runningWeight >= this.#window) return undefined;
+    const slot = { startedMs: this.#loop.nowMs(), share: undefined, weight };
     // Either condition alone also occurs during an overload: after a batch completes, and after a long turn.
-    if (this.#slots.size < this.#window / 2 && slot.startedMs - this.#lastQueuedMs > 2 * queueDelayTargetMs)
+    if (this.#runningWeight < this.#window / 2 && slot.startedMs - this.#lastQueuedMs > 2 * queueDelayTargetMs)
       this.#detector.reset();
     this.#slots.add(slot);
+    this.#runningWeight += weight;
     return slot;
   }
 
@@ -108,14 +114,17 @@ export class RequestQueue {
       this.limitedCount - this.#sheddable.size < protectedRequestsMax;
     this.#waiting.set(request, entry);
     if (request.isDeferred === true) this.#deferredCount += 1;
-    else if (!isProtected) this.#sheddable.set(request, entry);
+    else if (!isProtected) {
+      this.#sheddable.set(request, entry);
+      this.#sheddableWeight += request.weight ?? 1;
+    }
     if (this.limitedCount > waitingRequestsMax) this.#shedOldest(1, Number.POSITIVE_INFINITY);
   }
 
   /** Records that a started request has completed. */
   complete(slot: Slot): void {
     this.#release(slot);
-    this.#period.completed += 1;
+    this.#period.completed += slot.weight;
     this.#hasCompleted = true;
   }
 
@@ -126,7 +135,7 @@ export class RequestQueue {
     this.#startWaiting(nowMs);
     if (this.#hasCompleted) {
       const oldestMs = this.#sheddable.values().next().value?.queuedMs ?? nowMs;
-      this.#detector.observe(nowMs, nowMs - oldestMs, this.#sheddable.size);
+      this.#detector.observe(nowMs, nowMs - oldestMs, this.#sheddableWeight);
     }
     this.#hasCompleted = false;
     if (this.#detector.isOverloaded(nowMs)) this.#shedOldest(shedPerTurnMax, nowMs - queueDelayTargetMs);
@@ -153,23 +162,23 @@ export class RequestQueue {
       const waiting = this.#waiting.get(request);
       if (waiting === undefined) throw new Error('a request has a share but is not waiting');
       const { share, queuedMs } = waiting;
-      const isFull = this.#slots.size >= this.#window;
+      const isFull = this.#runningWeight >= this.#window;
       const reserve = isFull ? this.#findReserve(share) : undefined;
       if (isFull && reserve === undefined) {
         blockedKeys.add(request.shareKeys[0]);
         continue;
       }
-      this.#waiting.delete(request);
-      this.#sheddable.delete(request);
+      this.#dequeue(request);
       if (request.isDeferred === true) this.#deferredCount -= 1;
       if (request.isAbandoned(nowMs - queuedMs)) {
         this.#shares.remove(share, request);
         request.drop('abandoned');
         continue;
       }
-      const slot = { startedMs: nowMs, share, reserve };
-      if (reserve !== undefined) reserve.usedSlots += 1;
-      this.#shares.start(share, request);
+      const slot = { startedMs: nowMs, share, reserve, weight: request.weight ?? 1 };
+      this.#runningWeight += slot.weight;
+      if (reserve !== undefined) reserve.usedSlots += slot.weight;
+      this.#shares.start(share, request, slot.weight);
       this.#slots.add(slot);
       request.start(slot, nowMs - queuedMs);
     }
@@ -189,16 +198,21 @@ export class RequestQueue {
     let count = 0;
     for (const [request, { queuedMs, share }] of this.#sheddable) {
       if (queuedMs >= queuedBeforeMs || ++count > countMax) return;
-      this.#waiting.delete(request);
-      this.#sheddable.delete(request);
+      this.#dequeue(request);
       this.#shares.remove(share, request);
       request.drop('shed');
     }
   }
 
+  #dequeue(request: QueuedRequest): void {
+    this.#waiting.delete(request);
+    if (this.#sheddable.delete(request)) this.#sheddableWeight -= request.weight ?? 1;
+  }
+
   #release(slot: Slot): void {
     if (!this.#slots.delete(slot)) return;
-    if (slot.share !== undefined) this.#shares.finish(slot.share);
-    if (slot.reserve !== undefined) slot.reserve.usedSlots -= 1;
+    this.#runningWeight -= slot.weight;
+    if (slot.share !== undefined) this.#shares.finish(slot.share, slot.weight);
+    if (slot.reserve !== undefined) slot.reserve.usedSlots -= slot.weight;
   }
 }

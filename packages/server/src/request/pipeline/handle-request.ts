@@ -1,6 +1,4 @@
-import type { Reply } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { isEmptyValue } from '@lockstep/contract/unsupported-field';
 import type { AdmittedRequest, Attempt, Outcome } from '../admitted-request.ts';
 import { admitPluginRequest, admitRequest } from './3-admit/admit-request.ts';
 import type { ApiResponse, ApiRequest } from '../api-request.ts';
@@ -9,9 +7,11 @@ import type { Runtime } from '../runtime.ts';
 import type { RuntimeFeatures } from '../runtime-features.ts';
 import { ConflictError } from '../conflicts/conflict-error.ts';
 import { ConflictRetrier } from '../conflicts/conflict-retrier.ts';
-import { chargeRateLimitQuota, createRoleQuotaCharger } from './2-limit/charge-quota.ts';
+import { chargeRateLimitQuota, createRoleQuotaCharger, tryChargeItems } from './2-limit/charge-quota.ts';
 import { requireWrappable } from '../wrapping/wrapping-token.ts';
 import { finalizeResponse } from './5-respond/finalize-response.ts';
+import { warnOfUnknownFields } from './5-respond/response-format.ts';
+import { admitCombinedRequest, createDeclinedError } from './combined-request.ts';
 import { consumeTokenUseOnFailure, type RequestProgressAtFailure, requireSpendableUse } from './4-commit/token-uses.ts';
 import type { RequestTrace } from '../../telemetry/tracing/request-trace.ts';
 import { getRequestDeadline } from '../../apply/wait.ts';
@@ -80,7 +80,7 @@ export async function handleRequest(
       const hooks = { trace, noteLogin, chargeLogin, getSubject: () => subject };
       const outcome = await commit(runtime, { request, admitted, deadline, retrier, first, ...hooks });
       if (outcome.kind === 'retry') continue;
-      const result = { ...outcome, reply: withWarnings(outcome.reply, admitted, request) };
+      const result = { ...outcome, reply: warnOfUnknownFields(outcome.reply, admitted.unknownFields, request.data) };
       const reply = await finalizeResponse(runtime, { request, admitted, deadline, audited, startMs, subject }, result);
       trace?.endStep('respond');
       const sent = runtime.features.attachSessionCookie({ request, admitted, deadline }, reply);
@@ -110,6 +110,26 @@ interface AdmissionTimes {
   readonly now: TimeMs;
   readonly deadline: number;
   readonly measured: RequestMeasurements;
+}
+
+/**
+ * Charges the quotas for each item of a combined request, or declines it. The client then sends the items singly, so a declined
+ * request must spend no quota and no use of its token.
+ */
+async function acceptCombinedRequest(
+  runtime: Runtime,
+  request: ScopedRequest,
+  resolution: Resolution,
+  times: AdmissionTimes,
+): Promise<undefined> {
+  if (resolution.kind !== 'route' || resolution.route.isCombinable === undefined) throw createDeclinedError();
+  try {
+    // No quota limits declined requests. The copy leaves them without a caller, so that the limit on such audit lines applies.
+    await admitInTurn(runtime, { ...request }, resolution, times);
+  } catch (error) {
+    throw error instanceof LockstepError ? createDeclinedError() : error;
+  }
+  if (!(await tryChargeItems(runtime, request, times.now, resolution))) throw createDeclinedError();
 }
 
 /** Admits a request at once, unless others have used up this turn. Each item of a batch can spend a whole work budget here. */
@@ -149,6 +169,7 @@ function admit(
     else times.measured.isLogin = isLoginRoute({ engine: resolution.mount.engine, route: resolution.route });
   }
   runtime.features.worker?.requireSupported(admitted);
+  if (request.items !== undefined) return admitCombinedRequest(runtime, request, request.items, admitted);
   if (resolution.kind !== 'route' || resolution.mount.pluginName === undefined) return admitted;
   return admitPluginRequest(runtime, { request, admitted, deadline: times.deadline }, resolution);
 }
@@ -204,18 +225,10 @@ function chargeAndForward(
   context: Parameters<RuntimeFeatures['forward']>[1],
 ): Promise<ApiResponse | undefined> {
   if (request.isProbe === true) return Promise.resolve(undefined);
+  if (request.items !== undefined)
+    return acceptCombinedRequest(runtime, request, resolution, { ...context, measured: {} });
   const { worker, forward } = runtime.features;
   if (worker !== undefined) return worker.accept(request, resolution, context.now);
   chargeRateLimitQuota(runtime, request, context.now, resolution);
   return forward(request, context);
-}
-
-function withWarnings(reply: Reply, admitted: AdmittedRequest, { data }: ApiRequest): Reply {
-  if (admitted.unknownFields.length === 0) return reply;
-  // A warning turns an empty 204 reply into a 200, where Vault would return 204. Add the warning to an empty reply only
-  // if an unknown field had a non-empty value.
-  const hasBody = reply.data !== undefined || reply.auth !== undefined;
-  if (!hasBody && admitted.unknownFields.every((name) => isEmptyValue(data[name]))) return reply;
-  const warning = `Endpoint ignored these unrecognized parameters: [${[...admitted.unknownFields].sort().join(' ')}]`;
-  return { ...reply, warnings: [...(reply.warnings ?? []), warning] };
 }

@@ -45,6 +45,18 @@ export function chargeRateLimitQuota(
   });
 }
 
+/** Counts each item of a combined request. Returns false, and counts none, unless the quotas have room for all. */
+export async function tryChargeItems(
+  runtime: Runtime,
+  request: ScopedRequest,
+  nowMs: number,
+  resolution: Resolution,
+): Promise<boolean> {
+  const charges = runtime.rateLimits.collect(() => chargeRateLimitQuota(runtime, request, nowMs, resolution));
+  const limiter = runtime.features.worker ?? runtime.rateLimits;
+  return charges.length === 0 || (await limiter.tryCountAll(charges, request.items?.length ?? 1));
+}
+
 /**
  * Returns a function that counts a verified login against the quota of the role that its auth method selected, for example
  * by the client's certificate. It counts once, however often the handler runs. It does nothing if the request itself

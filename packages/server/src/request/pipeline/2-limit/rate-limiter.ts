@@ -63,12 +63,23 @@ export class RateLimiter {
     if (this.#collected !== undefined) return void this.#collected.push([quota, { path, remoteAddress }]);
     const window = this.#getWindow(quota, getNetworkPrefix({ remoteAddress }));
     window.used += 1;
-    if (window.used * 1_000 <= Math.max(1_000, quota.milliRate)) return;
+    if (isWithinRate(window.used, quota)) return;
     // Start the block only once, so that further requests do not extend it.
     if (quota.blockSeconds > 0 && !window.isBlocked) window.endsMs = this.#nowMs() + quota.blockSeconds * 1_000;
     window.isBlocked = true;
     const message = quota.message ?? `request path "${path}": rate limit quota exceeded`;
     throw new LockstepError('rate-limited', message, { subcode: 'rate-limit-quota' });
+  }
+
+  /** Counts `times` requests against each quota. Returns false, and counts none, if that would exceed a quota. */
+  tryCountAll(charges: readonly RateLimitCharge[], times: number): boolean {
+    const counters = charges.map(([quota, client]) => ({
+      quota,
+      window: this.#getWindow(quota, getNetworkPrefix(client)),
+    }));
+    if (!counters.every(({ quota, window }) => isWithinRate(window.used + times, quota))) return false;
+    for (const { window } of counters) window.used += times;
+    return true;
   }
 
   #getWindow(quota: RateQuota, address: string): Window {
@@ -89,4 +100,8 @@ export class RateLimiter {
     this.#windows.set(name, window);
     return window;
   }
+}
+
+function isWithinRate(requests: number, { milliRate }: RateQuota): boolean {
+  return requests * 1_000 <= Math.max(1_000, milliRate);
 }

@@ -92,11 +92,13 @@ export function createPolicyDenial(
 }
 
 export function getPolicyInput(
-  { data: body, wrapTtl }: ApiRequest,
+  { data: body, wrapTtl, items }: ApiRequest,
   { fields, pathParameters }: CanonicalRequestTarget,
   { canWrap = true, data = body }: Partial<AccessCheck>,
 ): AclRequestInput {
-  if (data === 'unknown') return { parameters: {}, hasUnknownParameters: true, wrapSeconds: undefined };
+  // One decision covers all items of a combined request, so it must hold for any parameters.
+  if (data === 'unknown' || items !== undefined)
+    return { parameters: {}, hasUnknownParameters: true, wrapSeconds: undefined };
   const seconds = wrapTtl === undefined ? 0 : parseDuration('X-Vault-Wrap-TTL', wrapTtl);
   return {
     parameters: data,

@@ -77,8 +77,9 @@ export function isClientError(error: unknown): boolean {
 
 /**
  * Returns true if the request does not count against a token's use limit. As in OpenBao, unauthenticated routes and the
- * CLI's mount lookup are exempt. So is a refused impact check.
+ * CLI's mount lookup are exempt. So are a refused impact check, and a combined request, whose items the client then sends singly.
  */
-function isUseExempt({ path }: MaybeScopedRequest, { isPublic }: RequestProgressAtFailure): boolean {
-  return isPublic === true || path === impactPath || path.startsWith('sys/internal/ui/mounts/');
+function isUseExempt({ path, items }: MaybeScopedRequest, { isPublic }: RequestProgressAtFailure): boolean {
+  if (isPublic === true || items !== undefined) return true;
+  return path === impactPath || path.startsWith('sys/internal/ui/mounts/');
 }

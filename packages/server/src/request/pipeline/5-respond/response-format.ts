@@ -3,8 +3,9 @@ import { isReadOperation } from '@lockstep/contract/operation';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { MfaRequirement } from '@lockstep/contract/login-mfa';
+import { isEmptyValue } from '@lockstep/contract/unsupported-field';
 import { requestsInFlightMax } from '../../../limits.ts';
-import type { ApiResponse } from '../../api-request.ts';
+import type { ApiRequest, ApiResponse } from '../../api-request.ts';
 
 /** Returns whether a read or list has no result, which Vault reports as `not-found` without a message. */
 export function isEmptyReadResult(operation: Operation, reply: Reply): boolean {
@@ -111,4 +112,15 @@ export function buildResponseEnvelope(response: Extract<ApiResponse, { kind: 're
     warnings: warnings ?? null,
     auth: auth === undefined ? null : formatAuth(auth),
   };
+}
+
+/** Adds Vault's warning about the fields of a request's `data` that its route does not declare. */
+export function warnOfUnknownFields(reply: Reply, names: readonly string[], data: ApiRequest['data']): Reply {
+  if (names.length === 0) return reply;
+  // A warning turns an empty 204 reply into a 200, where Vault would return 204. Add the warning to an empty reply only
+  // if an unknown field had a non-empty value.
+  const hasBody = reply.data !== undefined || reply.auth !== undefined;
+  if (!hasBody && names.every((name) => isEmptyValue(data[name]))) return reply;
+  const warning = `Endpoint ignored these unrecognized parameters: [${[...names].sort().join(' ')}]`;
+  return { ...reply, warnings: [...(reply.warnings ?? []), warning] };
 }
