@@ -8,5 +8,16 @@ export interface Benchmark {
   readonly flags?: readonly string[];
   /** Values allowed as the positional argument after the benchmark name, such as `bao` in `against bao`. */
   readonly positionals?: readonly string[];
-  readonly run: (args: BenchmarkArgs, report: (line: string) => void) => Promise<object>;
+  /**
+   * Returns the result, which `--json` saves. If the benchmark never calls `print`, the result is also printed as JSON.
+   *
+   * @param report - Writes a line about the progress to standard error.
+   * @param print - Writes a line of the result to standard output.
+   */
+  readonly run: (args: BenchmarkArgs, report: WriteLine, print: WriteLine) => Promise<object>;
 }
+
+export type WriteLine = (line: string) => void;
+
+/** A failure whose message is enough for the user, so that no stack trace is printed. */
+export class BenchmarkError extends Error {}

@@ -14,6 +14,13 @@ export interface LoadResult {
   /** The longest time between two acknowledged requests, from the start of the load to its end. */
   readonly longestGapMs: number;
   readonly slices: readonly LoadIntervalResult[];
+  /** The load generator's own state. */
+  readonly generator: {
+    /** The fraction of the time in which its event loop was busy. */
+    readonly utilization: number;
+    /** The p99 of the time by which an idle worker sent its request too late. NaN if no worker was ever idle. */
+    readonly delayMs: number;
+  };
 }
 
 /** Results for one interval of the run. */
@@ -34,6 +41,8 @@ export interface LoadOptions {
    * next request when the previous one completes.
    */
   readonly perSecond?: number | undefined;
+  /** Stops the load, which then rejects without waiting for the requests in flight. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 const slicesMax = 120;
@@ -41,12 +50,14 @@ const sliceMsMin = 100;
 
 /** Sends requests for `options.ms` milliseconds and returns their outcomes and latencies. */
 export async function runLoad(options: LoadOptions): Promise<LoadResult> {
-  const { ms, perSecond, workers, send } = options;
+  const { ms, perSecond, workers, send, signal } = options;
   const started = performance.now();
   const tally = new Tally(started, ms);
+  const [delays, loopBefore] = [new Histogram(), performance.eventLoopUtilization()];
   let begun = 0;
   const work = async (worker: number): Promise<void> => {
     while (performance.now() - started < ms) {
+      signal?.throwIfAborted();
       let due = performance.now();
       if (perSecond !== undefined) {
         const dueMs = (begun * 1000) / perSecond;
@@ -54,7 +65,10 @@ export async function runLoad(options: LoadOptions): Promise<LoadResult> {
         begun += 1;
         due = started + dueMs;
         const early = due - performance.now();
-        if (early > 0) await pause(Math.ceil(early));
+        if (early > 0) {
+          await pause(Math.ceil(early), undefined, { signal });
+          delays.add(performance.now() - due);
+        }
       }
       const outcome = await send(worker);
       // Measure from the scheduled time, so that latency includes waiting for a free worker.
@@ -64,7 +78,10 @@ export async function runLoad(options: LoadOptions): Promise<LoadResult> {
   await Promise.all(Array.from({ length: workers }, (_, worker) => work(worker)));
   const due = perSecond === undefined ? begun : Math.ceil((ms * perSecond) / 1000);
   for (let request = begun; request < due; request++) tally.recordUnsent(ms - (request * 1000) / (perSecond ?? 1));
-  return tally.end();
+  const { utilization } = performance.eventLoopUtilization(loopBefore);
+  // The last request of an open loop can end before the period does.
+  const elapsedMs = Math.max(ms, performance.now() - started);
+  return { ...tally.end(), elapsedMs, generator: { utilization, delayMs: delays.quantile(0.99) } };
 }
 
 class Tally {
@@ -105,13 +122,12 @@ class Tally {
     this.#latencies.add(waitedMs);
   }
 
-  end(): LoadResult {
+  end(): Omit<LoadResult, 'elapsedMs' | 'generator'> {
     const ended = performance.now();
     return {
       latencies: this.#latencies,
       counts: this.#counts,
       unsent: this.#unsent,
-      elapsedMs: ended - this.#started,
       longestGapMs: Math.max(this.#longestGapMs, ended - this.#lastApplied),
       slices: this.#slices,
     };

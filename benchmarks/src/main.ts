@@ -1,29 +1,37 @@
 // The load harness: npm run bench -- NAME [options]
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
+import { wrapText } from '@lockstep/contract/text-table';
 import { benchmarks } from './benches.ts';
-import type { Benchmark } from './benchmark.ts';
+import { type Benchmark, BenchmarkError } from './benchmark.ts';
 import { keyExchangeGroup, restrictKeyExchange } from './key-exchange.ts';
 import { BenchmarkArgs, UsageError } from '@lockstep/test/support/benchmark-args';
 
-const usage = `usage: npm run bench -- NAME [options]
+const overview = `Find how many certificates a minute your cluster issues with a p99 latency of at most 250 ms:
 
-${[...new Set(Object.values(benchmarks))].map(({ usage: text }) => text).join('\n')}
-  --json FILE       (every benchmark) also write the result to FILE
+  npm run bench -- pki-issue --p99 250 --address https://HOST:8200 --ca-file ca.pem
+
+Without --address, a benchmark starts a cluster on this machine. NAME is one of:
+
+  ${wrapText(Object.keys(benchmarks).join(', '), 100).join('\n  ')}
+
+Run \`npm run bench -- NAME --help\` for its options. docs/operations/sizing.md has a guide.
 `;
 
+const [name = '--help', ...rest] = process.argv.slice(2);
+const bench = Object.hasOwn(benchmarks, name) ? benchmarks[name] : undefined;
+
 function fail(message: string): never {
-  process.stderr.write(`bench: ${message}\n\n${usage}`);
+  process.stderr.write(`bench: ${message}\nSee \`npm run bench -- ${bench === undefined ? '' : `${name} `}--help\`.\n`);
   process.exit(2);
 }
 
-const [name, ...rest] = process.argv.slice(2);
-if (name === '--help' || name === '-h') {
-  process.stdout.write(usage);
+if ([name, ...rest].some((word) => word === '--help' || word === '-h')) {
+  const text = bench === undefined ? overview : `${bench.usage}    --json FILE       write all figures to FILE\n`;
+  process.stdout.write(`usage: npm run bench -- NAME [options]\n\n${text}`);
   process.exit(0);
 }
-const bench: Benchmark | undefined = name === undefined ? undefined : benchmarks[name];
-if (bench === undefined) fail(name === undefined ? 'missing benchmark name' : `unknown benchmark ${name}`);
+if (bench === undefined) fail(`unknown benchmark ${name}`);
 
 function parseCommandLine(benchmark: Benchmark): {
   readonly choices: BenchmarkArgs;
@@ -54,14 +62,22 @@ function parseCommandLine(benchmark: Benchmark): {
 
 const { choices: args, json } = parseCommandLine(bench);
 const report = (line: string): void => void process.stderr.write(`bench: ${line}\n`);
+const output = { isEmpty: true };
+const print = (line: string): void => {
+  output.isEmpty = false;
+  process.stdout.write(`${line}\n`);
+};
+// Ctrl-C also ends the reader of a pipe, and the benchmark must still clean up.
+for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
 restrictKeyExchange();
-report(`TLS clients offer only the group ${keyExchangeGroup}`);
 try {
-  const result = { ...(await bench.run(args, report)), client_key_exchange: keyExchangeGroup };
+  const result = { ...(await bench.run(args, report, print)), client_key_exchange: keyExchangeGroup };
   const text = `${JSON.stringify(result, null, 2)}\n`;
-  process.stdout.write(text);
+  if (output.isEmpty) process.stdout.write(text);
   if (json !== undefined) writeFileSync(json, text);
 } catch (error) {
   if (error instanceof UsageError) fail(error.message);
-  throw error;
+  if (!(error instanceof BenchmarkError)) throw error;
+  report(error.message);
+  process.exitCode = 1;
 }

@@ -50,7 +50,7 @@ export async function withCountedNode<T>(
   const failures = new FailureCounts();
   const senders = Array.from({ length: connections }, () => new HttpSender(target, 0, failures));
   const callCounter = async (path: string): Promise<string> => (await fetch(`http://127.0.0.1:${port}/${path}`)).text();
-  return await withBenchmarkScenarios(target, [], async (getRequests) => {
+  return await withBenchmarkScenarios(target, ['mixed'], async (getRequests) => {
     const factories: Record<CountedRequest, RequestFactory> = {
       // With few secrets, a short warm-up fills the caches, and the lists of versions.
       'kv-read': (n) => getRequests('kv-read')(n % 10),

@@ -3,7 +3,11 @@ import { expect, test } from 'vitest';
 import { fleetBenchmark } from './bench-fleet.ts';
 
 const run = async (values: { readonly [name: string]: string }): Promise<object> =>
-  await fleetBenchmark.run(new BenchmarkArgs({ processes: '1', seconds: '1', ...values }), () => undefined);
+  await fleetBenchmark.run(
+    new BenchmarkArgs({ processes: '1', seconds: '1', ...values }),
+    () => undefined,
+    () => undefined,
+  );
 const positive = expect.toSatisfy((value: number) => value > 0);
 
 test('rejects the options of both kinds of fleet together', async () => {

@@ -30,7 +30,7 @@ async function measureWithDelay(delayMs: number, seconds: number): Promise<DiskL
   const diskDelayMs = delayMs === 0 ? undefined : delayMs;
   const target = await startLockstep({ nodes: 3, diskDelayMs });
   try {
-    return await withBenchmarkScenarios(target, [], async (getRequests) => {
+    return await withBenchmarkScenarios(target, ['pki-issue', 'kv-write-single'], async (getRequests) => {
       const measure = async (scenario: Scenario, warmUpMs: number): Promise<LoadSummary> => {
         const clients = new LoadClientPool(target, getRequests(scenario), {
           ...getDefaultLoad(scenario),

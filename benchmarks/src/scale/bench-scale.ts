@@ -6,7 +6,7 @@ import { AdminClient } from '@lockstep/test/support/targets/admin-client';
 import { startLockstep } from '@lockstep/test/support/targets/start-lockstep';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { compareClusters } from '../vault/bench-against.ts';
-import { type Scenario, tearDownScenarios } from '../vault/scenarios.ts';
+import type { Scenario } from '../vault/scenarios.ts';
 import { type ClusterContents, fillCluster, restartNode } from './fill-cluster.ts';
 import { readLargestNodeMemory, readNodeDiskMebibytes } from './node-resources.ts';
 
@@ -64,8 +64,6 @@ async function fillOnce(target: Target, file: string, contents: ClusterContents,
   const fill: ClusterContents = JSON.parse(readFileSync(file, 'utf8'));
   if (fill.certificates !== contents.certificates || fill.leases !== contents.leases)
     throw new UsageError(`--dir has ${fill.certificates} certificates and ${fill.leases} leases; use another folder`);
-  const admin = await AdminClient.open(target);
-  await tearDownScenarios(admin).finally(() => admin.close());
   return fill;
 }
 

@@ -80,7 +80,11 @@ export async function compareClusters(
       for (const scenario of options.scenarios) {
         const clients = [
           new LoadClientPool(one, firstRequests(scenario), options.getLoad(scenario)),
-          new LoadClientPool(other, otherRequests(getOtherScenario(scenario)), options.getLoad(scenario)),
+          // OpenBao has no batches, and the plain HTTP sender costs its side less.
+          new LoadClientPool(other, otherRequests(getOtherScenario(scenario)), {
+            ...options.getLoad(scenario),
+            ...(other.cluster === undefined && { transport: 'http' }),
+          }),
         ];
         const comparison = await compare(scenario, { targets, clients }, { ...options, report });
         const batchSizes = [scenario, getOtherScenario(scenario)].map(getBatchSize);

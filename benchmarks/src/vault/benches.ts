@@ -1,58 +1,57 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import type { Benchmark } from '../benchmark.ts';
 import { type BenchmarkArgs, UsageError } from '@lockstep/test/support/benchmark-args';
 import { type ClusterComparisonOptions, runClusterComparison } from './bench-against.ts';
 import {
-  benchExternalCluster,
   benchLocalCluster,
   type BenchmarkOutput,
   type ScenarioOptions,
+  scenarioWarmUpMs,
+  type Terminal,
 } from './bench-scenario.ts';
 import { benchClusterSize } from './bench-cluster-size.ts';
+import { benchExternalCluster } from './external-cluster.ts';
+import { connectionsMax } from './rate-search.ts';
 import { renderHtmlReport } from './page.ts';
-import { getDefaultLoad, httpOnlyScenarios, type Scenario, scenarios } from './scenarios.ts';
+import { getDefaultLoad, httpOnlyScenarios, localOnlyScenarios, type Scenario, scenarios } from './scenarios.ts';
 import type { BenchmarkTarget } from '@lockstep/test/support/targets/target';
 
 const secondsMax = 3_600;
 const nodesMax = 9;
-const connectionsMax = 4_096;
+/** Half of the time after which a response counts as lost. */
+const p99BoundMsMax = 5_000;
+/** A node needs about this long to reach its full speed, and the search never returns to a rate that has failed. */
+const searchWarmUpSeconds = 60;
 const perSecondMax = 1_000_000;
 const diskDelayMsMax = 1_000;
 const roundsMax = 100;
 /** Options shared by all Vault API benchmarks. */
 const commonOptions = ['seconds', 'connections', 'rate', 'transport', 'nodes', 'rounds', 'html'] as const;
 
-const usage = `  ${scenarios.join(' | ')}
-              throughput and latency: from real processes on this machine with TLS and audit on, or from any
-              address that speaks Vault's API. pki-issue generates P-256 keys on the server; mixed is half reads, and has no transit;
-              pki-sign-rsa* sign a CSR with an RSA CA; kv-read-large reads 40 kB; kv-list lists 1,000 keys;
-              tls-connect is kv-read with a full TLS handshake for each request (HTTP only); *-single have one client;
-              database-creds creates PostgreSQL users;
-              spiffe-mint mints X.509-SVIDs for public keys, and spiffe-mint-csr for CSRs, in batches of ten (HTTP only);
-              pod-start is 1,000 clients that each connect, log in by Kubernetes, have a CSR signed and disconnect, 500 times
-              a second in total (HTTP only)
-    --seconds 20      how long to measure, after warming up
-    --connections 64  concurrent clients, one connection each (with grpc or client, they share one client per node)
-    --rate N          an open loop: N requests a second, sent when they are due; a latency counts from then.
-                      Without it the loop is closed: each client sends its next request when the last one has ended
-    --transport http  http, grpc, or client: the TypeScript client over HTTP. The last two combine calls into batches.
-                      In a comparison with client, OpenBao gets plain HTTP requests
+const usage = `  SCENARIO    rate and latency of one kind of request, such as pki-issue. benchmarks/README.md describes each
+    --p99 MS          search for the highest rate at which no request fails and 99% take at most MS
+    --rate N          send N requests a second. By default, a client sends a request when its last one has ended
+    --address URLS    measure a running cluster: its nodes' URLs, with commas. Set LOCKSTEP_TOKEN or VAULT_TOKEN
+    --ca-file FILE    that cluster's CA certificate (default: LOCKSTEP_CACERT or VAULT_CACERT)
+    --seconds 20      duration of each measurement
+    --warm-up 10      seconds of load before the first measurement (with --p99: ${searchWarmUpSeconds})
+    --connections 64  concurrent clients. --p99 adds as many as a rate needs
+    --transport http  http, or the TypeScript client, which combines calls: client (over HTTP) or grpc
+              Without --address, the benchmark starts a cluster with TLS and an audit file:
     --nodes 3         number of nodes
-    --kill-leader     kill the leader halfway through and report client recovery times
-    --disk-delay MS   delay added to each fsync: 1 simulates a fast network disk, 10 a slow one
+    --kill-leader     kill the leader halfway through, and report the clients' recovery times
+    --disk-delay MS   add a delay to each fsync: 1 simulates a fast network disk, 10 a slow one
     --profile         report each process's CPU time by category; reduces throughput
-    --address URLS    measure a running cluster, given as comma-separated node URLs. Its token is in
-                      VAULT_TOKEN, and --ca-file names its CA certificate. Kubernetes logins need it on this machine
-    --against-nodes N compare the leader's CPU time per request with that of a cluster of N nodes
-    --rounds 3        with --against-nodes: number of rounds; the median is reported
-    --html FILE       write an HTML report with plots
+    --against-nodes N compare the leader's CPU time per request with a cluster of N nodes, in --rounds 3
+              Output:
+    --html FILE       write a report with plots to FILE
 `;
 
 const scenarioBench: Benchmark = {
   usage,
-  options: [...commonOptions, 'against-nodes', 'disk-delay', 'address', 'ca-file'],
+  options: [...commonOptions, 'against-nodes', 'disk-delay', 'address', 'ca-file', 'p99', 'warm-up'],
   flags: ['profile', 'kill-leader'],
-  run: (args, report) => runScenario(args, report),
+  run: (args, report, print) => runScenario(args, { report, print }),
 };
 
 export const vaultApiBenchmarks: { readonly [name: string]: Benchmark } = {
@@ -65,7 +64,7 @@ export const vaultApiBenchmarks: { readonly [name: string]: Benchmark } = {
     --scenarios LIST  comma-separated scenarios (default: all)
     --seconds 5       how long each is measured in one round
     --rounds 3        number of rounds; medians are reported
-    --connections, --rate, --transport, --nodes, --html as above
+    --connections, --rate, --transport, --nodes, --html as for pki-issue. With client, OpenBao gets plain HTTP requests
 `,
     options: [...commonOptions, 'scenarios', 'bao', 'warm-up'],
     positionals: ['bao'],
@@ -85,7 +84,9 @@ function parseLoadShape(
   };
 }
 
-async function runScenario(args: BenchmarkArgs, report: (line: string) => void): Promise<object> {
+async function runScenario(args: BenchmarkArgs, terminal: Terminal): Promise<object> {
+  for (const other of ['rate', 'against-nodes', 'profile', 'kill-leader']) args.requireAtMostOne(['p99', other]);
+  args.requireAtMostOne(['against-nodes', 'warm-up']);
   args.requireAtMostOne(['against-nodes', 'profile', 'kill-leader', 'address']);
   args.requireAtMostOne(['address', 'disk-delay']);
   args.requireAtMostOne(['address', 'nodes']);
@@ -94,26 +95,36 @@ async function runScenario(args: BenchmarkArgs, report: (line: string) => void):
   const scenario = args.oneOf('name', scenarios);
   const options = { scenario, seconds: args.count('seconds', 20, secondsMax), ...parseLoadShape(args, scenario) };
   requireSupportedTransport(options.transport, [scenario]);
-  if (args.has('address')) {
-    if (options.transport !== 'http') throw new UsageError('--address supports only HTTP');
-    return writeHtmlIfRequested(args, await benchExternalCluster(parseTarget(args), options, report));
-  }
+  if (args.has('ca-file') && !args.has('address')) throw new UsageError('--ca-file needs --address');
   const nodes = args.count('nodes', 3, nodesMax);
   if (args.has('against-nodes')) {
     const rounds = args.count('rounds', 3, roundsMax);
     return await benchClusterSize(
       { ...options, nodes, againstNodes: args.comparisonClusterSize(nodes, nodesMax), rounds },
-      report,
+      terminal.report,
     );
   }
   if (args.has('rounds')) throw new UsageError('--rounds is for --against-nodes: without it there is one measurement');
+  if (args.has('p99') && scenario.endsWith('-single'))
+    throw new UsageError(`--p99 adds clients, but ${scenario} has one`);
+  const measurement = {
+    ...options,
+    p99BoundMs: args.has('p99') ? args.count('p99', 1, p99BoundMsMax) : undefined,
+    warmUpSeconds: args.count('warm-up', args.has('p99') ? searchWarmUpSeconds : scenarioWarmUpMs / 1000, secondsMax),
+  };
+  if (args.has('address')) {
+    if (options.transport === 'grpc') throw new UsageError('--address supports only HTTP');
+    if (localOnlyScenarios.includes(scenario))
+      throw new UsageError(`${scenario} needs a server on the nodes' machine, so it does not support --address`);
+    return writeHtmlIfRequested(args, await benchExternalCluster(parseTarget(args), measurement, terminal));
+  }
   const own = {
     nodes,
     profile: args.has('profile'),
     killLeader: args.has('kill-leader'),
     diskDelayMs: args.has('disk-delay') ? args.count('disk-delay', 1, diskDelayMsMax) : undefined,
   };
-  return writeHtmlIfRequested(args, await benchLocalCluster({ ...options, ...own }, report));
+  return writeHtmlIfRequested(args, await benchLocalCluster({ ...measurement, ...own }, terminal));
 }
 
 function requireSupportedTransport(transport: ScenarioOptions['transport'], wanted: readonly Scenario[]): void {
@@ -122,14 +133,16 @@ function requireSupportedTransport(transport: ScenarioOptions['transport'], want
 }
 
 function parseTarget(args: BenchmarkArgs): BenchmarkTarget {
-  const token = process.env['VAULT_TOKEN'];
-  if (token === undefined || token === '')
-    throw new UsageError('set VAULT_TOKEN to a token that can mount engines on the target');
+  const readSetting = (name: string): string =>
+    [process.env[`LOCKSTEP_${name}`], process.env[`VAULT_${name}`]].find(Boolean) ?? '';
+  const token = readSetting('TOKEN');
+  if (token === '') throw new UsageError('set LOCKSTEP_TOKEN to a token with the policy in docs/operations/sizing.md');
   const addresses = args.text('address', '').split(',');
   const wrong = addresses.find((address) => !/^https?:\/\/[^/]+$/.test(address));
   if (wrong !== undefined) throw new UsageError(`--address must be like https://host:8200, not ${wrong}`);
-  const ca = args.has('ca-file') ? readFileSync(args.text('ca-file', ''), 'utf8') : undefined;
-  return { name: addresses.join(','), addresses, ca, token };
+  const caFile = args.text('ca-file', readSetting('CACERT'));
+  if (caFile !== '' && !existsSync(caFile)) throw new UsageError(`the CA certificate ${caFile} does not exist`);
+  return { name: 'cluster', addresses, ca: caFile === '' ? undefined : readFileSync(caFile, 'utf8'), token };
 }
 
 async function runAgainst(args: BenchmarkArgs, report: (line: string) => void): Promise<object> {
@@ -163,7 +176,8 @@ export function parseScenarios(args: BenchmarkArgs): readonly Scenario[] {
     });
 }
 
-function writeHtmlIfRequested(args: BenchmarkArgs, { result, curves }: BenchmarkOutput): object {
-  if (args.has('html')) writeFileSync(args.text('html', ''), renderHtmlReport(args.text('name', ''), result, curves));
+function writeHtmlIfRequested(args: BenchmarkArgs, { result, curves, summary }: BenchmarkOutput): object {
+  if (args.has('html'))
+    writeFileSync(args.text('html', ''), renderHtmlReport(args.text('name', ''), result, curves, summary));
   return result;
 }

@@ -15,6 +15,7 @@ export interface LoadClientOptions {
   readonly transport: Transport | 'client';
   /** Fixed request rate. If undefined, each client sends its next request when the previous one completes. */
   readonly perSecond?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** Callback invoked with the outcome of each request. */
@@ -25,16 +26,16 @@ export class LoadClientPool {
   readonly refusals: FailureCounts = new FailureCounts();
   readonly #senders: readonly RequestSender[];
   readonly #requests: RequestFactory;
-  readonly #perSecond: number | undefined;
+  readonly #schedule: Pick<LoadClientOptions, 'perSecond' | 'signal'>;
   #sent = 0;
 
   constructor(
     target: BenchmarkTarget | RunningBenchmarkCluster,
     requests: RequestFactory,
-    { connections, transport, perSecond }: LoadClientOptions,
+    { connections, transport, perSecond, signal }: LoadClientOptions,
   ) {
     this.#requests = requests;
-    this.#perSecond = perSecond;
+    this.#schedule = { perSecond, signal };
     const shared = transport === 'http' ? [] : createClientSenders(target, transport, this.refusals);
     this.#senders = Array.from(
       { length: connections },
@@ -46,7 +47,7 @@ export class LoadClientPool {
     return await runLoad({
       workers: this.#senders.length,
       ms,
-      perSecond: this.#perSecond,
+      ...this.#schedule,
       send: async (worker) => {
         const sentMs = performance.now();
         this.#sent += 1;
@@ -60,20 +61,23 @@ export class LoadClientPool {
   close(): void {
     for (const sender of this.#senders) sender.close();
   }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
 }
 
-/** Returns no senders for another server than Lockstep. It has no batches, and the plain HTTP sender costs its side less. */
 function createClientSenders(
   target: BenchmarkTarget | RunningBenchmarkCluster,
   transport: 'grpc' | 'client',
   refusals: FailureCounts,
 ): readonly RequestSender[] {
-  if (!('cluster' in target)) return [];
-  const { nodes, caFile } = target.cluster;
-  const addresses = nodes.map((node) => (transport === 'grpc' ? node.grpc : node.http));
+  const nodes = 'cluster' in target ? target.cluster.nodes : [];
+  const addresses = transport === 'grpc' ? nodes.map((node) => node.grpc) : target.addresses;
+  const trust = target.ca === undefined ? {} : { caPem: target.ca };
   const open = transport === 'grpc' ? openClient : openHttpClient;
   return addresses.map((_, first) => {
     const inTurn = [...addresses.slice(first), ...addresses.slice(0, first)];
-    return new ClientSender(open({ addresses: inTurn, caFile, idempotencyKeys: 'none' }), refusals);
+    return new ClientSender(open({ addresses: inTurn, ...trust, idempotencyKeys: 'none' }), refusals);
   });
 }

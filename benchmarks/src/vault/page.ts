@@ -1,6 +1,7 @@
 import { Histogram, roundToHundredths } from '@lockstep/test/support/histogram';
 import type { LoadResult } from '../load.ts';
 import { type PlotLine, renderSvgPlot, escapeXml } from './plot.ts';
+import { formatCount } from './rate-table.ts';
 
 /** Plot data for one load test. */
 export interface LoadTestPlotSeries {
@@ -14,6 +15,9 @@ export interface LoadTestPlotSeries {
     readonly p99Ms: number;
   }[];
   readonly latencies: Histogram;
+  /** The number of successful requests. */
+  readonly requests: number;
+  readonly seconds: number;
 }
 
 export function buildLoadTestPlotSeries(name: string, rounds: readonly LoadResult[]): LoadTestPlotSeries {
@@ -33,7 +37,8 @@ export function buildLoadTestPlotSeries(name: string, rounds: readonly LoadResul
       });
     fromMs += round.elapsedMs;
   }
-  return { name, slices, latencies };
+  const requests = rounds.reduce((sum, { counts }) => sum + counts.applied, 0);
+  return { name, slices, latencies, requests, seconds: fromMs / 1000 };
 }
 
 /** Latency quantiles to plot, with more points near 1 to show tail latency. */
@@ -41,7 +46,12 @@ const quantiles = [0, 0.25, 0.5, 0.75, 0.9, 0.95, 0.99, 0.995, 0.999, 0.9995, 0.
 const tableQuantiles = [0.5, 0.9, 0.99, 0.999] as const;
 
 /** Renders a self-contained HTML page with a benchmark's result and plots. */
-export function renderHtmlReport(title: string, result: object, curves: readonly LoadTestPlotSeries[]): string {
+export function renderHtmlReport(
+  title: string,
+  result: object,
+  curves: readonly LoadTestPlotSeries[],
+  summary = '',
+): string {
   const overTime = (select: (slice: LoadTestPlotSeries['slices'][number]) => number): readonly PlotLine[] =>
     curves.map(({ name, slices }) => ({ name, points: slices.map((slice) => [slice.atSeconds, select(slice)]) }));
   // Use a logarithmic axis, so that p90, p99 and p99.9 are evenly spaced.
@@ -75,16 +85,20 @@ body { font: 15px/1.5 system-ui, sans-serif; max-width: 60rem; margin: 2rem auto
 svg { width: 100%; height: auto } table { border-collapse: collapse } td, th { padding: .2rem .8rem; text-align: right }
 td:first-child, th:first-child { text-align: left } tr + tr { border-top: 1px solid #ddd } pre { overflow: auto; background: #f6f6f6; padding: 1rem }
 </style></head><body><h1>${escapeXml(title)}</h1>
-<table><tr><th></th><th>requests</th>${tableQuantiles.map((quantile) => `<th>p${quantile * 100}</th>`).join('')}</tr>
+<p>${escapeXml(summary)}</p>
+<table><tr><th></th><th>requests</th><th>a second</th><th>a minute</th>${tableQuantiles.map((quantile) => `<th>p${quantile * 100}</th>`).join('')}</tr>
 ${curves.map(renderRow).join('\n')}</table>
 ${plots.join('\n')}
 <h2>All figures</h2><pre>${escapeXml(JSON.stringify(result, null, 2))}</pre></body></html>
 `;
 }
 
-function renderRow({ name, latencies }: LoadTestPlotSeries): string {
+function renderRow({ name, latencies, requests, seconds }: LoadTestPlotSeries): string {
   const cells = tableQuantiles
     .map((quantile) => `<td>${roundToHundredths(latencies.quantile(quantile))} ms</td>`)
     .join('');
-  return `<tr><td>${escapeXml(name)}</td><td>${latencies.count}</td>${cells}</tr>`;
+  const counts = [requests, requests / seconds, (60 * requests) / seconds].map(
+    (count) => `<td>${formatCount(count)}</td>`,
+  );
+  return `<tr><td>${escapeXml(name)}</td>${counts.join('')}${cells}</tr>`;
 }

@@ -1,4 +1,6 @@
+import assert from 'node:assert/strict';
 import { generateKeyPairSync } from 'node:crypto';
+import type { JsonObject } from '@lockstep/client/client';
 import type { DevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import type { AdminClient } from '@lockstep/test/support/targets/admin-client';
 import type { TokenReviewServer } from './review-server.ts';
@@ -48,12 +50,26 @@ export function getDefaultLoad(scenario: Scenario): { readonly connections: numb
   return { connections: scenario.endsWith('-single') ? 1 : 64 };
 }
 
-/** The servers that the cluster under test calls. */
-export interface ScenarioServers {
-  readonly reviews: TokenReviewServer;
-  /** Set only if `database-creds` is measured. */
-  readonly postgresql: DevPostgresql | undefined;
+/** Scenarios in which the cluster calls a server that the benchmark starts on loopback. */
+export const localOnlyScenarios: readonly Scenario[] = ['kubernetes-login', 'pod-start', 'mixed', 'database-creds'];
+
+/** Returns what a scenario's rate counts. */
+export const getResultName = (scenario: Scenario): string => {
+  if (scenario === 'pod-start') return 'pod starts';
+  return scenario.startsWith('pki-') || mintsSvids(scenario) ? 'certificates' : 'requests';
+};
+
+export interface ScenarioSetup {
+  readonly admin: AdminClient;
+  readonly tokenTtlSeconds: number;
+  /** Receives the request that removes each created object. Send the last one first. */
+  readonly removals?: Removal[];
+  /** The servers that the {@link localOnlyScenarios} need. */
+  readonly reviews?: TokenReviewServer;
+  readonly postgresql?: DevPostgresql | undefined;
 }
+
+export type Removal = readonly [operation: 'write' | 'delete', path: string, data?: JsonObject];
 
 /** Builds the `n`th request of a load test. */
 export type RequestFactory = (n: number) => VaultRequest;
@@ -65,7 +81,6 @@ const listedKeyCount = 1_000;
 const secretLength = 256;
 /** Number and length of the secrets of `kv-read-large`. */
 const largeSecrets = { count: 20, length: 40_000 };
-const tokenTtl = '24h';
 
 /** Name prefix of the benchmark's mounts and policy. */
 const namePrefix = 'bench-load';
@@ -94,28 +109,50 @@ path "${namePrefix}-kv/data/*" { capabilities = ["create", "read", "update"] }`;
  * request factory.
  */
 export async function setUpScenarios(
-  admin: AdminClient,
-  { reviews, postgresql }: ScenarioServers,
+  setup: ScenarioSetup,
   wanted: readonly Scenario[],
 ): Promise<(scenario: Scenario) => RequestFactory> {
-  await admin.request('POST', `sys/policies/acl/${namePrefix}`, { policy });
-  const token = await admin.requestField('client_token', 'POST', 'auth/token/create', {
+  await create(setup, `sys/policies/acl/${namePrefix}`, { policy });
+  const token = await setup.admin.requestField('client_token', 'POST', 'auth/token/create', {
     policies: [namePrefix],
-    ttl: tokenTtl,
+    ttl: `${setup.tokenTtlSeconds}s`,
   });
-  await setUpCa(admin, 'pki', { key_type: 'ec', key_bits: 256 });
-  const csr = await generateCsr(admin);
-  const readSecret = await setUpKv(admin, token);
-  // These steps take seconds, so they run only for the scenarios that need them.
-  if (wanted.includes('pki-sign-rsa2048')) await setUpCa(admin, 'rsa2048', { key_type: 'rsa', key_bits: 2048 });
-  if (wanted.includes('pki-sign-rsa4096')) await setUpCa(admin, 'rsa4096', { key_type: 'rsa', key_bits: 4096 });
-  if (wanted.some(mintsSvids)) await setUpSpiffe(admin);
-  if (wanted.includes('kv-read-large')) await writeLargeSecrets(admin);
-  if (wanted.includes('kv-list')) await writeListedSecrets(admin);
-  if (postgresql !== undefined) await setUpDatabase(admin, postgresql);
-  const logInByKubernetes = await setUpKubernetes(admin, reviews);
+  setup.removals?.push(['write', 'auth/token/revoke', { token }]);
+  const singles = wanted.flatMap((one) => (one === 'mixed' ? mixedWeights.map(([single]) => single) : [one]));
+  const factories = await setUpMounts(setup, token, (pattern) => singles.some((one) => pattern.test(one)));
+  const getRequests = (scenario: Scenario): RequestFactory => {
+    if (scenario === 'mixed') return mixRequests(getRequests);
+    const requests = factories[scenario];
+    assert(requests !== undefined && singles.includes(scenario), `${scenario} is not among the wanted scenarios`);
+    return requests;
+  };
+  return getRequests;
+}
+
+/** Creates only what the wanted scenarios need, because the cluster may be a user's. */
+async function setUpMounts(
+  setup: ScenarioSetup,
+  token: string,
+  wants: (scenarioPattern: RegExp) => boolean,
+): Promise<{ readonly [scenario in Single]?: RequestFactory }> {
+  const { admin, reviews, postgresql } = setup;
+  if (wants(/^pki-|-csr$|pod-start/)) await setUpCa(setup, 'pki', { key_type: 'ec', key_bits: 256 });
+  const csr = wants(/^pki-sign|-csr$|pod-start/) ? await generateCsr(admin) : '';
+  if (wants(/rsa2048/)) await setUpCa(setup, 'rsa2048', { key_type: 'rsa', key_bits: 2048 });
+  if (wants(/rsa4096/)) await setUpCa(setup, 'rsa4096', { key_type: 'rsa', key_bits: 4096 });
+  if (wants(/^spiffe-/)) await setUpSpiffe(setup);
+  if (wants(/^kv-|tls-connect/)) await setUpKv(setup, token);
+  if (wants(/kv-read-large/)) await writeLargeSecrets(admin);
+  if (wants(/kv-list/)) await writeListedSecrets(admin);
+  if (postgresql !== undefined) await setUpDatabase(setup, postgresql);
+  const logIn = reviews && wants(/^kubernetes-|pod-start/) ? await setUpKubernetes(setup, reviews) : undefined;
+  const readSecret: RequestFactory = (n) => ({
+    method: 'GET',
+    path: `${namePrefix}-kv/data/read-${n % secretCount}`,
+    token,
+  });
   const writeSecrets: RequestFactory = (n) => writeSecret(`written-${n % secretCount}`, n, token);
-  const factories: { readonly [scenario in Single]: RequestFactory } = {
+  return {
     'pki-issue': requestCertificates('pki/issue', {}, token),
     'pki-sign': requestCertificates('pki/sign', { csr }, token),
     'pki-sign-rsa2048': requestCertificates('rsa2048/sign', { csr }, token),
@@ -130,27 +167,31 @@ export async function setUpScenarios(
     'kv-read-large': (n) => ({ method: 'GET', path: getLargeSecretPath(n), token }),
     'kv-list': () => ({ method: 'LIST', path: `${namePrefix}-kv/metadata/listed`, token }),
     'tls-connect': (n) => ({ ...readSecret(n), closesConnection: true }),
-    ...(await setUpTransit(admin, token)),
-    'approle-login': await setUpAppRole(admin),
-    'kubernetes-login': logInByKubernetes,
     'database-creds': () => ({ method: 'GET', path: `${namePrefix}-database/creds/load`, token }),
-    'pod-start': (n) => ({ ...logInByKubernetes(n), next: (body) => buildSignRequestAfterLogin(body, csr, n) }),
+    ...(wants(/^transit-/) && (await setUpTransit(setup, token))),
+    ...(wants(/^approle-/) && { 'approle-login': await setUpAppRole(setup) }),
+    ...(logIn && {
+      'kubernetes-login': logIn,
+      'pod-start': (n) => ({ ...logIn(n), next: (body) => buildSignRequestAfterLogin(body, csr, n) }),
+    }),
   };
-  return (scenario) => (scenario === 'mixed' ? mixRequests(factories) : factories[scenario]);
 }
 
-/** Removes the benchmark's mounts and policy if they exist. */
-export async function tearDownScenarios(admin: AdminClient): Promise<void> {
-  for (const path of [...Object.values(mounts), `sys/policies/acl/${namePrefix}`]) await admin.request('DELETE', path);
+/** Creates a mount or a policy. The deletion removes what a killed run has left, and shows that the token can clean up. */
+async function create({ admin, removals }: ScenarioSetup, path: string, data: JsonObject): Promise<void> {
+  await admin.request('DELETE', path);
+  removals?.push(['delete', path]);
+  await admin.request('POST', path, data);
 }
 
 /** Mounts a root CA with the given key, and a role for P-256 leaf certificates. */
 async function setUpCa(
-  admin: AdminClient,
+  setup: ScenarioSetup,
   name: 'pki' | 'rsa2048' | 'rsa4096',
   key: { readonly key_type: string; readonly key_bits: number },
 ): Promise<void> {
-  await admin.request('POST', mounts[name], { type: 'pki', config: { max_lease_ttl: '87600h' } });
+  const { admin } = setup;
+  await create(setup, mounts[name], { type: 'pki', config: { max_lease_ttl: '87600h' } });
   const root = { common_name: 'Load root', ttl: '8760h', ...key };
   await admin.request('POST', `${namePrefix}-${name}/root/generate/internal`, root);
   const role = { allow_any_name: true, key_type: 'ec', key_bits: 256, max_ttl: '72h' };
@@ -159,8 +200,9 @@ async function setUpCa(
 }
 
 /** Mounts a trust domain with the role of a host that mints for its workloads. */
-async function setUpSpiffe(admin: AdminClient): Promise<void> {
-  await admin.request('POST', mounts.spiffe, { type: 'spiffe' });
+async function setUpSpiffe(setup: ScenarioSetup): Promise<void> {
+  const { admin } = setup;
+  await create(setup, mounts.spiffe, { type: 'spiffe' });
   await admin.request('POST', `${namePrefix}-spiffe/config`, { trust_domain: 'load.example.com' });
   await admin.request('POST', `${namePrefix}-spiffe/role/load`, {
     template: '/host/load/{{workload.name}}',
@@ -213,8 +255,9 @@ function buildSignRequestAfterLogin(loginResponse: string, csr: string, n: numbe
   return { ...requestCertificates('pki/sign', { csr }, token)(n), closesConnection: true };
 }
 
-async function setUpDatabase(admin: AdminClient, { port, login }: DevPostgresql): Promise<void> {
-  await admin.request('POST', mounts.database, { type: 'database' });
+async function setUpDatabase(setup: ScenarioSetup, { port, login }: DevPostgresql): Promise<void> {
+  const { admin } = setup;
+  await create(setup, mounts.database, { type: 'database' });
   await admin.request('POST', `${namePrefix}-database/config/load`, {
     plugin_name: 'postgresql-database-plugin',
     connection_url: `postgresql://{{username}}:{{password}}@127.0.0.1:${port}/postgres?sslmode=disable`,
@@ -228,14 +271,14 @@ async function setUpDatabase(admin: AdminClient, { port, login }: DevPostgresql)
   });
 }
 
-async function setUpKv(admin: AdminClient, token: string): Promise<RequestFactory> {
-  await admin.request('POST', mounts.kv, { type: 'kv', options: { version: '2' } });
+async function setUpKv(setup: ScenarioSetup, token: string): Promise<void> {
+  const { admin } = setup;
+  await create(setup, mounts.kv, { type: 'kv', options: { version: '2' } });
   for (let n = 0; n < secretCount; n++) {
     const { method, path, data } = writeSecret(`read-${n}`, n, token);
     // Retry, because Vault briefly rejects requests while a new KV mount upgrades to version 2.
     await admin.requestWithRetry(method, path, data);
   }
-  return (n) => ({ method: 'GET', path: `${namePrefix}-kv/data/read-${n % secretCount}`, token });
 }
 
 const getLargeSecretPath = (n: number): string => `${namePrefix}-kv/data/large-${n % largeSecrets.count}`;
@@ -259,10 +302,11 @@ function writeSecret(name: string, n: number, token: string): VaultRequest {
 
 /** Sets up AES-256-GCM encryption and ECDSA P-256 signing, with one input per request. */
 async function setUpTransit(
-  admin: AdminClient,
+  setup: ScenarioSetup,
   token: string,
 ): Promise<Record<'transit-encrypt' | 'transit-sign', RequestFactory>> {
-  await admin.request('POST', mounts.transit, { type: 'transit' });
+  const { admin } = setup;
+  await create(setup, mounts.transit, { type: 'transit' });
   await admin.request('POST', `${namePrefix}-transit/keys/encrypt`, { type: 'aes256-gcm96' });
   await admin.request('POST', `${namePrefix}-transit/keys/sign`, { type: 'ecdsa-p256' });
   const requests =
@@ -278,22 +322,23 @@ async function setUpTransit(
 
 const loginRole = { token_policies: [namePrefix], token_ttl: '10m' };
 
-async function setUpAppRole(admin: AdminClient): Promise<RequestFactory> {
-  await admin.request('POST', mounts.approle, { type: 'approle' });
+async function setUpAppRole(setup: ScenarioSetup): Promise<RequestFactory> {
+  const { admin } = setup;
+  await create(setup, mounts.approle, { type: 'approle' });
   const role = `auth/${namePrefix}-approle/role/load`;
   await admin.request('POST', role, loginRole);
   const role_id = await admin.requestField('role_id', 'GET', `${role}/role-id`);
   const secret_id = await admin.requestField('secret_id', 'POST', `${role}/secret-id`);
-  return () => ({
-    method: 'POST',
-    path: `auth/${namePrefix}-approle/login`,
-    data: { role_id, secret_id },
-    token: '',
-  });
+  const [path, data] = [`auth/${namePrefix}-approle/login`, { role_id, secret_id }];
+  // The first login creates an entity, which outlives the mount.
+  const entityId = await admin.requestField('entity_id', 'POST', path, data);
+  setup.removals?.unshift(['delete', `identity/entity/id/${entityId}`]);
+  return () => ({ method: 'POST', path, data, token: '' });
 }
 
-async function setUpKubernetes(admin: AdminClient, reviews: TokenReviewServer): Promise<RequestFactory> {
-  await admin.request('POST', mounts.kubernetes, { type: 'kubernetes' });
+async function setUpKubernetes(setup: ScenarioSetup, reviews: TokenReviewServer): Promise<RequestFactory> {
+  const { admin } = setup;
+  await create(setup, mounts.kubernetes, { type: 'kubernetes' });
   await admin.request('POST', `auth/${namePrefix}-kubernetes/config`, {
     kubernetes_host: reviews.address,
     kubernetes_ca_cert: reviews.ca,
@@ -325,8 +370,8 @@ const mixedWeights: readonly (readonly [Single, number])[] = [
   ['kubernetes-login', 1],
 ];
 
-function mixRequests(factories: { readonly [scenario in Single]: RequestFactory }): RequestFactory {
-  const turns = mixedWeights.flatMap(([scenario, share]) => Array.from({ length: share }, () => factories[scenario]));
+function mixRequests(getRequests: (scenario: Single) => RequestFactory): RequestFactory {
+  const turns = mixedWeights.flatMap(([scenario, share]) => Array.from({ length: share }, () => getRequests(scenario)));
   return (n) => {
     const requests = turns[n % turns.length];
     if (requests === undefined) throw new Error('scenario index out of range');

@@ -19,6 +19,10 @@ export class FailureCounts {
     this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + 1);
   }
 
+  clear(): void {
+    this.#counts.clear();
+  }
+
   toJson(): { readonly [reason: string]: number } {
     return Object.fromEntries(this.#counts);
   }
@@ -35,6 +39,7 @@ export class HttpSender implements RequestSender {
   readonly #refusals: FailureCounts;
   readonly #trust: SecureContext;
   #at: number;
+  #isClosed = false;
   #connection: HttpConnection | undefined;
 
   /** Starts at node index `first`, modulo the number of nodes. */
@@ -49,6 +54,8 @@ export class HttpSender implements RequestSender {
     const address = this.#target.addresses[this.#at % this.#target.addresses.length] ?? '';
     if (this.#connection?.isOpen !== true) this.#connection = await HttpConnection.open(address, this.#trust);
     if (this.#connection === undefined) return await this.#failed('refused', 'connection failed');
+    // A connection that opens after an interruption would keep the process alive.
+    if (this.#isClosed) this.#connection.close();
     const response = await this.#connection.send(formatHttpRequest(address, request));
     if (response === undefined) return await this.#failed('unknown', 'connection lost');
     if (response.status < 400)
@@ -60,6 +67,7 @@ export class HttpSender implements RequestSender {
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#connection?.close();
   }
 

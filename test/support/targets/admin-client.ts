@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Json } from '@lockstep/client/client';
+import type { JsonObject } from '@lockstep/client/client';
 import { isObject } from '@lockstep/contract/fields';
 import { HttpConnection } from './http-connection.ts';
 import type { BenchmarkTarget, VaultRequest } from './target.ts';
@@ -16,8 +16,10 @@ const retryDelayMs = 50;
 export class AdminClient {
   readonly #target: BenchmarkTarget;
   readonly #connection: HttpConnection;
+  readonly #host: string;
 
-  private constructor(target: BenchmarkTarget, connection: HttpConnection) {
+  private constructor(target: BenchmarkTarget, connection: HttpConnection, host: string) {
+    this.#host = host;
     this.#target = target;
     this.#connection = connection;
   }
@@ -25,20 +27,22 @@ export class AdminClient {
   static async open(target: BenchmarkTarget): Promise<AdminClient> {
     for (const address of target.addresses) {
       const connection = await HttpConnection.open(address, target.ca, responseTimeoutMs);
-      if (connection !== undefined) return new AdminClient(target, connection);
+      if (connection !== undefined) return new AdminClient(target, connection, new URL(address).host);
     }
-    throw new Error(`${target.name}: cannot connect to ${target.addresses.join(' or ')}`);
+    throw new Error(
+      `${target.name}: cannot connect to ${target.addresses.join(' or ')}; check the address and the CA certificate`,
+    );
   }
 
   /** Sends a request and returns the response's `auth` or `data`, or the whole body if it has neither. */
   async request(
     method: VaultRequest['method'],
     path: string,
-    data?: { readonly [field: string]: Json },
+    data?: JsonObject,
   ): Promise<{ readonly [field: string]: unknown }> {
     const body = data === undefined ? '' : JSON.stringify(data);
     const response = await this.#connection.send(
-      `${method} /v1/${path} HTTP/1.1\r\nHost: vault\r\nX-Vault-Token: ${this.#target.token}\r\nContent-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`,
+      `${method} /v1/${path} HTTP/1.1\r\nHost: ${this.#host}\r\nX-Vault-Token: ${this.#target.token}\r\nContent-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`,
     );
     if (response === undefined || response.status >= 400)
       throw new Error(`${this.#target.name}: ${path}: ${response?.status ?? 'no response'} ${response?.body ?? ''}`);
@@ -65,7 +69,7 @@ export class AdminClient {
     field: string,
     method: VaultRequest['method'],
     path: string,
-    data: { readonly [field: string]: Json } = {},
+    data: JsonObject = {},
   ): Promise<string> {
     const value = (await this.request(method, path, method === 'GET' ? undefined : data))[field];
     if (typeof value !== 'string') throw new Error(`${this.#target.name}: ${path} returned no ${field}`);
