@@ -1,22 +1,20 @@
-// A process that simulates a part of the fleet. It answers each message of its parent with its counts and one current error.
+// A process that runs the agents of a part of the fleet. It answers each message of its parent with its counts and one current error.
 import { subscribe } from 'node:diagnostics_channel';
+import type { ClientRequest } from 'node:http';
+import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setImmediate } from 'node:timers/promises';
+import type { ClientOptions } from '@lockstep/client/client';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { shuffle } from '@lockstep/test/support/wait';
 import { restrictKeyExchange } from '../key-exchange.ts';
-import { startEnrolledAgent } from './enrolled-agent.ts';
-import {
-  type AgentLogin,
-  type FleetSettings,
-  type SimulatedAgent,
-  startSimulatedAgent,
-  type WorkloadRecord,
-} from './simulated-agent.ts';
+import { type AgentLogin, type EnrolledAgent, type ServiceRecord, startEnrolledAgent } from './enrolled-agent.ts';
 
 export interface FleetMessage {
-  readonly start?: { readonly settings: FleetSettings; readonly logins: readonly AgentLogin[] };
+  readonly start?: { readonly connection: ClientOptions; readonly logins: readonly AgentLogin[] };
   /** Asks for `expired`, for which every agent inspects its files. */
   readonly countsExpired?: boolean;
+  /** Restarts the figures of the current phase after the answer. */
+  readonly startsPhase?: boolean;
   /** The current version of the secret. */
   readonly secretVersion: number;
   /** The current trust bundle in PEM. */
@@ -24,11 +22,11 @@ export interface FleetMessage {
 }
 
 export interface FleetCounts {
-  /** Workloads with an SVID that arrived under the current trust bundle. */
+  /** Services with an SVID that arrived under the current trust bundle. */
   readonly certified: number;
-  /** Workloads with the current version of the secret. */
+  /** Services with the current version of the secret. */
   readonly informed: number;
-  /** Workloads with a database account. */
+  /** Services with a database account. */
   readonly leased: number;
   /** Agents whose subscription is open. */
   readonly subscribed: number;
@@ -43,15 +41,37 @@ export interface FleetCounts {
   readonly connectionsOpen: number;
 }
 
+export interface FleetAnswer extends FleetCounts {
+  /** The fraction of the current phase in which the event loop was busy. */
+  readonly utilization: number;
+  /** The longest time of the current phase in which no agent of the process could read a response. */
+  readonly loopDelayMs: number;
+  /** The requests of the current phase. */
+  readonly requestsByPath: { readonly [path: string]: number };
+  readonly error: string | undefined;
+}
+
 restrictKeyExchange();
 answerParent([]);
 
-function answerParent(agents: SimulatedAgent[]): void {
-  const connections = { connectionsOpened: 0, connectionsOpen: 0 };
-  let httpRequests = 0;
+function answerParent(agents: EnrolledAgent[]): void {
+  const connections = { connectionsOpened: 0, connectionsOpen: 0, subscribed: 0, httpRequests: 0 };
+  const paths = new Map<string, number>();
+  const loopDelay = monitorEventLoopDelay({ resolution: 50 });
+  loopDelay.enable();
+  let loopBefore = performance.eventLoopUtilization();
   // A request whose connection fails is never sent, and counts only as a connection.
   subscribe('http.client.request.created', (message) => {
-    Object(message).request.once('finish', () => (httpRequests += 1));
+    const request: ClientRequest = Object(message).request;
+    request.once('finish', () => {
+      const path = request.path.replace(/\?.*/, '').replaceAll(/-\d+/g, '-N');
+      paths.set(path, (paths.get(path) ?? 0) + 1);
+      connections.httpRequests += 1;
+    });
+    request.once('upgrade', (_, socket) => {
+      connections.subscribed += 1;
+      socket.once('close', () => (connections.subscribed -= 1));
+    });
   });
   subscribe('net.client.socket', (message) => {
     connections.connectionsOpened += 1;
@@ -64,44 +84,46 @@ function answerParent(agents: SimulatedAgent[]): void {
     process.send?.({
       ...count(agents, expected),
       ...connections,
-      httpRequests,
+      utilization: performance.eventLoopUtilization(loopBefore).utilization,
+      loopDelayMs: loopDelay.max / 1e6,
+      requestsByPath: Object.fromEntries(paths),
       error: errors[Math.floor(Math.random() * errors.length)],
-    });
+    } satisfies FleetAnswer);
+    if (expected.startsPhase !== true) return;
+    loopBefore = performance.eventLoopUtilization();
+    loopDelay.reset();
+    paths.clear();
   });
   process.on('disconnect', () => process.exit(0));
 }
 
 /** Starts one agent in each turn of the event loop, so that this process keeps serving the handshakes of the others. */
 async function startAgents(
-  agents: SimulatedAgent[],
-  { settings, logins }: NonNullable<FleetMessage['start']>,
+  agents: EnrolledAgent[],
+  { connection, logins }: NonNullable<FleetMessage['start']>,
 ): Promise<void> {
   const { path } = createTemporaryFolder('lockstep-fleet-');
   for (const login of logins) {
     // `lockstep agent` also starts at a random address.
-    const connection = { ...settings.connection, addresses: shuffle(settings.connection.addresses, Math.random) };
-    agents.push(
-      login.services === undefined
-        ? startSimulatedAgent({ ...settings, connection }, login)
-        : startEnrolledAgent(connection, login, path),
-    );
+    const addresses = shuffle(connection.addresses, Math.random);
+    // Waiting for the start would pace the fleet by the load of this process. A failure ends the process.
+    void startEnrolledAgent({ ...connection, addresses }, login, path).then((agent) => agents.push(agent));
     await setImmediate();
   }
 }
 
 function count(
-  agents: readonly SimulatedAgent[],
+  agents: readonly EnrolledAgent[],
   { secretVersion, bundle, countsExpired = false }: FleetMessage,
-): Omit<FleetCounts, `connections${string}` | 'httpRequests'> {
+): Omit<FleetCounts, `connections${string}` | 'httpRequests' | 'subscribed'> {
   const records = agents.flatMap((agent) => agent.records);
   const expiries = countsExpired ? agents.flatMap((agent) => agent.listExpiries()) : [];
-  const sum = (read: (record: WorkloadRecord) => number | boolean): number =>
+  const sum = (read: (record: ServiceRecord) => number | boolean): number =>
     records.reduce((total, record) => total + Number(read(record)), 0);
   return {
-    certified: sum((record) => record.bundle === bundle),
+    certified: sum((record) => record.svid?.bundle === bundle),
     informed: sum((record) => record.secretVersion === secretVersion),
-    leased: sum((record) => record.hasLease),
-    subscribed: agents.reduce((total, { context }) => total + context.changes.connectedCount, 0),
+    leased: sum((record) => record.hasLease === true),
     svids: sum((record) => record.svidCount),
     lapses: sum((record) => record.lapseCount),
     expired: expiries.filter((expiresMs = Infinity) => expiresMs < Date.now()).length,

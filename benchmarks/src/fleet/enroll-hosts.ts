@@ -4,7 +4,7 @@ import { requestOrThrow } from '@lockstep/test/faults/grants/request-or-throw';
 import { prepareForServices } from '@lockstep/test/integration/hosts/enrolled-host.fixture';
 import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { requireStringField } from '@lockstep/test/support/require-string-field';
-import type { AgentLogin } from './simulated-agent.ts';
+import type { AgentLogin } from './enrolled-agent.ts';
 
 export const servicesPerGroup = 10;
 

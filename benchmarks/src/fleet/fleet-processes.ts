@@ -1,25 +1,25 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
+import type { ClientOptions } from '@lockstep/client/client';
 import { nodeJsArguments } from '@lockstep/dev-cluster/runtime-options';
 import { roundToHundredths } from '@lockstep/test/support/histogram';
 import { pause } from '@lockstep/test/support/wait';
-import type { FleetCounts, FleetMessage } from './agent-process.ts';
-import type { AgentLogin, FleetSettings } from './simulated-agent.ts';
+import type { FleetAnswer, FleetCounts, FleetMessage } from './agent-process.ts';
+import type { AgentLogin } from './enrolled-agent.ts';
 
 const pollIntervalMs = 200;
 const progressIntervalMs = 10_000;
 const waitMsMax = 1_800_000;
 
-/** The processes that simulate the agents. */
+/** The processes that run the agents. */
 export class FleetProcesses {
-  /** What the workloads should have. The counts compare with it. */
+  /** What the services should have. The counts compare with it. */
   expected: Omit<FleetMessage, 'start'> = { secretVersion: 1, bundle: 'none' };
   readonly children: readonly ChildProcess[];
 
   readonly #report: (line: string) => void;
   readonly #exited = new AbortController();
-  #sampleError: string | undefined;
 
   constructor(count: number, report: (line: string) => void) {
     this.#report = report;
@@ -32,16 +32,24 @@ export class FleetProcesses {
   }
 
   /** Starts all agents as fast as the processes can. */
-  async start(settings: FleetSettings, logins: readonly AgentLogin[]): Promise<void> {
+  async start(connection: ClientOptions, logins: readonly AgentLogin[]): Promise<void> {
     await this.#ask((index) => ({
-      start: { settings, logins: logins.filter((_, at) => at % this.children.length === index) },
+      start: { connection, logins: logins.filter((_, at) => at % this.children.length === index) },
     }));
   }
 
-  async count({ countsExpired = false } = {}): Promise<FleetCounts> {
-    const answers = await this.#ask(() => ({ countsExpired }));
+  /** Sums the counts. The figures of the event loop are those of the busiest process. */
+  async count(message: Pick<FleetMessage, 'countsExpired' | 'startsPhase'> = {}): Promise<FleetAnswer> {
+    const answers = await this.#ask(() => message);
     const sum = (name: keyof FleetCounts): number => answers.reduce((total, counts) => total + counts[name], 0);
+    const paths = new Map<string, number>();
+    for (const [path, count] of answers.flatMap(({ requestsByPath }) => Object.entries(requestsByPath)))
+      paths.set(path, (paths.get(path) ?? 0) + count);
     return {
+      utilization: Math.max(...answers.map(({ utilization }) => utilization)),
+      loopDelayMs: Math.max(...answers.map(({ loopDelayMs }) => loopDelayMs)),
+      requestsByPath: Object.fromEntries(paths),
+      error: answers.find(({ error }) => error !== undefined)?.error,
       certified: sum('certified'),
       informed: sum('informed'),
       leased: sum('leased'),
@@ -74,7 +82,9 @@ export class FleetProcesses {
         else if (!reached.has(label)) reached.set(label, roundToHundredths(elapsedMs / 1_000));
       if (reached.size === goals.length) return Object.fromEntries(reached);
       if (elapsedMs > progressMs) {
-        this.#report(`after ${Math.round(elapsedMs / 1_000)} s: ${JSON.stringify(counts)} ${this.#sampleError ?? ''}`);
+        const progress = goals.map(([, name, goal]) => `${counts[name]} of ${goal} ${name}`).join(', ');
+        const load = `${counts.httpRequests} requests so far, agents ${Math.round(100 * counts.utilization)}% busy`;
+        this.#report(`after ${Math.round(elapsedMs / 1_000)} s: ${progress}; ${load}. ${counts.error ?? ''}`);
         progressMs = elapsedMs + progressIntervalMs;
       }
       if (elapsedMs > waitMsMax) throw new Error(`waited for ${goals.join('; ')}, but have ${JSON.stringify(counts)}`);
@@ -86,13 +96,12 @@ export class FleetProcesses {
     for (const child of this.children) child.kill();
   }
 
-  #ask(getMessage: (index: number) => Partial<FleetMessage>): Promise<readonly FleetCounts[]> {
+  #ask(getMessage: (index: number) => Partial<FleetMessage>): Promise<readonly FleetAnswer[]> {
     return Promise.all(
       this.children.map(async (child, index) => {
         child.send({ ...this.expected, ...getMessage(index) });
         const signal = AbortSignal.any([this.#exited.signal, AbortSignal.timeout(waitMsMax)]);
         const [counts] = await once(child, 'message', { signal });
-        this.#sampleError = counts.error;
         return counts;
       }),
     );

@@ -43,7 +43,7 @@ export class ChangingFleet implements AsyncDisposable {
     await declareServices(this.#root, group);
     for (const host of listHosts(group)) {
       const login = { ...(await enrollHost(this.#root, group, host)), reloads: 1 };
-      this.#agents.set(host, startEnrolledAgent(this.#connection, login, this.#folder));
+      this.#agents.set(host, await startEnrolledAgent(this.#connection, login, this.#folder));
     }
   }
 

@@ -22,7 +22,10 @@ import { controlPollIntervalMs, stopTimeoutMs } from './limits.ts';
 import { type AgentStatus, serveMetrics } from './metrics.ts';
 import { cleanUpRemovedWorkloads, getWorkloadStateDirectory } from './removed-workloads.ts';
 
-export type AgentEnvironment = Pick<AgentContextOptions, 'connection' | 'now' | 'log' | 'epochDirectories'> & {
+export type AgentEnvironment = Pick<
+  AgentContextOptions,
+  'connection' | 'now' | 'log' | 'epochDirectories' | 'hostName'
+> & {
   /** The agent's version, which an enrolled host reports. */
   readonly version?: string;
 };
