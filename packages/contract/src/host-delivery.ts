@@ -1,0 +1,86 @@
+// The API of `sys/hosts/self/deliver`, which the server and the agent share. See docs/design/delivery.md.
+import type { ErrorCode, ErrorSubcode } from './errors.ts';
+import type { JsonObject } from './json.ts';
+import type { RolloutAssignment, RolloutRequest } from './rollout-reports.ts';
+import type { ServiceDelivery } from './service-reports.ts';
+
+export const deliveryPath = 'sys/hosts/self/deliver';
+/** Maximum services in one request. Each costs the checks of a login, and may cost a token. */
+export const servicesPerDeliveryMax = 32;
+
+/** The request describes a state, so a host may repeat it after any failure. */
+export type DeliveryRequest = {
+  /** The body of a write of `sys/hosts/self`. */
+  readonly report?: JsonObject | undefined;
+  /** Any of the host's services, each at most once. */
+  readonly services: readonly RequestedService[];
+};
+
+export type RequestedService = {
+  readonly name: string;
+  /** The `etag` of the definition and of each secret that the host holds, separated by spaces. */
+  readonly held?: string | undefined;
+  /** Requests a new token. `if-needed` issues one only if the response has `needs_token`. */
+  readonly token?: 'always' | 'if-needed' | undefined;
+  /** The body of a write of `sys/services/NAME/rollout`. */
+  readonly rollout?: RolloutRequest | undefined;
+};
+
+export type DeliveryResponse = {
+  readonly group: string;
+  /** The API path of the role that mints the SVIDs of the group's services. */
+  readonly spiffe_role: string;
+  readonly report_error?: DeliveryError | undefined;
+  /** In the order of the request. */
+  readonly services: readonly ServiceResult[];
+};
+
+/** The error that the same work would have as a request of its own. */
+export type DeliveryError = {
+  readonly code: ErrorCode;
+  readonly subcode?: ErrorSubcode | undefined;
+  readonly message: string;
+};
+
+export type ServiceResult =
+  /** The service does not exist, or does not run on the host's group. */
+  | { readonly absent: true }
+  /** The response is full, or the service changed while it was read. The host asks again at once. */
+  | { readonly deferred: true }
+  /** The host may not act as the service, or the node could not find out. */
+  | { readonly error: DeliveryError }
+  | DeliveredService;
+
+export type DeliveredService = {
+  /** The newest definition. Omitted if the host holds it. */
+  readonly definition?:
+    | { readonly version: number; readonly delivery: ServiceDelivery; readonly etag: string }
+    | undefined;
+  /** The result of `rollout`. The secrets in KV version 2 are then those of the assignment. */
+  readonly assignment?: RolloutAssignment | undefined;
+  /** If this is set, `secrets` has none in KV version 2. */
+  readonly rollout_error?: DeliveryError | undefined;
+  /** Each KV secret that this cluster serves. The host reads all other sources with the service's token. */
+  readonly secrets: readonly DeliveredSecret[];
+  /** True if the service has such a source, or its newest or assigned definition asks for a token. */
+  readonly needs_token: boolean;
+  /** The `auth` object of a login's response. */
+  readonly auth?: JsonObject | undefined;
+  readonly token_error?: DeliveryError | undefined;
+};
+
+export type DeliveredSecret = {
+  /** The path as the definition has it, such as `secret/shop/api`. */
+  readonly path: string;
+  /** The path in policies and events, such as `secret/data/shop/api`. */
+  readonly api_path: string;
+  /** Proves that this host has received this version for this service. It is valid only in `held`. */
+  readonly etag?: string | undefined;
+  /** The secret's fields. Omitted if the host holds them, or with `error`. */
+  readonly data?: JsonObject | undefined;
+  /** Set in KV version 2, like `written_ms`. */
+  readonly version?: number | undefined;
+  /** The version's creation time, in milliseconds since the Unix epoch. */
+  readonly written_ms?: number | undefined;
+  readonly error?: DeliveryError | undefined;
+};
