@@ -1,5 +1,6 @@
 // The requests of agents and CI jobs, for the workloads that declare services.
 import { generateKeyPairSync, X509Certificate } from 'node:crypto';
+import type { DeliveredService, DeliveryRequest, RequestedService } from '@lockstep/contract/host-delivery';
 import type { RequestOptions, Response } from './client.ts';
 import { createJwtIssuer } from './jwt.ts';
 import { anonymous, type World } from './world.ts';
@@ -90,6 +91,18 @@ export async function mintSvid(
   const logIn = (loginRole = `service-${service}`): Promise<Response> =>
     call('write', 'auth/spiffe/login', { role: loginRole, jwt: minted.data.token }, options);
   return { ...minted, logIn };
+}
+
+/** Requests one service with a host's token. The response is `ok` only if the service is delivered, and has its result as `data`. */
+export async function requestDelivery(
+  { call }: World,
+  token: string,
+  service: RequestedService,
+): Promise<Response<DeliveredService>> {
+  const body: DeliveryRequest = { services: [service], report: { agent_version: '1' } };
+  const response = await call<{ services: DeliveredService[] }>('write', 'sys/hosts/self/deliver', body, { token });
+  const data = response.ok ? response.data.services.find((one) => 'secrets' in one) : undefined;
+  return { ...response, ok: data !== undefined, data: data ?? { secrets: [] } };
 }
 
 export function generatePublicKey(): string {

@@ -1,6 +1,7 @@
 import type { AuthReply, Operation, Reply } from '@lockstep/contract/engine';
 import { rootNamespace } from '@lockstep/contract/ids';
 import { type Fields, isObject } from '@lockstep/contract/fields';
+import type { AuditedDelivery } from '@lockstep/contract/implied-login';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
 import type { NamespaceView } from '@lockstep/contract/namespace-view';
@@ -12,6 +13,7 @@ import {
   formatIssuedAuth,
 } from './audited-auth.ts';
 import { serializeTopLevelFields, serializeWithHashedValues, type UnhashedAuditFields } from './audited-data.ts';
+import { serializeDeliveries } from './audited-deliveries.ts';
 import type { AuditHasher } from './audit-hasher.ts';
 import { replaceTokensWithHmacs } from './fingerprint-tokens.ts';
 import { unauthenticatedAuditFieldLengthMax } from './limits.ts';
@@ -74,6 +76,7 @@ interface AuditedReply {
   /** Fields of `data` to log without hashing. */
   readonly nonHmac?: UnhashedAuditFields | undefined;
   readonly login?: AuditedLogin | undefined;
+  readonly deliveries?: readonly AuditedDelivery[];
 }
 
 /** A step of a login that succeeded. */
@@ -143,7 +146,7 @@ export class AuditEntryFormatter {
   formatResponse(response: AuditedResponse): string {
     if (response.kind === 'refused') return this.#formatRefusal(response);
     const fingerprints = this.#fingerprints;
-    const { auth, leaseId, warnings = [], wrapped, nonHmac, login } = response;
+    const { auth, leaseId, warnings = [], wrapped, nonHmac, login, deliveries } = response;
     const data = this.#isList && this.#form.elidesLists ? elideList(response.data) : response.data;
     const issued = auth === undefined ? undefined : JSON.stringify(formatIssuedAuth(fingerprints, auth, this.#form));
     let members = this.#mount;
@@ -151,6 +154,7 @@ export class AuditEntryFormatter {
     if (leaseId !== undefined) members += `"secret":${JSON.stringify({ lease_id: leaseId })},`;
     const serialize = this.#isUnauthenticated ? serializeTopLevelFields : serializeWithHashedValues;
     if (data !== undefined) members += `"data":${serialize(fingerprints, data, nonHmac)},`;
+    if (deliveries !== undefined) members += `"deliveries":${serializeDeliveries(fingerprints, deliveries)},`;
     // A warning can quote the names of unknown fields, so only a client that has proven its identity gets them logged.
     if (warnings.length > 0 && (!this.#isUnauthenticated || auth !== undefined))
       members += `"warnings":${JSON.stringify(warnings.map((text) => this.#sanitize(text)))},`;

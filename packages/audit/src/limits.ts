@@ -10,6 +10,9 @@ export const auditDataDepthMax = 72;
  */
 export const hashedValuesPerLineMax = 2000;
 
+/** Maximum characters for the HMACs of single fields in the line of a delivery, so that the line usually fits a datagram. */
+export const deliveredFieldCharsMax: number = 16 * KiB;
+
 /** Maximum logged characters of an unauthenticated request's path or error. Longer than any real path. */
 export const unauthenticatedAuditFieldLengthMax = 256;
 

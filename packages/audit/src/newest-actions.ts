@@ -7,7 +7,13 @@ import {
   requestLinesAwaitingResponseMax,
 } from './limits.ts';
 import { resolveAuditFile, readAuditLinesFromOffset } from './read-lines-from.ts';
-import { parseAuditedAction, type AuditedAction, createAuditedActionSelector, type AuditQuery } from './query-trail.ts';
+import {
+  listDeliveredReads,
+  parseAuditedAction,
+  type AuditedAction,
+  createAuditedActionSelector,
+  type AuditQuery,
+} from './query-trail.ts';
 import { readFirstHashChainLink, stripLinePrefix } from './read-trail.ts';
 
 export interface AuditPageQuery extends AuditQuery {
@@ -41,6 +47,9 @@ export interface AuditActionsPage {
    */
   readonly next: string | undefined;
 }
+
+/** The distance between the offsets of a delivery's reads, so that a page can end within a line. A line has fewer than 1,024. */
+const readOffsetStep = 1 / 1024;
 
 interface Match {
   readonly offset: number;
@@ -90,7 +99,7 @@ async function search(files: readonly string[], query: AuditPageQuery): Promise<
     const taken = found.slice(0, limit - actions.length);
     actions.push(...taken.map(({ action }) => action));
     const encode = await createCursorEncoder(files, position.file);
-    cursors.push(...taken.map(({ offset }) => encode(offset + 1)));
+    cursors.push(...taken.map(({ offset }) => encode(offset + readOffsetStep)));
     const last = taken.at(-1);
     if (last !== undefined && actions.length === limit)
       return { actions, cursors, reachedMs: Date.parse(last.action.time), next: encode(last.offset) };
@@ -116,7 +125,7 @@ interface Block {
  */
 async function findPreviousBlock(files: readonly string[], { file, end }: Position): Promise<Omit<Block, 'end'>> {
   const { bytes = 0 } = await resolveAuditFile(files[file] ?? '');
-  return { file, from: Math.max(0, Math.min(end, bytes) - auditSearchBlockBytes) };
+  return { file, from: Math.max(0, Math.min(Math.ceil(end), bytes) - auditSearchBlockBytes) };
 }
 
 interface BlockResult {
@@ -146,10 +155,13 @@ async function searchBlock(files: readonly string[], block: Block, query: AuditP
     if (beganMs === Infinity) beganMs = Date.parse(action.time);
     if (beganMs >= untilMs) break;
     if (!isRequest) unanswered.delete(action.requestId);
-    const match = isWithin && action.requestId !== except ? select(read) : undefined;
-    if (match === undefined) continue;
-    if (isRequest) unanswered.set(action.requestId, { offset, action: match });
-    else answered.push({ offset, action: match });
+    if (!isWithin || action.requestId === except) continue;
+    for (const [index, one] of [read, ...listDeliveredReads(read)].entries()) {
+      const [match, position] = [select(one), offset + index * readOffsetStep];
+      if (match === undefined || position >= block.end) continue;
+      if (isRequest) unanswered.set(action.requestId, { offset, action: match });
+      else answered.push({ offset: position, action: match });
+    }
     // Discard older matches that cannot fit on the page.
     if (answered.length > 2 * limit) answered = answered.slice(-limit);
     if (unanswered.size > limit + requestLinesAwaitingResponseMax)
@@ -169,7 +181,7 @@ async function createCursorEncoder(files: readonly string[], file: number): Prom
 }
 
 async function decodeCursor(files: readonly string[], after: string): Promise<Position> {
-  const [, beginning, end = ''] = /^([\w-]{1,64}\.\d{1,16})\.(\d{0,16})$/.exec(after) ?? [];
+  const [, beginning, end = ''] = /^([\w-]{1,64}\.\d{1,16})\.(\d{1,16}(?:\.\d{1,10})?)?$/.exec(after) ?? [];
   if (beginning === undefined) throw fieldError('after', 'must be the value of next from an earlier page');
   for (const [file, name] of files.entries()) {
     const { run, sequence } = await readFirstHashChainLink((await resolveAuditFile(name)).name);

@@ -87,7 +87,7 @@ export function formatAuditedAction(action: AuditedAction): { readonly [name: st
 }
 
 /**
- * Yields each request that matches `query` once, in the order of the responses.
+ * Yields each request that matches `query` once, in the order of the responses. Each read of a delivery counts as a request.
  *
  * @param files - Audit files, oldest first.
  * @param onUnreadable - Called for each line that is not a valid audit line.
@@ -111,6 +111,7 @@ export async function* queryAuditTrail(
     const match = select({ ...read, action: { ...read.action, time } });
     if (match !== undefined && read.isRequest) pending.set(requestId, match);
     else if (match !== undefined) yield match;
+    yield* listDeliveredReads(read).flatMap((one) => select(one) ?? []);
     const [oldest] = pending.size > requestLinesAwaitingResponseMax ? pending.values() : [];
     if (oldest === undefined) continue;
     pending.delete(oldest.requestId);
@@ -206,6 +207,38 @@ interface ParsedAuditLine {
   readonly namespaceIds: readonly unknown[];
   /** Path of the request's mount within its namespace, if that is a KV mount or a forwarded one. */
   readonly kvMount?: string | undefined;
+  /** Unchecked `AuditedDelivery` objects. */
+  readonly deliveries?: unknown;
+}
+
+/** Returns what a delivery has sent or refused, as the reads of its services. They share its ID and the host's accessor. */
+export function listDeliveredReads({ action, namespaceIds, deliveries }: ParsedAuditLine): readonly ParsedAuditLine[] {
+  return asObjects(deliveries).flatMap((delivery) => {
+    const spiffeId = asString(delivery['spiffe_id']);
+    const service = {
+      ...action,
+      operation: 'read',
+      displayName: asString(delivery['display_name'] ?? action.displayName),
+      role: asString(delivery['role']),
+      user: asString(delivery['role']),
+      ...(spiffeId === '' ? {} : { spiffeId }),
+      host: asString(delivery['host']),
+      entity: asString(delivery['entity_id'] ?? action.entity),
+    };
+    return asObjects(delivery['reads'])
+      .filter(({ held }) => held !== true)
+      .map(({ path, mount, error }) => ({
+        isRequest: false,
+        action: {
+          ...service,
+          path: asString(path),
+          outcome: error === undefined ? 'succeeded' : 'refused',
+          error: asString(error),
+        },
+        kvMount: asString(mount) || undefined,
+        namespaceIds,
+      }));
+  });
 }
 
 /** Parses a request or response line. Returns undefined if the text is not an audit line. */
@@ -241,12 +274,17 @@ export function parseAuditedAction(text: string): ParsedAuditLine | undefined {
     isRequest,
     action,
     kvMount,
+    deliveries: asObject(line['response'])['deliveries'],
     namespaceIds: [namespaceId, ...(Array.isArray(ancestorIds) ? ancestorIds : [])],
   };
 }
 
 function asObject(value: unknown): { readonly [name: string]: unknown } {
   return isObject(value) ? value : {};
+}
+
+function asObjects(value: unknown): readonly ReturnType<typeof asObject>[] {
+  return Array.isArray(value) ? value.map(asObject) : [];
 }
 
 function asString(value: unknown): string {

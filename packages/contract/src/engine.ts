@@ -33,6 +33,7 @@ import type { CredentialStore } from './credential-store.ts';
 import type { Link } from './provenance.generated.ts';
 import { type EngineInventory, type RouteDeclaration, type RouteFactory, withShorthands } from './inventory.ts';
 import type { SecretRevision, Validator } from './secret-revision.ts';
+import type { AuditedDelivery, UnsignedSvid } from './implied-login.ts';
 import type { ImpliedRequest } from './implied-request.ts';
 
 /**
@@ -85,6 +86,8 @@ export interface Reply {
   readonly refreshSeconds?: number;
   /** The HTTP entity tag of what was read (RFC 9110, section 8.8.3). Set it in a route that has `revalidate`. */
   readonly etag?: string;
+  /** What the audit line of a delivery has instead of `data`. The client does not receive it. */
+  readonly audited?: { readonly data: JsonObject; readonly deliveries: readonly AuditedDelivery[] } | undefined;
 }
 
 /** The response to a login or token request, in the shape of Vault's `auth` object. */
@@ -680,6 +683,10 @@ export interface EngineSpec<Fact> extends SecretDeclarations {
   readonly repeatsLostFact?: ((fact: Fact, state: ReadableState) => boolean) | undefined;
   /** Returns the SPIFFE bundle that a mount holds for a trust domain, as JSON. See `ClusterView.findTrustBundle`. */
   readonly findTrustBundle?: ((call: Call, trustDomain: string) => Promise<string | undefined>) | undefined;
+  /** Makes the checks of an admitted request for a JWT-SVID, for an implied login. It throws what the route would. */
+  readonly describeSvid?: ((call: Call, fields: never) => UnsignedSvid) | undefined;
+  /** Makes the checks of a login to `role` with that SVID, except for its signature. It throws what the route would. */
+  readonly acceptSvid?: ((call: Call, role: string, svid: UnsignedSvid) => LoginGrant) | undefined;
   /**
    * True if the engine implements `revoke` but never changes an external system. After a snapshot restore, Lockstep
    * pauses the effects and scheduled jobs of engines that implement `revoke`. This flag exempts the engine from that
@@ -767,6 +774,8 @@ export function defineEngine<Fact>(spec: EngineSpec<Fact>): Engine {
     gauges: spec.gauges ?? [],
     plainAuditFields: spec.plainAuditFields ?? [],
     findTrustBundle: spec.findTrustBundle,
+    describeSvid: spec.describeSvid,
+    acceptSvid: spec.acceptSvid,
     inventory: spec.inventory,
     findLeasedName: spec.findLeasedName,
     credentials: credentials && {

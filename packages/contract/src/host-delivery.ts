@@ -2,7 +2,7 @@
 import type { ErrorCode, ErrorSubcode } from './errors.ts';
 import type { JsonObject } from './json.ts';
 import type { RolloutAssignment, RolloutRequest } from './rollout-reports.ts';
-import type { ServiceDelivery } from './service-reports.ts';
+import type { HostIdentity, ServiceDelivery } from './service-reports.ts';
 
 export const deliveryPath = 'sys/hosts/self/deliver';
 /** Maximum services in one request. Each costs the checks of a login, and may cost a token. */
@@ -20,16 +20,13 @@ export type RequestedService = {
   readonly name: string;
   /** The `etag` of the definition and of each secret that the host holds, separated by spaces. */
   readonly held?: string | undefined;
-  /** Requests a new token. `if-needed` issues one only if the response has `needs_token`. */
+  /** Requests a new token. `if-needed` issues one if the definition asks for it, or `secrets` lacks one of its needs. */
   readonly token?: 'always' | 'if-needed' | undefined;
   /** The body of a write of `sys/services/NAME/rollout`. */
   readonly rollout?: RolloutRequest | undefined;
 };
 
-export type DeliveryResponse = {
-  readonly group: string;
-  /** The API path of the role that mints the SVIDs of the group's services. */
-  readonly spiffe_role: string;
+export type DeliveryResponse = Omit<HostIdentity, 'name' | 'services'> & {
   readonly report_error?: DeliveryError | undefined;
   /** In the order of the request. */
   readonly services: readonly ServiceResult[];
@@ -62,8 +59,8 @@ export type DeliveredService = {
   readonly rollout_error?: DeliveryError | undefined;
   /** Each KV secret that this cluster serves. The host reads all other sources with the service's token. */
   readonly secrets: readonly DeliveredSecret[];
-  /** True if the service has such a source, or its newest or assigned definition asks for a token. */
-  readonly needs_token: boolean;
+  /** The sources in this cluster's database mounts. The host need not look up their mounts. */
+  readonly database_paths?: readonly string[] | undefined;
   /** The `auth` object of a login's response. */
   readonly auth?: JsonObject | undefined;
   readonly token_error?: DeliveryError | undefined;

@@ -24,7 +24,11 @@ export type ServiceDefinition = {
   readonly files?: { readonly [name: string]: ServiceFile };
   /** The services that may call this one. */
   readonly peers?: readonly string[];
+  /** The credentials that a service on hosts receives even if no other entry needs them. */
+  readonly identity?: ServiceIdentity;
 };
+
+export type ServiceIdentity = readonly ('svid' | 'token')[];
 
 /** `mount` is the auth method's path. It defaults to `kubernetes` or `jwt`. */
 export type ServicePlace =
@@ -69,6 +73,8 @@ export type ServiceDelivery = Pick<ServiceDefinition, 'env_from' | 'require'> & 
     readonly role: string;
     /** The SPIFFE IDs of the definition's peers. */
     readonly peers: readonly string[];
+    /** The credentials that a service on hosts needs or asks for. Without this member, the service receives both. */
+    readonly identity?: ServiceIdentity;
   } | null;
 };
 

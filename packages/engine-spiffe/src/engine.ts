@@ -23,7 +23,7 @@ import {
 } from './federation.ts';
 import { federationKey, federationPrefix, issuersKey, roleKey, rolePrefix } from './keys.ts';
 import { listedMax } from './limits.ts';
-import { mintJwt, mintJwtFields, mintX509, mintX509Fields } from './mint.ts';
+import { describeSvid, mintJwt, mintJwtFields, mintX509, mintX509Fields } from './mint.ts';
 import { readRole, roleFields, roleNameFields, writeRole, findRole } from './roles.ts';
 import {
   listIssuerDetails,
@@ -105,6 +105,7 @@ export const spiffe: Engine = defineEngine<SpiffeFact>({
     keyFacts: { issuersChanged: changesSigningIssuers },
   },
   routes,
+  describeSvid,
   apply: applySpiffeFact,
   due: async (call, key) => {
     if (key.startsWith(bundleReportPrefix)) return expireBundleReport(call, key);

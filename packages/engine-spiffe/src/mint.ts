@@ -13,6 +13,7 @@ import {
   textField,
 } from '@lockstep/contract/fields';
 import { emptyIdentity } from '@lockstep/contract/identity-template';
+import type { UnsignedSvid } from '@lockstep/contract/implied-login';
 import type { JsonObject } from '@lockstep/contract/json';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { mapYielding } from '@lockstep/contract/work-budget';
@@ -22,14 +23,7 @@ import { decodePem, encodePem } from '@lockstep/x509/pem';
 import { type PublicKey, readPublicKey, validatePublicKey } from '@lockstep/x509/public-key';
 import { formatSerial, generateSerial } from '@lockstep/x509/serials';
 import { verifyCsr } from '@lockstep/x509/verify-csr';
-import {
-  appendLinks,
-  createLink,
-  derivePrincipal,
-  prependLinks,
-  type ProvenanceBinding,
-  provenanceClaim,
-} from '@lockstep/contract/provenance';
+import { appendLinks, createLink, derivePrincipal, prependLinks, provenanceClaim } from '@lockstep/contract/provenance';
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import { renderClaims } from './claims-template.ts';
@@ -90,23 +84,33 @@ export const mintJwtFields = {
   workload,
 };
 
-/** What all SVIDs of one request share. */
-interface MintTerms {
+/** What determines the ID and the links of an SVID. */
+interface MintSubject {
   readonly config: Config;
   readonly role: ParsedRole;
-  readonly issuers: Issuers;
-  readonly expiresMs: number;
-  readonly warnings: readonly string[];
   readonly identity: Caller['identity'];
   readonly links: Caller['provenance'];
   readonly logTimeMs: number;
 }
 
-function resolveTerms(call: Call, { name, ttl }: FieldValues<typeof commonFields>, kind: 'x509' | 'jwt'): MintTerms {
+/** What all SVIDs of one request share. */
+interface MintTerms extends MintSubject {
+  readonly issuers: Issuers;
+  readonly expiresMs: number;
+  readonly warnings: readonly string[];
+}
+
+function resolveSubject(call: Call, name: string): MintSubject {
   const config = requireConfig(call.state);
   const role = findRole(call.state, name);
   if (role === undefined) throw new LockstepError('invalid-input', `role "${name}" does not exist`);
-  const issuers = requireSigningIssuers(call);
+  const { identity = emptyIdentity, provenance: links = [] } = call.caller ?? {};
+  return { config, role, identity, links, logTimeMs: getLogTimeMs(call) };
+}
+
+function resolveTerms(call: Call, { name, ttl }: FieldValues<typeof commonFields>, kind: 'x509' | 'jwt'): MintTerms {
+  const subject = resolveSubject(call, name);
+  const [{ role }, issuers] = [subject, requireSigningIssuers(call)];
   const [roleField, roleSeconds] =
     kind === 'jwt' && role.jwtTtlSeconds > 0 ? ['jwt_ttl', role.jwtTtlSeconds] : ['ttl', role.ttlSeconds];
   const wantedSeconds = ttl || roleSeconds;
@@ -121,8 +125,7 @@ function resolveTerms(call: Call, { name, ttl }: FieldValues<typeof commonFields
   const warnings = seconds < wantedSeconds ? [`The TTL is limited to ${seconds}s by ${limit}.`] : [];
   const expiresMs = roundDownToSecond(call.now) + 1000 * capTtlByAccessGrants(call, seconds);
   requireExpiryOutsideStep(call, expiresMs);
-  const { identity = emptyIdentity, provenance: links = [] } = call.caller ?? {};
-  return { config, role, issuers, expiresMs, warnings, identity, links, logTimeMs: getLogTimeMs(call) };
+  return { ...subject, issuers, expiresMs, warnings };
 }
 
 /** Returns the mount's issuers. Throws `unavailable` if the active one is not valid now. */
@@ -177,7 +180,7 @@ function mintCertificate(call: Call, terms: MintTerms, item: FieldValues<typeof 
     spiffeId,
     dnsNames,
     publicKey,
-    provenance: signProvenance(call, terms, spiffeId, publicKey),
+    provenance: call.cluster.signProvenance(listLinks(call, terms, spiffeId), publicKey),
     notBeforeMs: call.now - backdateMs,
     notAfterMs: expiresMs,
   });
@@ -191,17 +194,12 @@ function mintCertificate(call: Call, terms: MintTerms, item: FieldValues<typeof 
   };
 }
 
-/** Signs the links of the caller, the SPIFFE ID and its service. Throws `denied` if a containment refuses one. */
-function signProvenance(
-  call: Call,
-  terms: MintTerms,
-  spiffeId: string,
-  binding: ProvenanceBinding,
-): string | undefined {
+/** Returns the links of the caller, the SPIFFE ID and its service. Throws `denied` if the ID is contained. */
+function listLinks(call: Call, terms: MintSubject, spiffeId: string): UnsignedSvid['links'] {
   const own = createLink(derivePrincipal(call.namespace.id, 'login', spiffeId), terms.logTimeMs);
   if (call.cluster.isContained([own])) throw new LockstepError('denied', `permission denied: ${spiffeId} is contained`);
   const placed = call.cluster.listServiceLinks(spiffeId, terms.role.name);
-  return call.cluster.signProvenance(prependLinks(placed, appendLinks(terms.links, [own])), binding);
+  return prependLinks(placed, appendLinks(terms.links, [own]));
 }
 
 /** Returns the request's key. The subject and extensions of a CSR are ignored, so it cannot choose its ID (CVE-2021-27098). */
@@ -214,6 +212,17 @@ function parsePublicKey({ csr, public_key: pem }: FieldValues<typeof itemFields>
   reader.finish();
   validatePublicKey(key, field);
   return key;
+}
+
+/** Implements `EngineSpec.describeSvid`. It needs no issuer, because it signs nothing. */
+export function describeSvid(call: Call, fields: FieldValues<typeof mintJwtFields>): UnsignedSvid {
+  const subject = resolveSubject(call, fields.name);
+  const { config, role, identity } = subject;
+  const spiffeId = renderSpiffeId(role, config.trustDomain, {
+    identity,
+    workload: parseWorkload(role, fields.workload),
+  });
+  return { spiffeId, audiences: fields.audience, links: listLinks(call, subject, spiffeId) };
 }
 
 export async function mintJwt(call: Call, fields: FieldValues<typeof mintJwtFields>): Promise<Decision<SpiffeFact>> {
@@ -230,7 +239,10 @@ export async function mintJwt(call: Call, fields: FieldValues<typeof mintJwtFiel
     );
   const jti = role.hasJtiClaim ? { jti: generateUuid(call.random) } : {};
   const entityId = call.caller?.entityId ?? '';
-  const provenance = signProvenance(call, terms, spiffeId, { sub: spiffeId, exp: expiresMs / 1000 });
+  const provenance = call.cluster.signProvenance(listLinks(call, terms, spiffeId), {
+    sub: spiffeId,
+    exp: expiresMs / 1000,
+  });
   const token = await signJwtSvid(call, issuers.active, {
     ...renderClaims(role.claims, values, call.now),
     iss: getIssuerUrl(call, config),

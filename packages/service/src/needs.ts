@@ -28,6 +28,9 @@ export type Need = {
 
 export type CertificateNeed = Extract<Need, { readonly kind: 'certificate' }>;
 
+/** Reports whether a need is a secret in either version of KV. */
+export const isKvNeed = ({ kind }: Need): boolean => kind === 'kv-v1' || kind === 'kv-v2';
+
 /** Access that an owner passes on to a service. */
 export type DelegatedAccess = Pick<Need, 'keyPath' | 'apiPath'> & {
   readonly capability: Need['capability'] | 'delete';

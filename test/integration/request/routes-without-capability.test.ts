@@ -19,6 +19,7 @@ describe.each([
   ['GET', 'sys/access-requests/a', 'sys/access-requests/*'],
   ['POST', 'sys/access-requests/a/end', 'sys/access-requests/+/end'],
   ['POST', 'sys/revalidate', 'sys/revalidate'],
+  ['POST', 'sys/hosts/self/deliver', 'sys/hosts/self'],
 ])('%s %s', (method, path, deniedPath) => {
   const send = (session: Session): Promise<number> =>
     session.status(method, path, method === 'POST' ? { holders: [] } : undefined);

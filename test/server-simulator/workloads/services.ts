@@ -5,6 +5,7 @@ import { randomUUID, X509Certificate } from 'node:crypto';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { createLogin } from '../approle.ts';
 import type { Interval, Response } from '../client.ts';
+import { checkImpliedLogin } from '../delivery-checks.ts';
 import { restoreAfter, rewindTime } from '../faults/rollbacks.ts';
 import { Register } from '../register.ts';
 import {
@@ -17,6 +18,7 @@ import {
   type Login,
   mintSvid,
   removeHosts,
+  requestDelivery,
   toRunsOn,
 } from '../service-client.ts';
 import type { Operations, Workload } from '../workload.ts';
@@ -94,6 +96,7 @@ export const workload: Workload = {
       finish: async () => {
         await checkOwnerRules(site);
         await checkTokenLimits(site);
+        await checkImpliedLogin(world);
         await remove(recordPath);
         await checkConcurrentCreation(world);
         if (world.cluster.machines.length === 1 && choices.chance(0.5)) await checkExpiry(world);
@@ -189,6 +192,7 @@ function runServices(site: Site): Operations {
       return start(random, service, random.pick(service.place.split('+')));
     },
     startAnywhere: (random) => start(random, random.pick(services), random.pick(places)),
+    deliver: (random) => deliver(site, random.pick(services), random.pick(groups), random.chance(0.5)),
     use: async (random) => {
       const { service, token } = pickRecent(random, tokens);
       if (random.chance(0.5)) return await readSecret(world, service, token, random.pick(secrets));
@@ -244,12 +248,28 @@ async function findHost(site: Site, group: string): Promise<Host> {
   return host ?? (await addHost(site, group, `shop-${randomUUID().slice(0, 8)}`));
 }
 
+function listSources(world: World, name: string, place: string): string[] {
+  return [name, ...placements.filter((other) => !covers(other, place)).map((other) => nameMove(world, name, other))];
+}
+
+async function deliver(site: Site, { name, definition }: Service, group: string, needsToken: boolean): Promise<void> {
+  const [{ world }, host] = [site, await findHost(site, group)];
+  const sources = [...listSources(world, name, group), host.entityId];
+  const { client_token: token } = requireOk(await host.logIn(), 'host login').auth;
+  const response = requireOk(await requestDelivery(world, token, { name, token: needsToken ? 'always' : undefined }));
+  const possible = definition.listPossible(response).filter((one) => covers(one?.place, group));
+  if (possible.length === 0) world.fail('service-exceeds/place', `${name} was delivered to ${group}`);
+  for (const { path, data } of response.data.secrets)
+    if (data && !possible.some((one) => one?.secret === data['value'])) world.fail('service-exceeds/needs', path);
+  const use = (): Promise<Response> => requestDelivery(world, token, { name });
+  world.credentials.push({ kind: 'delivery', sources: [host.entityId], use });
+  const issued = response.data.auth?.['client_token'];
+  if (typeof issued === 'string') world.addToken('service token', issued, sources);
+}
+
 async function logInService(site: Site, service: Service, place: string, isX509: boolean): Promise<string> {
   const [{ world }, { name }] = [site, service];
-  const sources = [
-    name,
-    ...placements.filter((other) => !covers(other, place)).map((other) => nameMove(world, name, other)),
-  ];
+  const sources = listSources(world, name, place);
   const checkPlace = (response: Response): Response => {
     if (response.ok && !service.definition.listPossible(response).some((one) => covers(one?.place, place)))
       world.fail('service-exceeds/place', `${name} in ${place}`);
@@ -299,6 +319,7 @@ async function checkDelivery(site: Site, service: Service): Promise<void> {
     await expectSuccess(world, 'service-stops', async () => {
       const token = await logInService(site, service, place, true);
       await readSecret(world, service, token, definition.secret);
+      if (groups.includes(place)) await deliver(site, service, place, false);
       const body = { common_name: `${name}.example.com`, ttl: '9000h' };
       checkCertificate(world, service, await world.write(`shop-ca/issue/service-${name}`, body, { token }));
     });

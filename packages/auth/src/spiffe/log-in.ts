@@ -3,6 +3,7 @@ import { caseInsensitiveField, trimmedField } from '@lockstep/contract/canonical
 import type { Call, Decision, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, refuseNull, textField } from '@lockstep/contract/fields';
+import type { UnsignedSvid } from '@lockstep/contract/implied-login';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
@@ -52,6 +53,18 @@ export async function logIn(call: Call, fields: FieldValues<typeof loginFields>)
   call.noteLogin({ role: role.name });
   if (!isAllowed(role, id)) throw createLoginError("the role's workload_id_patterns do not match the SPIFFE ID");
   return { reply: {}, login: { ...buildGrant(role, id, hashKey(id.authority)), issuers: id.issuers } };
+}
+
+/** Implements `EngineSpec.acceptSvid`. */
+export function acceptSvid(call: Call, roleName: string, { spiffeId, audiences, links }: UnsignedSvid): LoginGrant {
+  const [config, role, id] = [findConfig(call.state), spiffeRoles.find(call.state, roleName), parseSpiffeId(spiffeId)];
+  if (id === undefined || id.trustDomain !== config?.trustDomain)
+    throw createLoginError("the SPIFFE ID is not in the trust domain of the mount's config");
+  if (!config.audiences.some((audience) => audiences.includes(audience)))
+    throw createLoginError("the JWT-SVID has no audience of the mount's config");
+  if (role === undefined) throw createLoginError('the role is unknown');
+  if (!isAllowed(role, id)) throw createLoginError("the role's workload_id_patterns do not match the SPIFFE ID");
+  return { ...buildGrant(role, id, ''), role: role.name, provenance: links };
 }
 
 async function verifySvid(call: Call, { type, jwt: given }: FieldValues<typeof loginFields>): Promise<VerifiedSvid> {

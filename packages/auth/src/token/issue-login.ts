@@ -52,6 +52,29 @@ interface LoginTokenOptions {
  * policies, TTL or use limit are not allowed.
  */
 export function issueLoginToken(options: LoginTokenOptions): LoginToken {
+  const { draft, ttl, makesBatch } = draftLoginToken(options);
+  const { token, issued } = makesBatch
+    ? { token: sealBatchToken(options.runtime, draft), issued: draft }
+    : generateStampedToken(draft, readSalt(options.tokens), options.random);
+  return {
+    record: makesBatch
+      ? undefined
+      : {
+          fact: tokenFacts.encode({ type: 'tokenIssued', ...issued }),
+          expect: { kind: 'absent', key: tokenStorageKey(issued.id) },
+        },
+    auth: buildAuthReply(issued, { token: token.revealText(), ttlSeconds: ttl.seconds, isOrphan: true }),
+    warnings: ttl.warnings,
+    issued,
+  };
+}
+
+/** Makes the checks of {@link issueLoginToken}, and returns the token's record without a value or an accessor. */
+export function draftLoginToken(options: LoginTokenOptions): {
+  readonly draft: IssuedToken;
+  readonly ttl: EffectiveTtl;
+  readonly makesBatch: boolean;
+} {
   const { login, mount, now, random } = options;
   const { tokenSettings } = login;
   requireAllowedAddress(login, options.address);
@@ -90,20 +113,7 @@ export function issueLoginToken(options: LoginTokenOptions): LoginToken {
     loginRole: login.role ?? '',
     satisfiedMfa: options.satisfiedMfa ?? [],
   });
-  const { token, issued } = makesBatch
-    ? { token: sealBatchToken(options.runtime, draft), issued: draft }
-    : generateStampedToken(draft, readSalt(options.tokens), random);
-  return {
-    record: makesBatch
-      ? undefined
-      : {
-          fact: tokenFacts.encode({ type: 'tokenIssued', ...issued }),
-          expect: { kind: 'absent', key: tokenStorageKey(issued.id) },
-        },
-    auth: buildAuthReply(issued, { token: token.revealText(), ttlSeconds: ttl.seconds, isOrphan: true }),
-    warnings: ttl.warnings,
-    issued,
-  };
+  return { draft, ttl, makesBatch };
 }
 
 function resolveTtl({ login, mount, now, runtime }: LoginTokenOptions): EffectiveTtl {

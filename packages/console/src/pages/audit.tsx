@@ -172,7 +172,10 @@ function Requests({ first, query }: { readonly first: Page; readonly query: URLS
             </thead>
             <tbody>
               {requests.map((request) => (
-                <Request key={asString(request['request_id'])} request={request} />
+                <Request
+                  key={['request_id', 'role', 'path'].map((name) => asString(request[name])).join()}
+                  request={request}
+                />
               ))}
             </tbody>
           </table>

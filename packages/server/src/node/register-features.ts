@@ -21,6 +21,7 @@ export { regionsFeature } from '../features/cluster/regions/feature.ts';
 export { sealsFeature } from '../features/cluster/seals/feature.ts';
 export { snapshotsFeature } from '../features/cluster/snapshots/feature.ts';
 export { timeFeature } from '../features/cluster/time/feature.ts';
+export { deliveryFeature } from '../features/workloads/delivery/feature.ts';
 export { historyFeature } from '../features/workloads/history/feature.ts';
 export { hostsFeature } from '../features/workloads/hosts/feature.ts';
 export { revalidationFeature } from '../features/workloads/revalidation/feature.ts';

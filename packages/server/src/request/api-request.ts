@@ -69,6 +69,8 @@ export interface ApiRequest {
   readonly takesEvents?: boolean;
   /** Whether the node sent the request to itself to test its health. It counts toward no quota and is never forwarded. */
   readonly isProbe?: boolean;
+  /** Whether the request is a part of a delivery, whose own audit lines have its data and its result. No listener sets it. */
+  readonly isAuditedByParent?: boolean;
   /** Gives the request's slot in the load shedder to another request. Call it if little but waiting remains. */
   readonly releaseSlot?: () => void;
 }

@@ -9,6 +9,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { readCounter } from '@lockstep/contract/counter';
 import { expectBelow } from '@lockstep/contract/read-set';
 import { generateUuid } from '@lockstep/contract/uuid';
+import { withoutWorkBudget } from '@lockstep/contract/work-budget';
 import { mountsKey } from '@lockstep/engine-system/keys';
 import { buildEventFacts } from '../apply/event-facts.ts';
 import type { Runtime } from './runtime.ts';
@@ -16,7 +17,9 @@ import type { ResolvedMount } from './resolution.ts';
 import { resolveMount } from './resolve-mount.ts';
 import { getCallScope, type Scope } from './scope.ts';
 import { StateOverlay } from '@lockstep/contract/state-overlay';
-import type { ApiRequest } from './api-request.ts';
+import type { AdmittedRequest } from './admitted-request.ts';
+import type { ApiRequest, ApiResponse } from './api-request.ts';
+import { handleRequest } from './pipeline/handle-request.ts';
 import type { EngineRunner } from './runtime-interfaces.ts';
 
 /** A route of a mount, with the parameters from its path. */
@@ -64,6 +67,25 @@ export async function readAsServer(
     if (error instanceof LockstepError && error.code === 'not-found') return undefined;
     throw error;
   }
+}
+
+/**
+ * Runs a request through the whole pipeline, from the client's address. It commits by itself, whatever the outcome of the client's
+ * request, and again if that request's handler is repeated. Call it within `Runtime.withoutTracking`.
+ */
+export function sendAsClient(runtime: Runtime, client: Call, request: ApiRequest): Promise<ApiResponse> {
+  return withoutWorkBudget(() =>
+    handleRequest(runtime, { ...request, ...describeOrigin(client), signal: client.signal }),
+  );
+}
+
+/** Runs a read that has passed admission, and whose route has `revalidate`. The feature must audit it, and record its use. */
+export async function readAdmitted({ route, call, fields }: AdmittedRequest): Promise<{
+  readonly data: JsonObject | undefined;
+  readonly revision: EncodedDecision['revision'];
+}> {
+  const { reply, revision } = await route.handle(call, fields as never);
+  return { data: typeof reply === 'function' ? undefined : reply.data, revision };
 }
 
 /**

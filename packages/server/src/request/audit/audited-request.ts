@@ -26,7 +26,15 @@ import type { Scope } from '../scope.ts';
 /** The audited fields of a request from a listener or from autopilot. */
 export type AuditableRequest = Pick<
   ApiRequest,
-  'requestId' | 'operation' | 'path' | 'data' | 'remoteAddress' | 'remotePort' | 'token' | 'headerValues'
+  | 'requestId'
+  | 'operation'
+  | 'path'
+  | 'data'
+  | 'remoteAddress'
+  | 'remotePort'
+  | 'token'
+  | 'headerValues'
+  | 'isAuditedByParent'
 > & {
   readonly transport: ApiRequest['transport'] | 'autopilot';
   readonly wrapTtl?: ApiRequest['wrapTtl'];
@@ -106,14 +114,14 @@ export function toAuditedCaller({ token, findWorkload }: CallerAccess): AuditedC
 
 export function toAuditedReply(
   { operation }: AuditableRequest,
-  { raw, http, data, auth, lease, wrapped, warnings }: Reply,
+  { raw, http, data, auth, lease, wrapped, warnings, audited: summary }: Reply,
   { mount, login }: { readonly mount: AuditedMount | undefined; readonly login: AuditedLogin | undefined },
 ): AuditedResponse {
   // Unlike Vault, do not hash a raw body: a CRL can have many megabytes.
   const audited =
     raw === undefined ? data : { ...data, http_content_type: raw.contentType, http_status_code: http?.status ?? 200 };
   const nonHmac = selectNonHmacKeys(mount, isListOperation(operation) ? 'list' : 'response');
-  return { kind: 'succeeded', data: audited, auth, leaseId: lease?.id, wrapped, warnings, nonHmac, login };
+  return { kind: 'succeeded', data: audited, auth, leaseId: lease?.id, wrapped, warnings, nonHmac, login, ...summary };
 }
 
 export function toAuditedRefusal(

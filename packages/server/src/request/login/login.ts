@@ -6,7 +6,7 @@ import { type ResolvedLoginEntity, resolveLoginEntity } from '@lockstep/auth/ide
 import { invalidRequestId } from '@lockstep/auth/identity/mfa/validation-engine';
 import { previewStateAfterFacts } from '@lockstep/auth/identity/preview-facts';
 import type { Identity } from '@lockstep/auth/identity/read-identity';
-import { issueLoginToken, type LoginToken } from '@lockstep/auth/token/issue-login';
+import { draftLoginToken, issueLoginToken, type LoginToken } from '@lockstep/auth/token/issue-login';
 import { withIdentityPolicies } from '@lockstep/auth/token/replies';
 import type { Call, LoginGrant, MountView } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -18,6 +18,8 @@ import { isBlocked } from '@lockstep/auth/token/containment/blocks';
 import { appendIdentityLinks, deriveLoginPathPrincipal } from '@lockstep/auth/token/links';
 import { createLink } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
+import { deriveCaller } from '@lockstep/auth/token/caller';
+import type { Token } from '@lockstep/auth/token/lookup';
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { loginCountKey } from '@lockstep/auth/token/keys';
 import { readCounter } from '@lockstep/contract/counter';
@@ -98,14 +100,7 @@ function decideLogin(
   const { entityId } = entity;
   const { now, random, factVersion } = call;
   const tokens = runtime.state(clusterMounts.token);
-  if (isBlocked(tokens, () => listLoginLinks(accepted.grant, changes, now + runtime.time.offsetMs)))
-    throw new LoginFailedError(
-      'denied',
-      'permission denied',
-      'the login derives from a contained principal, a removed host, or a service that has moved or was deleted',
-    );
-  if (hasEndedAccessGrant(runtime, grant.provenance, now))
-    throw new LoginFailedError('denied', 'permission denied', 'the login derives from an access grant that has ended');
+  requireAllowedLinks(runtime, grant, changes, now);
   const constraints = listLoginConstraints(runtime, call, changes);
   const subject = { entityId, satisfiedMfa: encodeSatisfiedMfa(constraints) };
   // Build the token before the MFA check, so that a login that cannot succeed fails in its first phase.
@@ -146,6 +141,55 @@ function decideLogin(
   };
 }
 
+/**
+ * Makes the checks of a login for a token that lasts only for the current request. Nothing stores the token, so it counts toward
+ * no quota. Its ID is that of its caller in the access inventory.
+ *
+ * @returns The token, and the facts that its entity needs first.
+ * @throws {LockstepError} If the login is refused, or needs a second factor.
+ */
+export function decideImpliedLogin(
+  runtime: TokenVerifier,
+  login: Pick<LoginRequest, 'request' | 'path' | 'call' | 'grant' | 'subjects'>,
+): { readonly token: Token; readonly facts: readonly FactRecord[] } {
+  const { call } = login;
+  const { now, random } = call;
+  const { grant, subjectFacts } = confineServiceLogin(runtime, call, login.grant, login.subjects);
+  const changes = beginLogin(runtime, { ...login, grant, completion: { methodFacts: [], methodReads: [] } });
+  const {
+    origin,
+    entity: { entityId, facts },
+  } = changes;
+  requireAllowedLinks(runtime, grant, changes, now);
+  if (listLoginConstraints(runtime, call, changes).length > 0)
+    throw new LoginFailedError('denied', 'permission denied', 'an MFA enforcement applies, and a host has no passcode');
+  const tokens = runtime.state(clusterMounts.token);
+  const { draft } = draftLoginToken({
+    tokens,
+    runtime: runtime.tokens,
+    ...origin,
+    entityId,
+    login: grant,
+    now,
+    random,
+  });
+  // With a constant ID and time, the use recorder recognizes the token in later requests.
+  const token = { ...draft, id: deriveCaller(draft).id, createdMs: 0, renewedMs: 0, isReleased: false };
+  return { token, facts: toIdentityRecords(call, [...subjectFacts, ...facts]) };
+}
+
+function requireAllowedLinks(runtime: TokenVerifier, grant: LoginGrant, changes: LoginChanges, now: number): void {
+  const tokens = runtime.state(clusterMounts.token);
+  if (isBlocked(tokens, () => listLoginLinks(grant, changes, now + runtime.time.offsetMs)))
+    throw new LoginFailedError(
+      'denied',
+      'permission denied',
+      'the login derives from a contained principal, a removed host, or a service that has moved or was deleted',
+    );
+  if (hasEndedAccessGrant(runtime, grant.provenance, now))
+    throw new LoginFailedError('denied', 'permission denied', 'the login derives from an access grant that has ended');
+}
+
 /** Keeps every presented link, because a new link to the same principal would hide one from before a release. */
 function listLoginLinks(
   { provenance = [], alias }: LoginGrant,
@@ -159,7 +203,10 @@ function listLoginLinks(
   ];
 }
 
-function beginLogin(runtime: StateReader, { request, path, call, grant, completion }: LoginRequest): LoginChanges {
+function beginLogin(
+  runtime: StateReader,
+  { request, path, call, grant, completion }: Pick<LoginRequest, 'request' | 'path' | 'call' | 'grant' | 'completion'>,
+): LoginChanges {
   return {
     ...findOrCreateLoginEntity(runtime, call, call.mount, grant),
     origin: { mount: call.mount, path, address: request.remoteAddress },

@@ -74,3 +74,10 @@ export const busyUtilization = 0.8;
 export const queuePollIntervalMs = 50;
 /** `Retry-After` of a shed request. The header has no smaller unit. */
 export const shedRetryAfterSeconds = 1;
+
+/** The running and waiting deliveries of one tenant. The running ones share round trips, and need under a second of CPU time. */
+export const deliveryQueueLimits = { inFlightMax: 16, queuedMax: 1_024 } as const;
+/** Longest `Retry-After` of a starting host. It bounds the idle time that a wrong estimate can cause. */
+export const deliveryRetryAfterSecondsMax = 30;
+/** Refused hosts return at this fraction of the interval between deliveries. An early host only waits, and a late one wastes capacity. */
+export const returnIntervalFraction = 0.8;

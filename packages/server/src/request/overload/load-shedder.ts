@@ -10,6 +10,7 @@ import type {
 } from '../api-request.ts';
 import type { RequestClass } from './classify-request.ts';
 import { DeferredRequests } from './deferred-requests.ts';
+import { DeliveryQueue, isDelivery } from './delivery-queue.ts';
 import { deferredRequestsMax, queuePollIntervalMs, shedRetryAfterSeconds, waitingRequestsMax } from './limits.ts';
 import { RequestQueue, type Slot } from './request-queue.ts';
 import type { TurnScheduler } from './turn-scheduler.ts';
@@ -18,7 +19,7 @@ export interface LoadShedderOptions {
   readonly scheduler: TurnScheduler;
   /** The number of threads that serve connections. Defaults to 1. */
   readonly threadCount?: number | undefined;
-  /** Called only for a request that has to wait. */
+  /** Called only for a delivery, or a request that has to wait. */
   readonly classify: (request: ApiRequest) => RequestClass;
   /** Counts a request that was dropped before it started, and audits it within the limit for floods. */
   readonly onRefused: RejectedRequestHandler;
@@ -29,6 +30,7 @@ export class LoadShedder {
   readonly #options: LoadShedderOptions;
   readonly #queue = new RequestQueue(createEventLoopMonitor());
   readonly #deferred: DeferredRequests;
+  readonly #deliveries = new DeliveryQueue();
   #isScheduled = false;
   #isPolling = false;
 
@@ -39,7 +41,19 @@ export class LoadShedder {
 
   /** Passes the request to `handle` when its turn comes, with its timeout reduced by the wait. */
   run(request: ApiRequest, handle: RequestHandler): Promise<ApiResponse> {
-    const weight = request.items?.length ?? 1;
+    return isDelivery(request) ? this.#runDelivery(request, handle) : this.#runInTurn(request, handle);
+  }
+
+  async #runDelivery(request: ApiRequest, handle: RequestHandler): Promise<ApiResponse> {
+    const { shareKeys } = this.#options.classify(request);
+    const response = await this.#deliveries.run(request, shareKeys, (one, weight) =>
+      this.#runInTurn(one, handle, weight),
+    );
+    if (response.kind !== 'shed') return response;
+    return await this.#refuse(request, { ...overloaded, retryAfterSeconds: response.retryAfterSeconds });
+  }
+
+  #runInTurn(request: ApiRequest, handle: RequestHandler, weight = request.items?.length ?? 1): Promise<ApiResponse> {
     const free = this.#queue.tryStart(weight);
     if (free !== undefined) return this.#runInSlot(free, request, handle);
     return new Promise((resolve) => {

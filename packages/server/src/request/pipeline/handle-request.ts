@@ -18,9 +18,9 @@ import { getRequestDeadline } from '../../apply/wait.ts';
 import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
 import type { RequestAuditWriter } from '../audit/request-auditor.ts';
 import type { TimeMs } from '@lockstep/contract/ids';
-import { describeLoginFailure, isLoginRoute, type LoginFailure } from '../login/login-failures.ts';
+import { describeLoginFailure, isLoginRoute } from '../login/login-failures.ts';
 import { type ScopedRequest, getTenantId, getTurnKey, rootScope } from '../scope.ts';
-import { describeServiceDenial } from '../service-denials.ts';
+import { recordFailure } from './5-respond/record-failure.ts';
 import { resolveRequest, resolveRoute } from './1-resolve/resolve-request.ts';
 import { decideAndCommit } from './4-commit/decide-and-commit.ts';
 import type { Resolution } from '../resolution.ts';
@@ -190,17 +190,6 @@ async function commit(runtime: Runtime, attempt: Attempt): Promise<Outcome> {
     await retrier.waitForRetry(outcome.conflict, { ...queue, deadline, isPriority, isRevocation, releaseSlot, signal });
   } else retrier.endTurn();
   return outcome;
-}
-
-/** Keeps a failed login for operators, and a service's denial for its owner. */
-function recordFailure(
-  runtime: Runtime,
-  request: ScopedRequest,
-  failure: { readonly error: unknown; readonly login: LoginFailure | undefined; readonly nowMs: number },
-): void {
-  if (failure.login !== undefined) runtime.loginFailures.record(failure.login);
-  const denial = describeServiceDenial({ ...failure, request, token: runtime.audit.findCallerToken(request) });
-  if (denial !== undefined) runtime.serviceDenials.record(denial);
 }
 
 /** A resolved request, with the resolution for its first attempt and the writer of its audit lines. */

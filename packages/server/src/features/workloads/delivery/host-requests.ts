@@ -1,0 +1,73 @@
+// The ordinary requests of which a delivery consists.
+import type { StoredHost } from '@lockstep/auth/identity/facts.generated';
+import type { Call, Reply } from '@lockstep/contract/engine';
+import { assert, LockstepError } from '@lockstep/contract/errors';
+import type { DeliveryError } from '@lockstep/contract/host-delivery';
+import type { ParsedService } from '@lockstep/service/parse-definition';
+import type { ServiceRecord } from '../../../apply/services/facts.generated.ts';
+import type { ApiRequest } from '../../../request/api-request.ts';
+import { sendAsClient } from '../../../request/nested-requests.ts';
+import type { Runtime } from '../../../request/runtime.ts';
+import type { Scope, ScopedRequest } from '../../../request/scope.ts';
+import { writeTimeFraction } from './limits.ts';
+
+export interface DeliveryContext {
+  readonly runtime: Runtime;
+  readonly call: Call;
+  readonly scope: Scope;
+  readonly host: StoredHost;
+  /** Shared by all requests. An entry lasts while the state caches its record. */
+  readonly definitions: WeakMap<ServiceRecord, ParsedService>;
+}
+
+export type RequestPart = Pick<ApiRequest, 'path' | 'data' | 'token' | 'isAuditedByParent'>;
+
+export type WriteResult =
+  | { readonly reply: Reply; readonly error?: undefined }
+  | { readonly reply?: undefined; readonly error: DeliveryError };
+
+/** Returns the request that the host would send from its address. */
+export function buildRequest(
+  { call: { from, signal }, scope }: DeliveryContext,
+  operation: ApiRequest['operation'],
+  part: RequestPart,
+): ScopedRequest {
+  return {
+    operation,
+    scope,
+    namespace: scope.path,
+    remoteAddress: from?.address ?? '',
+    transport: from?.transport ?? 'http',
+    requestId: from?.requestId ?? '',
+    idempotencyKey: undefined,
+    wrapTtl: undefined,
+    deadlineMs: undefined,
+    signal,
+    ...part,
+  };
+}
+
+/** Sends a write through the whole pipeline. It has a transaction of its own, so its failure affects no other part. */
+export async function sendWrite(context: DeliveryContext, part: RequestPart): Promise<WriteResult> {
+  const request = { ...buildRequest(context, 'write', part), deadlineMs: getWriteTimeoutMs(context) };
+  const response = await sendAsClient(context.runtime, context.call, request);
+  if (response.kind === 'reply') return { reply: response.reply };
+  assert(response.kind === 'error', 'a part of a delivery has a reply or an error');
+  return { error: { code: response.code, subcode: response.subcode, message: response.messages.join('; ') } };
+}
+
+export function getWriteTimeoutMs({ call }: DeliveryContext): number {
+  return (call.deadline - performance.now()) * writeTimeFraction;
+}
+
+/** @throws The error itself if it is a bug. */
+export function toDeliveryError(error: unknown): DeliveryError {
+  if (!(error instanceof LockstepError) || error.code === 'internal') throw error;
+  const { code, subcode, message, hint } = error;
+  return { code, subcode, message: hint === undefined ? message : `${message}; ${hint}` };
+}
+
+/** Returns the text of an error in an audit line. */
+export function formatError({ code, message }: DeliveryError): string {
+  return message === '' ? code : `${code}: ${message}`;
+}

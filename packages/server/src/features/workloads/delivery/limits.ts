@@ -1,0 +1,14 @@
+const MiB = 1024 * 1024;
+
+/** A response takes no further service once it has this many reads, or bytes of JSON. Both bound the time to audit and encode it. */
+export const fullResponse = { reads: 128, bytes: MiB } as const;
+/** Maximum size of the secrets that a response has for one service, as JSON. An agent accepts no more. */
+export const serviceSecretsBytesMax: number = 4 * MiB;
+/** Maximum length of `held`. It fits the tags of three revisions with 64 secrets each. */
+export const heldLengthMax = 8_192;
+/** Characters of a tag's MAC, which make 96 bits. */
+export const tagMacLength = 16;
+/** Attempts to read a service in one request. The first may create its entity, and the second may meet a change. */
+export const readAttemptsMax = 3;
+/** The part of a request's remaining time that a write may take, so that the other services still get their response. */
+export const writeTimeFraction = 0.6;

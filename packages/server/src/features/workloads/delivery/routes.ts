@@ -1,0 +1,62 @@
+// START HERE: the request in which a host receives its services. docs/design/delivery.md explains it.
+import { defineRoutes, noFacts } from '@lockstep/contract/built-in-route';
+import { createRouteFactory, type Engine } from '@lockstep/contract/engine';
+import { fieldError } from '@lockstep/contract/errors';
+import { objectField, objectListField, refuseNulls, textField } from '@lockstep/contract/fields';
+import { servicesPerDeliveryMax } from '@lockstep/contract/host-delivery';
+import type { Runtime } from '../../../request/runtime.ts';
+import { getCallScope } from '../../../request/scope.ts';
+import { requireCallingHost } from '../hosts/host-reports.ts';
+import { deliverServices } from './deliver-services.ts';
+import type { DeliveryContext } from './host-requests.ts';
+import { heldLengthMax } from './limits.ts';
+
+const fields = refuseNulls({
+  report: objectField({ description: 'The body of a write of `sys/hosts/self`' }),
+  services: objectListField({
+    description: 'Objects with the `name` of a service, and optionally `held`, `token` and `rollout`',
+    max: servicesPerDeliveryMax,
+    item: {
+      name: textField({ description: 'Name of the service', required: true, max: 256 }),
+      held: textField({
+        description: 'Tags of earlier responses, separated by spaces',
+        default: '',
+        max: heldLengthMax,
+      }),
+      token: textField({ description: 'When to issue a token', oneOf: ['always', 'if-needed'] }),
+      rollout: objectField({ description: 'The body of a write of `sys/services/NAME/rollout`' }),
+    },
+  }),
+});
+
+/** Returns the route. It uses the identity store's state. */
+export function createDeliveryRoutes(runtime: Runtime): Engine {
+  const definitions: DeliveryContext['definitions'] = new WeakMap();
+  const route = createRouteFactory<never>().harmless({
+    operation: 'write',
+    path: 'hosts/self/deliver',
+    restrictedBy: ['hosts/self'],
+    summary:
+      "Return the definitions, KV secrets and tokens that the calling host's services lack, and store its report",
+    // Each part is authorized, and recorded as a use, like the request that it replaces.
+    policyCheck: 'deny-only',
+    allowedWhenDiskFull: true,
+    fields,
+    handle: async (call, request) => {
+      const host = requireCallingHost(runtime, call);
+      const names = new Set(request.services.map(({ name }) => name));
+      if (names.size < request.services.length) throw fieldError('services', 'must name each service at most once');
+      const context = { runtime, call, scope: getCallScope(call), host, definitions };
+      // Each service checks its own reads. One write must not make the handler repeat all of them.
+      return { reply: await runtime.withoutTracking(() => deliverServices(context, request)) };
+    },
+  });
+  return defineRoutes<never>({
+    kind: 'delivery',
+    description: "delivery of a host's services",
+    facts: noFacts,
+    standby: { ordinaryWrites: ['*'] },
+    plainAuditFields: ['group', 'report_error'],
+    routes: [route],
+  });
+}

@@ -1,0 +1,92 @@
+import { setImmediate } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import type { ApiRequest, ApiResponse } from '../api-request.ts';
+import { DeliveryQueue } from './delivery-queue.ts';
+
+const timers = new Set<{ readonly atMs: number; readonly run: () => void }>();
+let nowMs = 0;
+const advance = (ms: number): Promise<void> => new Promise((resolve) => void after(ms, resolve));
+
+function after(ms: number, run: () => void): () => void {
+  const timer = { atMs: nowMs + ms, run };
+  timers.add(timer);
+  return () => void timers.delete(timer);
+}
+
+async function runTimers(): Promise<void> {
+  await setImmediate();
+  const [next] = [...timers].sort((a, b) => a.atMs - b.atMs);
+  if (next === undefined) return;
+  timers.delete(next);
+  nowMs = next.atMs;
+  next.run();
+  await runTimers();
+}
+
+/** Each delivery takes a second, and has a timeout of ten. */
+function createNode() {
+  const [queue, started] = [new DeliveryQueue({ nowMs: () => nowMs, after }), new Map<string, number | undefined>()];
+  const send = (host: string, { held = '', tenant = 'root', signal = new AbortController().signal } = {}) => {
+    const request: ApiRequest = {
+      operation: 'write',
+      path: 'sys/hosts/self/deliver',
+      data: { services: [{ name: 'orders', held }] },
+      token: undefined,
+      remoteAddress: '127.0.0.1',
+      transport: 'http',
+      requestId: host,
+      namespace: undefined,
+      idempotencyKey: undefined,
+      wrapTtl: undefined,
+      deadlineMs: 10_000,
+      signal,
+    };
+    return queue.run(request, [tenant, tenant, host], ({ deadlineMs }) => {
+      started.set(host, deadlineMs);
+      return advance(1_000).then((): ApiResponse => ({ kind: 'reply', reply: {}, requestId: host }));
+    });
+  };
+  const startFleet = (length: number) => Array.from({ length }, (_, index) => send(`host-${index}`));
+  return { send, started, startFleet };
+}
+
+test('starts 500 hosts with at most three requests each, and close to the shortest time', async () => {
+  const { send } = createNode();
+  const start = async (host: string): Promise<number> => {
+    const response = await send(host);
+    if (response.kind !== 'shed') return 1;
+    await advance(1_000 * response.retryAfterSeconds);
+    return 1 + (await start(host));
+  };
+  const [startMs, starts] = [nowMs, Array.from({ length: 500 }, (_, index) => start(`host-${index}`))];
+  await runTimers();
+  const counts = await Promise.all(starts);
+  expect(Math.max(...counts)).toBeLessThanOrEqual(3);
+  expect(counts.reduce((sum, count) => sum + count)).toBeLessThan(1_000);
+  expect(nowMs - startMs).toBeLessThan(35_000);
+});
+
+test('serves a running host and another tenant before a backlog of starts', async () => {
+  const { send, started, startFleet } = createNode();
+  const responses = [...startFleet(200), send('running', { held: 'tag' }), send('other', { tenant: 'other' })];
+  await runTimers();
+  await Promise.all(responses);
+  expect([started.get('running'), started.get('other'), started.get('host-40')]).toEqual([9_000, 10_000, 8_000]);
+});
+
+test('gives one host only one place', async () => {
+  const { send, started } = createNode();
+  const responses = [...Array.from({ length: 200 }, () => send('hostile')), send('honest')];
+  await runTimers();
+  await Promise.all(responses);
+  expect(started.get('honest')).toBe(10_000);
+});
+
+test('never starts the delivery of a host that has disconnected', async () => {
+  const [{ send, started, startFleet }, connection] = [createNode(), new AbortController()];
+  const responses = [...startFleet(16), send('gone', { signal: connection.signal }), send('waiting')];
+  connection.abort();
+  await runTimers();
+  await Promise.all(responses);
+  expect([started.has('gone'), started.has('waiting')]).toEqual([false, true]);
+});

@@ -1,0 +1,201 @@
+import type { DeliveredService, DeliveryResponse, RequestedService } from '@lockstep/contract/host-delivery';
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import { requireStringField } from '../../support/require-string-field.ts';
+import { Session } from '../namespaces/tenants.fixture.ts';
+import { rule } from '../services/team.fixture.ts';
+import { findHost, HostMachine, prepareForServices } from './enrolled-host.fixture.ts';
+
+const node = await startTestNode();
+afterAll(() => node.close());
+const root = new Session(node, node.rootToken);
+await prepareForServices(node);
+const path = 'sys/hosts/self/deliver';
+const denied = { error: { code: 'denied' } };
+
+const getData = async (session: Session, method: string, target: string, body?: Parameters<Session['write']>[1]) =>
+  JSON.parse(JSON.stringify(await session.send(method, target, body))).data;
+const listTags = ({ definition, secrets }: DeliveredService): string =>
+  [definition, ...secrets].map((one) => one?.etag).join(' ');
+const findEntity = async (host: string): Promise<string> => (await findHost(node, host))?.entity_id ?? '';
+const enroll = async (group: string, name: string): Promise<Session> =>
+  root.as(await (await HostMachine.enrollIn(node, group, name)).logIn());
+
+async function declare(name: string, group: string, value = `value of ${name}`, keys = ['a', 'b']): Promise<void> {
+  for (const key of keys) await root.write(`secret/data/shop/${name}/${key}`, { data: { value } });
+  const env = Object.fromEntries(keys.map((key) => [key.toUpperCase(), `secret/shop/${name}/${key}`]));
+  await root.write(`sys/services/${name}`, { owner: 'shop', runs_on: { hosts: group }, env });
+}
+
+/** Creates a service, a host group and a host of the same name. */
+async function createSite(name: string) {
+  await declare(name, name);
+  const host = await enroll(name, name);
+  const deliver = async (request: Partial<RequestedService> = {}, sender = host): Promise<DeliveredService> =>
+    (await getData(sender, 'POST', path, { services: [{ name, ...request }] })).services[0];
+  const first = await deliver();
+  expect(
+    first.secrets.map(({ data }) => data),
+    JSON.stringify(first),
+  ).toEqual([{ value: `value of ${name}` }, { value: `value of ${name}` }]);
+  const alias = {
+    alias_name: `spiffe://example.org/service/${name}`,
+    alias_mount_accessor: await root.read('data.accessor', 'sys/auth/spiffe'),
+  };
+  const entity = await root.writeFor('data.id', 'identity/lookup/entity', alias);
+  return { name, host, deliver, entity, held: listTags(first) };
+}
+
+async function writeUntilEnd(target: string, body: Parameters<Session['write']>[1]): Promise<void> {
+  await root.write(target, body);
+  onTestFinished(async () => void (await root.send('DELETE', target)));
+}
+
+async function deny(entity: string, target: string): Promise<void> {
+  await root.write(`sys/policies/acl/${entity}`, { policy: rule(target, 'deny') });
+  await root.write(`identity/entity/id/${entity}`, { policies: [entity] });
+}
+
+describe('refuses a service, like its mint or login,', () => {
+  type Site = Awaited<ReturnType<typeof createSite>>;
+  const enforceMfa = async ({ entity }: Site): Promise<void> => {
+    const method = await root.writeFor('data.method_id', 'identity/mfa/method/totp', { issuer: 'shop' });
+    await writeUntilEnd('identity/mfa/login-enforcement/shop', {
+      mfa_method_ids: [method],
+      identity_entity_ids: [entity],
+    });
+  };
+
+  test.each<[string, (site: Site) => Promise<unknown>]>([
+    ['disabled-entity', ({ entity }) => root.write(`identity/entity/id/${entity}`, { disabled: true })],
+    ['contained-entity', ({ entity }) => root.write('sys/containment/contain', { principal: entity })],
+    [
+      'contained-id',
+      ({ name }) => root.write('sys/containment/contain', { principal: `spiffe://example.org/service/${name}` }),
+    ],
+    ['denied-mint', async ({ name }) => deny(await findEntity(name), `spiffe/role/hosts-${name}/mintjwt`)],
+    [
+      'bound-cidrs',
+      () =>
+        writeUntilEnd('sys/service-owners/shop', { runs_on: [{ hosts: '*' }], token_bound_cidrs: ['127.9.9.9/32'] }),
+    ],
+    ['mfa', enforceMfa],
+  ])('with %s', async (name, restrict) => {
+    const site = await createSite(name);
+    await restrict(site);
+    expect([await site.deliver(), await site.deliver({ held: site.held, token: 'always' })]).toMatchObject([
+      denied,
+      denied,
+    ]);
+  });
+});
+
+test('serves only an enrolled host, and only the services of its group', async () => {
+  const { host, deliver } = await createSite('placed');
+  expect(await deliver({}, await enroll('elsewhere', 'elsewhere'))).toEqual({ absent: true });
+  for (const name of ['unknown', '../No_Name']) expect(await deliver({ name })).toEqual({ absent: true });
+  const service = root.as(requireStringField((await deliver({ token: 'always' })).auth ?? {}, 'client_token'));
+  const services = [{ name: 'placed' }];
+  for (const other of [root, service]) expect(await other.status('POST', path, { services })).toBe(404);
+  expect(await host.status('POST', path, { services: [...services, ...services] })).toBe(400);
+  expect((await host.call('POST', path, { services }, { 'x-vault-wrap-ttl': '1m' })).status).toBe(400);
+  expect(await service.status('POST', 'auth/token/renew-self', {})).toBe(200);
+  await root.write('sys/hosts/groups/placed/remove', { name: 'placed' });
+  expect(await host.status('POST', path, { services })).toBe(403);
+  expect(await service.status('GET', 'secret/data/shop/placed/a')).toBe(403);
+});
+
+test('sends only what has changed, and fails only the secret that is denied or deleted', async () => {
+  const { deliver, held, entity } = await createSite('changes');
+  await root.write('secret/data/shop/changes/b', { data: { value: 'new' } });
+  const { definition, secrets } = await deliver({ held });
+  expect([definition, ...secrets.map(({ data }) => data)]).toEqual([undefined, undefined, { value: 'new' }]);
+  await deny(entity, 'secret/data/shop/changes/a');
+  expect((await deliver({ held })).secrets).toMatchObject([denied, { version: 2 }]);
+  await root.send('DELETE', 'secret/data/shop/changes/b');
+  expect((await deliver({ held })).secrets).toMatchObject([denied, { error: { code: 'not-found' } }]);
+  expect(JSON.stringify(await root.read('data', 'sys/services/changes/status'))).toContain('policy does not allow');
+});
+
+test("accepts no other host's tags, and lists what a contained host has received", async () => {
+  const { deliver, held } = await createSite('claims');
+  const second = await deliver({ held }, await enroll('claims', 'claims-2'));
+  expect(second.secrets.filter(({ data }) => data !== undefined)).toHaveLength(2);
+  const principal = await findEntity('claims-2');
+  await root.write('sys/containment/contain', { principal });
+  const { replace } = await getData(root, 'POST', 'sys/containment/status', { principal });
+  expect(replace.items).toMatchObject([
+    { path: expect.stringContaining('claims/a') },
+    { path: expect.stringContaining('claims/b') },
+  ]);
+});
+
+test('charges rate limit quotas for what it sends, and lease count quotas for tokens', async () => {
+  const { deliver, held } = await createSite('quotas');
+  await writeUntilEnd('sys/quotas/rate-limit/kv', { path: 'secret/', rate: 1, interval: '1h' });
+  await writeUntilEnd('sys/quotas/lease-count/logins', { path: 'auth/spiffe/', role: 'service-quotas', max_leases: 1 });
+  await writeUntilEnd('sys/service-owners/shop', { runs_on: [{ hosts: '*' }], token_max_ttl: 600 });
+  const error = { code: 'rate-limited' };
+  expect(await deliver({ token: 'always' })).toMatchObject({
+    auth: { lease_duration: 600 },
+    secrets: [{ version: 1 }, { error }],
+  });
+  expect(await deliver({ held, token: 'always' })).toMatchObject({
+    token_error: error,
+    secrets: [{ version: 1 }, { version: 1 }],
+  });
+});
+
+test('sends the versions that a rollout assigns', async () => {
+  const { deliver } = await createSite('staged');
+  const rollout = { revision: '', trial: '', result: 'running', error: '' } as const;
+  const revision = (await deliver({ rollout })).assignment?.id ?? '';
+  await root.write('secret/data/shop/staged/a', { data: { value: 'new' } });
+  const starting = await deliver({ rollout });
+  expect(starting.secrets[0]).toMatchObject({ version: 1, data: { value: 'value of staged' } });
+  expect((await deliver({ rollout, held: listTags(starting) })).secrets[0]).not.toHaveProperty('data');
+  const trial = await deliver({ rollout: { ...rollout, revision }, held: listTags(starting) });
+  expect(trial).toMatchObject({
+    assignment: { is_trial: true },
+    secrets: [{ data: { value: 'new' } }, { version: 1 }],
+  });
+});
+
+test('defers the services that do not fit the response', async () => {
+  const { host } = await createSite('small');
+  await declare('large', 'small', 'x'.repeat(900_000), ['a', 'b', 'c', 'd', 'e']);
+  await host.write(path, { services: [{ name: 'large' }] });
+  const { services } = await getData(host, 'POST', path, { services: [{ name: 'large' }, { name: 'small' }] });
+  const { secrets }: DeliveredService = services[0];
+  expect(secrets.map(({ error }) => error?.code ?? 'sent')).toEqual(['sent', 'sent', 'sent', 'sent', 'too-large']);
+  expect(services[1]).toEqual({ deferred: true });
+});
+
+test('audits ten services and a report in one pair of lines, in which a search finds each read', async () => {
+  const names = Array.from({ length: 10 }, (_, index) => `fleet-${index}`);
+  for (const name of names) await declare(name, 'fleet', 'a plain value', ['a', 'b', 'c']);
+  const [host, other] = [await enroll('fleet', 'fleet-a'), await enroll('fleet', 'fleet-b')];
+  const [services, offset] = [names.map((name) => ({ name })), node.audited.length];
+  // Both hosts try to create the services' entities.
+  const responses: readonly DeliveryResponse[] = await Promise.all([
+    getData(host, 'POST', path, { services, report: { agent_version: '7' } }),
+    getData(other, 'POST', path, { services, report: {} }),
+  ]);
+  const lines = node.audited.slice(offset).trim().split('\n');
+  expect(responses.flatMap((one) => one.services).filter((one) => 'secrets' in one)).toHaveLength(20);
+  expect(responses.map((one) => one.report_error?.code)).toEqual([undefined, 'invalid-input']);
+  expect((await findHost(node, 'fleet-a'))?.agent_version).toBe('7');
+  expect(lines).toHaveLength(4);
+  expect(lines.join().length / 2).toBeLessThan(15_000);
+  expect(lines.join()).not.toContain('a plain value');
+  expect(lines.join()).toContain(
+    '{"path":"secret/data/shop/fleet-9/c","mount":"secret/","version":1,"data":{"value":"hmac-sha256:',
+  );
+  const search = async (after: string): Promise<readonly { readonly path: string }[]> => {
+    const page = await getData(root, 'GET', `sys/audit-query?path=secret/shop/*&host=fleet-a&limit=7${after}`);
+    return [...page.requests, ...(page.next ? await search(`&after=${page.next}`) : [])];
+  };
+  const found = await search('');
+  expect([found.length, new Set(found.map((one) => one.path)).size]).toEqual([30, 30]);
+  expect(found[0]).toMatchObject({ operation: 'read', outcome: 'succeeded', role: 'service-fleet-9' });
+});

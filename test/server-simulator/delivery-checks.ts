@@ -1,0 +1,33 @@
+// Invariants: a delivery is refused whenever the service's login is, and a containment lists what it has sent.
+import { enrollHost, mintSvid, requestDelivery } from './service-client.ts';
+import { Suspect } from './suspect.ts';
+import { requireOk, type World } from './world.ts';
+
+/** Needs a healthy cluster, and the owner and mounts of the workload `services`. */
+export async function checkImpliedLogin(world: World): Promise<void> {
+  const { write, remove, fail } = world;
+  const [name, path, place] = ['shop-implied', 'shop-kv/a', { hosts: 'shop-web' }];
+  const bindTo = (cidr: string) => write('sys/service-owners/shop', { runs_on: [place], token_bound_cidrs: [cidr] });
+  await bindTo('127.0.0.1/32');
+  await write(`sys/services/${name}`, { owner: 'shop', runs_on: place, env: { API: path } });
+  const { token, entityId } = await enrollHost(world, 'shop-web', name);
+  const held = requireOk(await requestDelivery(world, token, { name })).data.secrets[0]?.etag;
+  const svid = await mintSvid(world, { token, role: 'hosts-shop-web', service: name });
+  for (const cidr of ['127.9.9.9/32', '127.0.0.1/32']) {
+    await bindTo(cidr);
+    if ((await requestDelivery(world, token, { name, held })).ok !== (await svid.logIn()).ok)
+      fail('delivery/login', cidr);
+  }
+  for (const isChanged of [false, true]) {
+    if (isChanged) await write(path, { value: path });
+    const [secret] = (await requestDelivery(world, token, { name, held })).data.secrets;
+    if ((secret?.data !== undefined) !== isChanged) fail('delivery/held', JSON.stringify(secret));
+  }
+  const suspect = new Suspect(world);
+  suspect.recordUse(path, [entityId]);
+  world.credentials.push({ kind: 'delivery', sources: [entityId], use: () => requestDelivery(world, token, { name }) });
+  await suspect.contain('host', entityId, { principal: entityId });
+  await suspect.checkStatus();
+  await write('sys/containment/release', { principal: entityId });
+  await remove(`sys/services/${name}`);
+}
