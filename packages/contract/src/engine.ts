@@ -14,6 +14,7 @@ import type { PluginFile } from './plugin-file.ts';
 import type { JsonObject } from './json.ts';
 import type { LockoutSettings } from './lockout.ts';
 import type { NodeEnvironment } from './node-environment.ts';
+import type { RequestNetworkOrigin } from './network-origin.ts';
 import type { OutboundNetwork } from './outbound-network.ts';
 import type { MfaRequirement } from './login-mfa.ts';
 import type { OutboundRequest } from './outbound-request.ts';
@@ -286,28 +287,6 @@ export interface Caller {
   readonly hasAccessUnder: (prefix: string) => boolean;
   /** Returns the caller's capabilities on a path of the request's namespace. Used to decide what a message may name. */
   readonly listCapabilities?: ((path: string) => readonly string[]) | undefined;
-}
-
-/** The network origin of a request. */
-export interface RequestNetworkOrigin {
-  readonly address: string;
-  /** The TLS client certificate (DER). The client has proven it holds the key; the engine must verify the issuer. */
-  readonly certificate: Uint8Array | undefined;
-  /** The CA certificates that the client presented, starting with its issuer. */
-  readonly authorities?: readonly Uint8Array[];
-  /** The bearer token of the `Authorization` header, for a login with another system's token. */
-  readonly bearerToken?: Secret | undefined;
-  /** The decoded `user:password` of an `Authorization: Basic` header (RFC 7617). */
-  readonly basicCredentials?: Secret | undefined;
-  /** The `Origin` header, with which a browser names the page that sent the request (RFC 6454, section 7). */
-  readonly webOrigin?: string | undefined;
-  readonly transport?: 'http' | 'grpc';
-  /** The request's id in the audit log and the response. */
-  readonly requestId?: string;
-  /** The time in a valid HTTP `If-Modified-Since` header, in milliseconds since the Unix epoch. */
-  readonly modifiedSinceMs?: number | undefined;
-  /** The decoded HTTP path with its repeated and trailing slashes. Only for a parameter that is base64. */
-  readonly sentPath?: string | undefined;
 }
 
 /**

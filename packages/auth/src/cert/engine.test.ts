@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import type { Call, RequestNetworkOrigin, LoginGrant } from '@lockstep/contract/engine';
+import type { Call, LoginGrant } from '@lockstep/contract/engine';
+import type { RequestNetworkOrigin } from '@lockstep/contract/network-origin';
 import { LockstepError, type ErrorCode } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
 import { type EngineHarness, type TryEngineOptions, tryEngine } from '@lockstep/contract/try-engine';

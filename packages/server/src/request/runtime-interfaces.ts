@@ -1,6 +1,7 @@
 // The parts of a `Runtime`. A function takes the smallest one that it needs.
 import type { TokenEngineRuntime } from '@lockstep/auth/token/token-runtime';
-import type { Call, Engine, MountView, RequestNetworkOrigin } from '@lockstep/contract/engine';
+import type { Call, Engine, MountView } from '@lockstep/contract/engine';
+import type { RequestNetworkOrigin } from '@lockstep/contract/network-origin';
 import type { MountId, TimeMs } from '@lockstep/contract/ids';
 import type { ReadSet } from '@lockstep/contract/read-set';
 import type { StateRollback } from '@lockstep/contract/rollback';
