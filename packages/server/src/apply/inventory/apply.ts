@@ -58,20 +58,24 @@ export function applyUsesFact(state: WritableState, fact: UsesFact, at: FactAppl
 /** Stores a batch of uses. Returns the indexes, counted across all callers, of the uses that exceed the limits. */
 function recordUses(state: WritableState, { callers, limits }: UsesRecorded): readonly number[] {
   const refused: number[] = [];
+  // A caller's record is larger than its uses, so it is written once for all of them.
+  const counted = new Map<string, StoredCaller>();
   const all = callers.flatMap(({ caller, tenant, uses }) => uses.map((use) => ({ caller, tenant, use })));
   for (const [position, { caller, tenant, use }] of all.entries()) {
     assert(caller !== undefined && limits !== undefined, 'usesRecorded must include the callers and the limits');
-    const placed = placeUse(state, { caller, tenant, use }, limits);
+    const placed = placeUse(state, { caller, tenant, use }, limits, counted.get(caller.id));
     if (placed === undefined) refused.push(position);
     else if (placed.stored === undefined) {
       state.put(placed.key, storedUseCodec.encode(placed.use));
       state.put(callerIndexPrefix(caller.id) + placed.key, emptyValue);
-      countUse(state, readStoredCaller(state, caller.id) ?? { caller, tenant, counts: [] }, placed.use, 1);
+      const before = counted.get(caller.id) ?? readStoredCaller(state, caller.id) ?? { caller, tenant, counts: [] };
+      counted.set(caller.id, countUse(state, before, placed.use, 1));
     } else {
       const known = state.rewoundMs(placed.key) === 0 ? placed.stored : { ...placed.stored, lastMs: 0 };
       state.put(placed.key, storedUseCodec.encode(combineUses(known, placed.use)));
     }
   }
+  for (const [id, stored] of counted) state.put(callerKey(id), storedCallerCodec.encode(stored));
   return refused;
 }
 
@@ -83,11 +87,12 @@ function removeKey(state: WritableState, key: string): void {
   const stored = readStoredCaller(state, callerId);
   assert(stored !== undefined, 'a use must have a caller');
   state.delete(callerIndexPrefix(callerId) + key);
-  countUse(state, stored, use, -1);
+  const after = countUse(state, stored, use, -1);
+  if (after.counts.some((count) => count !== 0)) state.put(callerKey(callerId), storedCallerCodec.encode(after));
 }
 
-/** Updates the counts of a caller and its tenant. A caller is stored as long as it has a use. */
-function countUse(state: WritableState, stored: StoredCaller, use: StoredUse, change: 1 | -1): void {
+/** Updates the counts of a tenant, and returns the caller's new record without writing it. It deletes a caller without uses. */
+function countUse(state: WritableState, stored: StoredCaller, use: StoredUse, change: 1 | -1): StoredCaller {
   const { caller, tenant } = stored;
   assert(caller !== undefined, "a caller's record must include the caller");
   const changed = getUsePool(use);
@@ -96,13 +101,13 @@ function countUse(state: WritableState, stored: StoredCaller, use: StoredUse, ch
   const indexKey = namespaceIndexPrefix(caller.namespace) + caller.id;
   if (isFirst) state.put(indexKey, emptyValue);
   if (isLast) for (const key of [indexKey, callerKey(caller.id)]) state.delete(key);
-  else state.put(callerKey(caller.id), storedCallerCodec.encode({ ...stored, counts }));
   const units = countUseUnits(use) + (isFirst || isLast ? countCallerUnits(caller) : 0);
   for (const key of listTotals(tenant).map(shareKey)) {
     const total = readCounter(state.get(key)) + change * units;
     if (total === 0) state.delete(key);
     else state.put(key, encodeCounter(total));
   }
+  return { ...stored, counts };
 }
 
 function reportCoverage(state: WritableState, report: CoverageReported, nowMs: number): undefined {

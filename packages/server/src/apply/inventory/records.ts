@@ -27,18 +27,21 @@ export interface PlacedUse {
 /**
  * Returns the most exact form of a use that is stored already, or for which the limits have room: its own path, its
  * folder or its mount. Returns undefined if there is none.
+ *
+ * @param unwritten - The caller's record, if the state does not have its latest counts yet.
  */
 export function placeUse(
   state: PointState,
   { caller, tenant, use }: { readonly caller: UseCaller; readonly tenant: string; readonly use: StoredUse },
   limits: UseLimits,
+  unwritten?: StoredCaller,
 ): PlacedUse | undefined {
   for (const form of iterateForms(use)) {
     const key = useKey(caller.id, form);
     const stored = readStoredUse(state, key);
     if (stored !== undefined) return { key, use: form, stored };
     const pool = getUsePool(form);
-    const counts = readStoredCaller(state, caller.id)?.counts;
+    const counts = (unwritten ?? readStoredCaller(state, caller.id))?.counts;
     if ((counts?.[pool] ?? 0) >= (limits.poolSizes[pool] ?? 0)) continue;
     const units = countUseUnits(form) + (counts === undefined ? countCallerUnits(caller) : 0);
     if (getShareFraction(state, tenant, limits, units) <= (pool === usePools.mount ? 1 : crowdedShareFraction))
