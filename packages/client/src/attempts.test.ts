@@ -192,6 +192,13 @@ describe('overloaded nodes', () => {
     expect([outcome, addresses]).toEqual([shed(60_000), '012']);
   });
 
+  test('keep the client, and get no retry, if the caller handles the overload', async () => {
+    const [retrier, tried] = [createRetrier({ addresses: [a, b] }), new Array<number>()];
+    const send = async (attempt: RequestAttemptParams) => (tried.push(getIndex(attempt)), shed(1));
+    for (const _ of [1, 2]) expect(await retrier.run('write', { retriesOverload: false }, send)).toEqual(shed(1));
+    expect(tried).toEqual([0, 0]);
+  });
+
   test('get 100 retries, and then one for every ten successes', async () => {
     const retrier = createRetrier({ addresses: [a, b], attemptsMax: 2 });
     const countAttempts = async (requests: number, result: RequestAttemptResult<string>): Promise<number> => {

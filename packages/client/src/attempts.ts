@@ -150,7 +150,7 @@ export class RequestRetrier {
       const attempt = { endpoint, timeoutMs, token, namespace, idempotencyKey, wrapSeconds, signal, epochs };
       last = await (isPinned
         ? send(attempt)
-        : this.#sendAndJudge(send, attempt, isRepeatable && count + 1 < attemptsMax));
+        : this.#sendAndJudge(send, attempt, isRepeatable && count + 1 < attemptsMax, requestOptions));
       if (last.kind === 'applied') return this.#recordSuccess(last);
       // A node refuses an idempotency key if the request issues a credential that is not stored, such as a batch token.
       // Retry without the key, unless the caller supplied it or an earlier attempt may have been applied.
@@ -166,7 +166,7 @@ export class RequestRetrier {
       } else if (last.kind === 'refused' && !shouldRetry(last.code, isRepeatable, count, deadline)) break;
       // Other refusals, such as `no-leader`, do not come from load, and usually end sooner than their `Retry-After`.
       if (last.kind !== 'refused' || last.code !== 'unavailable') continue;
-      if (count + 1 === attemptsMax || !this.#chargeRetry(last)) break;
+      if (count + 1 === attemptsMax || isFinalOverload(last, requestOptions) || !this.#chargeRetry(last)) break;
       retryAfterMs = Math.max(retryAfterMs, last.retryAfterMs ?? 0);
     }
     return toOutcome(isCancelled() ? cancelledOutcome : last, isRead ? undefined : unknownMessage);
@@ -177,6 +177,7 @@ export class RequestRetrier {
     send: RequestAttemptSender<Data>,
     attempt: RequestAttemptParams,
     mayAbandon: boolean,
+    options: RequestOptions,
   ): Promise<RequestAttemptResult<Data>> {
     const { endpoint, timeoutMs, signal } = attempt;
     const startedMs = performance.now();
@@ -191,7 +192,7 @@ export class RequestRetrier {
     }).finally(() => clearInterval(timer));
     const isHurried = timeoutMs < attemptTimeoutMsMin && performance.now() - startedMs > timeoutMs / 2;
     if (result.kind !== 'applied' && (isHurried || signal?.aborted === true)) this.#pool.recordGiveUp(endpoint);
-    else this.#pool.record(endpoint, result);
+    else if (!isFinalOverload(result, options)) this.#pool.record(endpoint, result);
     return result;
   }
 
@@ -224,6 +225,10 @@ function toOutcome<Data>(last: RequestAttemptResult<Data>, unknownMessage: strin
     return { kind: 'refused', code: 'unavailable', subcode: 'not-sent', message: last.message };
   if (last.kind === 'unknown') return { kind: 'refused', code: last.code ?? 'unavailable', message: last.message };
   return last;
+}
+
+function isFinalOverload(result: RequestAttemptResult<unknown>, { retriesOverload }: RequestOptions): boolean {
+  return retriesOverload === false && result.kind === 'refused' && result.subcode === 'overloaded';
 }
 
 /** A node can time out before the request does, for example while it leaves the cluster. */

@@ -129,6 +129,8 @@ export interface CallOptions {
 export interface RequestOptions extends CallOptions {
   /** Wraps the response in a single-use token with this TTL. */
   readonly wrapSeconds?: number;
+  /** If false, the refusal of an overloaded node is returned at once, and the client stays at that node. The caller obeys `retryAfterMs`. */
+  readonly retriesOverload?: boolean;
 }
 
 /**

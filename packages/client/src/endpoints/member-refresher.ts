@@ -22,6 +22,12 @@ export class MemberRefresher {
     this.#schedule(memberRefreshDelayMs);
   }
 
+  /** Sets the time of the next read, so that it can share a batch with other requests. Only `noteChange` causes an earlier one. */
+  postpone(delayMs: number): void {
+    if (this.#state === 'idle') this.#state = 'due';
+    this.#schedule(delayMs);
+  }
+
   noteChange(): void {
     this.#isStale = true;
     this.#schedule(0);
