@@ -13,7 +13,7 @@ test("a service's peer holds a mutual TLS conversation with it, and another serv
   const node = await startTestNode();
   onTestFinished(() => node.close());
   await prepareForServices(node);
-  for (const name of ['checkout', 'reports']) await declareService(node, name);
+  for (const name of ['checkout', 'reports']) await declareService(node, name, { identity: ['svid'] });
   await declareService(node, 'orders', { peers: ['checkout'] });
   await using server = await startHost(node, 'web-1', { services: ['orders'] });
   await using clients = await startHost(node, 'web-2', { services: ['checkout', 'reports'] });

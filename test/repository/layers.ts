@@ -110,6 +110,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   client: [],
   // The agent runs on workloads' machines, without server code or native modules.
   agent: [
+    'contract/host-delivery',
     'contract/revalidation',
     'client',
     'contract/cpu-time.fixture',

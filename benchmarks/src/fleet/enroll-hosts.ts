@@ -36,7 +36,11 @@ export async function declareServices(root: Client, group: string): Promise<void
       KEY: `secret/fleet/${service}/key`,
       ...(index === 0 && { DB: 'database/creds/fleet' }),
     };
-    await requestOrThrow(root, ['write', `sys/services/${service}`, { owner: 'shop', runs_on: { hosts: group }, env }]);
+    await requestOrThrow(root, [
+      'write',
+      `sys/services/${service}`,
+      { owner: 'shop', runs_on: { hosts: group }, env, identity: ['svid'] },
+    ]);
   }
 }
 

@@ -78,7 +78,6 @@ function writeConfig(folder: string, { name, roleId, secretId, services, reloads
       name: service,
       service,
       access: { kind: 'agent' },
-      hasTokenFile: true,
       reload: index < reloads ? reload : undefined,
     })),
   };

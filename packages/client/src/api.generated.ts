@@ -3617,6 +3617,8 @@ export interface ServicesPutServiceRequest {
   readonly rollout?: JsonObject | undefined;
   /** Check-and-set: the expected current version, or 0 if the service must not exist. */
   readonly cas?: number | undefined;
+  /** On hosts, the credentials to deliver even if nothing needs them: svid, token or both. */
+  readonly identity?: readonly string[] | undefined;
 }
 
 export interface ServicesPutServiceResponse {
@@ -3649,6 +3651,7 @@ export interface ServicesGetServiceResponse {
   readonly require: readonly string[];
   readonly allow: JsonObject;
   readonly rollout: JsonObject;
+  readonly identity: readonly string[];
 }
 
 export interface ListServicesRequest {

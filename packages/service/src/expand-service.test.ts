@@ -81,6 +81,18 @@ describe('a service', () => {
     expect(() => expand(definition, without)).toThrow(message);
   });
 
+  test.each<[object, readonly string[]]>([
+    [{ env: { A: 'secret/shop/a', B: 'kv/b' } }, []],
+    [{ env: { A: 'database/creds/a' } }, ['token']],
+    [{ files: { a: certificate } }, ['token']],
+    [{ allow: { 'kv/b': ['read'] } }, ['token']],
+    [{ peers: ['cart'] }, ['svid']],
+    [{ files: { a: { from: 'svid', format: 'pem' } } }, ['svid']],
+    [{ identity: ['token', 'svid'] }, ['svid', 'token']],
+  ])('on hosts gets only the credentials that it needs or asks for (%j)', (definition, identity) => {
+    expect(expand(definition).delivery.spiffe?.identity).toEqual(identity);
+  });
+
   test('may use exactly its paths', () => {
     const env = { A: 'secret/shop/a', B: 'kv/b#key', C: 'database/creds/c', D: 'database/static-creds/d' };
     const acl = toAcl(expand({ env, files: { 'tls.pem': certificate } }).objects);

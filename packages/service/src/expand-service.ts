@@ -1,6 +1,11 @@
 // START HERE: expands a definition into the objects that derive from it, and into what an agent delivers.
 import { parseBoolean } from '@lockstep/contract/fields';
-import type { ServiceDefinition, ServiceDelivery, ServiceFile } from '@lockstep/contract/service-reports';
+import type {
+  ServiceDefinition,
+  ServiceDelivery,
+  ServiceFile,
+  ServiceIdentity,
+} from '@lockstep/contract/service-reports';
 import { listPlaceGroups } from '@lockstep/contract/service-place';
 import type { DerivedObject } from './derived-object.ts';
 import type { ServiceEnvironment } from './environment.ts';
@@ -87,6 +92,7 @@ export function expandService(
     ...('hosts' in place ? [] : reports.map(formatReportRule)),
   ].join('');
   const toId = (one: string): string => `spiffe://${spiffe?.trustDomain}${getServiceIdPath(one)}`;
+  const peers = (definition.peers ?? []).map(toId);
   const files = Object.entries(definition.files ?? {}).map(([key, file]) => [key, deliverFile(name, file, pkiRoles)]);
   return {
     needs,
@@ -99,7 +105,7 @@ export function expandService(
     delivery: {
       ...selectVariables(definition),
       files: Object.fromEntries(files),
-      spiffe: spiffe === undefined ? null : { id: toId(name), role, peers: (definition.peers ?? []).map(toId) },
+      spiffe: spiffe === undefined ? null : { id: toId(name), role, peers, ...selectIdentity(service, needs) },
     },
     watched: needs.flatMap((need) => findWatchedPath(need) ?? []),
     pkiMounts: pkiMounts.filter((mount) => reports.includes(getPkiReportPath(mount))),
@@ -117,6 +123,19 @@ function selectVariables({
   require,
 }: ServiceDefinition): Omit<ServiceDelivery, 'files' | 'spiffe'> {
   return { env, ...(env_from && { env_from }), ...(require && { require }) };
+}
+
+/** A host receives KV secrets without the service's token. Every other need is a request with that token. */
+function selectIdentity(
+  { definition: { runs_on: place, peers, identity = [] }, sources }: ParsedService,
+  needs: readonly Need[],
+): { readonly identity?: ServiceIdentity } {
+  if (!('hosts' in place)) return {};
+  const isNeeded = {
+    svid: peers !== undefined || sources.some(({ source }) => source.kind === 'svid'),
+    token: needs.some(({ kind }) => kind !== 'kv-v1' && kind !== 'kv-v2'),
+  };
+  return { identity: (['svid', 'token'] as const).filter((kind) => isNeeded[kind] || identity.includes(kind)) };
 }
 
 const listReportAccess = (apiPath: string): readonly DelegatedAccess[] =>

@@ -75,6 +75,8 @@ test.each<[object, string, string]>([
   [{ allow: { 'transit/*': ['read'] } }, 'allow.transit/*', 'wildcard'],
   [{ allow: { 'auth/token/create': ['update'] } }, 'allow.auth/token/create', 'below sys/'],
   [{ allow: { 'kv/a': ['sudo'] } }, 'allow.kv/a.0', 'read, update'],
+  [{ identity: ['jwt'] }, 'identity.0', 'one of svid, token'],
+  [{ runs_on: { kubernetes: 'a/b' }, identity: ['svid'] }, 'identity', 'needs runs_on.hosts'],
   [{ rollout: { max_parallel: '101%' } }, 'rollout.max_parallel', '100%'],
   [{ runs_on: { kubernetes: 'a/b' }, rollout: { max_parallel: 1 } }, 'rollout', 'needs runs_on.hosts'],
 ])('refuses a definition (%#), and names the service and the key', (change, key, rule) => {

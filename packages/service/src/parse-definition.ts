@@ -4,7 +4,7 @@ import { ConfigError, parseSettings, type Setting, SettingError } from './delive
 import { untrustedCertificatesMax } from './delivery/limits.ts';
 import type { CertificateRequest, FileSource, FileSpec, Mapping } from './delivery/file-spec.ts';
 import { parseServiceVariables } from './delivery/parse-variables.ts';
-import type { ServiceDefinition, ServiceFile } from '@lockstep/contract/service-reports';
+import type { ServiceDefinition, ServiceFile, ServiceIdentity, ServicePlace } from '@lockstep/contract/service-reports';
 import { definitionBytesMax, entriesMax, peersMax } from './limits.ts';
 import { namePattern, nameRule, pathPattern, pathRule } from './names.ts';
 import { parsePlace } from './places.ts';
@@ -43,6 +43,7 @@ export const definitionKeys: readonly (keyof ServiceDefinition)[] = [
   'files',
   'allow',
   'peers',
+  'identity',
   'rollout',
 ];
 
@@ -88,6 +89,7 @@ function parseRoot(root: Setting): Omit<ParsedService, 'name'> {
   if (new Set(certificates.map(({ source }) => JSON.stringify(source))).size > untrustedCertificatesMax)
     root.get('files').fail(`must request at most ${untrustedCertificatesMax} different certificates`);
   const peers = parsePeers(root.get('peers'));
+  const identity = parseIdentity(root.get('identity'), place);
   const definition = {
     owner,
     runs_on: place,
@@ -97,6 +99,7 @@ function parseRoot(root: Setting): Omit<ParsedService, 'name'> {
     ...(files.length === 0 ? {} : { files: Object.fromEntries(files.map(([key, file]) => [key, toFile(file)])) }),
     ...(allow.length === 0 ? {} : { allow: Object.fromEntries(allow.map(parseAllowedPath)) }),
     ...(peers.length === 0 ? {} : { peers }),
+    ...(identity.length === 0 ? {} : { identity }),
     ...(rollout && { rollout: parseRollout(rollout) }),
   };
   return {
@@ -198,6 +201,13 @@ function parsePeers(peers: Setting): readonly string[] {
   const listed = peers.optional === undefined || peers.isEmptyList ? [] : peers.asList();
   const names = new Set(listed.map((peer) => peer.asText(namePattern, `the name of a service: ${nameRule}`)));
   return names.size <= peersMax ? [...names].sort() : peers.fail(`must have at most ${peersMax} services`);
+}
+
+function parseIdentity(identity: Setting, place: ServicePlace): ServiceIdentity {
+  const listed = identity.asOptionalList().map((item) => item.asChoice(['svid', 'token'] as const));
+  if (listed.length > 0 && !('hosts' in place))
+    identity.fail('needs runs_on.hosts, because a pod or a job always logs in');
+  return [...new Set(listed)].sort();
 }
 
 const toVariable = (value: Setting): string | ServiceFile => (value.isText ? value.asText() : toFile(value));

@@ -3,6 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, request } from 'node:http';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { deliveryPath } from '@lockstep/contract/host-delivery';
 import { readAgentConfig } from '@lockstep/agent/config/agent-config';
 import { startAgent } from '@lockstep/agent/daemon/agent';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -20,6 +22,21 @@ const json = { from, format: 'json' };
 let node: TestNode;
 let machine: HostMachine;
 let served = { version: 1, delivery: valid as unknown };
+/** The number of further delivery requests that the server sheds. */
+let overloads = 0;
+const overloadHeaders = {
+  'content-type': 'application/json',
+  'retry-after': '1',
+  'x-lockstep-error': 'unavailable',
+  'x-lockstep-subcode': 'overloaded',
+};
+const deliveryTimesMs: number[] = [];
+
+function forge(body: string): string {
+  const parsed = JSON.parse(body);
+  for (const service of parsed.data.services) service.definition = served;
+  return JSON.stringify(parsed);
+}
 
 afterAll(() => cleanup.disposeAsync());
 beforeAll(async () => {
@@ -31,13 +48,18 @@ beforeAll(async () => {
     const { url, method, headers } = received;
     // The agent then sends single requests, among which the server finds the definition.
     if (url === '/v1/sys/batch') return void response.writeHead(404).end();
-    if (url === '/v1/sys/services/orders')
-      return void response
-        .setHeader('content-type', 'application/json')
-        .end(JSON.stringify({ request_id: 'forged', data: served }));
-    const forwarded = request(`${node.http}${url}`, { method, headers }, (reply) =>
-      reply.pipe(response.writeHead(reply.statusCode ?? 502, reply.headers)),
-    );
+    const isDelivery = url === `/v1/${deliveryPath}`;
+    if (isDelivery) deliveryTimesMs.push(performance.now());
+    if (isDelivery && overloads-- > 0)
+      return void response.writeHead(503, overloadHeaders).end('{"errors":["overloaded"]}');
+    const forwarded = request(`${node.http}${url}`, { method, headers }, (reply) => {
+      if (!isDelivery || reply.statusCode !== 200)
+        return void reply.pipe(response.writeHead(reply.statusCode ?? 502, reply.headers));
+      void text(reply).then(
+        (body) => response.setHeader('content-type', 'application/json').end(forge(body)),
+        () => response.destroy(),
+      );
+    });
     received.pipe(forwarded.on('error', () => response.destroy()));
   });
   server.on('upgrade', (_, socket) => socket.destroy());
@@ -74,6 +96,16 @@ function serve(delivery: unknown, others: object = {}): number {
   return served.version;
 }
 
+it('stays ready, and sends no delivery request before the time that an overloaded node names', async () => {
+  [overloads, deliveryTimesMs.length] = [2, 0];
+  expect(
+    await waitForService(machine, 'orders', (one) => getDefinitionError(one).includes('overloaded')),
+  ).toMatchObject({ isReady: true });
+  await waitForService(machine, 'orders', (one) => getDefinitionError(one) === '');
+  const [first = 0, second = 0, third = 0] = deliveryTimesMs;
+  expect(Math.min(second - first, third - second)).toBeGreaterThan(990);
+});
+
 it.each<readonly [string, object, RegExp]>([
   ['a command', { reload: ['touch', '/tmp/reloaded'] }, /reload is unknown/],
   ['a user', { user: 'daemon' }, /user is unknown/],
@@ -107,6 +139,13 @@ it.each<readonly [string, object, RegExp]>([
   expect(getDefinitionError(status)).toMatch(reason);
   expect(status).toMatchObject({ isReady: false, service: { version: 1 } });
   expect([listMachine(), machine.read('run/orders/env')]).toEqual(before);
+});
+
+it('follows the secrets of the last valid definition', async () => {
+  const version = serve({ ...valid, user: 'daemon' });
+  await waitForService(machine, 'orders', (one) => getDefinitionError(one).startsWith(`version ${version} `));
+  await node.data('POST', 'secret/data/shop/api', { data: { key: 'hunter2-next' } });
+  await expect.poll(() => machine.read('run/orders/env')).toContain('hunter2-next');
 });
 
 it('takes no local setting from beside the delivery, and writes values that a shell does not execute', async () => {

@@ -195,7 +195,7 @@ describe('an agent', () => {
   test('polls nothing for each service, and notices a revoked lease, a revoked token and a lost permission', async () => {
     const [services, DB] = [['first', 'second'], await cluster.createRole('steady')];
     await declareService(cluster.node, 'first', { env: { API: 'secret/shop/api', DB } });
-    await declareService(cluster.node, 'second', { env: { API: 'secret/shop/api' } });
+    await declareService(cluster.node, 'second', { identity: ['token'], env: { API: 'secret/shop/api' } });
     await using machine = await startHost(cluster.node, 'steady', { services, refresh_interval: '1s' });
     for (const name of services) await waitForService(machine, name, isReady);
     await waitForRounds(1);

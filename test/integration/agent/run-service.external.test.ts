@@ -2,11 +2,13 @@
 import { spawn } from 'node:child_process';
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
+import { PodService } from '@lockstep/agent/service/pod-service';
+import { openAgentContext } from '@lockstep/agent/workload/context';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
 import { docCommandEnv } from '../../docs/page-commands.ts';
@@ -100,6 +102,36 @@ it("logs in from the declared branch in GitHub Actions, and not with the job's o
   expect(await runJob('other')).toEqual(
     failure(2, /cannot log in at auth\/jwt\/login[^]*lockstep service status github[^]*lockstep service check github/),
   );
+});
+
+it("follows the definition and the secrets of a service with its own login, as a pod's volume does", async () => {
+  const place = { runs_on: { gitlab: repository } };
+  await declareService(cluster.node, 'volume', { ...place, env });
+  const context = openAgentContext({
+    connection: cluster.connection,
+    now: Date.now,
+    log: () => undefined,
+    refreshIntervalMs: 200,
+  });
+  const directory = join(folder, 'volume');
+  const service = new PodService(context, {
+    name: 'volume',
+    service: 'volume',
+    access: { kind: 'agent' },
+    directory,
+    stateDirectory: `${directory}-state`,
+    login: { kind: 'own', login: { method: 'jwt', role: 'service-volume', jwt: () => signGitLabJwt('main') } },
+  });
+  onTestFinished(() => service.stop({ revoke: true }).finally(context.client.close));
+  const read = (file: string): string => readFileSync(join(directory, file), 'utf8');
+  await service.ready;
+  const before = ['token', 'svid.pem'].map(read);
+  await cluster.write('secret/data/shop/volume', { data: { key: 'one' } });
+  await declareService(cluster.node, 'volume', { ...place, env: { KEY: 'secret/shop/volume#key' } });
+  await expect.poll(() => read('env')).toBe('KEY=one\n');
+  await cluster.write('secret/data/shop/volume', { data: { key: 'two' } });
+  await expect.poll(() => read('env')).toBe('KEY=two\n');
+  expect(['token', 'svid.pem'].map(read)).toEqual(before);
 });
 
 it('logs in from GitLab CI at the mount that -login names', async () => {
@@ -256,7 +288,7 @@ it("gives a service's files to the user of its name only if that user has a grou
   const groups = 'root:x:0:guest own:x:61001: joined:x:61002:guest primary:x:61003: users:x:61005: nobody:x:61006: ';
   writeFileSync(join(folder, 'group'), groups.replaceAll(' ', '\n'));
   const refused = ['root', 'joined', 'primary', 'renamed', 'nobody', '61001', 'absent'];
-  for (const name of ['own', ...refused]) await declareService(cluster.node, name);
+  for (const name of ['own', ...refused]) await declareService(cluster.node, name, { identity: ['svid'] });
   const host = await HostMachine.enroll(cluster.node, 'web-2', ['own', ...refused]);
   const { configFile, folder: machine } = host;
   const launch = (command: string) =>

@@ -16,6 +16,7 @@ import { SecretsCluster } from './secrets-cluster.fixture.ts';
 export async function startServiceCluster(): Promise<SecretsCluster> {
   const cluster = await SecretsCluster.start();
   const policy = `path "secret/data/shop/*" { capabilities = ["read"] }
+    path "flat/*" { capabilities = ["read"] }
     path "sys/services/*" { capabilities = ["read"] }
     path "database/creds/*" { capabilities = ["read"] }
     path "pki/+/web" { capabilities = ["update"] }`;

@@ -34,6 +34,7 @@ beforeAll(async () => {
 afterAll(() => cluster.close());
 
 const tls = { from: 'pki/issue/web', common_name: 'orders.example.com', format: 'pem' };
+const identity = ['svid', 'token'];
 const readVariables = (machine: HostMachine, file: string) =>
   Object.fromEntries(parseEnvFile(machine.read(`run/${file}`)));
 const listFiles = ({ folder }: HostMachine, service: string): readonly string[] =>
@@ -114,9 +115,56 @@ it("delivers a service's variables, files, identity and peers with the service's
   await expect.poll(() => cluster.listLeases(DB)).toEqual([]);
 });
 
+it('gives a service a token and an SVID only while its definition or its host asks for them', async () => {
+  const env = { API: 'secret/shop/api' };
+  for (const name of ['plain', 'local']) await declareService(node, name, { env });
+  await using machine = await startHost(node, 'asking', {
+    refresh_interval: '1s',
+    services: { plain: { revocation_delay: '0s' }, local: { token: true } },
+  });
+  const waitForFiles = async (name: string, version: number): Promise<string> => {
+    await waitForService(machine, name, (one) => one.isReady && one.service?.version === version);
+    return listFiles(machine, name).join(' ');
+  };
+  expect([await waitForFiles('plain', 1), await waitForFiles('local', 1)]).toEqual([
+    'api.env env peers',
+    'api.env env peers token',
+  ]);
+  await declareService(node, 'plain', { env, identity });
+  expect(await waitForFiles('plain', 2)).toBe('api.env bundle.pem env peers socket svid.key svid.pem token');
+  const token = machine.read('run/plain/token');
+  expect((await lookUpToken(token)).status).toBe(200);
+  await declareService(node, 'plain', { env });
+  expect(await waitForFiles('plain', 3)).toBe('api.env env peers');
+  await expect.poll(async () => (await lookUpToken(token)).status).toBe(403);
+});
+
+it('follows KV version 1 beside a rollout, and still replaces an account after that mount is disabled', async () => {
+  await cluster.write('sys/mounts/flat', { type: 'kv' });
+  await cluster.write('flat/api', { key: 'one' });
+  const env = { API: 'flat/api', DB: await cluster.createRole('flat') };
+  const names = ['flat', 'flat-reloaded'];
+  for (const name of names) await declareService(node, name, { env });
+  await using machine = await startHost(node, 'flat', {
+    refresh_interval: '1s',
+    services: { flat: {}, 'flat-reloaded': { reload: ['true'] } },
+  });
+  const read = (variable: string) => names.map((name) => readVariables(machine, `${name}/env`)[variable]);
+  for (const name of names) await waitForService(machine, name, isReady);
+  await cluster.write('flat/api', { key: 'two' });
+  await expect.poll(() => read('API_KEY')).toEqual(['two', 'two']);
+  await node.data('DELETE', 'sys/mounts/flat');
+  for (const name of names)
+    await waitForService(machine, name, ({ items }) => items.some(({ error }) => error?.includes('flat/api')));
+  const revoked = read('DB_USERNAME');
+  await cluster.write(`sys/leases/revoke-prefix/${env.DB}`);
+  await waitUntil(() => read('DB_USERNAME').every((user) => !revoked.includes(user)));
+  expect(read('API_KEY')).toEqual(['two', 'two']);
+});
+
 it('follows a changed definition without a poll, and replaces only what has changed', async () => {
   const [KEPT, DROPPED] = [await cluster.createRole('kept'), await cluster.createRole('dropped')];
-  await declareService(node, 'changing', { env: { KEPT, DROPPED }, files: { 'tls.pem': tls } });
+  await declareService(node, 'changing', { env: { KEPT, DROPPED }, identity, files: { 'tls.pem': tls } });
   const reload = ['sh', '-c', 'cd $LOCKSTEP_DIRECTORY; echo *.env >> ../../reloads'];
   const services = { changing: { reload, revocation_delay: '0s' } };
   await using machine = await startHost(node, 'second', { refresh_interval: '1h', services });
@@ -126,7 +174,11 @@ it('follows a changed definition without a poll, and replaces only what has chan
     ['kept.env', 'tls.pem', 'svid.pem', 'token'].map((file) => machine.read(`run/changing/${file}`));
   const before = readKept();
 
-  await declareService(node, 'changing', { env: { KEPT, API: 'secret/shop/api' }, files: { 'tls.pem': tls } });
+  await declareService(node, 'changing', {
+    env: { KEPT, API: 'secret/shop/api' },
+    identity,
+    files: { 'tls.pem': tls },
+  });
   await expect
     .poll(() => machine.read('reloads'), { timeout: shortWaitTimeoutMs })
     .toBe('dropped.env kept.env\napi.env kept.env\n');
@@ -156,7 +208,7 @@ it.each([
 ])('removes a service that was %s, and delivers it again when it returns', async (name, remove) => {
   const env = { DB: await cluster.createRole(name) };
   await declareService(node, name, { env });
-  // Without a token file, the service still needs a token to read its definition.
+  // Without a token file, the service still needs a token for its lease.
   await using machine = await startHost(node, `host-${name}`, {
     refresh_interval: '1s',
     services: { [name]: { token: false } },
@@ -179,7 +231,7 @@ it.each([
 });
 
 it('keeps the files of a service whose login is broken, but does not call it ready', async () => {
-  await declareService(node, 'broken', { env: { API: 'secret/shop/api' } });
+  await declareService(node, 'broken', { identity, env: { API: 'secret/shop/api' } });
   await using machine = await startHost(node, 'third', { refresh_interval: '1s', services: ['broken'] });
   await waitForService(machine, 'broken', isReady);
   await cluster.write('sys/service-owners/shop', { runs_on: [{ hosts: '*' }], token_bound_cidrs: ['127.9.0.0/16'] });
@@ -192,7 +244,7 @@ it('keeps the files of a service whose login is broken, but does not call it rea
 });
 
 it('adds and removes a service at a reload, and is ready without any once the host has logged in', async () => {
-  await declareService(node, 'added');
+  await declareService(node, 'added', { identity });
   await using machine = await startHost(node, 'fourth', {});
   const reload = async (services: readonly string[]): Promise<void> => {
     configureAgent(machine, { services });
@@ -219,8 +271,8 @@ it('adds and removes a service at a reload, and is ready without any once the ho
 });
 
 it('continues with the saved definition and credentials after a restart during an outage', async () => {
-  const env = { DB: await cluster.createRole('lasting') };
-  await declareService(node, 'lasting', { env });
+  const env = { API: 'secret/shop/api', DB: await cluster.createRole('lasting') };
+  await declareService(node, 'lasting', { env, identity });
   await using machine = await startHost(node, 'fifth', { services: ['lasting'] });
   await waitForService(machine, 'lasting', isReady);
   const readFiles = () => ['env', 'svid.key', 'token'].map((file) => machine.read(`run/lasting/${file}`));

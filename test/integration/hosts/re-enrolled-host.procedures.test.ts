@@ -11,7 +11,7 @@ it('keeps the files of a removed host, and replaces its revoked certificates whe
   onTestFinished(() => cluster.close());
   const { node } = cluster;
   const files = { 'tls.pem': { from: 'pki/issue/web', common_name: 'orders.example.com', field: 'certificate' } };
-  await declareService(node, 'orders', { env: { API: 'secret/shop/api' }, files });
+  await declareService(node, 'orders', { env: { API: 'secret/shop/api' }, files, identity: ['svid'] });
   await using machine = await startHost(node, 'web-1', { refresh_interval: '1s', services: ['orders'] });
   const isRevoked = async (): Promise<boolean> => {
     const { serialNumber } = new X509Certificate(machine.read('run/orders/tls.pem'));

@@ -30,9 +30,16 @@ export interface BundleHolder {
 export class BundleReports {
   readonly #log: Log;
   readonly #reports = new Set<BundleReport>();
+  #isPaused = false;
 
   constructor(log: Log) {
     this.#log = log;
+  }
+
+  /** Holds back changed reports, or sends them at once. */
+  setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused;
+    for (const report of this.#reports) report.checkForChange();
   }
 
   /** @param name - Names the reporter in a rotation's status. Characters that the cluster refuses are replaced. */
@@ -44,6 +51,7 @@ export class BundleReports {
         new BundleReport(
           { client, path, name: name.replaceAll(/[^\w.-]/g, '_').slice(0, reporterNameLengthMax) },
           this.#log,
+          () => this.#isPaused,
         );
       this.#reports.add(report);
       held.add(report);
@@ -76,6 +84,7 @@ class BundleReport {
   readonly target: ReportTarget;
   readonly sequences = new Map<BundleHolder, number>();
   readonly #log: Log;
+  readonly #isPaused: () => boolean;
   readonly #loop: RefreshLoop;
   /** Wakes `#loop` if the oldest bundle still differs from the reported one after a delay. */
   readonly #changeCheck: RefreshLoop;
@@ -84,7 +93,8 @@ class BundleReport {
   #confirmationDeadlineMs: number | undefined;
   #refusalCode: string | undefined;
 
-  constructor(target: ReportTarget, log: Log) {
+  constructor(target: ReportTarget, log: Log, isPaused: () => boolean) {
+    this.#isPaused = isPaused;
     this.target = target;
     this.#log = log;
     // Other requests report an outage, so a report that fails for the same reason is retried silently.
@@ -92,7 +102,7 @@ class BundleReport {
       { action: 'report', onError: () => undefined, run: (signal) => this.#send(signal) },
       Infinity,
     );
-    this.#changeCheck = new RefreshLoop({ action: 'report', run: async () => this.#checkForChange() }, Infinity);
+    this.#changeCheck = new RefreshLoop({ action: 'report', run: async () => this.checkForChange() }, Infinity);
   }
 
   set(holder: BundleHolder, sequence: number | undefined): void {
@@ -115,11 +125,11 @@ class BundleReport {
     return Math.min(...this.sequences.values());
   }
 
-  /** Returns the delay before the next check. */
-  #checkForChange(): number {
+  /** Sends the report if it has changed, and returns the delay before the next check. */
+  checkForChange(): number {
     const waitMs = (this.#confirmationDeadlineMs ?? 0) - performance.now();
     if (waitMs > 0) return waitMs;
-    if (this.#getOldest() !== this.#sent) this.#loop.wake();
+    if (this.#getOldest() !== this.#sent && !this.#isPaused()) this.#loop.wake();
     return Infinity;
   }
 

@@ -1,10 +1,9 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { setTimeout } from 'node:timers/promises';
 import type { JsonObject } from '@lockstep/client/client';
 import { resolveUndefinedOnAbort } from '@lockstep/client/waits';
 import { requireText } from '@lockstep/client/rotation/responses';
 import { Secret } from '@lockstep/contract/secret';
-import { svidBatchDelayMs, svidBatchSizeMax } from '../workload/limits.ts';
+import { svidBatchSizeMax } from '../workload/limits.ts';
 import type { Requester, SpiffeSpec } from '../workload/options.ts';
 import { isRefusedAs, sendRequest } from '../workload/send-request.ts';
 import type { StepQueue } from '../workload/step-queue.ts';
@@ -78,8 +77,7 @@ export class SvidMinter {
 
   async #sendWhenComplete(batch: Batch): Promise<void> {
     // Each workload learns of a taint in a step of its own, so the batch stays open for one round of steps.
-    await this.#steps.createRunner()(() => undefined);
-    await setTimeout(svidBatchDelayMs);
+    await this.#steps.waitForBatch();
     this.#open.delete(batch);
     await sendBatch(batch);
   }

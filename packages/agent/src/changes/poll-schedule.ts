@@ -18,4 +18,9 @@ export class PollSchedule {
     const delayMs = this.#periodMs - ((performance.now() - this.#startMs) % this.#periodMs);
     return delayMs + this.#periodMs * (delayMs < this.#periodMs / 10 ? polls : polls - 1);
   }
+
+  /** Returns the delay before the last poll within `delayMsMax`, or `delayMsMax` if there is none. */
+  alignDelayMs(delayMsMax: number): number {
+    return delayMsMax - (Math.max(0, delayMsMax - this.getDelayMs()) % this.#periodMs);
+  }
 }

@@ -141,7 +141,7 @@ describe('readAgentConfig', () => {
 
   it('takes services as a list or a mapping, and needs neither services nor workloads', () => {
     const [service] = parse(`${login}services: [no-such-user]`).services;
-    expect(service).toMatchObject({ service: 'no-such-user', access: { kind: 'agent' }, hasTokenFile: true });
+    expect(service).toMatchObject({ service: 'no-such-user', access: { kind: 'agent' }, hasTokenFile: undefined });
     expect(parse(`${login}services:\n  no-such-user:`).services).toEqual([service]);
     expect(parse(`${login}services:\n  a: { group: 7, reload: [b], token: false }`).services).toEqual([
       { name: 'a', service: 'a', access: { kind: 'group', groupId: 7 }, reload: ['b'], hasTokenFile: false },

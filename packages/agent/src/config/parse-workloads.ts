@@ -119,7 +119,8 @@ function parseService(name: string, entry: Setting): ServiceSpec {
   const account = hasAccount ? parseAccount(service) : findServiceAccount(name);
   const { note, isUserRefused } = account;
   const local = parseLocalSettings(service, { hasSpiffe: true, account });
-  return { ...local, name, service: name, health: parseHealth(service), note, isUserRefused };
+  const hasTokenFile = service.get('token').optional?.asBoolean();
+  return { ...local, hasTokenFile, name, service: name, health: parseHealth(service), note, isUserRefused };
 }
 
 function parseHealth(service: Setting): HealthSpec | undefined {

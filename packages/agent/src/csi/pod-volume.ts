@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { Secret } from '@lockstep/contract/secret';
 import type { FileSpec } from '@lockstep/service/delivery/file-spec';
-import { type ServiceOptions, startService } from '../service/service.ts';
+import { PodService, type PodServiceOptions } from '../service/pod-service.ts';
 import type { AgentContext } from '../workload/context.ts';
 import type { ServiceSpec, Workload, WorkloadStatus } from '../workload/options.ts';
 import { StateFile } from '../workload/state-file.ts';
@@ -60,7 +60,7 @@ export class PodVolume {
   start({ name, groupId, token }: VolumeRequest, { role, ...spec }: VolumeSpec): Workload {
     const jwt = (): string => (this.#request?.token ?? token).revealText();
     const adaptFile = (file: FileSpec): FileSpec => expandPodVariables(file, name);
-    const options: Omit<ServiceOptions, keyof ServiceSpec> & Pick<ServiceSpec, 'name' | 'access'> = {
+    const options: Omit<PodServiceOptions, keyof ServiceSpec> & Pick<ServiceSpec, 'name' | 'access'> = {
       name,
       // Without a group, a container may run as any user. On the node, only root can enter the parents of the directory and the target.
       access: groupId === undefined ? { kind: 'everyone' } : { kind: 'group', groupId },
@@ -70,7 +70,7 @@ export class PodVolume {
     };
     this.#workload =
       'service' in spec
-        ? startService(this.#context, { ...spec, ...options, adaptFile })
+        ? new PodService(this.#context, { ...spec, ...options, adaptFile })
         : startWorkload(this.#context, { ...spec, ...options, files: spec.files.map(adaptFile) });
     return this.#workload;
   }

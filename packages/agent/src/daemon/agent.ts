@@ -9,15 +9,15 @@ import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import type { HostServiceReport } from '@lockstep/contract/service-reports';
 import { type AgentConfig, type AgentSettings, privateDirectoryName } from '../config/agent-config.ts';
 import { createTrustedDirectory } from '../directory/open-directory.ts';
-import { createPlacementReader } from '../service/host-identity.ts';
-import { startService } from '../service/service.ts';
+import { DeliveryQueue } from '../service/delivery-queue.ts';
+import { HostService } from '../service/host-service.ts';
 import { type AgentContext, type AgentContextOptions, openAgentContext } from '../workload/context.ts';
 import { createLoggedHealth, type ItemHealth } from '../workload/item-health.ts';
 import type { ServiceSpec, Workload, WorkloadSpec } from '../workload/options.ts';
 import { startWorkload } from '../workload/workload.ts';
 import { callAgent, DirectoryLockedError, lockDirectory } from './control-socket.ts';
 import { HostLogin, identifyEnrollment } from './host-login.ts';
-import { startHostReports } from './host-report.ts';
+import { type HostReports, startHostReports } from './host-report.ts';
 import { controlPollIntervalMs, stopTimeoutMs } from './limits.ts';
 import { type AgentStatus, serveMetrics } from './metrics.ts';
 import { cleanUpRemovedWorkloads, getWorkloadStateDirectory } from './removed-workloads.ts';
@@ -66,13 +66,13 @@ export class Agent {
   readonly #context: AgentContext;
   readonly #config: AgentConfig;
   readonly #host: HostLogin;
-  readonly #readPlacement: ReturnType<typeof createPlacementReader>;
+  readonly #deliveries: DeliveryQueue;
   readonly #workloads = new Map<string, { readonly spec: WorkloadSpec | ServiceSpec; readonly workload: Workload }>();
   readonly #health: { readonly [name in 'configuration' | 'revocation']: ItemHealth } & {
     readonly report?: ItemHealth;
   };
   readonly #cleanup: RefreshLoop;
-  readonly #reports: Pick<RefreshLoop, 'stop'> | undefined;
+  readonly #reports: HostReports | undefined;
   readonly #stopping = new AbortController();
   #reloading: Promise<void> = Promise.resolve();
 
@@ -81,7 +81,7 @@ export class Agent {
     this.#context = context;
     this.#config = config;
     this.#host = new HostLogin(context, config);
-    this.#readPlacement = createPlacementReader(this.#host.session);
+    this.#deliveries = new DeliveryQueue(this.#host.session);
     this.#health = {
       configuration: createLoggedHealth(context.log, { item: 'configuration' }),
       revocation: createLoggedHealth(context.log, { item: 'revocation' }),
@@ -95,8 +95,15 @@ export class Agent {
       });
       return Infinity;
     });
-    const getReport = () => ({ agent_version: version, services: this.listServiceReports() });
-    this.#reports = this.#health.report && startHostReports(this.#host.session, this.#health.report, getReport);
+    this.#reports =
+      this.#health.report &&
+      startHostReports(context, {
+        session: this.#host.session,
+        deliveries: this.#deliveries,
+        health: this.#health.report,
+        hasServices: () => [...this.#workloads.values()].some(({ spec }) => 'service' in spec),
+        getReport: () => ({ agent_version: version, services: this.listServiceReports() }),
+      });
     this.stopped = once(this.#stopping.signal, 'abort')
       .then(() => this.#shutDown())
       .then(release);
@@ -163,6 +170,7 @@ export class Agent {
         this.#cleanup.wake();
       }),
     );
+    this.#reports?.noteChange();
     this.#context.log('info', 'reloaded the configuration');
   }
 
@@ -170,11 +178,12 @@ export class Agent {
     const options = {
       directory: join(this.#config.directory, spec.name),
       stateDirectory: getWorkloadStateDirectory(this.#config, spec.name),
-      login: { kind: 'host', host: this.#host.session, readPlacement: this.#readPlacement },
+      login: { kind: 'host', host: this.#host.session },
     } as const;
+    const onStatusChange = (): void => this.#reports?.noteChange();
     const workload =
       'service' in spec
-        ? startService(this.#context, { ...spec, ...options })
+        ? new HostService(this.#context, { ...spec, ...options, deliveries: this.#deliveries, onStatusChange })
         : startWorkload(this.#context, { ...spec, ...options });
     this.#workloads.set(spec.name, { spec, workload });
   }
@@ -182,7 +191,7 @@ export class Agent {
   async #shutDown(): Promise<void> {
     await this.#reloading;
     const stops = [...this.#workloads.values()].map(({ workload }) => workload.stop({ revoke: false }));
-    await Promise.allSettled([...stops, this.#cleanup.stop(), this.#reports?.stop()]);
+    await Promise.allSettled([...stops, this.#cleanup.stop(), this.#reports?.stop(), this.#deliveries.stop()]);
     await this.#host.stop();
   }
 }

@@ -5,12 +5,10 @@ import { hostReportBurst } from './limits.ts';
 it("reports a service's recovery within 30 seconds, while another service's error keeps changing", async () => {
   const sent: { readonly second: number; readonly services: unknown }[] = [];
   let second = 0;
-  const send = createReportSender({
-    request: async (_operation, _path, data) => {
-      sent.push({ second, services: data?.['services'] });
-      return { kind: 'applied', data: {}, address: '' };
-    },
-  });
+  const send = createReportSender(
+    async ({ services }) => void sent.push({ second, services }),
+    () => (second + 60) * 1_000,
+  );
   const recovered = { name: 'orders', version: 1, ready: true, error: '' };
   for (; second < 60; second++) {
     const orders = second < 10 ? { ...recovered, ready: false, error: 'missing' } : recovered;
@@ -29,9 +27,10 @@ it.each([
 ])('sends its first report when %s, and then one each minute', async (_, readySecond, error, expected) => {
   const seconds: number[] = [];
   let second = 0;
-  const send = createReportSender({
-    request: async () => (seconds.push(second), { kind: 'applied', data: {}, address: '' }),
-  });
+  const send = createReportSender(
+    async () => void seconds.push(second),
+    () => (second + 60) * 1_000,
+  );
   for (; second <= 125; second++) {
     const services = [1, 2, readySecond].map((at) => ({
       name: `${at}`,
@@ -47,15 +46,15 @@ it.each([
 it('sends only the ID of an unchanged report, and the whole report if the server has another', async () => {
   const sent: unknown[] = [];
   let storedId: unknown;
-  const send = createReportSender({
-    request: async (_operation, _path, { id, repeats, services } = {}) => {
+  const send = createReportSender(
+    async ({ id, repeats, services }) => {
       sent.push(services);
-      if (repeats !== undefined && repeats !== storedId)
-        return { kind: 'refused', code: 'failed-precondition', message: '' };
+      if (repeats !== undefined && repeats !== storedId) return { code: 'failed-precondition', message: '' };
       storedId = id ?? storedId;
-      return { kind: 'applied', data: {}, address: '' };
+      return undefined;
     },
-  });
+    () => 0,
+  );
   const services = [{ name: 'orders', version: 1, ready: true, error: '' }];
   for (const minute of [1, 2, 3, 4]) {
     if (minute === 3) storedId = 'restored';

@@ -1,59 +1,91 @@
 import { createHash } from 'node:crypto';
 import type { JsonObject } from '@lockstep/client/client';
-import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
-import { requireAppliedOutcome } from '@lockstep/client/rotation/responses';
+import type { DeliveryError } from '@lockstep/contract/host-delivery';
 import type { HostReport } from '@lockstep/contract/service-reports';
 import { agentStoppedError } from '@lockstep/service/names';
+import { type DeliveryQueue, toRequestError } from '../service/delivery-queue.ts';
+import type { AgentContext } from '../workload/context.ts';
 import type { ItemHealth } from '../workload/item-health.ts';
-import type { Requester } from '../workload/options.ts';
+import type { HostSession } from '../workload/options.ts';
+import { combineStartRequests } from './host-start.ts';
 import {
   firstErrorReportWaitMsMax,
   hostReportBurst,
   hostReportCheckIntervalMs,
+  hostReportDelayMs,
   hostReportIntervalMs,
+  hostReportToleranceMs,
   lastReportTimeoutMs,
   reportedErrorLengthMax,
   urgentHostReportIntervalMs,
 } from './limits.ts';
 
-/**
- * Sends the report that `lockstep host list` shows: whenever it has changed, and otherwise at a fixed interval. `stop` tries once
- * to report that no service is ready.
- */
-export function startHostReports(
-  session: Requester,
-  health: ItemHealth,
-  getReport: () => HostReport,
-): Pick<RefreshLoop, 'stop'> {
-  const send = createReportSender(session);
+/** Sends a report, and returns the error with which the cluster has refused it, if any. */
+type WriteReport = (report: JsonObject, signal: AbortSignal) => Promise<DeliveryError | undefined>;
+
+export interface HostReportOptions {
+  readonly session: HostSession;
+  readonly deliveries: DeliveryQueue;
+  readonly health: ItemHealth;
+  readonly hasServices: () => boolean;
+  /** Inspects the files of every service. */
+  readonly getReport: () => HostReport;
+}
+
+export interface HostReports {
+  /** Notes that the report may have changed. */
+  readonly noteChange: () => void;
+  /** Tries once to report that no service is ready. */
+  readonly stop: () => Promise<void>;
+}
+
+/** Sends the report that `lockstep host list` shows: whenever it has changed, and otherwise with a poll in each minute. */
+export function startHostReports(context: AgentContext, options: HostReportOptions): HostReports {
+  const { session, deliveries, health, hasServices, getReport } = options;
+  const start = new AbortController();
+  if (hasServices()) combineStartRequests(context, session, start.signal);
+  const write: WriteReport = (report, signal) => {
+    start.abort();
+    return deliveries.report(report, signal);
+  };
+  const send = createReportSender(write, () => performance.now() + context.schedule.alignDelayMs(hostReportIntervalMs));
   const loop = health.startLoop("report the host's state", async (signal) => {
-    await send(getReport(), performance.now(), signal);
-    return hostReportCheckIntervalMs;
+    if (hasServices() && !deliveries.hasResponse) return Infinity;
+    return (await send(getReport(), performance.now(), signal)) - performance.now();
   });
   const stop = async (): Promise<void> => {
     await loop.stop();
+    start.abort();
     const report = getReport();
     const services = report.services.map((one) => ({ ...one, ready: false, error: agentStoppedError }));
     if (services.length === 0) return;
-    const options = { signal: AbortSignal.timeout(lastReportTimeoutMs), idempotencyKeys: 'none' } as const;
-    await session.request('write', 'sys/hosts/self', { ...report, services }, options);
+    const once = { signal: AbortSignal.timeout(lastReportTimeoutMs), idempotencyKeys: 'none' } as const;
+    await session.request('write', 'sys/hosts/self', { ...report, services }, once);
   };
-  return { stop };
+  return { stop, noteChange: () => loop.wake(hostReportDelayMs) };
 }
 
-/** Returns a function that sends a report if one is due. `nowMs` is monotonic. Calls must not overlap. */
+/**
+ * Returns a function that sends a report if one is due, and returns the latest time for its next call. Times are monotonic. Calls
+ * must not overlap.
+ *
+ * @param pickRepeatTimeMs - Returns when to repeat a report that is sent now.
+ */
 export function createReportSender(
-  session: Requester,
-): (report: HostReport, nowMs: number, signal: AbortSignal) => Promise<void> {
+  write: WriteReport,
+  pickRepeatTimeMs: () => number,
+): (report: HostReport, nowMs: number, signal: AbortSignal) => Promise<number> {
+  let repeatAtMs = 0;
   let sent = { json: '', states: '', atMs: 0 };
   // The theoretical arrival time of the generic cell rate algorithm. A fleet with changing errors must not flood the log.
   let nextMs = 0;
   let startMs: number | undefined;
   return async ({ services, ...rest }, nowMs, signal) => {
+    const checkAtMs = nowMs + hostReportCheckIntervalMs;
     // One report covers the start of all services.
     startMs ??= nowMs;
     const waitMs = services.some(({ error }) => error !== '') ? firstErrorReportWaitMsMax : hostReportIntervalMs;
-    if (nowMs < startMs + waitMs && services.some(({ ready, error }) => !ready && error === '')) return;
+    if (nowMs < startMs + waitMs && services.some(({ ready, error }) => !ready && error === '')) return checkAtMs;
     startMs = -Infinity;
     const report = { ...rest, services: services.map((one) => ({ ...one, error: shortenError(one.error) })) };
     // Each denial has a new ID, which would make every retry a change.
@@ -62,20 +94,23 @@ export function createReportSender(
     // One service's errors can use up the burst, which must not hide the failure or recovery of another.
     const states = JSON.stringify(services.map((one) => ({ ...one, error: one.error === '' })));
     const isUrgent = states !== sent.states && nowMs - sent.atMs >= urgentHostReportIntervalMs;
-    if (isUrgent || (isAllowed && (json !== sent.json || nowMs - sent.atMs >= hostReportIntervalMs))) {
+    if (isUrgent || (isAllowed && (json !== sent.json || nowMs >= repeatAtMs - hostReportToleranceMs))) {
       const before = sent.json;
       // A failed request may have been stored.
       sent = { json: '', states: '', atMs: 0 };
       const id = createHash('sha256').update(json).digest('hex').slice(0, 32);
-      const write = (data: JsonObject) =>
-        session.request('write', 'sys/hosts/self', data, { signal, idempotencyKeys: 'none' });
+      repeatAtMs = pickRepeatTimeMs();
       // The audit log has each request, so an unchanged report is sent only if the server lacks it, as after a restore.
-      const repeated = json === before ? await write({ ...rest, repeats: id }) : undefined;
-      if (repeated?.kind !== 'applied') requireAppliedOutcome(await write({ ...report, id }));
+      const isStored = json === before && (await write({ ...rest, repeats: id }, signal)) === undefined;
+      const error = isStored ? undefined : await write({ ...report, id }, signal);
+      if (error !== undefined) throw toRequestError(error);
       // Only a change is charged, so that the burst becomes available again.
       if (isAllowed && json !== before) nextMs = Math.max(nowMs, nextMs) + hostReportIntervalMs;
       sent = { json, states, atMs: nowMs };
     }
+    if (json !== sent.json || nowMs >= repeatAtMs - hostReportToleranceMs) return checkAtMs;
+    // The credentials of a failing service expire without a notification.
+    return services.every(({ ready, error }) => ready && error === '') ? repeatAtMs : Math.min(repeatAtMs, checkAtMs);
   };
 }
 

@@ -8,7 +8,7 @@ export const controlPollIntervalMs = 100;
 export const metricsConnectionsMax = 16;
 /** Time for which the metrics are reused. One read from a socket can hold thousands of requests, which would block renewals. */
 export const metricsCacheMs = 1_000;
-/** Interval between an enrolled host's reports while nothing changes. */
+/** Longest interval between an enrolled host's reports while nothing changes. */
 export const hostReportIntervalMs = 60_000;
 /** Changed reports that are sent at once. Further ones wait for that interval. */
 export const hostReportBurst = 8;
@@ -16,8 +16,14 @@ export const hostReportBurst = 8;
 export const urgentHostReportIntervalMs = 30_000;
 /** Time after the agent's start for which a service's error is not reported, while other services are still starting. */
 export const firstErrorReportWaitMsMax = 15_000;
-/** Interval between the checks whether that report has changed. */
-export const hostReportCheckIntervalMs = 1_000;
+/** Delay between a service's change and the report, so that one report covers the changes that happen together. */
+export const hostReportDelayMs = 500;
+/** Interval between the checks of a report while it is held back, or while a service is failing or not ready. */
+export const hostReportCheckIntervalMs = 5_000;
+/** A timer can fire early, so a report counts as due this long before its time. */
+export const hostReportToleranceMs = 100;
+/** Time for which minor requests wait for a host's first report. It ends before the first poll of the default interval. */
+export const hostStartMsMax = 45_000;
 /** Length of an error in a host's report. The server keeps no more. */
 export const reportedErrorLengthMax = 400;
 /** Time limit for the report that the agent has stopped, so that an outage does not delay a shutdown. */

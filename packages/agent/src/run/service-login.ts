@@ -35,7 +35,7 @@ export function findServiceLogin(service: string, options: ServiceLoginOptions):
   const settings = isReadable(agentFile) ? readAgentSettings(agentFile) : undefined;
   const file = join(settings?.directory ?? directoryDefault, service, builtInNames.token);
   if (isReadable(file)) return { kind: 'agent', settings, login: { method: 'token', token: readCredentialFile(file) } };
-  const onHost = `cannot read ${file}; list the service under services in ${agentFile}, run the command as the service's user, and see lockstep agent status`;
+  const onHost = `cannot read ${file}; list the service under services in ${agentFile}, add identity: [token] to its definition, run the command as the service's user, and see lockstep agent status`;
   return { kind: 'none', missing: missing ?? (existsSync(agentFile) ? onHost : undefined) };
 }
 

@@ -1,66 +1,67 @@
-import { RequestError } from '@lockstep/client/request-error';
-import { isTransientFailure } from '@lockstep/client/rotation/responses';
-import type { AssignedSecret, RolloutAssignment } from '@lockstep/contract/rollout-reports';
-import { readSecret } from '../sources/read-secret.ts';
+import type { DeliveredSecret } from '@lockstep/contract/host-delivery';
+import type { RolloutAssignment } from '@lockstep/contract/rollout-reports';
+import { explainRefusal } from '../sources/read-secret.ts';
 import { secretsBytesMax } from '../workload/limits.ts';
-import type { PinnedSecret, Requester } from '../workload/options.ts';
+import type { PinnedSecret } from '../workload/options.ts';
 import type { Definition } from './read-definition.ts';
 
-/** A version of the definition, with the values of its KV secrets. It is part of the service's saved state. */
+/** A KV secret in a service's saved state. `etag` identifies `value` to the cluster. */
+export type HeldSecret = PinnedSecret & { readonly etag?: string | undefined };
+
+/** A version of the definition, with the values of its KV secrets. */
 export interface Revision {
   readonly id: string;
   readonly definition: Definition;
-  readonly secrets: readonly RevisionSecret[];
-}
-
-export type RevisionSecret = AssignedSecret & PinnedSecret & { readonly etag?: string | undefined };
-
-interface ReadOptions {
-  /** The revision that is delivered now. */
-  readonly known: Revision | undefined;
-  /** The entity tags of its secrets that need no new read. */
-  readonly confirmed: ReadonlySet<string | undefined>;
-  readonly signal: AbortSignal;
+  readonly secrets: readonly HeldSecret[];
 }
 
 /**
- * Reads the versions of an assignment. A secret that the cluster refuses has an `error`, and keeps its known value.
- *
- * @throws If the cluster is unavailable, or the assignment is outdated.
+ * Adds the values that a response omits because the host holds them. A secret that the cluster refuses has an `error`, and keeps
+ * the first value of its path in `held`.
  */
-export async function readRevision(
-  client: Requester,
-  { id, version, delivery, secrets: assigned }: RolloutAssignment,
-  { known, confirmed, signal }: ReadOptions,
-): Promise<Revision> {
+export function mergeSecrets(
+  delivered: readonly DeliveredSecret[],
+  held: readonly HeldSecret[],
+): readonly HeldSecret[] {
   let bytes = 0;
-  const read = async (secret: AssignedSecret): Promise<RevisionSecret> => {
-    const before = known?.secrets.find(({ path }) => path === secret.path);
-    const isSame = before?.version === secret.version && before.written_ms === secret.written_ms;
-    const isUsable = isSame && before.error === undefined && (!secret.is_latest || confirmed.has(before.etag));
-    const result = isUsable ? before : await readVersion(client, secret, signal);
-    bytes += Buffer.byteLength(JSON.stringify(result.value ?? {}));
-    const error = `the workload's secrets would have more than ${secretsBytesMax} bytes`;
-    return { value: before?.value, ...(bytes > secretsBytesMax ? { error } : result), ...secret };
-  };
-  const definition = known?.id === id ? known.definition : { version, delivery };
-  return { id, definition, secrets: await Promise.all(assigned.map(read)) };
+  return delivered.map(({ path, api_path: apiPath, etag, data, version, written_ms: writtenMs, error }) => {
+    const own = held.filter((one) => one.path === path);
+    const fail = (reason: string): HeldSecret => ({ ...own[0], path, error: `cannot read ${path}: ${reason}` });
+    if (error !== undefined) return fail(explainRefusal(error, { path, apiPath, engine: 'kv-v2' }));
+    const value = data
+      ? { fields: data, version: version?.toString(), writtenMs }
+      : own.find((one) => one.etag === etag)?.value;
+    if (value === undefined) return fail('the response has no value');
+    bytes += Buffer.byteLength(JSON.stringify(value.fields));
+    if (bytes > secretsBytesMax) return fail(`the workload's secrets would have more than ${secretsBytesMax} bytes`);
+    return { path, etag, value };
+  });
 }
 
-async function readVersion(
-  client: Requester,
-  { path, api_path: apiPath, version, written_ms: writtenMs, is_latest: isLatest }: AssignedSecret,
-  signal: AbortSignal,
-): Promise<Pick<RevisionSecret, 'value' | 'etag' | 'error'>> {
-  // A read of version 0 would return the latest.
-  if (version === 0 && !isLatest) return { error: `${path} was deleted, and its next version waits for the rollout` };
-  const query = isLatest ? undefined : { version };
-  try {
-    const read = await readSecret(client, { path, apiPath, engine: 'kv-v2' }, { idempotencyKey: '', signal, query });
-    if (read.writtenMs !== writtenMs) throw new Error(`${path} was replaced while it was read`);
-    return { value: { fields: read.fields, version: read.version, writtenMs }, etag: read.etag };
-  } catch (error) {
-    if (!(error instanceof RequestError) || isTransientFailure(error.outcome)) throw error;
-    return { error: `cannot read ${path}: ${error.message}` };
-  }
+/** Replaces each of `secrets` whose path is in `newer`. */
+export function updateSecrets(secrets: readonly HeldSecret[], newer: readonly HeldSecret[]): readonly HeldSecret[] {
+  return secrets.map((secret) => newer.find(({ path }) => path === secret.path) ?? secret);
+}
+
+/**
+ * Returns the revision of an assignment. A host that waits for its slot keeps its earlier versions, even if the newest definition
+ * has dropped their paths.
+ *
+ * @param known - The revision that is delivered now.
+ */
+export function buildRevision(
+  { id, version, delivery, secrets: assigned, is_waiting: isWaiting }: RolloutAssignment,
+  received: readonly HeldSecret[],
+  known: Revision | undefined,
+): Revision {
+  const kept = (known?.secrets ?? []).filter(({ path, value, error }) => {
+    const own = received.find((one) => one.path === path);
+    if (own === undefined) return known?.id === id && isWaiting;
+    const earlier = assigned.find((one) => one.path === path && !one.is_latest);
+    const isHeld =
+      earlier !== undefined && value?.version === `${earlier.version}` && value.writtenMs === earlier.written_ms;
+    return isHeld && error === undefined && own.error !== undefined;
+  });
+  const secrets = [...new Map([...received, ...kept].map((one) => [one.path, one])).values()];
+  return { id, definition: known?.id === id ? known.definition : { version, delivery }, secrets };
 }

@@ -1,22 +1,21 @@
 // A host's side of docs/design/rollouts.md.
-import { RequestError } from '@lockstep/client/request-error';
 import type { RolloutAssignment, RolloutRequest } from '@lockstep/contract/rollout-reports';
 import { getRolloutPath } from '@lockstep/service/names';
-import type { HeldItem } from '../changes/revalidator.ts';
 import type { AgentContext } from '../workload/context.ts';
 import { createLoggedHealth, describeError, type ItemHealth } from '../workload/item-health.ts';
-import type { HostSession, Requester } from '../workload/options.ts';
-import { isRefusedAs, sendRequest } from '../workload/send-request.ts';
+import type { HostSession } from '../workload/options.ts';
 import { checkDelivery, type DeliveryCheck } from './check-delivery.ts';
 import { lostSourceCheckIntervalMs, trialErrorLengthMax } from './limits.ts';
-import { readRevision, type Revision } from './read-revision.ts';
+import { buildRevision, type HeldSecret, type Revision } from './held-secrets.ts';
 
 export interface HostRolloutOptions extends DeliveryCheck {
   readonly service: string;
   readonly host: HostSession;
   readonly saved: Revision | undefined;
-  /** Makes the service call `exchange`, `follow` and `watch` again. */
+  /** Makes the service call `undoFailure`, `startExchange` and `follow` again. */
   readonly wake: () => void;
+  /** Called before `wake` if the check of a trial has failed. */
+  readonly onFailure: () => void;
 }
 
 /** The use of a slot. A check runs in the background, so that the service meanwhile follows deletions. */
@@ -37,19 +36,16 @@ export class HostRollout {
   settled: Revision | undefined;
   readonly #context: AgentContext;
   readonly #options: HostRolloutOptions;
-  readonly #path: string;
   #assignment: RolloutAssignment | undefined;
   #trial: Trial | undefined;
   /** False once the host is known to run the newest revision. */
   #isWaiting = true;
   #checking = new AbortController();
-  #confirmed = new Set<string | undefined>();
   #stops: readonly (() => void)[] = [];
 
   constructor(context: AgentContext, options: HostRolloutOptions) {
     this.#context = context;
     this.#options = options;
-    this.#path = getRolloutPath(options.service);
     this.settled = options.saved;
     this.health = createLoggedHealth(context.log, { workload: options.name, item: 'rollout' });
   }
@@ -69,34 +65,36 @@ export class HostRollout {
     this.#startCheck(() => ({ ...trial, phase: 'returned' }));
   }
 
-  /** Sends the host's state, and obtains its assignment. */
-  async exchange(signal: AbortSignal): Promise<void> {
+  /** Returns the host's state for a request, and the function that takes the assignment in its response. */
+  startExchange(): { readonly request: RolloutRequest; readonly finish: (assignment: RolloutAssignment) => void } {
     const trial = this.#trial;
     const { phase = 'running', error = '' } = trial ?? {};
     const held = phase === 'passed' ? trial?.revision : this.settled;
-    const data: RolloutRequest = {
+    const request: RolloutRequest = {
       revision: this.#hasLostSource() ? '' : (held?.id ?? ''),
       trial: trial?.revision.id ?? '',
       result: phase === 'running' || phase === 'passed' ? phase : 'failed',
       error: error.slice(0, trialErrorLengthMax).replaceAll(/\p{C}/gu, ' '),
     };
     this.#isWaiting = true;
-    this.#assignment = await this.#send(data, signal);
-    this.#isWaiting = this.#assignment?.is_waiting === true;
-    if (phase === 'passed') this.settled = held;
-    if (phase === 'passed' || phase === 'returned') this.#trial = undefined;
-    // The next request returns the slot.
-    if (phase === 'returned') this.#options.wake();
+    const finish = (assignment: RolloutAssignment): void => {
+      [this.#assignment, this.#isWaiting] = [assignment, assignment.is_waiting];
+      this.health.succeed();
+      this.#watch(assignment);
+      if (phase === 'passed') this.settled = held;
+      if (phase === 'passed' || phase === 'returned') this.#trial = undefined;
+      // The next request returns the slot.
+      if (phase === 'returned') this.#options.wake();
+    };
+    return { request, finish };
   }
 
-  /** Delivers the assignment. `client` has the service's token. */
-  async follow(client: Requester, deliver: Deliver, signal: AbortSignal): Promise<void> {
-    const assignment = this.#assignment;
-    if (assignment?.is_trial === true && this.#trial !== undefined)
+  /** Delivers an assignment with the secrets of the same response. */
+  async follow(assignment: RolloutAssignment, secrets: readonly HeldSecret[], deliver: Deliver): Promise<void> {
+    if (assignment.is_trial && this.#trial !== undefined)
       return await deliver(this.#trial.error === '' ? this.#trial.revision : this.settled);
-    const options = { known: this.settled, confirmed: this.#confirmed, signal };
-    const revision = assignment && (await readRevision(client, assignment, options));
-    if (revision !== undefined && assignment?.is_trial === true) return await this.#startTrial(revision, deliver);
+    const revision = buildRevision(assignment, secrets, this.settled);
+    if (assignment.is_trial) return await this.#startTrial(revision, deliver);
     const isCanceled = this.#trial?.error === '';
     if (isCanceled) this.#endTrial();
     const before = this.settled;
@@ -106,40 +104,7 @@ export class HostRollout {
       throw error;
     });
     // The host may need a slot next, or have one to return.
-    if (isCanceled || (revision?.id !== before?.id && this.#isWaiting)) this.#options.wake();
-  }
-
-  /** Follows the changes that can affect the assignment. Returns false if it must be polled. */
-  watch(session: HostSession): boolean {
-    const { host, wake } = this.#options;
-    const { watched = [], etag, is_readable: isReadable = true } = this.#assignment ?? {};
-    const watchPath = this.#context.changes.getWatcher(host);
-    const stops = watched.map((path) => watchPath(path, wake));
-    stops.push(watchPath(this.#path, () => (this.#isWaiting ? wake() : undefined)));
-    const hold = (holder: HostSession, item: HeldItem & { readonly kind: 'read' }): boolean => {
-      const { set, clear } = this.#context.revalidators.openHold(host, () => {
-        this.#confirmed.delete(item.etag);
-        wake();
-      });
-      stops.push(clear);
-      return set(holder, item) && this.#confirmed.add(item.etag).size > 0;
-    };
-    this.#confirmed = new Set();
-    const { secrets = [] } = (this.#trial?.error === '' ? this.#trial.revision : this.settled) ?? {};
-    const held = secrets.map(({ api_path: path, etag: tag, is_latest: isLatest, error }) =>
-      isLatest ? tag !== undefined && hold(session, { kind: 'read', path, etag: tag }) : error === undefined,
-    );
-    if (!isReadable) {
-      const timer = setInterval(() => {
-        if (!this.#hasLostSource()) return;
-        clearInterval(timer);
-        wake();
-      }, lostSourceCheckIntervalMs).unref();
-      stops.push(() => clearInterval(timer));
-    }
-    const isHeld = etag !== undefined && hold(host, { kind: 'read', path: this.#path, etag });
-    this.#replaceWatches(stops);
-    return isHeld && held.every(Boolean);
+    if (isCanceled || (revision.id !== before?.id && this.#isWaiting)) this.#options.wake();
   }
 
   /** Ends the background work. The program still runs the settled revision, so the host's last report names it. */
@@ -148,25 +113,26 @@ export class HostRollout {
     this.#replaceWatches([]);
   }
 
-  /** Forgets a service that has been removed. */
+  /** Forgets the revision of a service that is removed, or that takes no part in rollouts. */
   reset(): void {
     this.stop();
     [this.settled, this.#assignment] = [undefined, undefined];
   }
 
-  /** Returns undefined if the cluster or the host's policy has no rollouts. The service must then not keep old values. */
-  async #send(data: RolloutRequest, signal: AbortSignal): Promise<RolloutAssignment | undefined> {
-    try {
-      const request = { operation: 'write', path: this.#path, data } as const;
-      const response = await sendRequest(this.#options.host, request, { signal, idempotencyKeys: 'none' });
-      this.health.succeed();
-      return decodeAssignment(response);
-    } catch (error) {
-      if (!isRefusedAs(error, 'not-found') && !(error instanceof RequestError && error.subcode === 'policy'))
-        throw error;
-      this.health.fail(`changes are delivered without a slot; apply the definition again: ${describeError(error)}`);
-      return undefined;
+  /** Follows the events of the rollout, and the credentials of a revision that the service can no longer obtain. */
+  #watch({ is_readable: isReadable }: RolloutAssignment): void {
+    const { host, service, wake } = this.#options;
+    const watch = this.#context.changes.getWatcher(host);
+    const stops = [watch(getRolloutPath(service), () => (this.#isWaiting ? wake() : undefined))];
+    if (!isReadable) {
+      const timer = setInterval(() => {
+        if (!this.#hasLostSource()) return;
+        clearInterval(timer);
+        wake();
+      }, lostSourceCheckIntervalMs).unref();
+      stops.push(() => clearInterval(timer));
     }
+    this.#replaceWatches(stops);
   }
 
   async #startTrial(revision: Revision, deliver: Deliver): Promise<void> {
@@ -187,6 +153,7 @@ export class HostRollout {
       const error = await checkDelivery(this.#options, signal).then(() => '', describeError);
       if (signal.aborted) return;
       this.#trial = finish(error);
+      if (this.#trial.phase === 'failed') this.#options.onFailure();
       this.#options.wake();
     };
     void run();
@@ -214,6 +181,3 @@ export class HostRollout {
     this.#context.log(level, message, { workload: this.#options.name });
   }
 }
-
-/** The cluster computes all of the response but `delivery`, which `parseDelivery` checks. */
-const decodeAssignment = (response: object): RolloutAssignment => response as RolloutAssignment;

@@ -14,3 +14,11 @@ export const healthSuccessesMin = 3;
 export const trialErrorLengthMax = 400;
 /** Interval between the tests whether a host can still run an earlier definition. They send no request. */
 export const lostSourceCheckIntervalMs = 1_000;
+/** Time for which calls are collected for one delivery request. It is below `batchDelayMs`, so that a poll joins the revalidation's batch. */
+export const deliveryCollectionMs = 4;
+/** Maximum `Retry-After` that the agent obeys. A node asks for no more. */
+export const retryAfterMsMax = 60_000;
+/** `Retry-After` has whole seconds, so the hosts that get the same value spread over one second. */
+export const retryAfterJitterMs = 1_000;
+/** A host keeps its place at an overloaded node, but one in this many consecutive failures lets it try the other nodes. */
+export const failuresPerFailover = 4;

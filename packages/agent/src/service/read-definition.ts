@@ -1,6 +1,7 @@
 // Reads a service's definition. Its owner writes it, and the agent may run as root. So, like a pod's attributes, it selects only what
 // the service's own token reads: no command, user, address, local path or reserved variable.
 import type { JsonObject } from '@lockstep/client/client';
+import type { ServiceIdentity } from '@lockstep/contract/service-reports';
 import { parseFiles, requireFewCertificates } from '@lockstep/service/delivery/parse-files';
 import { parseSpiffeRolePath } from '../config/parse-workloads.ts';
 import { ConfigError, parseJsonSettings, type Setting } from '@lockstep/service/delivery/setting';
@@ -23,6 +24,7 @@ export interface Delivery {
   /** The declared files, and those for the variables and the peers. */
   readonly files: readonly FileSpec[];
   readonly spiffe: Pick<SpiffeSpec, 'mount' | 'role'> | undefined;
+  readonly identity: ServiceIdentity;
 }
 
 export const getDefinitionPath = (service: string): string => `sys/services/${service}`;
@@ -48,7 +50,14 @@ export async function readDefinition(client: Requester, service: string, signal:
 export function parseDelivery(definition: Definition, newest: Definition = definition): Delivery {
   const delivery = openDelivery(definition);
   const spiffe = delivery.get('spiffe').isMapping ? delivery.get('spiffe') : undefined;
-  const declared = parseFiles(delivery.get('files'), { hasSpiffe: spiffe !== undefined, hasTokenFile: true });
+  const kinds = ['svid', 'token'] as const;
+  const identity =
+    spiffe
+      ?.get('identity')
+      .optional?.asOptionalList()
+      .map((item) => item.asChoice(kinds)) ?? kinds;
+  const hasSpiffe = spiffe !== undefined && identity.includes('svid');
+  const declared = parseFiles(delivery.get('files'), { hasSpiffe, hasTokenFile: true });
   requireFewCertificates(declared);
   const files = [
     ...listVariableFiles(parseServiceVariables(delivery)),
@@ -68,7 +77,7 @@ export function parseDelivery(definition: Definition, newest: Definition = defin
   const repeated = files.find((file) => files.find(({ name }) => name === file.name) !== file);
   if (repeated !== undefined)
     throw new ConfigError(`two files would have the name ${repeated.name}; rename a file or a prefix`);
-  return { files, spiffe: spiffe && parseSpiffeRolePath(spiffe.get('role')) };
+  return { files, identity, spiffe: spiffe && parseSpiffeRolePath(spiffe.get('role')) };
 }
 
 /**

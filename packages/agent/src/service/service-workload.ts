@@ -1,65 +1,44 @@
-import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { resolveUndefinedOnAbort } from '@lockstep/client/waits';
 import { RequestError } from '@lockstep/client/request-error';
-import { pickRenewalDelayMs, RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { isTransientFailure } from '@lockstep/client/rotation/responses';
 import { removeWorkloadDirectory } from '../directory/workload-directory.ts';
 import type { FileSpec } from '@lockstep/service/delivery/file-spec';
-import type { Hold } from '../changes/revalidator.ts';
-import type { LoginMethod } from '../login/login-methods.ts';
-import { openSession, type Session } from '../login/session.ts';
 import type { AgentContext } from '../workload/context.ts';
-import { buildSvidLogin } from '../workload/credentials.ts';
 import { createLoggedHealth, describeError, type ItemHealth } from '../workload/item-health.ts';
-import type {
-  HostSession,
-  ServiceSpec,
-  SpiffeSpec,
-  Workload,
-  WorkloadOptions,
-  WorkloadStatus,
-} from '../workload/options.ts';
+import type { ServiceSpec, SpiffeSpec, WorkloadOptions, WorkloadStatus } from '../workload/options.ts';
+import { isRefusedAs } from '../workload/send-request.ts';
 import { StateFile } from '../workload/state-file.ts';
 import { type StartedWorkload, startWorkload } from '../workload/workload.ts';
 import { revokeWorkload } from '../workload/workload-state.ts';
-import type { Placement } from './host-identity.ts';
-import { HostRollout } from './host-rollout.ts';
-import type { Revision } from './read-revision.ts';
-import { type Definition, getDefinitionPath, parseDelivery, readDefinition } from './read-definition.ts';
+import { type HeldSecret, type Revision, updateSecrets } from './held-secrets.ts';
+import type { HostRollout } from './host-rollout.ts';
+import { type Definition, parseDelivery } from './read-definition.ts';
 
-export interface ServiceOptions extends ServiceSpec, Pick<WorkloadOptions, 'directory' | 'stateDirectory'> {
-  readonly login:
-    | { readonly kind: 'own'; readonly login: LoginMethod }
-    | {
-        readonly kind: 'host';
-        readonly host: HostSession;
-        readonly readPlacement: (service: string) => Promise<Placement>;
-      };
+export interface ServiceOptions
+  extends ServiceSpec,
+    Pick<WorkloadOptions, 'directory' | 'stateDirectory' | 'login' | 'onStatusChange'> {
   /** Adapts each of the definition's files to where the service runs. It throws to refuse one. */
   readonly adaptFile?: (file: FileSpec) => FileSpec;
 }
 
-/**
- * Runs the workload that a service's definition describes, and restarts it when the definition changes. The workload's state keeps
- * the token, and the leases and certificates of unchanged sources. An invalid definition changes nothing. Like `startWorkload`, it
- * logs and retries every failure, and continues from `stateDirectory` if the cluster is unreachable.
- */
-export function startService(context: AgentContext, options: ServiceOptions): Workload {
-  return new RunningService(context, options);
-}
+/** What saves a new workload some requests. */
+export type StartOptions = Pick<WorkloadOptions, 'firstSession' | 'databasePaths'>;
 
 /** The cluster's description of a service. */
 interface ServiceState {
   readonly definition: Definition;
+  /** The KV secrets that the host has received, except those whose versions a rollout selects. A pod reads its own. */
+  readonly secrets?: readonly HeldSecret[];
   /** What a rollout delivers instead of that definition and the latest secrets. */
   readonly revision?: Revision | undefined;
   /** How the host mints the service's SVIDs. A pod mints its own. */
   readonly hostSpiffe?: SpiffeSpec | undefined;
 }
 
-type Content = Pick<WorkloadOptions, 'spiffe' | 'files'> & { readonly pinnedPaths: readonly string[] };
+type Content = Pick<WorkloadOptions, 'spiffe' | 'loginSpiffe' | 'files' | 'hasTokenFile'> & {
+  readonly pinnedPaths: readonly string[];
+};
 
 interface Running {
   readonly state: ServiceState;
@@ -68,61 +47,63 @@ interface Running {
 }
 
 /** The cluster has answered, and the service cannot follow the answer. */
-class DefinitionError extends Error {}
+export class DefinitionError extends Error {}
 
-class RunningService implements Workload {
+/** Reports whether a failure says nothing about the service's access. */
+export const isTemporary = (error: RequestError): boolean =>
+  isTransientFailure(error.outcome) || isRefusedAs(error, 'deadline-exceeded', 'outcome-unknown', 'internal');
+
+/**
+ * Runs the workload that a service's definition describes, and restarts it when the definition changes. The workload's state keeps
+ * the token, and the leases and certificates of unchanged sources. An invalid definition changes nothing. It continues from
+ * `stateDirectory` without waiting for the cluster.
+ */
+export class ServiceWorkload {
   readonly ready: Promise<void>;
   readonly #context: AgentContext;
   readonly #options: ServiceOptions;
   readonly #file: StateFile<ServiceState>;
   readonly #health: ItemHealth;
-  readonly #loop: RefreshLoop;
-  /** Set on a host that has a reload command for the service. */
-  readonly #rollout: HostRollout | undefined;
+  readonly #getSettled: (() => Revision | undefined) | undefined;
   #setReady: () => void = () => undefined;
-  #stopWatching: () => void = () => undefined;
-  #hold: Hold | undefined;
   #running: Running | undefined;
   /** The KV versions that the program had when its files were deleted. */
   #removedVersions: readonly string[] | undefined;
-  /** Has read the definition during the current refresh, because no workload had a token. */
-  #firstSession: Session | undefined;
   /** Whether the cluster's last answer was a refusal or an invalid definition, so that the files may be outdated. */
   #isRefused = false;
 
-  constructor(context: AgentContext, options: ServiceOptions) {
+  /** @param getSettled - Returns the revision with which the next process starts. */
+  constructor(context: AgentContext, options: ServiceOptions, getSettled?: () => Revision | undefined) {
     this.#context = context;
     this.#options = options;
+    this.#getSettled = getSettled;
     this.ready = new Promise((resolve) => (this.#setReady = resolve));
-    const { name: workload, note, isUserRefused, login } = options;
+    const { name: workload, note, isUserRefused } = options;
     if (note !== undefined) context.log(isUserRefused === true ? 'warn' : 'info', note, { workload });
     this.#health = createLoggedHealth(context.log, { workload, item: 'definition' });
     this.#file = new StateFile(join(options.stateDirectory, 'service'));
-    const onError = (error: Error): void => this.#recordFailure(error.cause);
-    this.#loop = new RefreshLoop({ action: '', onError, run: (signal) => this.#refresh(signal) }, 0);
-    if (login.kind === 'host') this.#watch(login.host);
     const saved = this.#file.read((message) => context.log('warn', message, { workload }));
-    if (login.kind === 'host' && options.reload !== undefined)
-      this.#rollout = new HostRollout(context, {
-        ...options,
-        host: login.host,
-        saved: saved?.revision,
-        getWorkload: () => this.#running?.workload,
-        wake: () => this.#loop.wake(),
-      });
     try {
-      if (saved !== undefined) this.#start(saved, this.#parse(saved));
+      if (saved !== undefined) this.#start(saved, this.#parse(saved), {});
     } catch (error) {
-      this.#recordFailure(error);
+      this.recordFailure(error);
     }
   }
 
-  readonly status = (): WorkloadStatus => {
+  get state(): ServiceState | undefined {
+    return this.#running?.state;
+  }
+
+  get workload(): StartedWorkload | undefined {
+    return this.#running?.workload;
+  }
+
+  status(hostRollout?: HostRollout): WorkloadStatus {
     const { name, directory, service, note, isUserRefused = false } = this.#options;
     const { isReady = false, spiffeId, files = [], items = [] } = this.#running?.workload.status() ?? {};
     const { error, failures } = this.#health;
     const { definition, revision } = this.#running?.state ?? {};
-    const { health, settled, hasPendingChange } = this.#rollout ?? {};
+    const { health, settled, hasPendingChange } = hostRollout ?? {};
     const rollout = health?.error
       ? [{ name: 'rollout', expiresMs: undefined, error: health.error, failures: health.failures }]
       : [];
@@ -143,113 +124,29 @@ class RunningService implements Workload {
         note,
       },
     };
-  };
+  }
 
-  readonly stop = async ({ revoke }: { readonly revoke: boolean }): Promise<void> => {
-    await this.#loop.stop();
-    this.#rollout?.stop();
-    this.#stopWatching();
-    this.#hold?.clear();
+  /** Like `Workload.stop`. After a revocation, `apply` can start the service again. */
+  async stop({ revoke }: { readonly revoke: boolean }): Promise<void> {
     await (revoke ? this.#remove() : this.#running?.workload.stop({ revoke }));
-  };
-
-  /** Reads the definition and follows it. Returns the delay before the next poll. */
-  async #refresh(signal: AbortSignal): Promise<number> {
-    this.#hold?.clear();
-    try {
-      if (this.#rollout === undefined)
-        await this.#apply({ ...(await this.#read(signal)), revision: undefined }, signal);
-      else await this.#followRollout(this.#rollout, signal);
-      this.#isRefused = false;
-      this.#health.succeed();
-      if (this.#holdDefinition()) return Infinity;
-    } catch (error) {
-      // A retry before the next poll or event would get the same answer.
-      if (!(error instanceof DefinitionError)) throw error;
-      this.#recordFailure(error);
-    } finally {
-      // Unless the workload has taken the token, it owns nothing, so it is left to expire if its revocation fails.
-      await this.#firstSession?.logOut();
-      this.#firstSession = undefined;
-    }
-    return pickRenewalDelayMs(2 * this.#context.refreshIntervalMs);
   }
 
-  async #followRollout(rollout: HostRollout, signal: AbortSignal): Promise<void> {
-    const before = this.#running?.state;
-    if (before !== undefined) await rollout.undoFailure((revision) => this.#apply({ ...before, revision }, signal));
-    // The two requests share a batch. Only the read finds out that the service has been deleted.
-    const [read, exchange] = await Promise.allSettled([this.#read(signal), rollout.exchange(signal)]);
-    if (read.status === 'rejected') throw read.reason;
-    if (exchange.status === 'rejected') {
-      // A removed peer must not wait for the rollout.
-      if (read.value.revision !== undefined) await this.#apply(read.value, signal);
-      throw exchange.reason;
-    }
-    const client = this.#running?.workload.session ?? this.#firstSession;
-    assert(client !== undefined, 'a session has read the definition');
-    await rollout.follow(client, (revision) => this.#apply({ ...read.value, revision }, signal), signal);
+  recordSuccess(): void {
+    this.#isRefused = false;
+    this.#health.succeed();
   }
 
-  /** Returns false if the definition must be polled. */
-  #holdDefinition(): boolean {
-    const { service, login } = this.#options;
-    const [session, etag] = [this.#running?.workload.session, this.#running?.state.definition.etag];
-    if (session === undefined || etag === undefined) return false;
-    this.#hold = this.#context.revalidators.openHold(login.kind === 'host' ? login.host : session, () =>
-      this.#loop.wake(),
-    );
-    const isRolloutHeld = this.#rollout?.watch(session) ?? true;
-    return this.#hold.set(session, { kind: 'read', path: getDefinitionPath(service), etag }) && isRolloutHeld;
-  }
-
-  #recordFailure(error: unknown): void {
-    const isRefusal = error instanceof RequestError && !isTransientFailure(error.outcome);
-    this.#isRefused ||= isRefusal || error instanceof DefinitionError;
+  recordFailure(error: unknown): void {
+    this.#isRefused ||= error instanceof DefinitionError || (error instanceof RequestError && !isTemporary(error));
     this.#health.fail(error);
   }
 
-  async #read(signal: AbortSignal): Promise<ServiceState> {
-    const { service, login } = this.#options;
-    const { state, workload } = this.#running ?? {};
-    if (workload?.session === undefined) {
-      if (login.kind === 'own') return { definition: await this.#readWithNewToken(login.login, signal) };
-      const hostSpiffe = await this.#place(login, signal);
-      return { hostSpiffe, definition: await this.#readWithNewToken(buildSvidLogin(login.host, hostSpiffe), signal) };
-    }
-    try {
-      return { ...state, definition: await readDefinition(workload.session, service, signal) };
-    } catch (error) {
-      if (login.kind === 'own' || state === undefined) throw error;
-      // The service's tokens end when it is deleted or moves, so only the host can find out why the read has failed.
-      const hostSpiffe = await this.#place(login, signal);
-      if (!isDeepStrictEqual(hostSpiffe, state.hostSpiffe)) await this.#apply({ ...state, hostSpiffe }, signal);
-      throw error;
-    }
-  }
-
-  /** The workload, which keeps the service's token, cannot start without a definition. */
-  async #readWithNewToken(login: LoginMethod, signal: AbortSignal): Promise<Definition> {
-    const { client, connection } = this.#context;
-    this.#firstSession = openSession(client, { connection, login, onError: () => undefined });
-    return await readDefinition(this.#firstSession, this.#options.service, signal);
-  }
-
-  /** Returns how the host mints the service's SVIDs. If the service is not one of the host's, it removes the service and throws. */
-  async #place(
-    { readPlacement }: ServiceOptions['login'] & { readonly kind: 'host' },
-    signal: AbortSignal,
-  ): Promise<SpiffeSpec> {
-    const placement = await resolveUndefinedOnAbort(readPlacement(this.#options.service), signal);
-    if (placement === undefined) throw signal.reason;
-    if (placement.kind === 'placed') return placement.spiffe;
-    await this.#remove();
-    throw new DefinitionError(
-      `the service "${this.#options.service}" does not exist, or does not run on the host group "${placement.group}"`,
-    );
-  }
-
-  async #apply(state: ServiceState, signal: AbortSignal): Promise<void> {
+  /**
+   * Delivers and saves a state. Calls must not overlap.
+   *
+   * @throws {DefinitionError} If the definition is invalid.
+   */
+  async apply(state: ServiceState, signal: AbortSignal, start: StartOptions = {}): Promise<void> {
     const running = this.#running;
     const isKnown = running !== undefined && isDeepStrictEqual(state, running.state);
     const content = isKnown ? running.content : await this.#context.steps.createRunner()(() => this.#parse(state));
@@ -258,10 +155,10 @@ class RunningService implements Workload {
     signal.throwIfAborted();
     if (running !== undefined && isDeepStrictEqual(content, running.content)) {
       this.#running = { ...running, state };
-      running.workload.pin(state.revision?.secrets ?? []);
+      running.workload.pin(listPinned(state));
     } else {
       await running?.workload.stop({ revoke: false });
-      this.#start(state, content);
+      this.#start(state, content, start);
       this.#context.log(
         'info',
         `delivering version ${(state.revision ?? state).definition.version} of the definition`,
@@ -270,20 +167,25 @@ class RunningService implements Workload {
         },
       );
     }
-    await this.#file.write({ ...state, revision: this.#rollout?.settled });
+    await this.#file.write({ ...state, revision: this.#getSettled?.() });
   }
 
   /** @throws {DefinitionError} */
-  #parse({ definition: newest, revision, hostSpiffe }: ServiceState): Content {
-    const { definition = newest, secrets = [] } = revision ?? {};
+  #parse(state: ServiceState): Content {
+    const { definition: newest, revision, hostSpiffe } = state;
+    const { definition = newest } = revision ?? {};
     try {
-      const { files, spiffe } = parseDelivery(definition, newest);
+      const { files, spiffe, identity } = parseDelivery(definition, newest);
       if (hostSpiffe !== undefined && spiffe === undefined) throw new Error('it has no SPIFFE ID');
-      const { adaptFile = (file: FileSpec): FileSpec => file } = this.#options;
+      const { adaptFile = (file: FileSpec): FileSpec => file, hasTokenFile = identity.includes('token') } =
+        this.#options;
+      const paths = files.flatMap(({ sources }) => sources.flatMap((one) => (one.kind === 'secret' ? one.path : [])));
       return {
         files: files.map(adaptFile),
-        spiffe: hostSpiffe ?? (spiffe && { ...spiffe, workload: {} }),
-        pinnedPaths: secrets.map(({ path }) => path),
+        spiffe: identity.includes('svid') ? (hostSpiffe ?? (spiffe && { ...spiffe, workload: {} })) : undefined,
+        loginSpiffe: hostSpiffe,
+        hasTokenFile,
+        pinnedPaths: [...new Set(paths)].filter((path) => listPinned(state).some((one) => one.path === path)),
       };
     } catch (cause) {
       throw new DefinitionError(
@@ -293,18 +195,15 @@ class RunningService implements Workload {
     }
   }
 
-  #start(state: ServiceState, content: Content): void {
-    const options = { ...this.#options, ...content, needsToken: true, firstSession: this.#firstSession };
-    const workload = startWorkload(this.#context, { ...options, pinned: state.revision?.secrets });
+  #start(state: ServiceState, content: Content, start: StartOptions): void {
+    const workload = startWorkload(this.#context, {
+      ...this.#options,
+      ...content,
+      ...start,
+      pinned: listPinned(state),
+    });
     this.#running = { state, content, workload };
     void workload.ready.then(this.#setReady);
-    if (this.#options.login.kind === 'own' && workload.session !== undefined) this.#watch(workload.session);
-  }
-
-  #watch(session: HostSession): void {
-    this.#stopWatching();
-    const watch = this.#context.changes.getWatcher(session);
-    this.#stopWatching = watch(getDefinitionPath(this.#options.service), () => this.#loop.wake());
   }
 
   /** Deletes the files, revokes the credentials and deletes the state. After a failure, it can be called again. */
@@ -312,7 +211,6 @@ class RunningService implements Workload {
     const { directory, stateDirectory, login } = this.#options;
     // Without the definition, a restart cannot deliver the files again.
     await this.#file.remove();
-    this.#rollout?.reset();
     const workload = this.#running?.workload;
     this.#removedVersions = workload?.listRetained() ?? this.#removedVersions;
     this.#running = undefined;
@@ -321,3 +219,6 @@ class RunningService implements Workload {
     await revokeWorkload(this.#context, stateDirectory, login.kind === 'host' ? login.host : undefined);
   }
 }
+
+const listPinned = ({ revision, secrets = [] }: ServiceState): readonly HeldSecret[] =>
+  revision === undefined ? secrets : updateSecrets(revision.secrets, secrets);

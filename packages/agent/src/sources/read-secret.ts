@@ -189,7 +189,10 @@ export async function readSecret(
   };
 }
 
-function explainRefusal({ code, subcode, message }: RefusedOutcome, { path, apiPath, engine }: SecretLocation): string {
+export function explainRefusal(
+  { code, subcode, message }: Pick<RefusedOutcome, 'code' | 'message'> & { readonly subcode?: string | undefined },
+  { path, apiPath, engine }: SecretLocation,
+): string {
   if (code === 'not-found' && engine === 'assumed-kv-v2') return 'no secrets engine is mounted at this path';
   const hint = apiPath.includes('/data/data/') ? '; write the path without "data/"' : '';
   if (code === 'not-found' && engine !== 'other')

@@ -1,5 +1,6 @@
 import { hostname } from 'node:os';
 import type { Client } from '@lockstep/client/client';
+import type { EndpointPool } from '@lockstep/client/endpoints/endpoint-pool';
 import { type HttpClientOptions, openHttpClient } from '@lockstep/client/http-client';
 import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
 import { sharedRequestsMax } from '../api-proxy/limits.ts';
@@ -38,6 +39,8 @@ export interface AgentContext extends AgentContextOptions {
   /** Close it after the last workload has stopped. */
   readonly client: Client;
   readonly refreshIntervalMs: number;
+  readonly schedule: PollSchedule;
+  readonly members: EndpointPool['members'];
   readonly bundles: TrustBundles;
   readonly minter: SvidMinter;
   readonly mounts: MountLookups;
@@ -68,6 +71,8 @@ export function openAgentContext(options: AgentContextOptions): AgentContext {
     connection,
     client: { ...client, ...limitRequests(client) },
     refreshIntervalMs,
+    schedule,
+    members: client.endpoints.members,
     bundles: new TrustBundles(schedule),
     minter: new SvidMinter(steps),
     mounts: new MountLookups(),

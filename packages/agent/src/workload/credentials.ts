@@ -99,7 +99,7 @@ export class WorkloadCredentials {
     const sources = files.flatMap((file) => file.sources);
     const folderCount = countFolders(sources);
     this.pin(options.pinned ?? []);
-    for (const source of sources) this.#startSource(source, folderCount);
+    for (const source of sources) this.#startSource(source, folderCount, options.databasePaths);
     this.retired = new RetiredCredentials({
       initial: saved === undefined ? [] : this.#listUnused(saved),
       clients: { client: context.client, host: minter, workload: reader },
@@ -169,12 +169,15 @@ export class WorkloadCredentials {
   }
 
   save(): Omit<WorkloadState, 'files' | 'access' | 'reloadedDigest'> {
+    // If a secret's mount is disabled, the next workload reads that secret itself, and must keep its last value.
+    const pinned = [...this.#pinned].map(([path, value]) => [getSourceKey({ kind: 'secret', path }), value] as const);
+    const secrets = [...this.#secrets].map(([key, { state }]) => [key, state] as const);
     return {
       identity: this.#identity,
       owner: this.#sessions.owner,
       tokens: this.#sessions.owner === 'workload' ? this.#sessions.own.save() : [],
       certificates: Object.fromEntries([...this.#certificates].map(([key, certificate]) => [key, certificate.save()])),
-      secrets: Object.fromEntries([...this.#secrets].map(([key, { state }]) => [key, state])),
+      secrets: Object.fromEntries([...pinned, ...secrets]),
       retired: this.retired.entries,
     };
   }
@@ -211,7 +214,7 @@ export class WorkloadCredentials {
     });
   }
 
-  #startSource(source: FileSource, folderCount: number): void {
+  #startSource(source: FileSource, folderCount: number, databasePaths: readonly string[] = []): void {
     const key = getSourceKey(source);
     if (source.kind === 'svid' || this.#certificates.has(key) || this.#secrets.has(key)) return;
     if (source.kind === 'certificate') return this.#startPkiCertificate(key, source);
@@ -221,6 +224,7 @@ export class WorkloadCredentials {
       path: source.path,
       parameters: source.parameters,
       folderCount,
+      isInDatabaseMount: databasePaths.includes(source.path),
       changes: this.#changes,
       openHold: (wake) => this.#context.revalidators.openHold(this.#sessions.minter, wake),
       checkFields: (fields) => this.#reserveBytes(key, fields),
@@ -277,22 +281,25 @@ export class WorkloadCredentials {
   }
 }
 
-function planLogin({ login, spiffe, files, hasTokenFile, apiProxy, needsToken = false }: WorkloadOptions): LoginPlan {
-  const usesToken =
-    hasTokenFile || apiProxy !== undefined || files.some(({ sources }) => sources.some(({ kind }) => kind !== 'svid'));
-  if (login.kind === 'own' || spiffe === undefined || !(needsToken || usesToken)) return login;
+function planLogin(options: WorkloadOptions): LoginPlan {
+  const { login, loginSpiffe: spiffe = options.spiffe, files, hasTokenFile, apiProxy, pinned = [] } = options;
+  const needsToken = (source: FileSource): boolean =>
+    source.kind === 'secret' ? !pinned.some(({ path }) => path === source.path) : source.kind === 'certificate';
+  const usesToken = hasTokenFile || apiProxy !== undefined || files.some(({ sources }) => sources.some(needsToken));
+  if (login.kind === 'own' || spiffe === undefined || !usesToken) return login;
   return { kind: 'svid', host: login.host, login: buildSvidLogin(login.host, spiffe) };
 }
 
 /** Returns the login of a workload with a JWT-SVID that its host mints. */
-export function buildSvidLogin(host: Requester, spiffe: SpiffeSpec): LoginMethod {
+function buildSvidLogin(host: Requester, spiffe: SpiffeSpec): LoginMethod {
   const { mount = 'spiffe', audience = 'lockstep', role = '' } = spiffe.login ?? {};
   // A JWT-SVID needs no TLS connection of its own, so all workloads log in over the same connections.
   const jwt = async (): Promise<string> => (await mintJwtSvid(host, spiffe, [audience])).revealText();
   return { method: 'jwt', mount, role, jwt };
 }
 
-function describeIdentity(context: AgentContext, { spiffe, access }: WorkloadOptions, plan: LoginPlan): string {
+function describeIdentity(context: AgentContext, options: WorkloadOptions, plan: LoginPlan): string {
+  const { loginSpiffe: spiffe = options.spiffe, access } = options;
   const { connection, enrollment } = context;
   // JSON omits the functions that read credentials.
   const caller = plan.kind === 'own' ? plan.login : { hasToken: plan.kind === 'svid' };

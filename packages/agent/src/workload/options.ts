@@ -27,7 +27,9 @@ export interface WorkloadSpec {
 }
 
 /** What the machine or the pod decides about a service. Its definition in the cluster supplies the files and the identity. */
-export type ServiceSpec = Omit<WorkloadSpec, 'spiffe' | 'files'> & {
+export type ServiceSpec = Omit<WorkloadSpec, 'spiffe' | 'files' | 'hasTokenFile'> & {
+  /** By default, the definition decides. */
+  readonly hasTokenFile?: boolean | undefined;
   /** The service's name in the cluster. */
   readonly service: string;
   readonly health?: HealthSpec | undefined;
@@ -43,11 +45,11 @@ export interface HealthSpec {
   readonly timeoutMs: number;
 }
 
-/** A KV secret whose version a rollout selects. The workload does not read it. */
+/** A KV secret that the host has received for a service. The workload does not read it. */
 export interface PinnedSecret {
   readonly path: string;
   readonly value?:
-    | { readonly fields: JsonObject; readonly version: string | undefined; readonly writtenMs: number }
+    | { readonly fields: JsonObject; readonly version: string | undefined; readonly writtenMs: number | undefined }
     | undefined;
   /** Why the value is missing or outdated. */
   readonly error?: string | undefined;
@@ -91,8 +93,12 @@ export interface WorkloadOptions extends WorkloadSpec {
   /** A directory of this workload that only the agent can enter. It keeps keys, tokens and leases across restarts. */
   readonly stateDirectory: string;
   readonly login: WorkloadLogin;
-  /** Makes a workload with `spiffe` log in, even if no file needs its token. */
-  readonly needsToken?: boolean;
+  /** The identity with which a host's workload logs in if it needs a token. Defaults to `spiffe`. */
+  readonly loginSpiffe?: SpiffeSpec | undefined;
+  /** The sources that are known to be in a database mount, so that their first read needs no lookup. */
+  readonly databasePaths?: readonly string[] | undefined;
+  /** Called when `status` may have changed, except by an expiry or by another process. */
+  readonly onStatusChange?: (() => void) | undefined;
   readonly pinned?: readonly PinnedSecret[] | undefined;
   /** A session that has just logged in as the workload. The workload takes its token, unless it has a saved one. */
   readonly firstSession?: Pick<Session, 'handOver'> | undefined;

@@ -23,6 +23,8 @@ export interface SavedSecretOptions {
   readonly path: string;
   readonly parameters: JsonObject | undefined;
   readonly folderCount: number;
+  /** Lets the first read omit the lookup of the mount. */
+  readonly isInDatabaseMount: boolean;
   readonly changes: WatchChanges;
   readonly openHold: OpenHold;
   readonly checkFields: (fields: JsonObject) => void;
@@ -67,6 +69,15 @@ export class SavedSecret {
       });
     };
     const run = async (signal: AbortSignal): Promise<number> => {
+      if (options.isInDatabaseMount && !health.hasResult) {
+        await context.steps.waitForBatch();
+        this.#source = await open(signal, async () => ({
+          path,
+          apiPath: path,
+          engine: 'other',
+          mountType: 'database',
+        }));
+      }
       // With a shared lookup, each retry that fails would read twice.
       this.#source ??= await (health.hasResult ? open(signal) : context.mounts.open((locate) => open(signal, locate)));
       this.#update();

@@ -1,6 +1,6 @@
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
-import { stepPauseMsMax, stepPauseMsMin } from './limits.ts';
+import { stepPauseMsMax, stepPauseMsMin, svidBatchDelayMs } from './limits.ts';
 
 /** Runs synchronous work in its owner's turn, and returns its result. */
 export type RunStep = <Result>(step: () => Result) => Promise<Result>;
@@ -13,6 +13,7 @@ export class StepQueue {
   readonly #queue = new ConcurrencyLimiter({ inFlightMax: 1 });
   #resumeAtMs = 0;
   #round: Promise<unknown> | undefined;
+  #batch: Promise<unknown> | undefined;
 
   /** Returns the function that runs the steps of a new owner. */
   createRunner(): RunStep {
@@ -23,6 +24,13 @@ export class StepQueue {
   /** Resolves when each owner that is waiting has had a turn. Concurrent callers resume together. */
   async waitForRound(): Promise<void> {
     await (this.#round ??= this.createRunner()(() => (this.#round = undefined)));
+  }
+
+  /** Resolves shortly after a new round. Concurrent callers resume together, so that their requests share a batch. */
+  async waitForBatch(): Promise<void> {
+    await (this.#batch ??= this.createRunner()(() => undefined)
+      .then(() => setTimeout(svidBatchDelayMs))
+      .then(() => (this.#batch = undefined)));
   }
 
   async #run<Result>(step: () => Result): Promise<Result> {

@@ -21,6 +21,7 @@ export interface WorkloadFile {
  */
 export function listWorkloadFiles({
   spiffe,
+  loginSpiffe = spiffe,
   files,
   hasTokenFile,
   apiProxy,
@@ -32,7 +33,7 @@ export function listWorkloadFiles({
     format: { kind: 'field', field: from },
   });
   const { svidChain, svidKey, bundle, token, socket, apiSocket } = builtInNames;
-  if (spiffe === undefined && (hasTokenFile || apiProxy !== undefined) && login.kind === 'host')
+  if (loginSpiffe === undefined && (hasTokenFile || apiProxy !== undefined) && login.kind === 'host')
     throw new TypeError("a workload without spiffe has no token of its own, and never receives the host's");
   if (spiffe === undefined && files.some(({ sources }) => sources.some(({ kind }) => kind === 'svid')))
     throw new TypeError('a file from svid needs spiffe');

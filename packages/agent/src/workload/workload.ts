@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
@@ -128,11 +128,13 @@ class RunningWorkload implements StartedWorkload {
     const proxy = apiProxy && session && new ApiProxy(context, { ...apiProxy, directory, session });
     this.#apiProxy = proxy;
     this.session = session;
+    const startLoop = (key: string, action: string, run: (signal: AbortSignal) => Promise<number>): RefreshLoop =>
+      this.#getHealth(key).startLoop(action, (signal) => run(signal).finally(options.onStatusChange));
     this.#loops = {
-      directory: this.#getHealth('directory').startLoop('write the files', (signal) => this.#deliver(signal)),
-      reload: this.#getHealth('reload').startLoop('reload the workload', (signal) => this.#reload(signal)),
-      socket: spiffe && this.#getHealth('socket').startLoop('open the socket', () => this.#keepSocket(spiffe)),
-      apiProxy: proxy && this.#getHealth('api_proxy').startLoop('open the API proxy', () => this.#keepApiProxy(proxy)),
+      directory: startLoop('directory', 'write the files', (signal) => this.#deliver(signal)),
+      reload: startLoop('reload', 'reload the workload', (signal) => this.#reload(signal)),
+      socket: spiffe && startLoop('socket', 'open the socket', () => this.#keepSocket(spiffe)),
+      apiProxy: proxy && startLoop('api_proxy', 'open the API proxy', () => this.#keepApiProxy(proxy)),
     };
     this.pin(options.pinned ?? []);
   }
@@ -228,6 +230,9 @@ class RunningWorkload implements StartedWorkload {
     if (waitMs > 0) return waitMs;
     if ((await this.#delivered.write(rendered)) && rendered.files.length > 0)
       this.#context.log('info', 'wrote the files', { workload: this.#options.name });
+    // Earlier settings with an SVID have left their socket behind.
+    if (this.#delivery === undefined && this.#options.spiffe === undefined)
+      rmSync(join(this.#options.directory, builtInNames.socket), { force: true });
     const needsReload = this.#options.reload !== undefined && rendered.digest !== this.#reloadedDigest;
     if (needsReload && rendered.isComplete && this.#delivery?.isComplete !== true)
       this.#firstReloadDeadlineMs = this.#context.now() + firstReloadWaitMsMax;
@@ -363,6 +368,7 @@ class RunningWorkload implements StartedWorkload {
     const item = this.#options.files.find(({ sources }) => sources.some(hasKey))?.name;
     const fields = { workload: this.#options.name, item: item ?? key.replace(/^file /, '') };
     const health = createLoggedHealth(this.#context.log, fields, () => {
+      this.#options.onStatusChange?.();
       if (this.#delivery === undefined) this.#loops.directory?.wake(deliveryDelayMs);
     });
     this.#health.set(key, health);

@@ -58,6 +58,7 @@ const service = {
     rollout: buildClosedSchema(['max_parallel'], {}),
     files: { type: 'object', additionalProperties: buildClosedSchema(serviceFileKeys, {}) },
     peers: { type: 'array', items: serviceName, description: 'The services that may call this one' },
+    identity: { type: 'array', items: { enum: ['svid', 'token'] } },
   },
 };
 

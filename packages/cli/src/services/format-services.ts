@@ -34,6 +34,7 @@ export function formatService(service: Service): string {
     require: service.require?.join(', ') ?? '',
     max_parallel: service.rollout?.max_parallel ?? '',
     peers: peers.join(', '),
+    identity: service.identity?.join(', ') ?? '',
     spiffe_id: delivery.spiffe?.id ?? '',
     version: service.version,
     updated_time: service.updated_time,

@@ -245,7 +245,18 @@ describe('plan and apply', () => {
 test('the schema describes services, also in a child namespace', async () => {
   const { properties, definitions } = JSON.parse((await harness.lockstep('schema')).out);
   const keys = Object.keys(properties.services.additionalProperties.properties);
-  expect(keys).toEqual(['owner', 'runs_on', 'env_from', 'env', 'require', 'allow', 'rollout', 'files', 'peers']);
+  expect(keys).toEqual([
+    'owner',
+    'runs_on',
+    'env_from',
+    'env',
+    'require',
+    'allow',
+    'rollout',
+    'files',
+    'peers',
+    'identity',
+  ]);
   expect(definitions.namespace.properties.services).toEqual(properties.services);
 });
 

@@ -5,7 +5,7 @@ import { ClusterFile } from '../../forms/generated-form.tsx';
 /** Shows the cluster file that declares a service. It omits the other members of a stored service. */
 export function ServiceYaml(props: { readonly name: string; readonly definition: ServiceDefinition }): JSX.Element {
   const { name, definition } = props;
-  const { owner, runs_on, env_from, env, require, files, allow, peers, rollout } = definition;
+  const { owner, runs_on, env_from, env, require, files, allow, peers, identity, rollout } = definition;
   const fields: Record<keyof ServiceDefinition, unknown> = {
     owner,
     runs_on,
@@ -15,6 +15,7 @@ export function ServiceYaml(props: { readonly name: string; readonly definition:
     files,
     allow,
     peers,
+    identity,
     rollout,
   };
   return (

@@ -89,7 +89,10 @@ async function findServiceDrift(
   }
   const outdated = await findOutdatedObjects(requests, expansion.objects, service.derived);
   const report = (message: string): readonly Drift[] => [...outdated, { kind: 'derived', subject, message }];
-  if (JSON.stringify(expansion.delivery) !== service.deliveryJson)
+  // A record of 0.1.0-rc.1 has no `identity`. Its hosts deliver both credentials, so it needs no repair.
+  const { delivery } = expansion;
+  const spiffe = delivery.spiffe && { ...delivery.spiffe, identity: service.delivery.spiffe?.identity };
+  if (JSON.stringify({ ...delivery, spiffe }) !== service.deliveryJson)
     return report('the SPIFFE mount has changed since the service was written');
   if ('hosts' in parsed.definition.runs_on && expansion.pkiMounts.join() !== service.pkiMounts.join())
     return report("the owner's access to trust bundle reports has changed since the service was written");

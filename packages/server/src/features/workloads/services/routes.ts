@@ -40,6 +40,9 @@ const writeFields = {
     rollout: objectField({ description: 'Has max_parallel, the number or percentage of hosts that reload together' }),
     files: objectField({ description: "Maps a file's name to its source and format" }),
     peers: listField({ description: 'Services that may call this one', max: peersMax }),
+    identity: listField({
+      description: 'On hosts, the credentials to deliver even if nothing needs them: svid, token or both',
+    }),
     cas: integerField({ description: 'Write only if this is the current version; 0 writes only a new service' }),
     dry_run: booleanField({ description: 'Change nothing, and return the derived objects', default: false }),
   }),

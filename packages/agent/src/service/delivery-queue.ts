@@ -1,0 +1,146 @@
+// Sends a host's requests to `sys/hosts/self/deliver`. See docs/design/delivery.md.
+import { randomInt } from 'node:crypto';
+import type { JsonObject } from '@lockstep/client/client';
+import { RequestError } from '@lockstep/client/request-error';
+import { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
+import { resolveUndefinedOnAbort } from '@lockstep/client/waits';
+import {
+  type DeliveryError,
+  deliveryPath,
+  type DeliveryRequest,
+  type DeliveryResponse,
+  type RequestedService,
+  type ServiceResult,
+  servicesPerDeliveryMax,
+} from '@lockstep/contract/host-delivery';
+import type { Requester } from '../workload/options.ts';
+import { deliveryCollectionMs, failuresPerFailover, retryAfterJitterMs, retryAfterMsMax } from './limits.ts';
+
+/** One service's part of a response. */
+export interface ServiceResponse {
+  readonly host: Omit<DeliveryResponse, 'services'>;
+  readonly result: Exclude<ServiceResult, { readonly deferred: true }>;
+}
+
+/** The whole request has failed. The queue delays its next request, so the caller needs no backoff. */
+export class DeliveryRequestError extends RequestError {}
+
+export const toRequestError = ({ code, subcode, message }: DeliveryError): RequestError =>
+  new RequestError({ kind: 'refused', code, message, ...(subcode === 'policy' && { subcode }) });
+
+interface Call<Request, Result> {
+  readonly request: Request;
+  readonly resolve: (result: Result) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/**
+ * Combines the concurrent calls of a host's services and its report into one request, and has one request in flight. All calls
+ * share one backoff, so that they stay together after a failure.
+ */
+export class DeliveryQueue {
+  /** Whether the cluster has answered a request of this process. */
+  hasResponse = false;
+  readonly #host: Requester;
+  readonly #services = new Set<Call<RequestedService, ServiceResponse>>();
+  readonly #reports = new Set<Call<JsonObject, DeliveryResponse>>();
+  readonly #loop: RefreshLoop;
+  /** False while a request is scheduled or in flight. */
+  #isIdle = true;
+  #failures = 0;
+
+  constructor(host: Requester) {
+    this.#host = host;
+    // The callers report the failures.
+    const task = { action: 'deliver', onError: () => undefined, run: (signal: AbortSignal) => this.#run(signal) };
+    this.#loop = new RefreshLoop(task, Infinity);
+  }
+
+  /**
+   * Returns what has changed for a service. Calls for one service must not overlap.
+   *
+   * @throws {DeliveryRequestError}
+   */
+  request(service: RequestedService, signal: AbortSignal): Promise<ServiceResponse> {
+    return this.#enqueue(this.#services, service, signal);
+  }
+
+  /**
+   * Sends the host's report, and returns the error with which the cluster has refused it, if any.
+   *
+   * @throws {DeliveryRequestError}
+   */
+  async report(report: JsonObject, signal: AbortSignal): Promise<DeliveryError | undefined> {
+    return (await this.#enqueue(this.#reports, report, signal)).report_error;
+  }
+
+  stop(): Promise<void> {
+    return this.#loop.stop();
+  }
+
+  async #enqueue<Request, Result>(
+    calls: Set<Call<Request, Result>>,
+    request: Request,
+    signal: AbortSignal,
+  ): Promise<Result> {
+    const { promise, resolve, reject } = Promise.withResolvers<Result>();
+    const call = { request, resolve, reject };
+    calls.add(call);
+    if (this.#isIdle) this.#loop.wake(deliveryCollectionMs);
+    this.#isIdle = false;
+    const result = await resolveUndefinedOnAbort(promise, signal).finally(() => calls.delete(call));
+    if (result === undefined) throw signal.reason;
+    return result;
+  }
+
+  /** Sends one request, and returns the delay before the next. A call stays in the queue until it is settled. */
+  async #run(signal: AbortSignal): Promise<number> {
+    const [services, [report]] = [[...this.#services].slice(0, servicesPerDeliveryMax), this.#reports];
+    this.#isIdle = services.length === 0 && report === undefined;
+    if (this.#isIdle) return Infinity;
+    const data: DeliveryRequest = { services: services.map(({ request }) => request), report: report?.request };
+    const retriesOverload = (this.#failures + 1) % failuresPerFailover === 0;
+    const outcome = await this.#host.request('write', deliveryPath, data, {
+      signal,
+      idempotencyKeys: 'none',
+      retriesOverload,
+    });
+    if (outcome.kind !== 'applied') return this.#fail(outcome);
+    const host = decodeResponse(outcome.data, services.length);
+    if (host === undefined)
+      return this.#fail({ kind: 'unknown', message: `${deliveryPath} returned a malformed response` });
+    [this.hasResponse, this.#failures] = [true, 0];
+    report?.resolve(host);
+    for (const [index, result] of host.services.entries())
+      if (!('deferred' in result)) services[index]?.resolve({ host, result });
+    if (report === undefined && host.services.every((result) => 'deferred' in result))
+      throw new Error('the cluster has deferred every service');
+    return deliveryCollectionMs;
+  }
+
+  /** Returns the delay that the cluster has asked for. Without one, it throws, so that the loop backs off. */
+  #fail(outcome: RequestError['outcome']): number {
+    const isOverload =
+      outcome.kind === 'refused' && (outcome.subcode === 'overloaded' || outcome.code === 'rate-limited');
+    const needsHint = outcome.kind === 'refused' && (outcome.code === 'not-found' || outcome.subcode === 'policy');
+    const hint = needsHint
+      ? 'services need an enrolled host, so run lockstep agent enroll, and nodes of this version: '
+      : '';
+    const error = new DeliveryRequestError({ ...outcome, message: hint + outcome.message });
+    // The client has not retried these failures, so the first one is not reported.
+    if (++this.#failures > 1 || !(isOverload || outcome.kind === 'unknown'))
+      for (const { reject } of [...this.#services, ...this.#reports]) reject(error);
+    if (!isOverload || outcome.retryAfterMs === undefined) throw error;
+    return Math.min(outcome.retryAfterMs, retryAfterMsMax) + randomInt(retryAfterJitterMs);
+  }
+}
+
+/** The cluster computes all of the response but each `delivery`, which `parseDelivery` checks. */
+function decodeResponse(data: JsonObject, count: number): DeliveryResponse | undefined {
+  const { services } = data;
+  const hasResults =
+    Array.isArray(services) &&
+    services.length === count &&
+    services.every((one) => typeof one === 'object' && one !== null);
+  return hasResults ? (data as DeliveryResponse) : undefined;
+}
