@@ -110,6 +110,8 @@ export class AuditEntryFormatter {
   readonly #mount: string;
   /** The `request` member. */
   readonly #request: string;
+  /** The part of that member before its data. */
+  #requestHead = '';
 
   /**
    * @param caller - Undefined for an unauthenticated request.
@@ -163,7 +165,9 @@ export class AuditEntryFormatter {
       members += `"wrap_info":${JSON.stringify(info)},`;
     }
     const identity = login === undefined ? this.#auth : this.#formatLoginAuth(login, issued);
-    return `${identity}${this.#request},"response":{${members.slice(0, -1)}}`;
+    // `deliveries` says more than the hashed data of the request, which the request entry has.
+    const request = deliveries === undefined ? this.#request : `${this.#requestHead}}`;
+    return `${identity}${request},"response":{${members.slice(0, -1)}}`;
   }
 
   /** As in Vault, the response entry of a login describes the new token instead of the caller. */
@@ -212,7 +216,8 @@ export class AuditEntryFormatter {
     const json = this.#isUnauthenticated
       ? serializeTopLevelFields(this.#fingerprints, data, request.nonHmac, request.declaredFields ?? {})
       : serializeWithHashedValues(this.#fingerprints, data, request.nonHmac, 'hashed');
-    return `"request":{${this.#mount}${head.slice(1, -1)}${json === '{}' ? '' : `,"data":${json}`}}`;
+    this.#requestHead = `"request":{${this.#mount}${head.slice(1, -1)}`;
+    return `${this.#requestHead}${json === '{}' ? '' : `,"data":${json}`}}`;
   }
 
   #formatRefusal(refusal: AuditedRefusal): string {
