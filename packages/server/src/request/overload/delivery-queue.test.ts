@@ -23,8 +23,9 @@ async function runTimers(): Promise<void> {
   await runTimers();
 }
 
-/** Each delivery takes a second, and has a timeout of ten. */
-function createNode() {
+/** Each delivery has a timeout of ten seconds. */
+function createNode(getDurationMs: (running: number) => number = () => 1_000) {
+  const counts = { running: 0, late: 0 };
   const [queue, started] = [new DeliveryQueue({ nowMs: () => nowMs, after }), new Map<string, number | undefined>()];
   const send = (host: string, { held = '', tenant = 'root', signal = new AbortController().signal } = {}) => {
     const request: ApiRequest = {
@@ -41,24 +42,29 @@ function createNode() {
       deadlineMs: 10_000,
       signal,
     };
-    return queue.run(request, [tenant, tenant, host], ({ deadlineMs }) => {
+    return queue.run(request, [tenant, tenant, host], async ({ deadlineMs = 0 }): Promise<ApiResponse> => {
       started.set(host, deadlineMs);
-      return advance(1_000).then((): ApiResponse => ({ kind: 'reply', reply: {}, requestId: host }));
+      const durationMs = getDurationMs(++counts.running);
+      if (durationMs > deadlineMs) counts.late++;
+      await advance(durationMs);
+      counts.running--;
+      return { kind: 'reply', reply: {}, requestId: host };
     });
   };
   const startFleet = (length: number) => Array.from({ length }, (_, index) => send(`host-${index}`));
-  return { send, started, startFleet };
-}
-
-test('starts 500 hosts with at most three requests each, and close to the shortest time', async () => {
-  const { send } = createNode();
-  const start = async (host: string): Promise<number> => {
+  /** Returns the number of requests. */
+  const startHost = async (host: string): Promise<number> => {
     const response = await send(host);
     if (response.kind !== 'shed') return 1;
     await advance(1_000 * response.retryAfterSeconds);
-    return 1 + (await start(host));
+    return 1 + (await startHost(host));
   };
-  const [startMs, starts] = [nowMs, Array.from({ length: 500 }, (_, index) => start(`host-${index}`))];
+  return { send, started, counts, startFleet, startHost };
+}
+
+test('starts 500 hosts with at most three requests each, and close to the shortest time', async () => {
+  const { startHost } = createNode();
+  const [startMs, starts] = [nowMs, Array.from({ length: 500 }, (_, index) => startHost(`host-${index}`))];
   await runTimers();
   const counts = await Promise.all(starts);
   expect(Math.max(...counts)).toBeLessThanOrEqual(3);
@@ -71,7 +77,7 @@ test('serves a running host and another tenant before a backlog of starts', asyn
   const responses = [...startFleet(200), send('running', { held: 'tag' }), send('other', { tenant: 'other' })];
   await runTimers();
   await Promise.all(responses);
-  expect([started.get('running'), started.get('other'), started.get('host-40')]).toEqual([9_000, 10_000, 8_000]);
+  expect([started.get('running'), started.get('other'), started.get('host-20')]).toEqual([9_000, 10_000, 8_000]);
 });
 
 test('gives one host only one place', async () => {
@@ -89,4 +95,13 @@ test('never starts the delivery of a host that has disconnected', async () => {
   await runTimers();
   await Promise.all(responses);
   expect([started.has('gone'), started.has('waiting')]).toEqual([false, true]);
+});
+
+test('starts no delivery that misses its deadline on a node that completes two a second', async () => {
+  const { startHost, counts } = createNode((running) => 500 * running);
+  const [startMs, starts] = [nowMs, Array.from({ length: 100 }, (_, index) => startHost(`host-${index}`))];
+  await runTimers();
+  expect((await Promise.all(starts)).reduce((sum, count) => sum + count)).toBeLessThan(250);
+  expect(counts.late).toBe(0);
+  expect(nowMs - startMs).toBeLessThan(65_000);
 });

@@ -1,12 +1,14 @@
 import { isObject } from '@lockstep/contract/fields';
 import { deliveryPath, servicesPerDeliveryMax } from '@lockstep/contract/host-delivery';
-import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
+import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
 import { getRequestDeadline } from '../../apply/wait.ts';
 import type { ApiRequest, ApiResponse } from '../api-request.ts';
 import { unauthenticatedShare } from './classify-request.ts';
 import {
-  deliveryQueueLimits,
-  deliveryRetryAfterSecondsMax,
+  deliveryRetryAfterMsMax,
+  deliveryWaitFraction,
+  deliveryWindow,
+  waitingDeliveriesMax,
   returnIntervalFraction,
   shedRetryAfterSeconds,
 } from './limits.ts';
@@ -26,16 +28,6 @@ const systemClock: QueueClock = {
   },
 };
 
-interface TenantQueue {
-  readonly limiter: ConcurrencyLimiter;
-  /** The IDs of the tokens whose delivery is waiting or running. */
-  readonly tokens: Set<string>;
-  /** The moving average of a delivery's duration. */
-  durationMs: number;
-  /** The monotonic time at which the last refused host returns. */
-  lastReturnMs: number;
-}
-
 /**
  * Runs a few of each tenant's deliveries at a time. A delivery costs as much as dozens of requests, so a whole window of them would
  * miss their deadlines together. Each running host has a turn, and all starting hosts share one.
@@ -49,7 +41,7 @@ export class DeliveryQueue {
   }
 
   /**
-   * Passes a delivery to `handle`, or refuses it after half of its timeout. A token has one place, so that no host can fill the
+   * Passes a delivery to `handle`, or refuses it if it waits too long. A token has one place, so that no host can fill the
    * queue. Its further requests go to `handle` at once, and count there as one request for each service.
    *
    * @param shareKeys - Those of the request's `RequestClass`.
@@ -61,34 +53,20 @@ export class DeliveryQueue {
   ): Promise<ApiResponse | { readonly kind: 'shed'; readonly retryAfterSeconds: number }> {
     const [tenant = '', , token = ''] = shareKeys;
     if (tenant === unauthenticatedShare) return await handle(request);
-    const { nowMs, after } = this.#clock;
-    const queue = this.#tenants.get(tenant) ?? createTenantQueue();
+    const { nowMs } = this.#clock;
+    const queue = this.#tenants.get(tenant) ?? new TenantQueue(this.#clock);
     if (queue.tokens.has(token))
       return await handle(request, Math.min(listServices(request).length, servicesPerDeliveryMax));
-    const [queuedMs, timeoutMs, expiry] = [nowMs(), getRequestDeadline(request, 0), new AbortController()];
+    const [queuedMs, timeoutMs] = [nowMs(), getRequestDeadline(request, 0)];
     const isStarting = listServices(request).every((service) => !isObject(service) || !service['held']);
-    const start = async (): Promise<ApiResponse> => {
-      const startedMs = nowMs();
-      const response = await handle({ ...request, deadlineMs: timeoutMs - (startedMs - queuedMs) });
-      const durationMs = nowMs() - startedMs;
-      if (response.kind === 'reply') queue.durationMs = 0.9 * (queue.durationMs || durationMs) + 0.1 * durationMs;
-      return response;
-    };
     this.#tenants.set(tenant, queue);
     queue.tokens.add(token);
-    const cancelTimer = after(timeoutMs / 2, () => expiry.abort());
     try {
-      const signal = AbortSignal.any([request.signal, expiry.signal]);
-      const response = await queue.limiter.tryRun(start, { key: isStarting ? '' : token, signal });
-      const isScheduled = isStarting && !request.signal.aborted;
-      return (
-        response ?? {
-          kind: 'shed',
-          retryAfterSeconds: isScheduled ? scheduleReturn(queue, nowMs()) : shedRetryAfterSeconds,
-        }
-      );
+      if (await queue.waitForSlot(isStarting ? '' : token, request.signal, deliveryWaitFraction * timeoutMs))
+        return await queue.runInSlot(() => handle({ ...request, deadlineMs: timeoutMs - (nowMs() - queuedMs) }));
+      const delayMs = isStarting && !request.signal.aborted ? queue.scheduleReturn() : 0;
+      return { kind: 'shed', retryAfterSeconds: Math.max(shedRetryAfterSeconds, Math.ceil(delayMs / 1_000)) };
     } finally {
-      cancelTimer();
       queue.tokens.delete(token);
       if (queue.tokens.size === 0) this.#tenants.delete(tenant);
     }
@@ -104,14 +82,66 @@ function listServices({ data: { services } }: ApiRequest): readonly unknown[] {
   return Array.isArray(services) ? services : [];
 }
 
-function createTenantQueue(): TenantQueue {
-  return { limiter: new ConcurrencyLimiter(deliveryQueueLimits), tokens: new Set(), durationMs: 0, lastReturnMs: 0 };
-}
+/** Its window shrinks while deliveries are slow, whether this node, the leader or the requests of running hosts are the cause. */
+class TenantQueue {
+  /** The IDs of the tokens whose delivery is waiting or running. */
+  readonly tokens = new Set<string>();
+  readonly #clock: QueueClock;
+  readonly #waiting = new RoundRobinQueue<() => void>();
+  #window: number = deliveryWindow.initial;
+  #running = 0;
+  /** The moving average of the time between two completions. */
+  #intervalMs = deliveryWindow.targetMs / deliveryWindow.initial;
+  /** The time at which the last refused host returns. */
+  #lastReturnMs = 0;
 
-/** Returns a delay in seconds. The refused hosts then return at about the rate at which deliveries complete. */
-function scheduleReturn(queue: TenantQueue, nowMs: number): number {
-  const intervalMs = (returnIntervalFraction * queue.durationMs) / deliveryQueueLimits.inFlightMax;
-  const delayMs = Math.min(Math.max(0, queue.lastReturnMs - nowMs) + intervalMs, 1_000 * deliveryRetryAfterSecondsMax);
-  queue.lastReturnMs = nowMs + delayMs;
-  return Math.max(shedRetryAfterSeconds, Math.ceil(delayMs / 1_000));
+  constructor(clock: QueueClock) {
+    this.#clock = clock;
+  }
+
+  /** Resolves to true if the caller has a slot. It must then call `runInSlot`. Keys take turns. */
+  waitForSlot(key: string, signal: AbortSignal, waitMs: number): Promise<boolean> {
+    if (this.#waiting.size >= waitingDeliveriesMax) return Promise.resolve(false);
+    return new Promise((resolve) => {
+      const cancelTimer = this.#clock.after(waitMs, () => {
+        this.#waiting.delete(key, start);
+        resolve(false);
+      });
+      const start = (): void => {
+        cancelTimer();
+        if (!signal.aborted) this.#running += 1;
+        resolve(!signal.aborted);
+      };
+      this.#waiting.add(key, start);
+      this.#startWaiting();
+    });
+  }
+
+  async runInSlot<T>(work: () => Promise<T>): Promise<T> {
+    const startedMs = this.#clock.nowMs();
+    try {
+      return await work();
+    } finally {
+      const { min, max, targetMs, decrease } = deliveryWindow;
+      const durationMs = this.#clock.nowMs() - startedMs;
+      this.#intervalMs += (durationMs / Math.max(this.#running, this.#window) - this.#intervalMs) / 8;
+      this.#window = durationMs < targetMs ? Math.min(max, this.#window + 1) : Math.max(min, this.#window * decrease);
+      this.#running -= 1;
+      this.#startWaiting();
+    }
+  }
+
+  /** Returns a delay in milliseconds. The refused hosts then return at about the rate at which deliveries complete. */
+  scheduleReturn(): number {
+    const nowMs = this.#clock.nowMs();
+    const nextMs = Math.max(0, this.#lastReturnMs - nowMs) + returnIntervalFraction * this.#intervalMs;
+    // If all further hosts got the maximum, they would return together.
+    const delayMs = nextMs > deliveryRetryAfterMsMax ? deliveryRetryAfterMsMax / 2 : nextMs;
+    this.#lastReturnMs = nowMs + delayMs;
+    return delayMs;
+  }
+
+  #startWaiting(): void {
+    while (this.#running < Math.floor(this.#window) && this.#waiting.size > 0) this.#waiting.next()?.();
+  }
 }

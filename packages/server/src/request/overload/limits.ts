@@ -75,9 +75,13 @@ export const queuePollIntervalMs = 50;
 /** `Retry-After` of a shed request. The header has no smaller unit. */
 export const shedRetryAfterSeconds = 1;
 
-/** The running and waiting deliveries of one tenant. The running ones share round trips, and need under a second of CPU time. */
-export const deliveryQueueLimits = { inFlightMax: 16, queuedMax: 1_024 } as const;
+/** The running deliveries of one tenant. A faster delivery than `targetMs` adds a slot, and a slower one multiplies them by `decrease`. */
+export const deliveryWindow = { min: 2, initial: 4, max: 16, targetMs: 1_500, decrease: 0.8 } as const;
+/** Maximum waiting deliveries of one tenant. */
+export const waitingDeliveriesMax = 1_024;
+/** The part of its timeout for which a delivery may wait. The rest is several times `deliveryWindow.targetMs`. */
+export const deliveryWaitFraction = 0.45;
 /** Longest `Retry-After` of a starting host. It bounds the idle time that a wrong estimate can cause. */
-export const deliveryRetryAfterSecondsMax = 30;
+export const deliveryRetryAfterMsMax = 60_000;
 /** Refused hosts return at this fraction of the interval between deliveries. An early host only waits, and a late one wastes capacity. */
-export const returnIntervalFraction = 0.8;
+export const returnIntervalFraction = 0.9;
