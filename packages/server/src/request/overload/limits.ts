@@ -46,6 +46,11 @@ export const turnBudgets = {
   /** TLS handshakes. Much of their work follows in later turns, so the time alone would not bound it. */
   handshake: { ms: 10, tasks: 8 },
 } as const;
+/**
+ * Most elapsed time for authenticated handlers in one turn. Their budget counts CPU time, because a thread that is often
+ * preempted would otherwise put few writes in each log entry, and need even more CPU time.
+ */
+export const preemptedHandlersMsMax = 100;
 /** Time for checking tokens and policies in one turn, after which further requests yield before their checks. */
 export const authorizationMsPerTurnMax = 20;
 /** Handshakes per turn while refusals are waiting. More connections would then only bring more requests to refuse. */

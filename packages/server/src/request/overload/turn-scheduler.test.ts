@@ -33,6 +33,20 @@ test.each(['refusal', 'handshake'])('serves every kind in each turn within its b
   );
 });
 
+test.each([
+  ['authenticated', 0.5, 40],
+  ['authenticated', 0.01, 100],
+  ['unauthenticated', 0.5, 5],
+] as const)('runs %s handlers with %d of a CPU for %i ms', (kind, cpuShare, expectedMs) => {
+  const loop = Object.assign(new VirtualEventLoop(), { cpuShare });
+  const scheduler = new TurnScheduler(loop);
+  for (let added = 0; added < 500; added++) scheduler.add(kind, '', () => loop.timeMs++);
+  for (const turns of [1, 2]) {
+    loop.runTurn();
+    expect(loop.timeMs).toBe(turns * expectedMs);
+  }
+});
+
 test('starts few handshakes while refusals are waiting', () => {
   const loop = new VirtualEventLoop();
   const scheduler = new TurnScheduler(loop);
