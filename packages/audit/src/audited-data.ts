@@ -191,7 +191,7 @@ class DataWriter {
   #hashText(value: string): string {
     return this.#values < cachedHmacsPerAuditLineMax
       ? this.#fingerprints.hashText(value)
-      : this.#fingerprints.hashTextUncached(value);
+      : this.#fingerprints.hashTextReadOnly(value);
   }
 
   #fingerprintWhole(value: object): string {

@@ -28,7 +28,7 @@ export const auditLineCharsMax: number = 12 * MiB;
  */
 export const auditHmacCacheSize = 512;
 
-/** Maximum values per request or response that use the HMAC cache, so that a long list does not evict all entries. */
+/** Maximum values per request or response that enter the HMAC cache, so that a long list does not evict all entries. */
 export const cachedHmacsPerAuditLineMax = 64;
 
 /** Maximum lists whose fingerprints are cached. Each takes up to 160 kB, for `hashedValuesPerLineMax` values. */
