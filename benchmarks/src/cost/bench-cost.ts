@@ -41,12 +41,11 @@ export const costBenchmark: Benchmark = {
     --pairs 40        pairs of half-second bursts in each scenario; four times as many halve the interval
     --warm-up 15      seconds of load on each cluster before each scenario
     --nodes 1         number of nodes in each cluster
-    --through-client  load this tree through the TypeScript client, and the other build with single requests
+    --clients N       load this tree through N TypeScript clients, one for each node at most, and the other build with single requests
     --workers N       number of request workers in each node (default: none)
     --node-options=A  Node.js options for this tree's nodes only: --against . --node-options=--max-semi-space-size=64
 `,
-  options: ['against', 'scenarios', 'pairs', 'warm-up', 'nodes', 'workers', 'node-options'],
-  flags: ['through-client'],
+  options: ['against', 'scenarios', 'pairs', 'warm-up', 'nodes', 'workers', 'clients', 'node-options'],
   run: benchCost,
 };
 
@@ -60,7 +59,7 @@ async function benchCost(args: BenchmarkArgs, report: Report): Promise<object> {
   const warmUpSeconds = args.count('warm-up', 15, 600);
   const size = { nodes: args.count('nodes', 1, 9), workers: args.has('workers') ? args.count('workers', 1, 16) : 0 };
   const nodeArguments = args.text('node-options', '').split(' ').filter(Boolean);
-  const transport = args.has('through-client') ? 'client' : 'http';
+  const clients = args.has('clients') ? args.count('clients', 1, size.nodes) : undefined;
   const against = args.text('against', baselineRevision);
   const program = findServerProgram(against, report);
   await using running = new AsyncDisposableStack();
@@ -71,8 +70,8 @@ async function benchCost(args: BenchmarkArgs, report: Report): Promise<object> {
     withBenchmarkScenarios(theirs, scenarios, async (getTheirRequests) => {
       for (const scenario of scenarios) {
         report(`${scenario}: measuring for ${2 * warmUpSeconds + (2 * pairs * burstMs) / 1_000} s`);
-        using one = openSubject(ours, scenario, getOurRequests(scenario), transport);
-        using other = openSubject(theirs, scenario, getTheirRequests(scenario), 'http');
+        using one = openSubject(ours, scenario, getOurRequests(scenario), clients);
+        using other = openSubject(theirs, scenario, getTheirRequests(scenario));
         for (let ms = 0; ms < warmUpSeconds * 1_000; ms += burstMs)
           for (const subject of [one, other]) await subject.runBurst();
         const compared = await compareCost(one, other, pairs);
@@ -83,7 +82,7 @@ async function benchCost(args: BenchmarkArgs, report: Report): Promise<object> {
   );
   const losses = scenarios.filter((scenario) => results[scenario]?.is_loss);
   if (losses.length > 0) process.exitCode = 1;
-  const settings = { against, transport, ...size, node_options: nodeArguments, pairs, warm_up_seconds: warmUpSeconds };
+  const settings = { against, clients, ...size, node_options: nodeArguments, pairs, warm_up_seconds: warmUpSeconds };
   return { bench: 'cost', ...settings, machine: describeMachine(), scenarios: results, losses };
 }
 
@@ -101,9 +100,10 @@ function openSubject(
   target: Target,
   scenario: Scenario,
   requests: RequestFactory,
-  transport: 'http' | 'client',
+  clientCount?: number,
 ): CostSubject & Disposable {
-  const clients = new LoadClientPool(target, requests, { ...getDefaultLoad(scenario), transport });
+  const transport = clientCount === undefined ? 'http' : 'client';
+  const clients = new LoadClientPool(target, requests, { ...getDefaultLoad(scenario), transport, clientCount });
   return {
     runBurst: async () => {
       const { counts, elapsedMs } = await clients.run(burstMs);

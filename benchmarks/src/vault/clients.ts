@@ -13,6 +13,8 @@ export interface LoadClientOptions {
   readonly connections: number;
   /** `client` is the TypeScript client over HTTP. Like the gRPC client, it combines concurrent calls into batches. */
   readonly transport: Transport | 'client';
+  /** Limits the number of TypeScript clients. */
+  readonly clientCount?: number | undefined;
   /** Fixed request rate. If undefined, each client sends its next request when the previous one completes. */
   readonly perSecond?: number | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -32,11 +34,12 @@ export class LoadClientPool {
   constructor(
     target: BenchmarkTarget | RunningBenchmarkCluster,
     requests: RequestFactory,
-    { connections, transport, perSecond, signal }: LoadClientOptions,
+    { connections, transport, clientCount, perSecond, signal }: LoadClientOptions,
   ) {
     this.#requests = requests;
     this.#schedule = { perSecond, signal };
-    const shared = transport === 'http' ? [] : createClientSenders(target, transport, this.refusals);
+    const shared =
+      transport === 'http' ? [] : createClientSenders(target, transport, this.refusals).slice(0, clientCount);
     this.#senders = Array.from(
       { length: connections },
       (_, at) => shared[at % shared.length] ?? new HttpSender(target, at, this.refusals),
