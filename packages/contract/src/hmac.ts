@@ -19,14 +19,14 @@ const eraser = new FinalizationRegistry<Buffer>((bytes) => bytes.fill(0));
  * Computes HMAC-SHA256 (RFC 2104) with two one-shot hashes. For a short message, that is faster than `createHmac`, which
  * creates a native object. Each key retains a buffer of 8 KiB, so use this function only for a few long-lived keys.
  *
- * @param message - Text is encoded as UTF-8.
+ * @param data - Text is encoded as UTF-8.
  */
-export function computeHmac(key: KeyObject, message: string | Uint8Array, encoding: 'hex' | 'base64url'): string {
-  const isText = typeof message === 'string';
-  if (message.length * (isText ? 3 : 1) > messageBytesMax) return createHmac('sha256', key).update(message).digest(encoding);
+export function computeHmac(key: KeyObject, data: string | Uint8Array, encoding: 'hex' | 'base64url'): string {
+  const isText = typeof data === 'string';
+  if (data.length * (isText ? 3 : 1) > messageBytesMax) return createHmac('sha256', key).update(data).digest(encoding);
   const { inner, outer } = inputsByKey.get(key) ?? padKey(key);
-  if (!isText) inner.set(message, blockBytes);
-  const length = blockBytes + (isText ? inner.write(message, blockBytes) : message.length);
+  if (!isText) inner.set(data, blockBytes);
+  const length = blockBytes + (isText ? inner.write(data, blockBytes) : data.length);
   const input = new Uint8Array(inner.buffer, 0, length);
   // A digest as a string is cheaper than a Buffer.
   outer.write(hash('sha256', input, 'binary'), blockBytes, 'latin1');
