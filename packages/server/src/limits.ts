@@ -451,6 +451,8 @@ export const proposedWorkTimeoutMs = 2_000;
 export const dryRunWorkMax = 48_000;
 /** Counted work from which a transaction that exceeds a quota in its dry run is not proposed. */
 export const earlyRefusalWorkMin = 1_000;
+/** Items of a combined request that run concurrently, and without a yield between them. Threads can then sign in parallel. */
+export const combinedItemsPerStep = 8;
 /** Maximum size of a transaction for which `Decision.isCheapToApply` counts. */
 export const cheapTransactionBytesMax = 8_192;
 /** Maximum memory of the transactions that wait to be proposed. A tenant may hold as much as remains free. */

@@ -142,3 +142,16 @@ test.each([
   const response = await fetch(`${node.http}/v1/pki/issue/web`, { method: 'POST', body: JSON.stringify(items) });
   expect([response.status, await response.text()]).toEqual([400, expect.stringContaining('request body')]);
 });
+
+test('refuses an array on a listener with disable_batches', async () => {
+  const strict = await startTestNode({
+    change: (config) => ({ ...config, http: { ...config.http, refusesBatches: true }, grpc: { ...config.grpc, refusesBatches: true } }),
+  });
+  onTestFinished(() => strict.close());
+  for (const client of [openHttpClient({ addresses: [strict.http] }), openClient({ addresses: [`http://${strict.grpc}`] })]) {
+    const outcomes = await Promise.all(names.map((common_name) => client.issueCertificate({ role: 'web', common_name })));
+    client.close();
+    expect(outcomes).toMatchObject(names.map(() => ({ subcode: 'missing-token' })));
+  }
+  expect(strict.audited.match(/pki\/issue\/web.*disable_batches/g)).toHaveLength(2);
+});

@@ -146,6 +146,17 @@ describe('a node with two request workers', () => {
     expect(await metric('lockstep_request_worker_requests_total')).toBe(before + 2);
   });
 
+  it('counts the items of combined requests against one quota', async () => {
+    const path = `pki/issue/${pkiRoleName}`;
+    await succeed(first, 'POST sys/quotas/rate-limit/items', { path, rate: 5, interval: '1h' });
+    const issue = async (agent: Agent, count: number): Promise<number> => {
+      const items = Array.from({ length: count }, () => ({ common_name: 'a.test' }));
+      return (await call(agent, `POST ${path}`, Buffer.from(JSON.stringify(items)))).status;
+    };
+    expect([await issue(first, 3), await issue(second, 3), await issue(second, 2)]).toEqual([200, 400, 200]);
+    await succeed(first, 'DELETE sys/quotas/rate-limit/items');
+  });
+
   it('admits as many requests as a quota allows, not that many per thread', async () => {
     await succeed(first, 'POST sys/quotas/rate-limit/five', { path: 'pki/', rate: 5, interval: '1h' });
     const statuses: number[] = [];

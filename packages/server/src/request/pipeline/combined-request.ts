@@ -8,6 +8,7 @@ import { validateUndeclaredFields } from '@lockstep/contract/vault-fields';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
 import { clusterMounts } from '@lockstep/storage/mounts';
+import { combinedItemsPerStep } from '../../limits.ts';
 import type { AdmittedRequest } from '../admitted-request.ts';
 import type { ApiRequest } from '../api-request.ts';
 import type { StateReader } from '../runtime-interfaces.ts';
@@ -64,15 +65,15 @@ async function decideItems(
       return { error };
     }
   };
-  const outcomes: Promise<ItemOutcome>[] = [];
-  await mapYielding(items, async (data) => {
-    // The items run concurrently, because a handler may wait for another thread.
-    const outcome = decide(data);
-    outcomes.push(outcome);
-    // In a retry, the first decision revokes everything that the earlier attempt issued.
-    if (call.supersedes !== undefined && 'decision' in (await outcome)) call = { ...call, supersedes: undefined };
+  // In a retry, only the first decision may revoke what the earlier attempt issued.
+  const stepSize = call.supersedes === undefined ? combinedItemsPerStep : 1;
+  const steps = Map.groupBy(items, (_, index) => Math.floor(index / stepSize)).values();
+  const outcomes = await mapYielding(steps, async (step) => {
+    const decided = await Promise.all(step.map(decide));
+    if (decided.some((one) => 'decision' in one)) call = { ...call, supersedes: undefined };
+    return decided;
   });
-  return await Promise.all(outcomes);
+  return outcomes.flat();
 }
 
 /** The members of a decision that `mergeOutcomes` keeps. */
