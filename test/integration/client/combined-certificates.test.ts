@@ -145,11 +145,20 @@ test.each([
 
 test('refuses an array on a listener with disable_batches', async () => {
   const strict = await startTestNode({
-    change: (config) => ({ ...config, http: { ...config.http, refusesBatches: true }, grpc: { ...config.grpc, refusesBatches: true } }),
+    change: (config) => ({
+      ...config,
+      http: { ...config.http, refusesBatches: true },
+      grpc: { ...config.grpc, refusesBatches: true },
+    }),
   });
   onTestFinished(() => strict.close());
-  for (const client of [openHttpClient({ addresses: [strict.http] }), openClient({ addresses: [`http://${strict.grpc}`] })]) {
-    const outcomes = await Promise.all(names.map((common_name) => client.issueCertificate({ role: 'web', common_name })));
+  for (const client of [
+    openHttpClient({ addresses: [strict.http] }),
+    openClient({ addresses: [`http://${strict.grpc}`] }),
+  ]) {
+    const outcomes = await Promise.all(
+      names.map((common_name) => client.issueCertificate({ role: 'web', common_name })),
+    );
     client.close();
     expect(outcomes).toMatchObject(names.map(() => ({ subcode: 'missing-token' })));
   }
