@@ -164,3 +164,14 @@ test('refuses an array on a listener with disable_batches', async () => {
   }
   expect(strict.audited.match(/pki\/issue\/web.*disable_batches/g)).toHaveLength(2);
 });
+
+test('audits declined arrays with their caller, and limits them without spending the quota', async () => {
+  const open = (options: Partial<ClientOptions>): Client => openHttpClient({ addresses: [node.http], ...options });
+  const { role, listCodes, readLines } = await setUp(open, { role: { generate_lease: true }, rate: 3 });
+  const statuses: number[] = [];
+  const request = { method: 'POST', headers: { 'X-Vault-Token': node.rootToken }, body: '[{},{}]' };
+  while (statuses.length < 4) statuses.push((await fetch(`${node.http}/v1/pki/issue/${role}`, request)).status);
+  const attributed = readLines().filter((line) => JSON.parse(line).auth?.accessor !== undefined).length;
+  expect({ statuses, attributed }).toEqual({ statuses: [400, 400, 400, 429], attributed: 6 });
+  expect(await listCodes()).toEqual(['applied', 'applied', 'applied']);
+});

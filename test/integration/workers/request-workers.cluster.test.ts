@@ -153,7 +153,7 @@ describe('a node with two request workers', () => {
       const items = Array.from({ length: count }, () => ({ common_name: 'a.test' }));
       return (await call(agent, `POST ${path}`, Buffer.from(JSON.stringify(items)))).status;
     };
-    expect([await issue(first, 3), await issue(second, 3), await issue(second, 2)]).toEqual([200, 400, 200]);
+    expect([await issue(first, 3), await issue(second, 3), await issue(second, 2)]).toEqual([200, 429, 200]);
     await succeed(first, 'DELETE sys/quotas/rate-limit/items');
   });
 

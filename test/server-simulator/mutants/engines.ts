@@ -29,7 +29,7 @@ export const mutants: readonly MutantRow[] = [
     ['/engine-transit/src/sign.ts', "signing, { ...request, input: request.input ?? '' }", "signing, { ...request, input: 'YQ==' }"]],
   ['ocsp-status-unknown', 'pki', 'certificate/ocsp', ['/ocsp-responder.ts', "revokedAtMs) } : 'good'", "revokedAtMs) } : 'unknown'"]],
   ['combined-ignores-constraints', 'combined-requests', 'combined/allowed', ['/require-allowed.ts', " || items !== undefined", '']],
-  ['combined-charged-once', 'combined-requests', 'combined/allowed', ['/rate-limiter.ts', 'window.used += times', 'window.used += 1']],
+  ['combined-charged-once', 'combined-requests', 'combined/allowed', ['/rate-limiter.ts', 'window.used += itemCount', 'window.used += 1']],
   ['combined-retry-keeps-certificates', 'combined-requests', 'combined/retry', ['/combined-request.ts', 'call: shared', 'call: { ...shared, supersedes: undefined }']],
   ['certificate-not-stored', 'pki', 'lost-write/certificate', ['/issue-certificate.ts', 'isStored: !role.no_store', 'isStored: role.generate_lease']],
   ['acme-nonce-reusable', 'acme', 'acme-accepts/nonce', ['/acme/nonces.ts', 'call.state.get(key) !== undefined', 'false']],

@@ -77,7 +77,7 @@ export const workload: Workload = {
 async function issueAll({ call }: World, mount: string, options: RequestOptions): Promise<readonly Result[]> {
   const [path, items] = [`${mount}/issue/web`, names.map((common_name) => ({ common_name }))];
   const combined = await call<{ results: Result[] }>('write', path, { requests: items }, { ...options, items });
-  if (combined.status !== 400) return requireOk(combined).data.results;
+  if (!isRefusedByRule(combined)) return requireOk(combined).data.results;
   const results: Result[] = [];
   for (const item of items) {
     const response = await call<Result>('write', path, item, options);

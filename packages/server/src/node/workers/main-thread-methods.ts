@@ -62,7 +62,7 @@ export function createMainThreadMethods(
     chargeQuotas: (charges) => {
       for (const charge of charges) runtime.rateLimits.count(...charge);
     },
-    tryCountAll: ({ charges, times }) => runtime.rateLimits.tryCountAll(charges, times),
+    countItems: (charged) => runtime.rateLimits.countItems(charged),
     reject: ({ token, ...rejected }) =>
       hooks.onRefused({ ...rejected, token: token === undefined ? undefined : Secret.fromText(token) }),
     checkToken: async ({ token, address }) => {

@@ -9,7 +9,7 @@ import type { TlsCredentials } from '../../features/cluster/members/join-context
 import type { RejectedRequest } from '../../request/api-request.ts';
 import type { LoginFailure } from '../../request/login/login-failures.ts';
 import type { RecordedServiceDenial } from '../../request/service-denials.ts';
-import type { RateLimitCharge } from '../../request/pipeline/2-limit/rate-limiter.ts';
+import type { ItemCharges, RateLimitCharge } from '../../request/pipeline/2-limit/rate-limiter.ts';
 import type { PublishedEvent } from '../../request/subscription.ts';
 import type { UnsavedUses } from '../../request/inventory/use-queue.ts';
 import type { LogFields } from '../../telemetry/log.ts';
@@ -90,8 +90,8 @@ export interface MainThreadMethods extends RelayMethods {
   readonly admitUnauthenticatedLine: (address: string) => boolean | Promise<boolean>;
   /** Counts a request against the node's rate limit quotas. Throws `rate-limited` if one is exceeded. */
   readonly chargeQuotas: (charges: readonly RateLimitCharge[]) => void;
-  /** See `RateLimiter.tryCountAll`. */
-  readonly tryCountAll: (counted: { readonly charges: readonly RateLimitCharge[]; readonly times: number }) => boolean;
+  /** See `RateLimiter.countItems`. */
+  readonly countItems: (charged: ItemCharges) => void;
   readonly runTask: (queued: { readonly task: EncodedTask; readonly tenant: string }) => Promise<unknown>;
   readonly runSlowTask: (slow: {
     readonly id: number;

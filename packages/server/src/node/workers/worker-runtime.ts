@@ -104,7 +104,7 @@ function createWorkerFeatures(runtime: Runtime, main: MainThreadClient): Runtime
         return undefined;
       },
       chargeQuotas,
-      tryCountAll: (charges, times) => main.channel.call('tryCountAll', { charges, times }),
+      countItems: (charged) => main.channel.call('countItems', charged),
       requireSupported: ({ engine, route }) => {
         if (!isWorkerRoute(engine, route)) throw createMountChangedError();
       },

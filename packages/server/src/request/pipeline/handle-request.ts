@@ -7,7 +7,7 @@ import type { Runtime } from '../runtime.ts';
 import type { RuntimeFeatures } from '../runtime-features.ts';
 import { ConflictError } from '../conflicts/conflict-error.ts';
 import { ConflictRetrier } from '../conflicts/conflict-retrier.ts';
-import { chargeRateLimitQuota, createRoleQuotaCharger, tryChargeItems } from './2-limit/charge-quota.ts';
+import { chargeRateLimitQuota, createRoleQuotaCharger, prepareItemCharges } from './2-limit/charge-quota.ts';
 import { requireWrappable } from '../wrapping/wrapping-token.ts';
 import { finalizeResponse } from './5-respond/finalize-response.ts';
 import { warnOfUnknownFields } from './5-respond/response-format.ts';
@@ -122,14 +122,13 @@ async function acceptCombinedRequest(
   resolution: Resolution,
   times: AdmissionTimes,
 ): Promise<undefined> {
-  if (resolution.kind !== 'route' || resolution.route.isCombinable === undefined) throw createDeclinedError();
+  const chargeItems = await prepareItemCharges(runtime, request, times.now, resolution);
   try {
-    // No quota limits declined requests. The copy leaves them without a caller, so that the limit on such audit lines applies.
-    await admitInTurn(runtime, { ...request }, resolution, times);
+    await admitInTurn(runtime, request, resolution, times);
   } catch (error) {
     throw error instanceof LockstepError ? createDeclinedError() : error;
   }
-  if (!(await tryChargeItems(runtime, request, times.now, resolution))) throw createDeclinedError();
+  await chargeItems();
 }
 
 /** Admits a request at once, unless others have used up this turn. Each item of a batch can spend a whole work budget here. */

@@ -5,6 +5,7 @@ import { rootNamespace } from '@lockstep/contract/ids';
 import type { ApiRequest } from '../../api-request.ts';
 import { findValidToken } from '../../authenticate.ts';
 import { canonicalizeNodeRequestTarget } from '../1-resolve/canonicalize.ts';
+import type { ItemCharges } from './rate-limiter.ts';
 import type { Runtime } from '../../runtime.ts';
 import type { StateReader, TokenVerifier } from '../../runtime-interfaces.ts';
 import { rootScope, type MaybeScopedRequest, type ScopedRequest } from '../../scope.ts';
@@ -45,16 +46,23 @@ export function chargeRateLimitQuota(
   });
 }
 
-/** Counts each item of a combined request. Returns false, and counts none, unless the quotas have room for all. */
-export async function tryChargeItems(
+/**
+ * Checks that the quotas have room for all items of a combined request, and returns a function that counts them. Both steps
+ * throw `rate-limited` as `RateLimiter.countItems` does.
+ */
+export async function prepareItemCharges(
   runtime: Runtime,
   request: ScopedRequest,
   nowMs: number,
   resolution: Resolution,
-): Promise<boolean> {
+): Promise<() => Promise<void>> {
   const charges = runtime.rateLimits.collect(() => chargeRateLimitQuota(runtime, request, nowMs, resolution));
   const limiter = runtime.features.worker ?? runtime.rateLimits;
-  return charges.length === 0 || (await limiter.tryCountAll(charges, request.items?.length ?? 1));
+  const count = async (stage: ItemCharges['stage']): Promise<void> => {
+    if (charges.length > 0) await limiter.countItems({ charges, itemCount: request.items?.length ?? 1, stage });
+  };
+  await count('received');
+  return () => count('admitted');
 }
 
 /**

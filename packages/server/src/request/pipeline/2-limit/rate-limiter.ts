@@ -18,6 +18,13 @@ type RateQuota = Pick<Quota, 'name' | 'milliRate' | 'intervalSeconds' | 'blockSe
 /** The arguments of one call to `RateLimiter.count`. */
 export type RateLimitCharge = readonly [quota: RateQuota, client: Pick<ApiRequest, 'path' | 'remoteAddress'>];
 
+/** The charges of each item of a combined request. */
+export interface ItemCharges {
+  readonly charges: readonly RateLimitCharge[];
+  readonly itemCount: number;
+  readonly stage: 'received' | 'admitted';
+}
+
 interface Window {
   endsMs: number;
   used: number;
@@ -67,19 +74,23 @@ export class RateLimiter {
     // Start the block only once, so that further requests do not extend it.
     if (quota.blockSeconds > 0 && !window.isBlocked) window.endsMs = this.#nowMs() + quota.blockSeconds * 1_000;
     window.isBlocked = true;
-    const message = quota.message ?? `request path "${path}": rate limit quota exceeded`;
-    throw new LockstepError('rate-limited', message, { subcode: 'rate-limit-quota' });
+    throw createQuotaError(quota, path);
   }
 
-  /** Counts `times` requests against each quota. Returns false, and counts none, if that would exceed a quota. */
-  tryCountAll(charges: readonly RateLimitCharge[], times: number): boolean {
-    const counters = charges.map(([quota, client]) => ({
-      quota,
-      window: this.#getWindow(quota, getNetworkPrefix(client)),
-    }));
-    if (!counters.every(({ quota, window }) => isWithinRate(window.used + times, quota))) return false;
-    for (const { window } of counters) window.used += times;
-    return true;
+  /**
+   * Counts a combined request. Its items count only once it is admitted, because the client repeats declined ones singly. On
+   * receipt, it counts against a second counter with the same rate, which bounds the declined requests.
+   *
+   * @throws {LockstepError} `rate-limited` if a quota lacks room for all items. No item is then counted.
+   */
+  countItems({ charges, itemCount, stage }: ItemCharges): void {
+    const windows = charges.map(([quota, client]) => {
+      const window = this.#getWindow(quota, getNetworkPrefix(client));
+      if (!isWithinRate(window.used + itemCount, quota)) throw createQuotaError(quota, client.path);
+      return window;
+    });
+    if (stage === 'admitted') for (const window of windows) window.used += itemCount;
+    else for (const [quota, client] of charges) this.count({ ...quota, name: `${quota.name}\ncombined` }, client);
   }
 
   #getWindow(quota: RateQuota, address: string): Window {
@@ -104,4 +115,9 @@ export class RateLimiter {
 
 function isWithinRate(requests: number, { milliRate }: RateQuota): boolean {
   return requests * 1_000 <= Math.max(1_000, milliRate);
+}
+
+function createQuotaError(quota: RateQuota, path: string): LockstepError {
+  const message = quota.message ?? `request path "${path}": rate limit quota exceeded`;
+  return new LockstepError('rate-limited', message, { subcode: 'rate-limit-quota' });
 }
