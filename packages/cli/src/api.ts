@@ -72,7 +72,11 @@ export interface ApiClient {
   ) => Promise<Exclude<SubscriptionResult, { kind: 'response' }>>;
   /** Returns a client for another node, with the same settings. It has no token that was stored for another address. */
   readonly at: (address: string) => ApiClient;
-  /** Like `at`, but keeps the token. The address must be one that this client's cluster reported for a member. */
+  /**
+   * Like `at`, but keeps the token. The address must be one that this client's cluster reported for a member.
+   *
+   * @throws {CliError} If this client sends a token over TLS, and the address has no TLS.
+   */
   readonly atMember: (address: string) => ApiClient;
   /** Returns a client for requests whose responses the command itself needs. They are never wrapped or previewed. */
   readonly forLookup: () => ApiClient;
@@ -103,7 +107,11 @@ export function createApiClient(settings: ClientSettings): ApiClient {
     listen: async (path, query, options) =>
       await listenTo(await nodes.select(path, current), buildRequestTarget(path, query), options),
     at: (address) => createApiClient(restrictTokenToAddress({ ...current, address, isPinned: true })),
-    atMember: (address) => createApiClient({ ...current, address }),
+    atMember: (address) => {
+      if (current.token !== undefined && address.startsWith('http:') && !nodes.address.startsWith('http:'))
+        throw createLocalError(`the member at ${address} does not use TLS`, 'To send the token there, pass --address.');
+      return createApiClient({ ...current, address });
+    },
     forLookup: () => apiFor({ ...current, wrapTtl: undefined, preview: undefined, isLookup: true }),
     withToken: (token) =>
       apiFor({ ...current, token, tokenSource: { kind: token === undefined ? 'none' : 'command' } }),

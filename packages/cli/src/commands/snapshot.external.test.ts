@@ -347,8 +347,10 @@ describe('restore', () => {
   test('uploads to the leader, uses the force endpoint for -force, and prompts to unseal', async () => {
     writeFileSync(file, sample);
     const uploads: { readonly url: string | undefined; readonly isWhole: boolean }[] = [];
+    const sealStatus = { cluster_id: 'ours' };
     const leader = await startStubNode((request, response) => {
       if (request.url === '/v1/sys/leader') return sendJson(response, 200, leaderResponse());
+      if (request.url === '/v1/sys/seal-status') return sendJson(response, 200, sealStatus);
       response.writeContinue();
       void buffer(request).then((body) => {
         uploads.push({ url: request.url, isWhole: body.equals(sample) });
@@ -356,7 +358,9 @@ describe('restore', () => {
         sendJson(response, 200, { request_id: 'r', data: { index: 9, snapshot_index: 4, sealed } });
       });
     });
-    const follower = await startStubNode((_request, response) => sendJson(response, 200, leaderResponse(leader)));
+    const follower = await startStubNode((request, response) =>
+      sendJson(response, 200, request.url === '/v1/sys/seal-status' ? sealStatus : leaderResponse(leader)),
+    );
     const plain = await lockstep(['snapshot', 'restore', file], follower);
     expect([plain.code, plain.out]).toEqual([0, expect.stringMatching(/^sealed +false$/m)]);
     const forced = await lockstep(['snapshot', 'restore', '-force', file], follower);

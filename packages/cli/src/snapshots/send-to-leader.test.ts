@@ -17,11 +17,19 @@ async function serve(body: object): Promise<string> {
 }
 
 test.each([
-  ['bypasses a load balancer that has selected the leader', 'ours', 'advertised'],
-  ['keeps to a forwarded port if the advertised address belongs to another cluster', 'other', 'configured'],
-])('%s', async (_name, clusterId, expected) => {
+  ['bypasses a load balancer that has selected the leader', 'ours', true, 'advertised'],
+  ['keeps to a forwarded port if the advertised address belongs to another cluster', 'other', true, 'configured'],
+  ['also does so if the port leads to a follower', 'other', false, 'configured'],
+])('%s', async (_name, clusterId, isSelf, expected) => {
   const advertised = await serve({ name: 'advertised', cluster_id: clusterId });
-  const address = await serve({ name: 'configured', cluster_id: 'ours', is_self: true, leader_address: advertised });
+  const address = await serve({ name: 'configured', cluster_id: 'ours', is_self: isSelf, leader_address: advertised });
   const api = createApiClient(resolveClientSettings({ address }, createTerminal('/nonexistent', {})));
   expect((await sendToLeader(api, (node) => node.call('write', 'a'))).data?.['name']).toBe(expected);
+});
+
+test("does not move a token from TLS to a member's plain address", () => {
+  const terminal = createTerminal('/nonexistent', { LOCKSTEP_TOKEN: 'example' });
+  const api = createApiClient(resolveClientSettings({ address: 'https://127.0.0.1:1' }, terminal));
+  expect(api.atMember('https://127.0.0.1:2').hasToken).toBe(true);
+  expect(() => api.atMember('http://127.0.0.1:2')).toThrow('does not use TLS');
 });

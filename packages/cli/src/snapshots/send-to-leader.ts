@@ -16,7 +16,7 @@ export async function sendToLeader(
 ): Promise<NodeResponse> {
   const { data = {} } = await api.call('read', 'sys/leader');
   const leader = typeof data['leader_address'] === 'string' ? data['leader_address'] : '';
-  const isDirect = leader !== '' && (await canBypass(api, leader, data['is_self'] === true));
+  const isDirect = leader !== '' && (await canBypass(api, leader));
   const address = isDirect ? leader : api.address;
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     try {
@@ -37,14 +37,15 @@ export async function sendToLeader(
  * Returns whether the leader's own address works. That address is better even if a load balancer has selected the leader, because
  * a node fails its health checks during a restore, and the load balancer then closes its connections.
  */
-async function canBypass(api: ApiClient, leader: string, hasReachedLeader: boolean): Promise<boolean> {
-  const direct = api.atMember(leader).withToken(undefined).withTimeout(probeTimeoutMs);
+async function canBypass(api: ApiClient, leader: string): Promise<boolean> {
   const readClusterId = async (node: ApiClient): Promise<unknown> =>
     (await node.forLookup().call('read', 'sys/seal-status')).data?.['cluster_id'];
   try {
+    const direct = api.atMember(leader).withToken(undefined).withTimeout(probeTimeoutMs);
     await direct.call('read', 'sys/leader');
     // Behind a forwarded port, a loopback address can belong to another cluster on this machine.
-    return !hasReachedLeader || (await readClusterId(direct)) === (await readClusterId(api));
+    const clusterId = await readClusterId(direct);
+    return clusterId !== undefined && clusterId === (await readClusterId(api));
   } catch (error) {
     if (error instanceof CliError) return false;
     throw error;
