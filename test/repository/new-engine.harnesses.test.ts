@@ -1,6 +1,6 @@
 // Generates a secrets engine and an auth method in a copy of the repository, and runs a node from that copy.
 import { spawnSync } from 'node:child_process';
-import { cpSync, globSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -25,7 +25,11 @@ beforeAll(async () => {
   const filter = (path: string): boolean =>
     !/^(node_modules|dist|\.git|\.lockstep)$/.test(relative(repositoryRoot, path));
   cpSync(repositoryRoot, copy, { recursive: true, verbatimSymlinks: true, filter });
-  symlinkSync(join(repositoryRoot, 'node_modules'), join(copy, 'node_modules'));
+  // The links to workspace packages are relative, so their copies lead to the copied sources.
+  const [modules, copiedModules] = [join(repositoryRoot, 'node_modules'), join(copy, 'node_modules')];
+  cpSync(join(modules, '@lockstep'), join(copiedModules, '@lockstep'), { recursive: true, verbatimSymlinks: true });
+  for (const name of readdirSync(modules))
+    if (name !== '@lockstep') symlinkSync(join(modules, name), join(copiedModules, name));
   writeFileSync(join(copy, 'scripts/setup.mjs'), linkScript);
   generate('engine', 'greeting');
   generate('auth', 'badge');
@@ -134,7 +138,7 @@ it('passes the tests that list every engine', () => {
     'api-page.integration',
     'regions/standby-rules',
     'recordings/recorded',
-    'undeclared.integration',
+    'undeclared.slow',
   ];
   const names = [
     'its map',
