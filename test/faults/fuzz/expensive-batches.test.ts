@@ -33,6 +33,8 @@ async function sendBesideWriter(
   request: BatchedRequest,
   stallMsMax = batchStallCpuMsMax,
 ): Promise<readonly number[]> {
+  // The requests of one token wait in order, so the other client needs its own.
+  const token = JSON.parse((await first.call('POST', 'auth/token/create')).text).auth.client_token;
   const readers = nodes.map(watchStalls);
   const progress = { isRunning: true, writes: 0, longestWriteMs: 0 };
   const batches = Promise.all(nodes.map((node) => sendFullBatch(node, request))).finally(
@@ -41,7 +43,9 @@ async function sendBesideWriter(
   while (progress.isRunning) {
     const startMs = performance.now();
     // Only the write of metadata has a dry run, and so waits for its turn.
-    await first.data('POST', `secret/${progress.writes++ % 2 === 0 ? 'data' : 'metadata'}/a`, { data: {} });
+    const path = `secret/${progress.writes++ % 2 === 0 ? 'data' : 'metadata'}/a`;
+    const { status, text } = await first.call('POST', path, { token, body: { data: {} } });
+    expect(status, text).toBeLessThan(300);
     progress.longestWriteMs = Math.max(progress.longestWriteMs, Math.round(performance.now() - startMs));
   }
   const stallsMs = await Promise.all(readers.map((read) => read()));
