@@ -127,12 +127,14 @@ export function openHttpTransport(options: HttpClientOptions): HttpTransport {
   const readHealth: ReadHealth = (endpoint, query, mayWait) =>
     connections.use(endpoint, (one) => readHttpHealth(mayWait ? one.send : one.sendAlone, query, endpoints.epochs));
   const endpoints = options.endpoints ?? new EndpointPool(options, 'http', readHealth);
-  // A backoff outlasts a dropped connection.
+  // The last readable CA and a backoff outlast a dropped connection.
+  let { ca } = tls;
+  const reloadCa = (): string | undefined => (ca = reloadCaPem(options) ?? ca);
   const backoffs = new WeakMap<Endpoint, ConnectBackoff>();
   const connections = new EndpointConnections(endpoints, (endpoint) => {
     const backoff = backoffs.get(endpoint) ?? new ConnectBackoff(options.connectBackoffMsMax ?? 0);
     backoffs.set(endpoint, backoff);
-    return createConnection(openEndpoint(endpoint, tls), backoff, options);
+    return createConnection(openEndpoint(endpoint, tls), backoff, reloadCa, options);
   });
   return {
     endpoints,
@@ -189,6 +191,7 @@ interface HttpConnection {
 function createConnection(
   node: HttpNodeConnectionPool,
   backoff: ConnectBackoff,
+  reloadCa: () => string | undefined,
   options: HttpClientOptions,
 ): HttpConnection {
   const sendAlone = (request: HttpRequest | StreamedHttpRequest): Promise<HttpRequestResult> => {
@@ -196,7 +199,7 @@ function createConnection(
     if (Object.keys(node.agent.freeSockets).length > 0) return sendHttpRequest(node, request);
     return backoff.run(() => {
       // The nodes may have moved to another CA since the last connection.
-      setTrustedCa(node, reloadCaPem(options));
+      setTrustedCa(node, reloadCa());
       return sendHttpRequest(node, { ...request, connectTimeoutMs: silenceMsMax });
     }, request.signal);
   };
