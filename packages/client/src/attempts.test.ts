@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { describe, expect, test } from 'vitest';
 import { type RequestAttemptResult, RequestRetrier, type RequestAttemptParams } from './attempts.ts';
 import type { ClientOptions, ErrorCode, Operation } from './client.ts';
@@ -169,6 +170,32 @@ describe('retry limits and outcomes', () => {
       7900,
     );
   });
+});
+
+test.each([
+  ['stays at a node whose subscription answers', 0, 0, true, 0],
+  ['leaves a node whose subscription has ended', 0, 0, false, 1],
+  ['leaves a node whose subscription is silent', 0, 5_000, true, 1],
+  ['leaves a node that has answered only pings for a minute', 60_000, 60_000, true, 1],
+])('after a timeout, a client %s', async (_, heartbeatMs, requestMs, isOpen, expected) => {
+  let [nowMs, probes] = [0, 0];
+  const options = { addresses: [a, b], attemptsMax: 1, deadlineMs: 1_200 };
+  const pool = new EndpointPool(
+    options,
+    'http',
+    async () => (probes++, { status: 200, body: {} }),
+    () => nowMs,
+  );
+  const first = await pool.select();
+  pool.record(first, applied);
+  nowMs = heartbeatMs;
+  pool.recordHeartbeat(first, isOpen);
+  nowMs = requestMs;
+  await new RequestRetrier(options, pool).run('read', {}, async ({ timeoutMs }) => {
+    await once(AbortSignal.timeout(Math.ceil(timeoutMs * 0.6)), 'abort');
+    return lost;
+  });
+  expect([getIndex({ endpoint: await pool.select() }), Math.sign(probes)]).toEqual([expected, expected]);
 });
 
 describe('overloaded nodes', () => {

@@ -146,7 +146,8 @@ export class RequestRetrier {
       const remainingMs = deadline - performance.now();
       if (remainingMs <= 0 || isCancelled()) break;
       const isRepeatable = isRead || idempotencyKey !== undefined;
-      const timeoutMs = isRepeatable && configured.length > 1 ? limitAttemptTimeout(remainingMs) : remainingMs;
+      const mayMove = isRepeatable && configured.length > 1 && !this.#pool.isKnownHealthy(endpoint);
+      const timeoutMs = mayMove ? limitAttemptTimeout(remainingMs) : remainingMs;
       const attempt = { endpoint, timeoutMs, token, namespace, idempotencyKey, wrapSeconds, signal, epochs };
       last = await (isPinned
         ? send(attempt)
@@ -190,9 +191,11 @@ export class RequestRetrier {
       };
       if (timeoutMs > silenceMsMax) timer = setInterval(() => void check(), silenceMsMax).unref();
     }).finally(() => clearInterval(timer));
-    const isHurried = timeoutMs < attemptTimeoutMsMin && performance.now() - startedMs > timeoutMs / 2;
+    const isLate = performance.now() - startedMs > timeoutMs / 2;
+    if (isLate && isTimeout(result) && this.#pool.isKnownHealthy(endpoint)) return result;
+    const isHurried = timeoutMs < attemptTimeoutMsMin && isLate;
     if (result.kind !== 'applied' && (isHurried || signal?.aborted === true)) this.#pool.recordGiveUp(endpoint);
-    else if (!isFinalOverload(result, options)) this.#pool.record(endpoint, result);
+    else this.#pool.record(endpoint, isFinalOverload(result, options) ? { kind: 'applied' } : result);
     return result;
   }
 
@@ -225,6 +228,12 @@ function toOutcome<Data>(last: RequestAttemptResult<Data>, unknownMessage: strin
     return { kind: 'refused', code: 'unavailable', subcode: 'not-sent', message: last.message };
   if (last.kind === 'unknown') return { kind: 'refused', code: last.code ?? 'unavailable', message: last.message };
   return last;
+}
+
+function isTimeout(result: RequestAttemptResult<unknown>): boolean {
+  return result.kind === 'unknown'
+    ? result.code !== 'internal'
+    : result.kind === 'refused' && result.code === 'deadline-exceeded';
 }
 
 function isFinalOverload(result: RequestAttemptResult<unknown>, { retriesOverload }: RequestOptions): boolean {

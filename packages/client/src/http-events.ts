@@ -22,6 +22,8 @@ interface EventListeners {
   readonly onEvent: (event: string) => void;
   /** Called when the node reports that the cluster's members have changed. */
   readonly onMembersChange?: () => void;
+  /** Called when the node has answered a ping. */
+  readonly onPong?: () => void;
   readonly signal: AbortSignal;
   /** Once this tracker has seen a later epoch than the node's, the next event or ping ends the subscription. */
   readonly epochs?: EpochTracker | undefined;
@@ -34,7 +36,7 @@ interface EventListeners {
 export function subscribeToEvents(
   { address, agent }: HttpNodeConnectionPool,
   request: { readonly target: string; readonly headers: { readonly [name: string]: string } },
-  { onOpen, onEvent, onMembersChange, signal, epochs = new EpochTracker() }: EventListeners,
+  { onOpen, onEvent, onMembersChange, onPong, signal, epochs = new EpochTracker() }: EventListeners,
 ): Promise<SubscriptionResult> {
   return new Promise((resolve, reject) => {
     const { target, headers } = request;
@@ -61,6 +63,7 @@ export function subscribeToEvents(
     });
     socket.on('open', () => terminateOnSilence(socket)).on('open', () => onOpen?.());
     socket.on('pong', (data) => (data.toString() === 'members' ? onMembersChange?.() : recordActivity(undefined)));
+    socket.on('pong', () => onPong?.());
     socket.on('ping', (data) => recordActivity(data.toString()));
     socket.on('message', (data: Buffer) => {
       const text = data.toString();

@@ -128,9 +128,11 @@ class ChangeFeed {
     };
     let removeSubscription: (() => void) | undefined;
     const onMembersChange = (): void => members.noteChange();
+    const onPong = (): void => endpoints.recordHeartbeat(endpoint, true);
     const onOpen = (): void => {
       this.isConnected = true;
       endpoints.record(endpoint, { kind: 'applied' });
+      onPong();
       removeSubscription = members.addSubscription();
       this.#logChange('subscribed to changes');
     };
@@ -142,11 +144,19 @@ class ChangeFeed {
     const expiry = endpoint.isFallback ? AbortSignal.timeout(fallbackSubscriptionMsMax) : undefined;
     try {
       const stop = expiry === undefined ? signal : AbortSignal.any([signal, expiry]);
-      const result = await subscribeToEvents(node, request, { onOpen, onEvent, onMembersChange, signal: stop, epochs });
+      const result = await subscribeToEvents(node, request, {
+        onOpen,
+        onEvent,
+        onMembersChange,
+        onPong,
+        signal: stop,
+        epochs,
+      });
       if (!stop.aborted) this.#recordEnd = () => endpoints.record(endpoint, classifySubscription(result, node));
       return result;
     } finally {
       removeSubscription?.();
+      endpoints.recordHeartbeat(endpoint, false);
       this.isConnected = false;
       node.agent.destroy();
     }

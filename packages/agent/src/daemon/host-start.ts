@@ -2,7 +2,7 @@ import { spiffeMount } from '@lockstep/service/names';
 import type { BundleSubscription } from '../certificates/trust-bundles.ts';
 import type { AgentContext } from '../workload/context.ts';
 import type { HostSession } from '../workload/options.ts';
-import { hostStartMsMax } from './limits.ts';
+import { earlyBundleLifetimeMs, hostStartMsMax } from './limits.ts';
 
 /**
  * Lets the minor requests of an enrolled host's start share the batches that the host sends anyway. The SPIFFE trust bundle, which
@@ -21,14 +21,15 @@ export function combineStartRequests(context: AgentContext, host: HostSession, e
   };
   // The host's login reports its own failure.
   const subscribing = host.getToken().then(subscribe, () => undefined);
+  const unsubscribe = (): void => void subscribing.then((subscription) => subscription?.unsubscribe());
   const end = (): void => {
-    clearTimeout(timer);
+    for (const timer of timers) clearTimeout(timer);
     ended.removeEventListener('abort', end);
     members.postpone(0);
     reports.setPaused(false);
-    void subscribing.then((subscription) => subscription?.unsubscribe());
+    unsubscribe();
   };
-  const timer = setTimeout(end, hostStartMsMax).unref();
+  const timers = [setTimeout(unsubscribe, earlyBundleLifetimeMs).unref(), setTimeout(end, hostStartMsMax).unref()];
   ended.addEventListener('abort', end);
   members.postpone(hostStartMsMax);
   reports.setPaused(true);

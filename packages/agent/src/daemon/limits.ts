@@ -22,8 +22,10 @@ export const hostReportDelayMs = 500;
 export const hostReportCheckIntervalMs = 5_000;
 /** A timer can fire early, so a report counts as due this long before its time. */
 export const hostReportToleranceMs = 100;
-/** Time for which minor requests wait for a host's first report. It ends before the first poll of the default interval. */
-export const hostStartMsMax = 45_000;
+/** Time for which minor requests wait for a host's first report. It covers the start of a large fleet. */
+export const hostStartMsMax = 300_000;
+/** Time for which a trust bundle is kept before a service uses it. It ends before the first poll of the default interval. */
+export const earlyBundleLifetimeMs = 45_000;
 /** Length of an error in a host's report. The server keeps no more. */
 export const reportedErrorLengthMax = 400;
 /** Time limit for the report that the agent has stopped, so that an outage does not delay a shutdown. */

@@ -128,7 +128,7 @@ export class DeliveryQueue {
       : '';
     const error = new DeliveryRequestError({ ...outcome, message: hint + outcome.message });
     // The client has not retried these failures, so the first one is not reported.
-    if (++this.#failures > 1 || !(isOverload || outcome.kind === 'unknown'))
+    if (++this.#failures > 1 || !(isOverload || outcome.kind === 'unknown' || outcome.code === 'deadline-exceeded'))
       for (const { reject } of [...this.#services, ...this.#reports]) reject(error);
     if (!isOverload || outcome.retryAfterMs === undefined) throw error;
     return Math.min(outcome.retryAfterMs, retryAfterMsMax) + randomInt(retryAfterJitterMs);

@@ -7,11 +7,13 @@ import { EndpointProber, type ProbeResult, type ReadHealth } from './endpoint-pr
 import type { Endpoint } from './endpoint.ts';
 import {
   failoverWaitMs,
+  heartbeatLifetimeMs,
   optionalWaitMs,
   probeIntervalMsMin,
   probeTimeoutMs,
   returnDelayMsMax,
   silenceMsMax,
+  slowEndpointMsMax,
 } from './limits.ts';
 import { MemberRefresher } from './member-refresher.ts';
 
@@ -103,6 +105,24 @@ export class EndpointPool {
     this.#leave(endpoint, verdict === 'suspect' ? this.#check(endpoint) : undefined);
   }
 
+  /** Notes that a subscription at the endpoint has opened or answered a ping, or else that it has ended. */
+  recordHeartbeat(endpoint: Endpoint, isOpen: boolean): void {
+    endpoint.heartbeatAtMs = isOpen ? this.#now() : -Infinity;
+  }
+
+  /**
+   * Reports whether a late response means only that the endpoint is busy. A node that fails its health checks ends its subscriptions.
+   * Probes and new connections would then add to the load, and so would a retry while the first attempt still runs.
+   */
+  isKnownHealthy({ condition, heartbeatAtMs, respondedAtMs }: Endpoint): boolean {
+    const nowMs = this.#now();
+    return (
+      condition === 'serving' &&
+      nowMs - heartbeatAtMs < heartbeatLifetimeMs &&
+      nowMs - respondedAtMs < slowEndpointMsMax
+    );
+  }
+
   /** A caller that gives up early says nothing about the endpoint. A probe decides, unless another response arrives first. */
   recordGiveUp(endpoint: Endpoint): void {
     if (this.#isCheckScheduled) return;
@@ -114,12 +134,12 @@ export class EndpointPool {
   }
 
   /**
-   * Probes the endpoint of a request that has no response, unless it has recently served another.
+   * Probes the endpoint of a request that has no response, unless it has recently served another or is known to be healthy.
    *
    * @returns True if the endpoint is ejected, and another one serves.
    */
   async checkSilence(endpoint: Endpoint): Promise<boolean> {
-    if (this.#now() - endpoint.respondedAtMs < silenceMsMax / 2) return false;
+    if (this.#now() - endpoint.respondedAtMs < silenceMsMax / 2 || this.isKnownHealthy(endpoint)) return false;
     await this.#check(endpoint);
     await this.#failover;
     return endpoint.condition !== 'serving' && this.#current.condition === 'serving';

@@ -17,6 +17,8 @@ export interface Endpoint {
   /** `sick` if the endpoint responds but cannot serve, and `silent` if it does not respond. */
   condition: 'serving' | 'sick' | 'silent';
   respondedAtMs: number;
+  /** When an open subscription last answered a ping. */
+  heartbeatAtMs: number;
   droppedAtMs: number;
   /** When a failover last stopped waiting for a probe of this endpoint, unless it has responded since. */
   timedOutAtMs: number | undefined;
@@ -26,7 +28,7 @@ export function createEndpoint(
   { address, isLearned, isFallback }: Pick<Endpoint, 'address' | 'isLearned' | 'isFallback'>,
   ip?: LookupAddress,
 ): Endpoint {
-  const times = { respondedAtMs: -Infinity, droppedAtMs: -Infinity, timedOutAtMs: undefined };
+  const times = { respondedAtMs: -Infinity, heartbeatAtMs: -Infinity, droppedAtMs: -Infinity, timedOutAtMs: undefined };
   return { address, isLearned, isFallback, ip, resolved: [], condition: 'serving', ...times };
 }
 
