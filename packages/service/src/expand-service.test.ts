@@ -93,6 +93,11 @@ describe('a service', () => {
     expect(expand(definition).delivery.spiffe?.identity).toEqual(identity);
   });
 
+  test('keeps an empty identity, with which a service of 0.1.0-rc.1 gives up both credentials', () => {
+    const definition = { owner: 'shop', runs_on: { hosts: 'web' }, identity: [] };
+    expect(parseDefinition('orders', definition).definition).toEqual(definition);
+  });
+
   test('may use exactly its paths', () => {
     const env = { A: 'secret/shop/a', B: 'kv/b#key', C: 'database/creds/c', D: 'database/static-creds/d' };
     const acl = toAcl(expand({ env, files: { 'tls.pem': certificate } }).objects);

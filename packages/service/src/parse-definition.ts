@@ -99,7 +99,7 @@ function parseRoot(root: Setting): Omit<ParsedService, 'name'> {
     ...(files.length === 0 ? {} : { files: Object.fromEntries(files.map(([key, file]) => [key, toFile(file)])) }),
     ...(allow.length === 0 ? {} : { allow: Object.fromEntries(allow.map(parseAllowedPath)) }),
     ...(peers.length === 0 ? {} : { peers }),
-    ...(identity.length === 0 ? {} : { identity }),
+    ...(root.get('identity').optional && { identity }),
     ...(rollout && { rollout: parseRollout(rollout) }),
   };
   return {

@@ -15,6 +15,7 @@ import { listPlaceGroups } from '@lockstep/contract/service-place';
 import type { DerivedReference } from '../../../apply/services/facts.generated.ts';
 import type { Runtime } from '../../../request/runtime.ts';
 import { createOwnerCheck } from '../../../request/owner-access.ts';
+import { keepEarlierIdentity } from './delivered-identity.ts';
 import { findNameViolation } from './certificate-names.ts';
 import { findOwned } from './derived-objects.ts';
 import { loadEnvironment } from './environment.ts';
@@ -89,10 +90,7 @@ async function findServiceDrift(
   }
   const outdated = await findOutdatedObjects(requests, expansion.objects, service.derived);
   const report = (message: string): readonly Drift[] => [...outdated, { kind: 'derived', subject, message }];
-  // A record of 0.1.0-rc.1 has no `identity`. Its hosts deliver both credentials, so it needs no repair.
-  const { delivery } = expansion;
-  const spiffe = delivery.spiffe && { ...delivery.spiffe, identity: service.delivery.spiffe?.identity };
-  if (JSON.stringify({ ...delivery, spiffe }) !== service.deliveryJson)
+  if (JSON.stringify(keepEarlierIdentity({ ...parsed, ...expansion }, service)) !== service.deliveryJson)
     return report('the SPIFFE mount has changed since the service was written');
   if ('hosts' in parsed.definition.runs_on && expansion.pkiMounts.join() !== service.pkiMounts.join())
     return report("the owner's access to trust bundle reports has changed since the service was written");

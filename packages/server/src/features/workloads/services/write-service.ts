@@ -26,6 +26,7 @@ import { findNameViolation } from './certificate-names.ts';
 import { deleteObjects, reconcileObjects } from './derived-objects.ts';
 import { loadEnvironment } from './environment.ts';
 import { addHostedService, removeHostedService } from './host-groups.ts';
+import { keepEarlierIdentity, listIdentityWarnings } from './delivered-identity.ts';
 import { NestedRequests } from '../../../request/nested-requests.ts';
 import {
   listOwnerViolations,
@@ -73,7 +74,7 @@ export async function writeService(
   // Each group can need a retirement of its own.
   if (before === undefined || (groups.length > 1 && groups.some((group) => !oldGroups.includes(group))))
     requireRoomToRetire(runtime, call, { kind: 'owner', name: definition.owner });
-  const expansion = await expandIfAllowed(requests, service);
+  const expansion = reviewIdentity(requests, service, await expandIfAllowed(requests, service), before);
   await requireAllowedTransfer(requests, { ...service, ...expansion }, before);
   const derived = await reconcileObjects(
     requests,
@@ -153,6 +154,19 @@ async function expandIfAllowed(requests: NestedRequests, service: ParsedService)
       `a CA rotation will not wait for the service; grant its owner "update" and "delete" on "${path}", and write it again`,
     );
   return expansion;
+}
+
+function reviewIdentity(
+  { runtime, scope, warnings }: NestedRequests,
+  { name, definition }: ParsedService,
+  expansion: ServiceExpansion,
+  before: StoredService | undefined,
+): ServiceExpansion {
+  const delivery = keepEarlierIdentity({ definition, ...expansion }, before);
+  const findPeer = (peer: string): StoredService | undefined =>
+    peer === name ? undefined : readService(runtime, scope, peer);
+  warnings.push(...listIdentityWarnings({ definition, delivery }, before, findPeer));
+  return { ...expansion, delivery };
 }
 
 /** Throws if a write without `sudo` takes an entity that an administrator has edited to a new service, place or auth mount. */
