@@ -198,6 +198,12 @@ test.each([
   expect([getIndex({ endpoint: await pool.select() }), Math.sign(probes)]).toEqual([expected, expected]);
 });
 
+test('a write without a key stops waiting for a frozen node, if its caller allows that', async () => {
+  const retrier = createRetrier({ addresses: [a, b], idempotencyKeys: 'none' }, (index) => index === 0);
+  const outcome = await retrier.run('write', { mayAbandon: true }, () => new Promise<never>(() => undefined));
+  expect(outcome).toEqual({ kind: 'unknown', message: expect.stringContaining('health check fails') });
+});
+
 describe('overloaded nodes', () => {
   const shed = (retryAfterMs: number): RequestAttemptResult<string> => ({
     kind: 'refused',

@@ -11,7 +11,7 @@ import type {
 } from './client.ts';
 import type { EndpointPool } from './endpoints/endpoint-pool.ts';
 import type { Endpoint } from './endpoints/endpoint.ts';
-import { silenceMsMax } from './endpoints/limits.ts';
+import { probeIntervalMsMin, silenceMsMax } from './endpoints/limits.ts';
 import type { EpochTracker } from './epoch-tracker.ts';
 import {
   attemptTimeoutMsMin,
@@ -186,11 +186,16 @@ export class RequestRetrier {
     const result = await new Promise<RequestAttemptResult<Data>>((resolve, reject) => {
       send(attempt).then(resolve, reject);
       const check = async (): Promise<void> => {
-        if ((await this.#pool.checkSilence(endpoint)) && mayAbandon)
+        // A subscription can end at any time, and checking for that costs no request.
+        timer = setTimeout(
+          () => void check(),
+          this.#pool.isKnownHealthy(endpoint) ? probeIntervalMsMin : silenceMsMax,
+        ).unref();
+        if ((await this.#pool.checkSilence(endpoint)) && (mayAbandon || options.mayAbandon === true))
           resolve({ kind: 'unknown', message: `no response from ${endpoint.address.text}, whose health check fails` });
       };
-      if (timeoutMs > silenceMsMax) timer = setInterval(() => void check(), silenceMsMax).unref();
-    }).finally(() => clearInterval(timer));
+      if (timeoutMs > silenceMsMax) timer = setTimeout(() => void check(), silenceMsMax).unref();
+    }).finally(() => clearTimeout(timer));
     const isLate = performance.now() - startedMs > timeoutMs / 2;
     if (isLate && isTimeout(result) && this.#pool.isKnownHealthy(endpoint)) return result;
     const isHurried = timeoutMs < attemptTimeoutMsMin && isLate;

@@ -131,6 +131,8 @@ export interface RequestOptions extends CallOptions {
   readonly wrapSeconds?: number;
   /** If false, the refusal of an overloaded node is returned at once, and the client stays at that node. The caller obeys `retryAfterMs`. */
   readonly retriesOverload?: boolean;
+  /** If true, a write without an idempotency key stops waiting for a silent node that fails its health check, and is `unknown`. */
+  readonly mayAbandon?: boolean;
 }
 
 /**

@@ -230,6 +230,29 @@ it.each([
   await cluster.query({ username, password });
 });
 
+it('replaces the revoked token of a service without a lease in one refresh interval', async () => {
+  await declareService(node, 'reader', { env: { API: 'secret/shop/api' } });
+  const services = { reader: { token: true } };
+  await using machine = await startHost(node, 'one', { refresh_interval: '4s', services });
+  await waitForService(machine, 'reader', isReady);
+  const token = machine.read('run/reader/token');
+  await cluster.write('auth/token/revoke', { token });
+  await expect.poll(() => machine.read('run/reader/token') !== token, { timeout: 9_000 }).toBe(true);
+});
+
+it('replaces the token and the account without a poll when the service is created again', async () => {
+  const env = { DB: await cluster.createRole('recreated') };
+  await declareService(node, 'recreated', { env });
+  await using machine = await startHost(node, 'two', { services: ['recreated'] });
+  await waitForService(machine, 'recreated', isReady);
+  const [token, account] = [machine.read('run/recreated/token'), machine.read('run/recreated/db.env')];
+  await node.call('DELETE', 'sys/services/recreated');
+  await declareService(node, 'recreated', { env });
+  expect((await node.call('GET', 'auth/token/lookup-self', { token })).status).toBe(403);
+  await waitForService(machine, 'recreated', ({ service }) => (service?.version ?? 0) > 1);
+  await expect.poll(() => machine.read('run/recreated/db.env') !== account, { timeout: 9_000 }).toBe(true);
+});
+
 it('keeps the files of a service whose login is broken, but does not call it ready', async () => {
   await declareService(node, 'broken', { identity, env: { API: 'secret/shop/api' } });
   await using machine = await startHost(node, 'third', { refresh_interval: '1s', services: ['broken'] });

@@ -16,7 +16,8 @@ export interface Holder {
 }
 
 export type HeldItem =
-  | { readonly kind: 'token' }
+  /** A session that holds only tokens revalidates less often, unless one of them is a service's. */
+  | { readonly kind: 'token'; readonly isOfService?: boolean | undefined }
   | { readonly kind: 'read'; readonly path: string; readonly etag: string }
   /** `expiresAtMs` is in milliseconds since the Unix epoch, by the local clock. */
   | { readonly kind: 'lease'; readonly id: string; readonly expiresAtMs: number };
@@ -52,6 +53,11 @@ export class Revalidators {
 
   constructor(options: RevalidatorOptions) {
     this.#options = options;
+  }
+
+  /** Revalidates the items of a session now. */
+  wake(session: Requester): void {
+    this.#bySession.get(session)?.wake();
   }
 
   /** @param session - Sends the requests, with the tokens of all holders. */
@@ -91,8 +97,12 @@ class Revalidator {
     this.#entries.add(entry);
     const task = { action: 'revalidate', onError: () => undefined, run: (signal: AbortSignal) => this.#run(signal) };
     this.#loop ??= new RefreshLoop(task, this.#pickDelayMs([entry]));
-    if (entry.item.kind !== 'token') this.#loop.wake(this.#pickDelayMs([entry]));
+    if (needsEachPoll(entry)) this.#loop.wake(this.#pickDelayMs([entry]));
     return true;
+  }
+
+  wake(): void {
+    this.#loop?.wakeNow();
   }
 
   delete(entry: Entry): void {
@@ -102,7 +112,7 @@ class Revalidator {
   }
 
   #pickDelayMs(entries: Iterable<Entry>): number {
-    const polls = [...entries].every(({ item }) => item.kind === 'token') ? refreshIntervalsPerTokenCheck : 1;
+    const polls = [...entries].some(needsEachPoll) ? 1 : refreshIntervalsPerTokenCheck;
     return this.#options.schedule.getDelayMs(polls);
   }
 
@@ -142,6 +152,8 @@ class Revalidator {
     return performance.now() - this.#overloadedSinceMs < this.#options.schedule.intervalMs;
   }
 }
+
+const needsEachPoll = ({ item }: Entry): boolean => item.kind !== 'token' || item.isOfService === true;
 
 /** Reports whether the server lacks the route, as Vault does, or a policy denies it. */
 function isRefusal(outcome: Outcome): boolean {

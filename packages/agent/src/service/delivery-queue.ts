@@ -1,8 +1,8 @@
 // Sends a host's requests to `sys/hosts/self/deliver`. See docs/design/delivery.md.
 import { randomInt } from 'node:crypto';
 import type { JsonObject } from '@lockstep/client/client';
-import { RequestError } from '@lockstep/client/request-error';
-import { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
+import { RequestError, requireApplied } from '@lockstep/client/request-error';
+import { RefreshLoop, type ScheduleTimer } from '@lockstep/client/rotation/refresh-loop';
 import { resolveUndefinedOnAbort } from '@lockstep/client/waits';
 import {
   type DeliveryError,
@@ -14,7 +14,13 @@ import {
   servicesPerDeliveryMax,
 } from '@lockstep/contract/host-delivery';
 import type { Requester } from '../workload/options.ts';
-import { deliveryCollectionMs, failuresPerFailover, retryAfterJitterMs, retryAfterMsMax } from './limits.ts';
+import {
+  carriedReportLengthMax,
+  deliveryCollectionMs,
+  failuresPerFailover,
+  retryAfterJitterMs,
+  retryAfterMsMax,
+} from './limits.ts';
 
 /** One service's part of a response. */
 export interface ServiceResponse {
@@ -48,12 +54,14 @@ export class DeliveryQueue {
   /** False while a request is scheduled or in flight. */
   #isIdle = true;
   #failures = 0;
+  /** Whether the next request waits after a failure other than an overload. */
+  #isBackingOff = false;
 
-  constructor(host: Requester) {
+  constructor(host: Requester, schedule?: ScheduleTimer) {
     this.#host = host;
     // The callers report the failures.
     const task = { action: 'deliver', onError: () => undefined, run: (signal: AbortSignal) => this.#run(signal) };
-    this.#loop = new RefreshLoop(task, Infinity);
+    this.#loop = new RefreshLoop({ ...task, schedule }, Infinity);
   }
 
   /**
@@ -68,10 +76,18 @@ export class DeliveryQueue {
   /**
    * Sends the host's report, and returns the error with which the cluster has refused it, if any.
    *
-   * @throws {DeliveryRequestError}
+   * @throws {RequestError}
    */
   async report(report: JsonObject, signal: AbortSignal): Promise<DeliveryError | undefined> {
-    return (await this.#enqueue(this.#reports, report, signal)).report_error;
+    if (JSON.stringify(report).length <= carriedReportLengthMax)
+      return (await this.#enqueue(this.#reports, report, signal)).report_error;
+    requireApplied(await this.#host.request('write', 'sys/hosts/self', report, { signal, idempotencyKeys: 'none' }));
+    return undefined;
+  }
+
+  /** Ends the backoff after an outage, because a service has changed or is new. */
+  noteChange(): void {
+    if (this.#isBackingOff) this.#loop.wake(deliveryCollectionMs);
   }
 
   stop(): Promise<void> {
@@ -97,13 +113,17 @@ export class DeliveryQueue {
   async #run(signal: AbortSignal): Promise<number> {
     const [services, [report]] = [[...this.#services].slice(0, servicesPerDeliveryMax), this.#reports];
     this.#isIdle = services.length === 0 && report === undefined;
+    this.#isBackingOff = false;
     if (this.#isIdle) return Infinity;
     const data: DeliveryRequest = { services: services.map(({ request }) => request), report: report?.request };
+    // A service that fills each response, or makes it fail, must not stay ahead of the others.
+    for (const first of services.slice(0, 1)) if (this.#services.delete(first)) this.#services.add(first);
     const retriesOverload = (this.#failures + 1) % failuresPerFailover === 0;
     const outcome = await this.#host.request('write', deliveryPath, data, {
       signal,
       idempotencyKeys: 'none',
       retriesOverload,
+      mayAbandon: true,
     });
     if (outcome.kind !== 'applied') return this.#fail(outcome);
     const host = decodeResponse(outcome.data, services.length);
@@ -130,6 +150,7 @@ export class DeliveryQueue {
     // The client has not retried these failures, so the first one is not reported.
     if (++this.#failures > 1 || !(isOverload || outcome.kind === 'unknown' || outcome.code === 'deadline-exceeded'))
       for (const { reject } of [...this.#services, ...this.#reports]) reject(error);
+    this.#isBackingOff = !isOverload;
     if (!isOverload || outcome.retryAfterMs === undefined) throw error;
     return Math.min(outcome.retryAfterMs, retryAfterMsMax) + randomInt(retryAfterJitterMs);
   }

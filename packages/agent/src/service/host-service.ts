@@ -59,6 +59,7 @@ export class HostService implements Workload {
     // `#refresh` records its failures.
     this.#loop = new RefreshLoop({ action: '', onError: () => undefined, run: (signal) => this.#refresh(signal) }, 0);
     this.#watch([]);
+    options.deliveries.noteChange();
     if (options.reload !== undefined)
       this.#rollout = new HostRollout(context, {
         ...options,
@@ -177,6 +178,10 @@ export class HostService implements Workload {
     const { definition = state?.definition, assignment, auth, database_paths: databasePaths } = result;
     if (definition === undefined) throw new Error('the response has no definition');
     this.#watch([...result.secrets.map((one) => one.api_path), ...(assignment?.watched ?? [])]);
+    // The change may have come with a revocation, as when the service is created again or a leaked secret is replaced.
+    const isChanged = result.definition !== undefined || result.secrets.some(({ data }) => data !== undefined);
+    if (isChanged && this.#service.workload?.session !== undefined)
+      this.#context.revalidators.wake(this.#options.login.host);
     this.#hasReceivedToken ||= auth !== undefined;
     return {
       result,
@@ -190,11 +195,13 @@ export class HostService implements Workload {
 
   /** Follows the events of the definition and of `apiPaths`. The new watches start first, so that the subscription stays open. */
   #watch(apiPaths: readonly string[]): void {
-    const { service, login } = this.#options;
+    const { service, login, deliveries } = this.#options;
+    const notify = (): void => {
+      deliveries.noteChange();
+      this.#loop.wake();
+    };
     const [watch, stops] = [this.#context.changes.getWatcher(login.host), this.#stops];
-    this.#stops = [getDefinitionPath(service), ...new Set(apiPaths)].map((path) =>
-      watch(path, () => this.#loop.wake()),
-    );
+    this.#stops = [getDefinitionPath(service), ...new Set(apiPaths)].map((path) => watch(path, notify));
     for (const stop of stops) stop();
   }
 }

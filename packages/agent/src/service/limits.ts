@@ -22,3 +22,5 @@ export const retryAfterMsMax = 60_000;
 export const retryAfterJitterMs = 1_000;
 /** A host keeps its place at an overloaded node, but one in this many consecutive failures lets it try the other nodes. */
 export const failuresPerFailover = 4;
+/** Largest report, as JSON, that a delivery carries. An audit device can refuse a long line, which must not stop the services. */
+export const carriedReportLengthMax: number = 8 * 1024;

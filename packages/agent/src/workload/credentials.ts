@@ -90,7 +90,7 @@ export class WorkloadCredentials {
     const plan = planLogin(options);
     this.#identity = describeIdentity(context, options, plan);
     this.#resumed = saved?.identity === this.#identity ? saved : { tokens: [], certificates: {}, secrets: {} };
-    this.#sessions = this.#openSessions(plan, options.firstSession);
+    this.#sessions = this.#openSessions(plan, options);
     const { minter, reader } = this.#sessions;
     // The workloads of a host share its subscription and its reports, so the cluster's load does not grow with their number.
     this.#changes = context.changes.getWatcher(minter);
@@ -189,12 +189,13 @@ export class WorkloadCredentials {
     await Promise.all(parts.map((part) => part.stop()));
   }
 
-  #openSessions(plan: LoginPlan, firstSession: WorkloadOptions['firstSession']): Sessions {
+  #openSessions(plan: LoginPlan, { firstSession, loginSpiffe }: WorkloadOptions): Sessions {
     if (plan.kind === 'host') return { owner: 'host', minter: plan.host, reader: plan.host };
     const own = new SavedSession(this.#context, {
       login: plan.login,
       saved: this.#resumed.tokens,
       host: plan.kind === 'svid' ? plan.host : undefined,
+      isOfService: loginSpiffe !== undefined,
       firstLogin: this.#resumed.tokens.length === 0 ? firstSession?.handOver() : undefined,
       health: this.#hooks.getHealth('token'),
       onChange: this.#hooks.onChange,

@@ -22,6 +22,8 @@ export interface SavedSessionOptions extends Pick<SessionOptions, 'refusalHint' 
   readonly saved: readonly SavedToken[];
   /** The session that revalidates the token. Defaults to this one. */
   readonly host?: HostSession | undefined;
+  /** Makes that session revalidate the token in each refresh interval. */
+  readonly isOfService?: boolean;
   readonly health: ItemHealth;
   /** Called after each login and renewal. */
   readonly onChange: () => void;
@@ -60,7 +62,7 @@ export class SavedSession {
     });
     this.client = { ...session, getTokenExpiresMs: () => this.#refusedAtMs ?? this.current?.expiresMs };
     this.#hold = context.revalidators.openHold(host ?? this.client, () => this.#loop.wake());
-    this.#loop = health.startLoop('obtain a token', (signal) => this.#check(signal));
+    this.#loop = health.startLoop('obtain a token', (signal) => this.#check(signal, options.isOfService));
   }
 
   get current(): { readonly id: Secret; readonly expiresMs: number | undefined } | undefined {
@@ -86,7 +88,7 @@ export class SavedSession {
     this.#tokens = [...others.slice(-retiredCredentialsMax), { id, expiresMs }];
   }
 
-  async #check(signal: AbortSignal): Promise<number> {
+  async #check(signal: AbortSignal, isOfService: boolean | undefined): Promise<number> {
     // Any request can find that the token has ended. A signal ignores a listener that it already has.
     this.client.getTokenSignal().addEventListener('abort', this.#wake);
     await this.client.getToken().catch(async (error: unknown) => {
@@ -98,14 +100,14 @@ export class SavedSession {
     // The lookup of a mount takes none of a token's limited uses. It also replaces the lookups of that token's leases.
     const [path, intervals] = this.client.hasUseLimit()
       ? ['sys/internal/ui/mounts/auth/token', 1]
-      : ['auth/token/lookup-self', refreshIntervalsPerTokenCheck];
+      : ['auth/token/lookup-self', isOfService === true ? 1 : refreshIntervalsPerTokenCheck];
     if (isLookupDue) {
       // If the token is revoked, the session logs in again. A denial can also mean that the token lacks the default policy.
       const outcome = await this.client.request('read', path, {}, { signal });
       if (outcome.kind === 'unknown' || (outcome.kind === 'refused' && outcome.code !== 'denied'))
         throw new RequestError(outcome);
     }
-    if (this.#hold.set(this.client, { kind: 'token' })) return Infinity;
+    if (this.#hold.set(this.client, { kind: 'token', isOfService })) return Infinity;
     return pickRenewalDelayMs(2 * intervals * this.#context.refreshIntervalMs);
   }
 

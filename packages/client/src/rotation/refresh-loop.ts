@@ -61,6 +61,12 @@ export class RefreshLoop {
     this.#cancelWakeTimer ??= this.#setTimer(delayMs);
   }
 
+  /** Like `wake` without a delay, but it also ends the delay of an earlier call. */
+  wakeNow(): void {
+    this.#cancelTimers();
+    this.wake();
+  }
+
   /** Stops the loop, and resolves when the run in progress has ended. */
   async stop(): Promise<void> {
     this.#stopped.abort();
