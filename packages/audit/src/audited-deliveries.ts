@@ -3,15 +3,17 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { AuditHasher } from './audit-hasher.ts';
 import { serializeWithHashedValues } from './audited-data.ts';
 import { replaceTokensWithHmacs } from './fingerprint-tokens.ts';
-import { deliveredFieldCharsMax } from './limits.ts';
+import { deliveredFieldCharsMax, deliveredFieldsMax } from './limits.ts';
 
 /** Serializes the `deliveries` of a response line. After `deliveredFieldCharsMax`, each secret has one HMAC of its JSON. */
 export function serializeDeliveries(hasher: AuditHasher, deliveries: readonly AuditedDelivery[]): string {
   let leftChars = deliveredFieldCharsMax;
-  const hashFields = (data: JsonObject): string => {
-    const json = leftChars < 0 ? '' : serializeWithHashedValues(hasher, data, undefined, 'hashed');
-    leftChars -= json.length;
-    return leftChars < 0 ? `"${hasher.hashTextUncached(JSON.stringify(data))}"` : json;
+  const hashFields = ({ fields, json }: NonNullable<AuditedRead['data']>): string => {
+    // Commas separate the values, so a secret with many cannot fit. Hashing each of its values would block the thread.
+    const mayFit = leftChars > 0 && json.split(',', deliveredFieldsMax + 1).length <= deliveredFieldsMax;
+    const hashed = mayFit ? serializeWithHashedValues(hasher, fields, undefined, 'hashed') : '';
+    leftChars -= hashed.length;
+    return mayFit && leftChars >= 0 ? hashed : `"${hasher.hashTextUncached(json)}"`;
   };
   const sanitize = (_: string, value: unknown): unknown =>
     typeof value === 'string' ? replaceTokensWithHmacs(hasher, value) : value;

@@ -12,6 +12,8 @@ export const hashedValuesPerLineMax = 2000;
 
 /** Maximum characters for the HMACs of single fields in the line of a delivery, so that the line usually fits a datagram. */
 export const deliveredFieldCharsMax: number = 16 * KiB;
+/** The HMACs of more fields than this exceed that limit. */
+export const deliveredFieldsMax = 256;
 
 /** Maximum logged characters of an unauthenticated request's path or error. Longer than any real path. */
 export const unauthenticatedAuditFieldLengthMax = 256;

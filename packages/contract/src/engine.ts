@@ -654,6 +654,8 @@ export interface EngineSpec<Fact> extends SecretDeclarations {
    * the audit line is the only record of an issued credential.
    */
   readonly plainAuditFields?: readonly string[];
+  /** Like `plainAuditFields`, for the fields of an admitted request. */
+  readonly plainAuditRequestFields?: readonly string[] | undefined;
   /**
    * Selects the facts that `lockstep region failback` records again after a promotion has lost them: revocations, and
    * records that make a revocation possible. Must return false if the state already has the fact, or if the fact could
@@ -752,6 +754,7 @@ export function defineEngine<Fact>(spec: EngineSpec<Fact>): Engine {
     timers,
     gauges: spec.gauges ?? [],
     plainAuditFields: spec.plainAuditFields ?? [],
+    plainAuditRequestFields: spec.plainAuditRequestFields,
     findTrustBundle: spec.findTrustBundle,
     describeSvid: spec.describeSvid,
     acceptSvid: spec.acceptSvid,

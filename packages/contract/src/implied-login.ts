@@ -32,7 +32,7 @@ export type AuditedRead = {
   readonly version?: number | undefined;
   /** True if the host has received this version earlier, and the response only confirms it. */
   readonly held?: true | undefined;
-  /** The fields of a secret that the response has. The audit line has their HMACs. */
-  readonly data?: JsonObject | undefined;
+  /** The fields of a secret that the response has, and their JSON. The audit line has the HMACs of one or the other. */
+  readonly data?: { readonly fields: JsonObject; readonly json: string } | undefined;
   readonly error?: string | undefined;
 };

@@ -186,6 +186,7 @@ test('audits ten services and a report in one pair of lines, in which a search f
   expect(responses.map((one) => one.report_error?.code)).toEqual([undefined, 'invalid-input']);
   expect((await findHost(node, 'fleet-a'))?.agent_version).toBe('7');
   expect(lines).toHaveLength(4);
+  expect(lines[0]).toContain('"name":"fleet-9"');
   expect(lines.join().length / 2).toBeLessThan(15_000);
   expect(lines.join()).not.toContain('a plain value');
   expect(lines.join()).toContain(
@@ -198,4 +199,30 @@ test('audits ten services and a report in one pair of lines, in which a search f
   const found = await search('');
   expect([found.length, new Set(found.map((one) => one.path)).size]).toEqual([30, 30]);
   expect(found[0]).toMatchObject({ operation: 'read', outcome: 'succeeded', role: 'service-fleet-9' });
+});
+
+test('defers the services whose audit entries would not fit a datagram', async () => {
+  const keys = Array.from({ length: 42 }, (_, index) => `shop/${index}`.padEnd(235, 'x'));
+  await Promise.all(keys.map((key) => root.write(`secret/data/${key}`, { data: { value: 'v' } })));
+  const env = Object.fromEntries(keys.map((key, index) => [`K${index}`, `secret/${key}#value`]));
+  const services = [1, 2, 3].map((index) => ({ name: `long-${index}` }));
+  for (const { name } of services)
+    await root.write(`sys/services/${name}`, { owner: 'shop', runs_on: { hosts: 'long' }, env });
+  const response: DeliveryResponse = await getData(await enroll('long', 'long'), 'POST', path, { services });
+  expect([response.services[0], response.services[2]]).toMatchObject([
+    { definition: { version: 1 } },
+    { deferred: true },
+  ]);
+});
+
+test('audits a secret with many fields as one HMAC of its JSON, and the next one by its fields', async () => {
+  const { deliver } = await createSite('wide');
+  const data = Object.fromEntries(Array.from({ length: 300 }, (_, index) => [`key${index}`, 'value']));
+  await root.write('secret/data/shop/wide/a', { data });
+  const { secrets } = await deliver();
+  const { reads } = JSON.parse(node.audited.trim().split('\n').at(-1) ?? '').response.deliveries[0];
+  const [whole, value] = [JSON.stringify(secrets[0]?.data), 'value of wide'].map((text) =>
+    node.runtime.audit.fingerprint(text),
+  );
+  expect(reads).toMatchObject([{ path: 'sys/services/wide' }, { data: whole }, { data: { value } }]);
 });

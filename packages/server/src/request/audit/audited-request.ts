@@ -43,7 +43,7 @@ export type AuditableRequest = Pick<
 
 export interface AuditedMount {
   readonly pluginName?: string;
-  readonly engine: SecretDeclarations & Pick<Engine, 'kind' | 'plainAuditFields'>;
+  readonly engine: SecretDeclarations & Pick<Engine, 'kind' | 'plainAuditFields' | 'plainAuditRequestFields'>;
   readonly view: Pick<MountView, 'path' | 'auditNonHmacKeys'> & { readonly accessor?: string };
 }
 
@@ -158,7 +158,8 @@ function selectNonHmacKeys(
   if (mount === undefined) return undefined;
   const { engine, view } = mount;
   if (engine.hasSecretBodies === true && part !== 'list') return { engine, keys: [] };
-  if (part === 'request') return { engine, keys: view.auditNonHmacKeys?.request ?? [] };
+  if (part === 'request')
+    return { engine, keys: [...(engine.plainAuditRequestFields ?? []), ...(view.auditNonHmacKeys?.request ?? [])] };
   return { engine, keys: [...(engine.plainAuditFields ?? []), ...(view.auditNonHmacKeys?.response ?? [])] };
 }
 

@@ -1,3 +1,4 @@
+import { readHost } from '@lockstep/auth/identity/hosts/records';
 import { getTokenNamespace } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';
 import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
@@ -18,6 +19,8 @@ export interface RequestClass {
   readonly isProtected: boolean;
   /** The token's tenant, namespace and id. All clients without a valid token are one tenant, divided by network. */
   readonly shareKeys: readonly string[];
+  /** The token's entity, if the token comes from the login of a host. A host can have many tokens. */
+  readonly hostId?: string | undefined;
 }
 
 /** The first share key of a request without a valid token. */
@@ -41,7 +44,15 @@ export function classifyRequest(
     if (runtime !== undefined && token !== undefined && !isPublicWrappingToken(token)) {
       const home = readScope(runtime, getTokenNamespace(token));
       const kind = isPriority ? 'priority' : classifyRoute(runtime, request);
-      return { kind, isProtected: kind !== 'ordinary', shareKeys: [`tenant ${getTenantId(home)}`, home.id, token.id] };
+      const host = token.meta.find(({ key }) => key === 'host')?.value;
+      const isHost =
+        host !== undefined && readHost(runtime.state(home.mounts.identity), host)?.mount === token.loginMount;
+      return {
+        hostId: isHost ? token.entityId : undefined,
+        kind,
+        isProtected: kind !== 'ordinary',
+        shareKeys: [`tenant ${getTenantId(home)}`, home.id, token.id],
+      };
     }
   } catch (error) {
     // The pipeline reports the error, such as an unknown namespace.

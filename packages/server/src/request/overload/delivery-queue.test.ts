@@ -1,7 +1,8 @@
+import { randomUUID } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import type { ApiRequest, ApiResponse } from '../api-request.ts';
-import { DeliveryQueue } from './delivery-queue.ts';
+import { DeliveryQueue, isDelivery } from './delivery-queue.ts';
 
 const timers = new Set<{ readonly atMs: number; readonly run: () => void }>();
 let nowMs = 0;
@@ -42,14 +43,18 @@ function createNode(getDurationMs: (running: number) => number = () => 1_000) {
       deadlineMs: 10_000,
       signal,
     };
-    return queue.run(request, [tenant, tenant, host], async ({ deadlineMs = 0 }): Promise<ApiResponse> => {
-      started.set(host, deadlineMs);
-      const durationMs = getDurationMs(++counts.running);
-      if (durationMs > deadlineMs) counts.late++;
-      await advance(durationMs);
-      counts.running--;
-      return { kind: 'reply', reply: {}, requestId: host };
-    });
+    return queue.run(
+      request,
+      { shareKeys: [tenant, tenant, randomUUID()], hostId: host },
+      async ({ deadlineMs = 0 }): Promise<ApiResponse> => {
+        started.set(host, deadlineMs);
+        const durationMs = getDurationMs(++counts.running);
+        if (durationMs > deadlineMs) counts.late++;
+        await advance(durationMs);
+        counts.running--;
+        return { kind: 'reply', reply: {}, requestId: host };
+      },
+    );
   };
   const startFleet = (length: number) => Array.from({ length }, (_, index) => send(`host-${index}`));
   /** Returns the number of requests. */
@@ -80,11 +85,11 @@ test('serves a running host and another tenant before a backlog of starts', asyn
   expect([started.get('running'), started.get('other'), started.get('host-20')]).toEqual([9_000, 10_000, 8_000]);
 });
 
-test('gives one host only one place', async () => {
+test('gives a host two places, however many tokens it has', async () => {
   const { send, started } = createNode();
   const responses = [...Array.from({ length: 200 }, () => send('hostile')), send('honest')];
   await runTimers();
-  await Promise.all(responses);
+  expect((await Promise.all(responses)).filter(({ kind }) => kind === 'shed')).toHaveLength(198);
   expect(started.get('honest')).toBe(10_000);
 });
 
@@ -104,4 +109,13 @@ test('starts no delivery that misses its deadline on a node that completes two a
   expect((await Promise.all(starts)).reduce((sum, count) => sum + count)).toBeLessThan(250);
   expect(counts.late).toBe(0);
   expect(nowMs - startMs).toBeLessThan(65_000);
+});
+
+test('recognizes a delivery of one service that is not in a list', () => {
+  const forms = [{ name: 'orders' }, [], undefined];
+  expect(forms.map((services) => isDelivery({ path: 'team/sys/hosts/self/deliver', data: { services } }))).toEqual([
+    true,
+    false,
+    false,
+  ]);
 });

@@ -1,11 +1,13 @@
 import { isObject } from '@lockstep/contract/fields';
-import { deliveryPath, servicesPerDeliveryMax } from '@lockstep/contract/host-delivery';
+import { deliveryPath } from '@lockstep/contract/host-delivery';
 import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
 import { getRequestDeadline } from '../../apply/wait.ts';
-import type { ApiRequest, ApiResponse } from '../api-request.ts';
-import { unauthenticatedShare } from './classify-request.ts';
+import type { ApiRequest, ApiResponse, RequestHandler } from '../api-request.ts';
+import type { RequestClass } from './classify-request.ts';
 import {
+  deliveriesPerHostMax,
   deliveryRetryAfterMsMax,
+  scheduledTimeoutMsMin,
   deliveryWaitFraction,
   deliveryWindow,
   waitingDeliveriesMax,
@@ -41,51 +43,52 @@ export class DeliveryQueue {
   }
 
   /**
-   * Passes a delivery to `handle`, or refuses it if it waits too long. A token has one place, so that no host can fill the
-   * queue. Its further requests go to `handle` at once, and count there as one request for each service.
-   *
-   * @param shareKeys - Those of the request's `RequestClass`.
+   * Passes a delivery to `handle`, or refuses it if it waits too long. A host has few places, so that it cannot fill the queue.
+   * Any other client takes no place, because the route refuses it at little cost.
    */
   async run(
     request: ApiRequest,
-    shareKeys: readonly string[],
-    handle: (request: ApiRequest, weight?: number) => Promise<ApiResponse>,
+    { shareKeys: [tenant = ''], hostId }: Pick<RequestClass, 'shareKeys' | 'hostId'>,
+    handle: RequestHandler,
   ): Promise<ApiResponse | { readonly kind: 'shed'; readonly retryAfterSeconds: number }> {
-    const [tenant = '', , token = ''] = shareKeys;
-    if (tenant === unauthenticatedShare) return await handle(request);
+    if (hostId === undefined) return await handle(request);
     const { nowMs } = this.#clock;
     const queue = this.#tenants.get(tenant) ?? new TenantQueue(this.#clock);
-    if (queue.tokens.has(token))
-      return await handle(request, Math.min(listServices(request).length, servicesPerDeliveryMax));
+    const place = Array.from({ length: deliveriesPerHostMax }, (_, index) => `${hostId} ${index}`).find(
+      (one) => !queue.places.has(one),
+    );
+    if (place === undefined) return { kind: 'shed', retryAfterSeconds: shedRetryAfterSeconds };
     const [queuedMs, timeoutMs] = [nowMs(), getRequestDeadline(request, 0)];
     const isStarting = listServices(request).every((service) => !isObject(service) || !service['held']);
     this.#tenants.set(tenant, queue);
-    queue.tokens.add(token);
+    queue.places.add(place);
     try {
-      if (await queue.waitForSlot(isStarting ? '' : token, request.signal, deliveryWaitFraction * timeoutMs))
+      if (await queue.waitForSlot(isStarting ? '' : hostId, request.signal, deliveryWaitFraction * timeoutMs))
         return await queue.runInSlot(() => handle({ ...request, deadlineMs: timeoutMs - (nowMs() - queuedMs) }));
-      const delayMs = isStarting && !request.signal.aborted ? queue.scheduleReturn() : 0;
+      const isScheduled = isStarting && !request.signal.aborted && timeoutMs >= scheduledTimeoutMsMin;
+      const delayMs = isScheduled ? queue.scheduleReturn() : 0;
       return { kind: 'shed', retryAfterSeconds: Math.max(shedRetryAfterSeconds, Math.ceil(delayMs / 1_000)) };
     } finally {
-      queue.tokens.delete(token);
-      if (queue.tokens.size === 0) this.#tenants.delete(tenant);
+      queue.places.delete(place);
+      if (queue.places.size === 0) this.#tenants.delete(tenant);
     }
   }
 }
 
 /** Reports whether a request asks for the delivery of at least one service. */
-export function isDelivery(request: ApiRequest): boolean {
+export function isDelivery(request: Pick<ApiRequest, 'path' | 'data'>): boolean {
   return request.path.endsWith(deliveryPath) && listServices(request).length > 0;
 }
 
-function listServices({ data: { services } }: ApiRequest): readonly unknown[] {
-  return Array.isArray(services) ? services : [];
+function listServices({ data: { services } }: Pick<ApiRequest, 'data'>): readonly unknown[] {
+  // The route takes a single object as a list.
+  return Array.isArray(services) ? services : [services].filter(isObject);
 }
 
 /** Its window shrinks while deliveries are slow, whether this node, the leader or the requests of running hosts are the cause. */
 class TenantQueue {
-  /** The IDs of the tokens whose delivery is waiting or running. */
-  readonly tokens = new Set<string>();
+  /** The host's ID and a number, for each waiting or running delivery. */
+  readonly places = new Set<string>();
   readonly #clock: QueueClock;
   readonly #waiting = new RoundRobinQueue<() => void>();
   #window: number = deliveryWindow.initial;

@@ -81,7 +81,11 @@ export const queuePollIntervalMs = 50;
 export const shedRetryAfterSeconds = 1;
 
 /** The running deliveries of one tenant. A faster delivery than `targetMs` adds a slot, and a slower one multiplies them by `decrease`. */
-export const deliveryWindow = { min: 2, initial: 4, max: 16, targetMs: 1_500, decrease: 0.8 } as const;
+export const deliveryWindow = { min: 3, initial: 4, max: 16, targetMs: 1_500, decrease: 0.8 } as const;
+/** Maximum waiting and running deliveries of one host. An agent sends one, but the node may still have one that the agent has given up. It is below `deliveryWindow.min`. */
+export const deliveriesPerHostMax = 2;
+/** A shed delivery with a shorter timeout does not delay the return of other hosts, because a host could send many. */
+export const scheduledTimeoutMsMin = 4_000;
 /** Maximum waiting deliveries of one tenant. */
 export const waitingDeliveriesMax = 1_024;
 /** The part of its timeout for which a delivery may wait. The rest is several times `deliveryWindow.targetMs`. */

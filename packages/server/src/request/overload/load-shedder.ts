@@ -45,15 +45,14 @@ export class LoadShedder {
   }
 
   async #runDelivery(request: ApiRequest, handle: RequestHandler): Promise<ApiResponse> {
-    const { shareKeys } = this.#options.classify(request);
-    const response = await this.#deliveries.run(request, shareKeys, (one, weight) =>
-      this.#runInTurn(one, handle, weight),
-    );
+    const found = this.#options.classify(request);
+    const response = await this.#deliveries.run(request, found, (one) => this.#runInTurn(one, handle));
     if (response.kind !== 'shed') return response;
     return await this.#refuse(request, { ...overloaded, retryAfterSeconds: response.retryAfterSeconds });
   }
 
-  #runInTurn(request: ApiRequest, handle: RequestHandler, weight = request.items?.length ?? 1): Promise<ApiResponse> {
+  #runInTurn(request: ApiRequest, handle: RequestHandler): Promise<ApiResponse> {
+    const weight = request.items?.length ?? 1;
     const free = this.#queue.tryStart(weight);
     if (free !== undefined) return this.#runInSlot(free, request, handle);
     return new Promise((resolve) => {
@@ -77,11 +76,7 @@ export class LoadShedder {
           deferral?.end();
           // A deferred request that times out counts as shed, so that the alert fires.
           const refusal = reason === 'shed' || deferral !== undefined ? overloaded : abandoned;
-          const refuse = (): void => resolve(this.#refuse(request, refusal));
-          const { scheduler } = this.#options;
-          if (scheduler.getWaiting('refusal').size + this.#queue.limitedCount < waitingRequestsMax)
-            scheduler.add('refusal', getNetworkPrefix(request), refuse);
-          else refuse();
+          resolve(this.#refuse(request, refusal));
         },
       });
       this.#schedule();
@@ -105,7 +100,14 @@ export class LoadShedder {
 
   #refuse(request: ApiRequest, refusal: RejectedRequest['refusal']): Promise<ApiResponse> {
     const { requestId, transport, remoteAddress, token, operation, path } = request;
-    return this.#options.onRefused({ requestId, transport, remoteAddress, token, operation, path, refusal });
+    return new Promise((resolve) => {
+      const refuse = (): void =>
+        resolve(this.#options.onRefused({ requestId, transport, remoteAddress, token, operation, path, refusal }));
+      const { scheduler } = this.#options;
+      if (scheduler.getWaiting('refusal').size + this.#queue.limitedCount < waitingRequestsMax)
+        scheduler.add('refusal', getNetworkPrefix(request), refuse);
+      else refuse();
+    });
   }
 
   /** Advances the queue once per event loop turn, after the turn's timers, peer messages and disconnects. */

@@ -12,3 +12,7 @@ export const tagMacLength = 16;
 export const readAttemptsMax = 3;
 /** The part of a request's remaining time that a write may take, so that the other services still get their response. */
 export const writeTimeFraction = 0.6;
+/** Maximum size of several services' entries in the audit line. With the HMACs of their fields, the line then fits a datagram. */
+export const auditedCharsMax: number = 32 * 1024;
+/** Maximum size of the values that a request reads and then drops, because their service has changed. */
+export const droppedBytesMax: number = 16 * MiB;

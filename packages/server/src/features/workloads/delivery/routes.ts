@@ -56,6 +56,8 @@ export function createDeliveryRoutes(runtime: Runtime): Engine {
     description: "delivery of a host's services",
     facts: noFacts,
     standby: { ordinaryWrites: ['*'] },
+    // A rollout's write stays if the delivery then fails, and no response line would name its service.
+    plainAuditRequestFields: ['name', 'revision'],
     plainAuditFields: ['group', 'report_error'],
     routes: [route],
   });
