@@ -226,3 +226,11 @@ test('audits a secret with many fields as one HMAC of its JSON, and the next one
   );
   expect(reads).toMatchObject([{ path: 'sys/services/wide' }, { data: whole }, { data: { value } }]);
 });
+
+test('limits the values of a service, whose encoding would block the thread', async () => {
+  const [{ deliver }, keys] = [await createSite('dense'), ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']];
+  await declare('dense', 'dense', 'value', keys);
+  const data = { value: Array.from({ length: 9_000 }, () => true) };
+  for (const key of keys) await root.write(`secret/data/shop/dense/${key}`, { data });
+  expect((await deliver()).secrets.slice(-2)).toMatchObject([{ data }, { error: { code: 'too-large' } }]);
+});

@@ -4,6 +4,8 @@ const MiB = 1024 * 1024;
 export const fullResponse = { reads: 128, bytes: MiB } as const;
 /** Maximum size of the secrets that a response has for one service, as JSON. An agent accepts no more. */
 export const serviceSecretsBytesMax: number = 4 * MiB;
+/** A secret counts as at least this size for each of its values, which take most of the time to encode the response. */
+export const valueBytesMin = 64;
 /** Maximum length of `held`. It fits the tags of three revisions with 64 secrets each. */
 export const heldLengthMax = 8_192;
 /** Characters of a tag's MAC, which make 96 bits. */
