@@ -122,7 +122,9 @@ test.each(['', 'Orders', '-a', 'a-', 'a/b', 'a*', 'a\n', 'a'.repeat(64)])('refus
 
 test('gives equivalent definitions the same JSON', () => {
   const parse = (more: object): string => JSON.stringify(parseDefinition('orders', { ...more, ...base }).definition);
-  expect(parse({ env: {}, files: null, peers: [] })).toBe(JSON.stringify(base));
+  expect(parse({ env: {}, files: null, peers: null })).toBe(JSON.stringify(base));
+  const pod = { ...base, runs_on: { kubernetes: 'a/b' } };
+  expect(parseDefinition('orders', { ...pod, peers: [] }).definition).toEqual(pod);
   expect(parse({ peers: ['b', 'a', 'b'], env: { B: 'kv/b', A: 'kv/a' }, ...file({ ttl: 60, ...certificate }) })).toBe(
     parse({ env: { A: 'kv/a', B: 'kv/b' }, peers: ['a', 'b'], ...file({ ...certificate, ttl: '60' }) }),
   );

@@ -13,7 +13,7 @@ import { type KeyPath, ServiceError } from './service-error.ts';
 /** A valid definition. */
 export interface ParsedService {
   readonly name: string;
-  /** In canonical form: keys and peers are sorted, scalars are text, and empty members are omitted. */
+  /** In canonical form: keys and peers are sorted, scalars are text, and empty members without a meaning are omitted. */
   readonly definition: ServiceDefinition;
   /** The entries of `env_from`, `env` and `require`, in that order. */
   readonly variables: readonly Mapping[];
@@ -98,7 +98,8 @@ function parseRoot(root: Setting): Omit<ParsedService, 'name'> {
     ...(root.get('require').optional && { require: required }),
     ...(files.length === 0 ? {} : { files: Object.fromEntries(files.map(([key, file]) => [key, toFile(file)])) }),
     ...(allow.length === 0 ? {} : { allow: Object.fromEntries(allow.map(parseAllowedPath)) }),
-    ...(peers.length === 0 ? {} : { peers }),
+    // On hosts, an empty list keeps the SVID with which the service refuses every caller.
+    ...((peers.length > 0 || ('hosts' in place && root.get('peers').isEmptyList)) && { peers }),
     ...(root.get('identity').optional && { identity }),
     ...(rollout && { rollout: parseRollout(rollout) }),
   };

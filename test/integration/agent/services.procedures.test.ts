@@ -153,13 +153,21 @@ it('follows KV version 1 beside a rollout, and still replaces an account after t
   for (const name of names) await waitForService(machine, name, isReady);
   await cluster.write('flat/api', { key: 'two' });
   await expect.poll(() => read('API_KEY')).toEqual(['two', 'two']);
+  const expectLastValue = async (reason: string): Promise<void> => {
+    for (const name of names)
+      await waitForService(machine, name, ({ items }) => items.some(({ error }) => error?.includes(reason)));
+    const revoked = read('DB_USERNAME');
+    await cluster.write(`sys/leases/revoke-prefix/${env.DB}`);
+    await waitUntil(() => read('DB_USERNAME').every((user) => !revoked.includes(user)));
+    expect(read('API_KEY')).toEqual(['two', 'two']);
+  };
   await node.data('DELETE', 'sys/mounts/flat');
-  for (const name of names)
-    await waitForService(machine, name, ({ items }) => items.some(({ error }) => error?.includes('flat/api')));
-  const revoked = read('DB_USERNAME');
-  await cluster.write(`sys/leases/revoke-prefix/${env.DB}`);
-  await waitUntil(() => read('DB_USERNAME').every((user) => !revoked.includes(user)));
-  expect(read('API_KEY')).toEqual(['two', 'two']);
+  await expectLastValue('flat/api');
+  const countStarts = (): number => machine.logged.filter((line) => line.includes('delivering version')).length;
+  const starts = countStarts();
+  await cluster.write('sys/mounts/flat', { type: 'kv' });
+  await waitUntil(() => countStarts() === starts + names.length);
+  await expectLastValue('does not exist or is deleted');
 });
 
 it('follows a changed definition without a poll, and replaces only what has changed', async () => {

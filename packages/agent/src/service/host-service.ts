@@ -160,7 +160,8 @@ export class HostService implements Workload {
   async #receive(rollout: RolloutRequest | undefined): Promise<Received> {
     const { service: name, deliveries, hasTokenFile, apiProxy } = this.#options;
     const { state } = this.#service;
-    const secrets = [state, this.#rollout?.settled, state?.revision].flatMap((one) => one?.secrets ?? []);
+    const settled = rollout?.result === 'passed' ? state?.revision : this.#rollout?.settled;
+    const secrets = [state, settled, state?.revision].flatMap((one) => one?.secrets ?? []);
     const held = [...new Set([state?.definition, ...secrets].flatMap((one) => one?.etag ?? []))].join(' ') || undefined;
     const firstToken = hasTokenFile === true || apiProxy !== undefined ? 'always' : 'if-needed';
     const token = state === undefined && !this.#hasReceivedToken ? firstToken : undefined;

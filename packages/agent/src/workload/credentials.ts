@@ -112,7 +112,12 @@ export class WorkloadCredentials {
 
   /** Replaces the values of the pinned secrets. Their paths must stay the same. */
   pin(secrets: readonly PinnedSecret[]): void {
-    this.#pinned = new Map(secrets.map(({ path, value }) => [path, value]));
+    // An earlier workload may have read a secret itself that the cluster now refuses.
+    const findSaved = (path: string): PinnedSecret['value'] => {
+      const saved = this.#resumed.secrets[getSourceKey({ kind: 'secret', path })];
+      return saved && { fields: saved.fields, version: saved.version, writtenMs: saved.writtenMs };
+    };
+    this.#pinned = new Map(secrets.map(({ path, value }) => [path, value ?? findSaved(path)]));
   }
 
   /** Returns undefined before the first value. The value may have expired. */

@@ -9,5 +9,8 @@ export const serviceHandler: ResourceHandler = {
     const keys = definitionKeys.filter((key) => key in current);
     return Object.fromEntries(keys.map((key) => [key, current[key]]));
   },
-  write: async (api, { path, data }) => void (await api.call('write', path, data)),
+  write: async (api, { path, data }) => {
+    const { warnings } = await api.call('write', path, data);
+    for (const warning of warnings) api.warn(`${api.namespace}${path}: ${warning}`);
+  },
 };

@@ -145,6 +145,15 @@ describe('plan and apply', () => {
     expect(err).toMatch(/Warning: service "shop-orders" cannot get secret\/shop\/orders: .*token/);
   });
 
+  test('keeps the SVID of a service with an empty list of peers, and warns when a service loses its SVID', async () => {
+    const { succeed } = await openNamespace(example);
+    const apply = (more: object) => succeed('apply', { services: { 'shop-orders': { ...orders, ...more } } });
+    await apply({ peers: ['shop-orders'] });
+    expect((await apply({ peers: [] })).err).not.toContain('no longer receives');
+    expect(await apply({ peers: [] })).toEqual(unchanged);
+    expect((await apply({})).err).toContain('sys/services/shop-orders: the service no longer receives its svid');
+  });
+
   test('predicts what the server derives for pods and CI jobs, and for a PKI mount without a CA', async () => {
     const { lockstep, succeed } = await openNamespace();
     const { pki: _, ...file } = withCertificate();
