@@ -148,6 +148,11 @@ test.concurrent("a node reports which members have proven the cluster's keys", a
   await using cluster = await TestCluster.create({ nodes: 3, isInProcess: true });
   await Promise.all(cluster.nodes.slice(0, 2).map((member) => member.open()));
   await cluster.initialize();
-  const read = async () => JSON.stringify((await cluster.first.call('GET', 'sys/health?members=true')).body['members']);
-  await waitUntil(async () => (await read()).match(/true|false/g)?.join() === 'true,true,false');
+  const read = async () => (await cluster.first.call('GET', 'sys/health?members=true')).body['members'];
+  // The list is ordered by node ID, which differs in each cluster.
+  const expected = cluster.nodes.map(({ http }, index) =>
+    expect.objectContaining({ api_address: http, keys_proven: index < 2 }),
+  );
+  await waitUntil(async () => JSON.stringify(await read()).match(/true/g)?.length === 2);
+  expect(await read()).toEqual(expect.arrayContaining(expected));
 });
