@@ -9,7 +9,7 @@ import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import type { HostServiceReport } from '@lockstep/contract/service-reports';
 import { type AgentConfig, type AgentSettings, privateDirectoryName } from '../config/agent-config.ts';
 import { createTrustedDirectory } from '../directory/open-directory.ts';
-import { DeliveryQueue } from '../service/delivery-queue.ts';
+import { DeliveryClient } from '../service/delivery-client.ts';
 import { HostService } from '../service/host-service.ts';
 import { type AgentContext, type AgentContextOptions, openAgentContext } from '../workload/context.ts';
 import { createLoggedHealth, type ItemHealth } from '../workload/item-health.ts';
@@ -66,7 +66,7 @@ export class Agent {
   readonly #context: AgentContext;
   readonly #config: AgentConfig;
   readonly #host: HostLogin;
-  readonly #deliveries: DeliveryQueue;
+  readonly #deliveries: DeliveryClient;
   readonly #workloads = new Map<string, { readonly spec: WorkloadSpec | ServiceSpec; readonly workload: Workload }>();
   readonly #health: { readonly [name in 'configuration' | 'revocation']: ItemHealth } & {
     readonly report?: ItemHealth;
@@ -81,7 +81,7 @@ export class Agent {
     this.#context = context;
     this.#config = config;
     this.#host = new HostLogin(context, config);
-    this.#deliveries = new DeliveryQueue(this.#host.session);
+    this.#deliveries = new DeliveryClient(this.#host.session);
     this.#health = {
       configuration: createLoggedHealth(context.log, { item: 'configuration' }),
       revocation: createLoggedHealth(context.log, { item: 'revocation' }),

@@ -3,7 +3,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import type { DeliveryError } from '@lockstep/contract/host-delivery';
 import type { HostReport } from '@lockstep/contract/service-reports';
 import { agentStoppedError } from '@lockstep/service/names';
-import { type DeliveryQueue, toRequestError } from '../service/delivery-queue.ts';
+import { type DeliveryClient, toRequestError } from '../service/delivery-client.ts';
 import type { AgentContext } from '../workload/context.ts';
 import type { ItemHealth } from '../workload/item-health.ts';
 import type { HostSession } from '../workload/options.ts';
@@ -25,7 +25,7 @@ type WriteReport = (report: JsonObject, signal: AbortSignal) => Promise<Delivery
 
 export interface HostReportOptions {
   readonly session: HostSession;
-  readonly deliveries: DeliveryQueue;
+  readonly deliveries: DeliveryClient;
   readonly health: ItemHealth;
   readonly hasServices: () => boolean;
   /** Inspects the files of every service. */

@@ -5,7 +5,7 @@ import { parseJsonSettings } from '@lockstep/service/delivery/setting';
 import { parseSpiffeRolePath } from '../config/parse-workloads.ts';
 import type { AgentContext } from '../workload/context.ts';
 import type { SpiffeSpec, Workload, WorkloadLogin, WorkloadStatus } from '../workload/options.ts';
-import { type DeliveryQueue, DeliveryRequestError, type ServiceResponse, toRequestError } from './delivery-queue.ts';
+import { type DeliveryClient, DeliveryRequestError, type ServiceResponse, toRequestError } from './delivery-client.ts';
 import { type HeldSecret, mergeSecrets, updateSecrets } from './held-secrets.ts';
 import { HostRollout } from './host-rollout.ts';
 import { type Definition, getDefinitionPath, getLoginRole } from './read-definition.ts';
@@ -19,7 +19,7 @@ import {
 
 export type HostServiceOptions = ServiceOptions & {
   readonly login: Extract<WorkloadLogin, { readonly kind: 'host' }>;
-  readonly deliveries: DeliveryQueue;
+  readonly deliveries: DeliveryClient;
 };
 
 interface Received {

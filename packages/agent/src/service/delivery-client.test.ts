@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import type { JsonObject, Outcome } from '@lockstep/client/client';
 import { expect, onTestFinished, test } from 'vitest';
-import { DeliveryQueue } from './delivery-queue.ts';
+import { DeliveryClient } from './delivery-client.ts';
 
 const { signal } = new AbortController();
 const applied = (data: JsonObject): Outcome => ({ kind: 'applied', data, address: '' });
@@ -18,7 +18,7 @@ function open(respond: (names: readonly string[]) => Outcome) {
       await setImmediate();
     }
   };
-  const queue = new DeliveryQueue(
+  const client = new DeliveryClient(
     {
       request: async (_operation, path, { services } = {}) => {
         const names = Array.isArray(services) ? services.map(({ name }) => name) : [];
@@ -28,17 +28,17 @@ function open(respond: (names: readonly string[]) => Outcome) {
     },
     schedule,
   );
-  onTestFinished(() => queue.stop());
-  return { queue, sent, runTimers };
+  onTestFinished(() => client.stop());
+  return { client, sent, runTimers };
 }
 
 test('a service that is always deferred does not keep the first place', async () => {
-  const { queue, sent, runTimers } = open((names) =>
+  const { client, sent, runTimers } = open((names) =>
     applied({
       services: names.map((name, at) => (at === 0 && name === 'calm' ? { absent: true } : { deferred: true })),
     }),
   );
-  for (const name of ['hot', 'calm']) void queue.request({ name }, signal);
+  for (const name of ['hot', 'calm']) void client.request({ name }, signal);
   await runTimers(1_000);
   expect(sent.slice(0, 3)).toEqual(['hot,calm', 'calm,hot', 'hot']);
 });
@@ -51,21 +51,21 @@ test.each<[string, Outcome, number]>([
     1,
   ],
 ])('a change %s', async (_, failure, count) => {
-  const { queue, sent, runTimers } = open(() => failure);
-  queue.request({ name: 'orders' }, signal).catch(() => undefined);
+  const { client, sent, runTimers } = open(() => failure);
+  client.request({ name: 'orders' }, signal).catch(() => undefined);
   await runTimers(20);
-  queue.noteChange();
+  client.noteChange();
   await runTimers(20);
   expect(sent).toHaveLength(count);
 });
 
 test('a large report fails without the services', async () => {
-  const { queue, sent, runTimers } = open((names) =>
+  const { client, sent, runTimers } = open((names) =>
     names.length > 0 ? applied({ services: [{ absent: true }] }) : { kind: 'unknown', message: '' },
   );
   const results = Promise.allSettled([
-    queue.report({ id: 'x'.repeat(10_000) }, signal),
-    queue.request({ name: 'orders' }, signal),
+    client.report({ id: 'x'.repeat(10_000) }, signal),
+    client.request({ name: 'orders' }, signal),
   ]);
   await runTimers(20);
   expect([sent, (await results).map(({ status }) => status)]).toEqual([

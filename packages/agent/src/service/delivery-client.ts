@@ -28,7 +28,7 @@ export interface ServiceResponse {
   readonly result: Exclude<ServiceResult, { readonly deferred: true }>;
 }
 
-/** The whole request has failed. The queue delays its next request, so the caller needs no backoff. */
+/** The whole request has failed. `DeliveryClient` delays its next request, so the caller needs no backoff. */
 export class DeliveryRequestError extends RequestError {}
 
 export const toRequestError = ({ code, subcode, message }: DeliveryError): RequestError =>
@@ -44,7 +44,7 @@ interface Call<Request, Result> {
  * Combines the concurrent calls of a host's services and its report into one request, and has one request in flight. All calls
  * share one backoff, so that they stay together after a failure.
  */
-export class DeliveryQueue {
+export class DeliveryClient {
   /** Whether the cluster has answered a request of this process. */
   hasResponse = false;
   readonly #host: Requester;
@@ -147,7 +147,7 @@ export class DeliveryQueue {
       ? 'services need an enrolled host, so run lockstep agent enroll, and nodes of this version: '
       : '';
     const error = new DeliveryRequestError({ ...outcome, message: hint + outcome.message });
-    // The client has not retried these failures, so the first one is not reported.
+    // The session has not retried these failures, so the first one is not reported.
     if (++this.#failures > 1 || !(isOverload || outcome.kind === 'unknown' || outcome.code === 'deadline-exceeded'))
       for (const { reject } of [...this.#services, ...this.#reports]) reject(error);
     this.#isBackingOff = !isOverload;
