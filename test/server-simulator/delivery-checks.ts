@@ -13,10 +13,17 @@ export async function checkImpliedLogin(world: World): Promise<void> {
   const { token, entityId } = await enrollHost(world, 'shop-web', name);
   const held = requireOk(await requestDelivery(world, token, { name })).data.secrets[0]?.etag;
   const svid = await mintSvid(world, { token, role: 'hosts-shop-web', service: name });
+  const compareWithLogin = async (setting: string): Promise<void> => {
+    if ((await requestDelivery(world, token, { name, held })).ok !== (await svid.logIn()).ok)
+      fail('delivery/login', setting);
+  };
   for (const cidr of ['127.9.9.9/32', '127.0.0.1/32']) {
     await bindTo(cidr);
-    if ((await requestDelivery(world, token, { name, held })).ok !== (await svid.logIn()).ok)
-      fail('delivery/login', cidr);
+    await compareWithLogin(cidr);
+  }
+  for (const mount of ['absent', 'spiffe']) {
+    await write('auth/spiffe/config', { mount });
+    await compareWithLogin(mount);
   }
   for (const isChanged of [false, true]) {
     if (isChanged) await write(path, { value: path });

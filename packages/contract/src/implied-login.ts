@@ -1,5 +1,6 @@
 // A host may mint a JWT-SVID for each of its services, and log in with it. An implied login makes the checks of both requests, but
 // signs and stores nothing. See docs/design/delivery.md.
+import type { KeyObject } from 'node:crypto';
 import type { JsonObject } from './json.ts';
 import type { Link } from './provenance.generated.ts';
 
@@ -8,6 +9,10 @@ export interface UnsignedSvid {
   readonly spiffeId: string;
   readonly audiences: readonly string[];
   readonly links: readonly Link[];
+  /** The path of the mount that would sign it, with a trailing slash. */
+  readonly mountPath: string;
+  /** The public key that would verify it. */
+  readonly key: KeyObject;
 }
 
 /** What a host has asked for and received as one service. It has the field names of the audit line. */

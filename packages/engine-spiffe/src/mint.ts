@@ -35,7 +35,7 @@ import { requirePermittedDnsNames } from './parent.ts';
 import { type Issuers, requireConfig, requireIssuers } from './records.ts';
 import { isMisdatedIssuer } from './retention.ts';
 import { findRole, roleNameFields } from './roles.ts';
-import { formatRootsPem, getSequence } from './trust-bundle.ts';
+import { formatRootsPem, getSequence, loadJwtKey } from './trust-bundle.ts';
 import { type ParsedRole, parseWorkload, renderDnsNames, renderSpiffeId } from './workload-names.ts';
 import { capTtlByAccessGrants } from '@lockstep/contract/access-grant-links';
 
@@ -222,7 +222,9 @@ export function describeSvid(call: Call, fields: FieldValues<typeof mintJwtField
     identity,
     workload: parseWorkload(role, fields.workload),
   });
-  return { spiffeId, audiences: fields.audience, links: listLinks(call, subject, spiffeId) };
+  const { key } = loadJwtKey(requireIssuers(call.state).active);
+  const links = listLinks(call, subject, spiffeId);
+  return { spiffeId, audiences: fields.audience, links, mountPath: call.mount.path, key };
 }
 
 export async function mintJwt(call: Call, fields: FieldValues<typeof mintJwtFields>): Promise<Decision<SpiffeFact>> {

@@ -63,7 +63,7 @@ export async function formatLoginBundle(call: Call): Promise<JsonObject> {
   });
 }
 
-const loadJwtKey = ({ jwtKeyId, jwtPublicKey }: Issuer): TrustBundle['jwtKeys'][number] => ({
+export const loadJwtKey = ({ jwtKeyId, jwtPublicKey }: Issuer): TrustBundle['jwtKeys'][number] => ({
   id: jwtKeyId,
   key: loadJwtPublicKey(jwtPublicKey),
 });

@@ -2,6 +2,7 @@
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, ignoreEmpty, listField, refuseNull, textField } from '@lockstep/contract/fields';
+import type { UnsignedSvid } from '@lockstep/contract/implied-login';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { parseBundle, type TrustBundle } from '@lockstep/spiffe/bundle';
 import {
@@ -94,6 +95,16 @@ const getBundleCache = memoizeParser((): { text?: string; bundle?: TrustBundle }
 /** Returns the current bundle of the trust domain, or undefined if there is none yet. */
 export async function findBundle(call: Call, { mount, trustDomain, source }: Config): Promise<TrustBundle | undefined> {
   const text = mount === '' ? source?.bundle : await call.cluster.findTrustBundle(mount, trustDomain);
+  return parseCachedBundle(call, text);
+}
+
+/** Reports whether the bundle comes from the mount that would sign an SVID, or has the key of that mount. */
+export function trustsSigner(call: Call, { mount, source }: Config, svid: UnsignedSvid): boolean {
+  if (mount !== '') return [mount, `${mount}/`].includes(svid.mountPath);
+  return parseCachedBundle(call, source?.bundle)?.jwtKeys.some(({ key }) => key.equals(svid.key)) === true;
+}
+
+function parseCachedBundle(call: Call, text: string | undefined): TrustBundle | undefined {
   const stored = call.state.get(configStorageKey);
   if (text === undefined || text === '' || stored === undefined) return undefined;
   const cache = getBundleCache(stored);

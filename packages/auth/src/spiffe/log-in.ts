@@ -13,7 +13,7 @@ import * as oids from '@lockstep/x509/oids';
 import { createClockStepError } from '@lockstep/contract/clock-step';
 import { nameLengthMax } from '../identity/limits.ts';
 import { tokenLengthMax } from '../signed-token/limits.ts';
-import { findBundle, findConfig } from './config.ts';
+import { findBundle, findConfig, trustsSigner } from './config.ts';
 import type { Role, SpiffeauthFact } from './facts.generated.ts';
 import { verifyJwtSvid } from './jwt-svid.ts';
 import { findRoleForWorkload, spiffeRoles } from './roles.ts';
@@ -56,10 +56,13 @@ export async function logIn(call: Call, fields: FieldValues<typeof loginFields>)
 }
 
 /** Implements `EngineSpec.acceptSvid`. */
-export function acceptSvid(call: Call, roleName: string, { spiffeId, audiences, links }: UnsignedSvid): LoginGrant {
+export function acceptSvid(call: Call, roleName: string, svid: UnsignedSvid): LoginGrant {
+  const { spiffeId, audiences, links } = svid;
   const [config, role, id] = [findConfig(call.state), spiffeRoles.find(call.state, roleName), parseSpiffeId(spiffeId)];
   if (id === undefined || id.trustDomain !== config?.trustDomain)
     throw createLoginError("the SPIFFE ID is not in the trust domain of the mount's config");
+  if (!trustsSigner(call, config, svid))
+    throw createLoginError(`the mount's trust bundle is not that of ${svid.mountPath}; read its config`);
   if (!config.audiences.some((audience) => audiences.includes(audience)))
     throw createLoginError("the JWT-SVID has no audience of the mount's config");
   if (role === undefined) throw createLoginError('the role is unknown');
