@@ -8,7 +8,7 @@ import {
 } from './limits.ts';
 import { resolveAuditFile, readAuditLinesFromOffset } from './read-lines-from.ts';
 import {
-  listDeliveredReads,
+  listParts,
   parseAuditedAction,
   type AuditedAction,
   createAuditedActionSelector,
@@ -48,7 +48,7 @@ export interface AuditActionsPage {
   readonly next: string | undefined;
 }
 
-/** The distance between the offsets of a delivery's reads, so that a page can end within a line. A line has fewer than 1,024. */
+/** The distance between the offsets of a line's parts, so that a page can end within a line. A line has fewer than 1,024. */
 const readOffsetStep = 1 / 1024;
 
 interface Match {
@@ -156,7 +156,7 @@ async function searchBlock(files: readonly string[], block: Block, query: AuditP
     if (beganMs >= untilMs) break;
     if (!isRequest) unanswered.delete(action.requestId);
     if (!isWithin || action.requestId === except) continue;
-    for (const [index, one] of [read, ...listDeliveredReads(read)].entries()) {
+    for (const [index, one] of [read, ...listParts(read)].entries()) {
       const [match, position] = [select(one), offset + index * readOffsetStep];
       if (match === undefined || position >= block.end) continue;
       if (isRequest) unanswered.set(action.requestId, { offset, action: match });

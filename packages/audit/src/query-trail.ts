@@ -47,6 +47,8 @@ export interface AuditedAction {
   /** Path of the request's namespace, with a trailing slash. Absent for the root namespace. */
   readonly namespace?: string;
   readonly path: string;
+  /** The version of the secret or definition that a delivery has sent. */
+  readonly version?: string;
   readonly displayName: string;
   /** The role and user of the caller's token, or of a login. Empty if there is none. */
   readonly role: string;
@@ -72,6 +74,7 @@ export function formatAuditedAction(action: AuditedAction): { readonly [name: st
     operation: action.operation,
     ...(action.namespace === undefined ? {} : { namespace: action.namespace }),
     path: action.path,
+    ...(action.version === undefined ? {} : { version: action.version }),
     display_name: action.displayName,
     role: action.role,
     user: action.user,
@@ -87,7 +90,7 @@ export function formatAuditedAction(action: AuditedAction): { readonly [name: st
 }
 
 /**
- * Yields each request that matches `query` once, in the order of the responses. Each read of a delivery counts as a request.
+ * Yields each request that matches `query` once, in the order of the responses. Each of `listParts` counts as a request.
  *
  * @param files - Audit files, oldest first.
  * @param onUnreadable - Called for each line that is not a valid audit line.
@@ -111,7 +114,7 @@ export async function* queryAuditTrail(
     const match = select({ ...read, action: { ...read.action, time } });
     if (match !== undefined && read.isRequest) pending.set(requestId, match);
     else if (match !== undefined) yield match;
-    yield* listDeliveredReads(read).flatMap((one) => select(one) ?? []);
+    yield* listParts(read).flatMap((one) => select(one) ?? []);
     const [oldest] = pending.size > requestLinesAwaitingResponseMax ? pending.values() : [];
     if (oldest === undefined) continue;
     pending.delete(oldest.requestId);
@@ -209,10 +212,19 @@ interface ParsedAuditLine {
   readonly kvMount?: string | undefined;
   /** Unchecked `AuditedDelivery` objects. */
   readonly deliveries?: unknown;
+  /** The errors of a combined request's items, except for the one in `action`. */
+  readonly itemErrors?: readonly string[];
+}
+
+/** Returns the further requests in a line: the reads of a delivery, or the refused items of a combined request. */
+export function listParts(line: ParsedAuditLine): readonly ParsedAuditLine[] {
+  const { action, itemErrors = [] } = line;
+  if (itemErrors.length === 0) return listDeliveredReads(line);
+  return itemErrors.map((error) => ({ ...line, action: { ...action, outcome: 'refused', error } }));
 }
 
 /** Returns what a delivery has sent or refused, as the reads of its services. They share its ID and the host's accessor. */
-export function listDeliveredReads({ action, namespaceIds, deliveries }: ParsedAuditLine): readonly ParsedAuditLine[] {
+function listDeliveredReads({ action, namespaceIds, deliveries }: ParsedAuditLine): readonly ParsedAuditLine[] {
   return asObjects(deliveries).flatMap((delivery) => {
     const spiffeId = asString(delivery['spiffe_id']);
     const service = {
@@ -227,11 +239,12 @@ export function listDeliveredReads({ action, namespaceIds, deliveries }: ParsedA
     };
     return asObjects(delivery['reads'])
       .filter(({ held }) => held !== true)
-      .map(({ path, mount, error }) => ({
+      .map(({ path, mount, version, error }) => ({
         isRequest: false,
         action: {
           ...service,
           path: asString(path),
+          ...(typeof version === 'number' && { version: `${version}` }),
           outcome: error === undefined ? 'succeeded' : 'refused',
           error: asString(error),
         },
@@ -241,13 +254,20 @@ export function listDeliveredReads({ action, namespaceIds, deliveries }: ParsedA
   });
 }
 
+/** The warning for a refused item of a combined request. The item's own result is hashed. */
+const refusedItemPattern = /^request \d+ was refused: (.+)/s;
+
 /** Parses a request or response line. Returns undefined if the text is not an audit line. */
 export function parseAuditedAction(text: string): ParsedAuditLine | undefined {
   const line = parseAuditLine(text);
   if (line === undefined) return undefined;
   const [auth, request] = [asObject(line['auth']), asObject(line['request'])];
   const isRequest = line['type'] === 'request';
-  const error = asString(line['error_detail'] ?? line['error']);
+  const { data, warnings, deliveries } = asObject(line['response']);
+  const itemErrors = [warnings].flat().flatMap((one) => refusedItemPattern.exec(asString(one))?.[1] ?? []);
+  // A combined request has not succeeded if all of its items were refused. The first item then represents it.
+  const firstError = itemErrors.length === asObjects(asObject(data)['results']).length ? itemErrors.shift() : undefined;
+  const error = asString(line['error_detail'] ?? line['error'] ?? firstError);
   const { id: namespaceId, path: namespacePath, ancestor_ids: ancestorIds } = asObject(request['namespace']);
   const namespace = asString(namespacePath);
   const login = asObject(line['login_failure'] ?? line['login']);
@@ -274,7 +294,8 @@ export function parseAuditedAction(text: string): ParsedAuditLine | undefined {
     isRequest,
     action,
     kvMount,
-    deliveries: asObject(line['response'])['deliveries'],
+    deliveries,
+    itemErrors,
     namespaceIds: [namespaceId, ...(Array.isArray(ancestorIds) ? ancestorIds : [])],
   };
 }

@@ -143,6 +143,18 @@ test.each([
   expect([response.status, await response.text()]).toEqual([400, expect.stringContaining('request body')]);
 });
 
+test('finds each refused item in a search of the audit log', async () => {
+  const { role, issue, readLines } = await setUp((options) => openHttpClient({ addresses: [node.http], ...options }));
+  await issue(['a.evil.test', 'b.ok.test', 'c.evil.test']);
+  await issue(['d.evil.test', 'e.evil.test']);
+  expect(readLines()).toHaveLength(4);
+  const search = (outcome: string) => node.data('GET', `sys/audit-query?path=pki/issue/${role}&outcome=${outcome}`);
+  expect(await search('refused')).toMatchObject({
+    requests: ['e', 'd', 'c', 'a'].map((name) => ({ error: expect.stringMatching(`^invalid-input: .*${name}.evil`) })),
+  });
+  expect(await search('succeeded')).toMatchObject({ requests: { length: 1 } });
+});
+
 test('refuses an array on a listener with disable_batches', async () => {
   const strict = await startTestNode({
     change: (config) => ({

@@ -2,6 +2,7 @@ import type { DeliveredService, DeliveryResponse, RequestedService } from '@lock
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { requireStringField } from '../../support/require-string-field.ts';
+import { waitUntil } from '../../support/wait.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
 import { rule } from '../services/team.fixture.ts';
 import { findHost, HostMachine, prepareForServices } from './enrolled-host.fixture.ts';
@@ -90,6 +91,48 @@ describe('refuses a service, like its mint or login,', () => {
   });
 });
 
+test("delivers only while the auth mount's trust bundle has the key that signs the host's SVIDs", async () => {
+  const { deliver, held } = await createSite('trust');
+  await writeUntilEnd('sys/mounts/other', { type: 'spiffe' });
+  await root.write('other/config', { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' });
+  const copyBundle = async (mount: string) => ({
+    profile: 'static',
+    bundle: (await node.call('GET', `${mount}/trust_bundle/web`)).text,
+  });
+  const local = (mount: string) => ({ profile: 'local', mount });
+  const results: DeliveredService[] = [];
+  for (const config of [local('other'), await copyBundle('other'), await copyBundle('spiffe'), local('spiffe/')]) {
+    await root.write('auth/spiffe/config', config);
+    results.push(await deliver({ held, token: 'always' }));
+  }
+  const [refused, accepted] = [{ error: { code: 'invalid-input' } }, { auth: { renewable: true } }];
+  expect(results).toMatchObject([refused, refused, accepted, accepted]);
+});
+
+test('sends secrets while the disk is full, and fails only the parts that must be stored', async () => {
+  const { host, deliver } = await createSite('disk');
+  const rollout = { revision: '', trial: '', result: 'running', error: '' } as const;
+  await deliver({ rollout });
+  await declare('disk-new', 'disk');
+  const setDisk = async (freeMiB: number, level: string): Promise<void> => {
+    node.freeBytes = freeMiB * 2 ** 20;
+    await waitUntil(async () => (await node.call('GET', 'sys/health')).body['disk'] === level);
+    await waitUntil(
+      async () => ((await root.status('POST', 'secret/data/probe', { data: {} })) === 507) !== (level === 'ok'),
+    );
+  };
+  onTestFinished(() => setDisk(2 ** 20, 'ok'));
+  const [error, sent] = [{ code: 'disk-full' }, { data: { value: 'value of disk' } }];
+  const services = [{ name: 'disk', rollout, token: 'always' }, { name: 'disk-new' }];
+  for (const [level, freeMiB] of Object.entries({ full: 180, exhausted: 1 })) {
+    await setDisk(freeMiB, level);
+    expect(await getData(host, 'POST', path, { services, report: { agent_version: '7' } }), level).toMatchObject({
+      report_error: error,
+      services: [{ secrets: [sent, sent], token_error: error }, { error }],
+    });
+  }
+});
+
 test('serves only an enrolled host, and only the services of its group', async () => {
   const { host, deliver } = await createSite('placed');
   expect(await deliver({}, await enroll('elsewhere', 'elsewhere'))).toEqual({ absent: true });
@@ -131,7 +174,7 @@ test("accepts no other host's tags, and lists what a contained host has received
 });
 
 test('charges rate limit quotas for what it sends, and lease count quotas for tokens', async () => {
-  const { deliver, held } = await createSite('quotas');
+  const { host, deliver, held } = await createSite('quotas');
   await writeUntilEnd('sys/quotas/rate-limit/kv', { path: 'secret/', rate: 1, interval: '1h' });
   await writeUntilEnd('sys/quotas/lease-count/logins', { path: 'auth/spiffe/', role: 'service-quotas', max_leases: 1 });
   await writeUntilEnd('sys/service-owners/shop', { runs_on: [{ hosts: '*' }], token_max_ttl: 600 });
@@ -144,6 +187,8 @@ test('charges rate limit quotas for what it sends, and lease count quotas for to
     token_error: error,
     secrets: [{ version: 1 }, { version: 1 }],
   });
+  await writeUntilEnd('sys/quotas/rate-limit/deliveries', { path, rate: 1, interval: '1h' });
+  expect([await host.status('POST', path, {}), await host.status('POST', path, {})]).toEqual([200, 429]);
 });
 
 test('sends the versions that a rollout assigns', async () => {
@@ -198,7 +243,7 @@ test('audits ten services and a report in one pair of lines, in which a search f
   };
   const found = await search('');
   expect([found.length, new Set(found.map((one) => one.path)).size]).toEqual([30, 30]);
-  expect(found[0]).toMatchObject({ operation: 'read', outcome: 'succeeded', role: 'service-fleet-9' });
+  expect(found[0]).toMatchObject({ operation: 'read', outcome: 'succeeded', role: 'service-fleet-9', version: '1' });
 });
 
 test('defers the services whose audit entries would not fit a datagram', async () => {
@@ -233,4 +278,11 @@ test('limits the values of a service, whose encoding would block the thread', as
   const data = { value: Array.from({ length: 9_000 }, () => true) };
   for (const key of keys) await root.write(`secret/data/shop/dense/${key}`, { data });
   expect((await deliver()).secrets.slice(-2)).toMatchObject([{ data }, { error: { code: 'too-large' } }]);
+});
+
+// This test is the last, because the others need the mount.
+test('delivers nothing once the auth mount is disabled', async () => {
+  const { deliver } = await createSite('unmounted');
+  await root.send('DELETE', 'sys/auth/spiffe');
+  expect(await deliver()).toMatchObject({ error: { code: 'failed-precondition' } });
 });

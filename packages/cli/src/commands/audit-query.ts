@@ -253,7 +253,8 @@ function parseTimeOption(option: string, text: string | undefined): number | und
 
 function formatMatch(found: AuditMatch): string {
   const { time, display_name: name, remote_address: address, operation = '', outcome, error, node } = found;
-  const path = `${found['namespace'] ?? ''}${found['path']}`;
+  const version = found['version'] === undefined ? '' : ` (version ${found['version']})`;
+  const path = `${found['namespace'] ?? ''}${found['path']}${version}`;
   const origin = node === undefined ? time : `${time}  ${node}`;
   const reason = error === '' ? '' : `: ${error}`;
   const login = ['user', 'role', 'spiffe_id', 'host'].flatMap((field) =>

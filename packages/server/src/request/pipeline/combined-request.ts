@@ -88,7 +88,7 @@ const mergedMembers: ReadonlySet<string> = new Set([
 
 function mergeOutcomes(outcomes: readonly ItemOutcome[]): EncodedDecision {
   const decisions: EncodedDecision[] = [];
-  // The audit log hashes the results, but not the warnings.
+  // The audit log hashes the results, but not the warnings, in which a search finds the refused items.
   const warnings: string[] = [];
   const results = outcomes.map((outcome, index): JsonObject => {
     if ('error' in outcome) {
