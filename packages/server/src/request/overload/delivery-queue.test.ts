@@ -85,6 +85,19 @@ test('serves a running host and another tenant before a backlog of starts', asyn
   expect([started.get('running'), started.get('other'), started.get('host-20')]).toEqual([9_000, 10_000, 8_000]);
 });
 
+test('starts new hosts while running hosts keep the queue occupied', async () => {
+  const [{ send, startHost }, endMs] = [createNode(), nowMs + 120_000];
+  const poll = async (host: string): Promise<void> => {
+    if ((await send(host, { held: 'tag' })).kind === 'shed') await advance(1_000);
+    if (nowMs < endMs) await poll(host);
+  };
+  const polls = Array.from({ length: 200 }, (_, index) => poll(`running-${index}`));
+  const starts = Promise.all(Array.from({ length: 10 }, (_, index) => startHost(`new-${index}`))).then(() => nowMs);
+  await runTimers();
+  await Promise.all(polls);
+  expect(await starts).toBeLessThan(endMs);
+});
+
 test('gives a host two places, however many tokens it has', async () => {
   const { send, started } = createNode();
   const responses = [...Array.from({ length: 200 }, () => send('hostile')), send('honest')];

@@ -12,6 +12,7 @@ import {
   deliveryWindow,
   waitingDeliveriesMax,
   returnIntervalFraction,
+  runningHostTurns,
   shedRetryAfterSeconds,
 } from './limits.ts';
 
@@ -32,7 +33,7 @@ const systemClock: QueueClock = {
 
 /**
  * Runs a few of each tenant's deliveries at a time. A delivery costs as much as dozens of requests, so a whole window of them would
- * miss their deadlines together. Each running host has a turn, and all starting hosts share one.
+ * miss their deadlines together. Running hosts get most of the turns, but cannot starve the starting hosts.
  */
 export class DeliveryQueue {
   readonly #tenants = new Map<string, TenantQueue>();
@@ -63,7 +64,7 @@ export class DeliveryQueue {
     this.#tenants.set(tenant, queue);
     queue.places.add(place);
     try {
-      if (await queue.waitForSlot(isStarting ? '' : hostId, request.signal, deliveryWaitFraction * timeoutMs))
+      if (await queue.waitForSlot(isStarting, request.signal, deliveryWaitFraction * timeoutMs))
         return await queue.runInSlot(() => handle({ ...request, deadlineMs: timeoutMs - (nowMs() - queuedMs) }));
       const isScheduled = isStarting && !request.signal.aborted && timeoutMs >= scheduledTimeoutMsMin;
       const delayMs = isScheduled ? queue.scheduleReturn() : 0;
@@ -93,6 +94,7 @@ class TenantQueue {
   readonly #waiting = new RoundRobinQueue<() => void>();
   #window: number = deliveryWindow.initial;
   #running = 0;
+  #runningHostRequests = 0;
   /** The moving average of the time between two completions. */
   #intervalMs = deliveryWindow.targetMs / deliveryWindow.initial;
   /** The time at which the last refused host returns. */
@@ -102,9 +104,11 @@ class TenantQueue {
     this.#clock = clock;
   }
 
-  /** Resolves to true if the caller has a slot. It must then call `runInSlot`. Keys take turns. */
-  waitForSlot(key: string, signal: AbortSignal, waitMs: number): Promise<boolean> {
+  /** Resolves to true if the caller has a slot. It must then call `runInSlot`. */
+  waitForSlot(isStarting: boolean, signal: AbortSignal, waitMs: number): Promise<boolean> {
     if (this.#waiting.size >= waitingDeliveriesMax) return Promise.resolve(false);
+    // Each key has one turn in a round.
+    const key = isStarting ? 'starting' : this.#runningHostRequests++ % runningHostTurns;
     return new Promise((resolve) => {
       const cancelTimer = this.#clock.after(waitMs, () => {
         this.#waiting.delete(key, start);

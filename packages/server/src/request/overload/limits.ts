@@ -86,6 +86,8 @@ export const deliveryWindow = { min: 3, initial: 4, max: 16, targetMs: 1_500, de
 export const deliveriesPerHostMax = 2;
 /** A shed delivery with a shorter timeout does not delay the return of other hosts, because a host could send many. */
 export const scheduledTimeoutMsMin = 4_000;
+/** Turns of running hosts for each turn of a starting host, while both wait. It does not grow with the fleet, so a new host always starts. */
+export const runningHostTurns = 7;
 /** Maximum waiting deliveries of one tenant. */
 export const waitingDeliveriesMax = 1_024;
 /** The part of its timeout for which a delivery may wait. The rest is several times `deliveryWindow.targetMs`. */
