@@ -177,6 +177,29 @@ it.concurrent('follows a failed health check, a correction and a destroyed versi
   await expect.poll(() => listKeys(machines)).toEqual(['bad', 'bad']);
 });
 
+it.concurrent('keeps the value of a passed trial if the cluster then refuses the secret', async ({ expect }) => {
+  await put('denied', { key: 'one' });
+  await declare('denied');
+  const script = 'cd "$LOCKSTEP_DIRECTORY"; until grep -q =one env || [ -e ../../started ]; do sleep 0.1; done';
+  await using machines = await startHosts('denied', 1, { services: { denied: { reload: ['sh', '-c', script] } } });
+  const { id } = await node.data('POST', 'identity/lookup/entity', {
+    alias_name: 'spiffe://example.org/service/denied',
+    alias_mount_accessor: (await node.data('GET', 'sys/auth/spiffe'))['accessor'],
+  });
+  await cluster.write('sys/policies/acl/denied', {
+    policy: 'path "secret/data/shop/denied" { capabilities = ["deny"] }',
+  });
+  for (const machine of machines) {
+    await put('denied', { key: 'two' });
+    await waitUntil(() => machine.read('run/denied/env').includes('=two'));
+    await cluster.write(`identity/entity/id/${id as string}`, { policies: ['denied'] });
+    writeFileSync(join(machine.folder, 'started'), '');
+    await waitForService(machine, 'denied', ({ items }) => items.some(({ error }) => error?.includes('cannot read')));
+    await machine.agent?.stop();
+    expect(machine.read('run/denied/env')).toContain('=two');
+  }
+});
+
 it.concurrent.for(['data', 'metadata'])(
   'stops a bad value at one host after a deletion of the %s',
   async (name, { expect }) => {
