@@ -146,6 +146,8 @@ export interface Decision<Fact> {
    * are its bookkeeping, such as the use of a secret ID, and are recorded even if a later step refuses the login.
    */
   readonly completionFacts?: readonly Fact[];
+  /** Fails a login whose `completionFacts` become outdated while it awaits MFA. By default, they are dropped. */
+  readonly needsCompletionFacts?: boolean;
   /** Facts of other mounts that are recorded with `facts`. See `Call.delegation`. */
   readonly parentFacts?: readonly ParentFact[];
   /** The version of a stored secret that the reply holds. The access inventory records it. */
@@ -439,6 +441,8 @@ export interface Route<Fact> extends RouteDeclaration {
   readonly isCombinable?: ((call: Call, pathParameters: { readonly [name: string]: string }) => boolean) | undefined;
   readonly summary: string;
   readonly fields: Fields;
+  /** Makes an undeclared field an error instead of a warning. Set it on a route that grants access, unless Vault has it. */
+  readonly rejectsUnknownFields?: boolean | undefined;
   /** Hints for the console's form. Only a write route has them. */
   readonly form?: FormHints | undefined;
   /**
@@ -538,6 +542,7 @@ export function createRouteFactory<Fact>(): RouteFactory<DefineRoute<Fact>> {
     isCombinable: definition.isCombinable,
     summary: definition.summary,
     fields: definition.fields,
+    rejectsUnknownFields: definition.rejectsUnknownFields,
     form: definition.form,
     exists: definition.exists,
     findLoginRole: definition.findLoginRole,

@@ -459,3 +459,5 @@ export const cheapTransactionBytesMax = 8_192;
 export const waitingProposalBytesMax: number = 128 * 1024 * 1024;
 /** Estimated memory of a waiting transaction besides its bytes. */
 export const waitingProposalOverheadBytes = 4_096;
+/** Maximum addresses in an invitation, which a user copies. */
+export const invitationMembersMax = 16;

@@ -20,10 +20,21 @@ const stored = {
 } as const;
 const reportJson = JSON.stringify({ agent_version: '1.0.0', services: [] });
 
+const userInvitation = {
+  type: 'userInvitationStored',
+  secretHash: Buffer.alloc(32, 1),
+  expiresMs: Date.UTC(2100, 0),
+  authorTokenId: 'author',
+  groups: ['shop'],
+  policies: ['web'],
+} as const;
+
 const hostFacts: readonly IdentityFact[] = [
   ...['enrolled', 'removed'].map((name) => ({ ...stored, name, aliasName: `hosts-web/${name}` })),
   { type: 'hostReported', name: 'enrolled', contactMs: 1, nextReportMs: 2, reportJson },
   { type: 'hostRemoved', name: 'removed' },
+  ...['invited', 'accepted'].map((name) => ({ ...userInvitation, name })),
+  { type: 'userInvitationRemoved', name: 'accepted' },
 ];
 
 const retirement = {

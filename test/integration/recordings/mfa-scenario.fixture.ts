@@ -42,6 +42,7 @@ export async function runMfaScenario({ send, record }: ScenarioContext): Promise
     membershipsVersion: 3,
     methodFacts: [Buffer.from('fact')],
     methodReads: [{ key: 'role/mia', version: 2 }],
+    needsMethodFacts: true,
   };
   const login = { ...origin, ...token, deferred, expiresMs: Date.UTC(2100, 0), isCompleted: false };
   await record(rootNamespaceMounts.identity, [

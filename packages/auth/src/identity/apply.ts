@@ -36,6 +36,7 @@ import { mfaSecretsStorageKey } from './mfa/keys.ts';
 import { applyProviderFact, removeSubject } from './provider/apply.ts';
 import { applyAccessGrantFact, isAccessGrantFact } from './access-grants/apply.ts';
 import { accessRulePrefix, listAccessRequestIds, openAccessRequestPrefix } from './access-grants/records.ts';
+import { applyUserInvitationFact } from './user-invitations.ts';
 
 type EntryTime = { readonly timeMs: number };
 
@@ -72,11 +73,9 @@ export function applyIdentityFact(state: WritableState, fact: IdentityFact, at: 
       state.wake(oidcSigningKeyStorageKey(fact.name), undefined);
       return undefined;
     case 'oidcRoleStored':
-      state.put(oidcRoleStorageKey(fact.name), oidcRoleCodec.encode(fact));
-      return undefined;
+      return state.put(oidcRoleStorageKey(fact.name), oidcRoleCodec.encode(fact));
     case 'oidcRoleDeleted':
-      state.delete(oidcRoleStorageKey(fact.name));
-      return undefined;
+      return state.delete(oidcRoleStorageKey(fact.name));
     case 'oidcConfigStored':
       state.put(oidcConfigStorageKey, oidcConfigCodec.encode(fact));
       return undefined;
@@ -84,6 +83,9 @@ export function applyIdentityFact(state: WritableState, fact: IdentityFact, at: 
     case 'hostReported':
     case 'hostRemoved':
       return applyHostFact(state, fact, at.timeMs);
+    case 'userInvitationStored':
+    case 'userInvitationRemoved':
+      return applyUserInvitationFact(state, fact);
     case 'oidcProviderStored':
     case 'oidcClientStored':
     case 'oidcScopeStored':

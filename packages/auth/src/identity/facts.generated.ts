@@ -352,6 +352,8 @@ export interface DeferredChanges {
   /** Encoded facts of the auth method. They are dropped if one of `method_reads` has changed. */
   readonly methodFacts: readonly Uint8Array[];
   readonly methodReads: readonly KeyRead[];
+  /** True if the login fails instead of dropping `method_facts`. */
+  readonly needsMethodFacts: boolean;
 }
 export const deferredChangesCodec: wire.MessageCodec<DeferredChanges> = wire.message({
   aliasName: wire.text(1),
@@ -360,6 +362,7 @@ export const deferredChangesCodec: wire.MessageCodec<DeferredChanges> = wire.mes
   membershipsVersion: wire.uint(4),
   methodFacts: wire.repeatedBytes(5),
   methodReads: wire.repeatedEmbed(6, keyReadCodec),
+  needsMethodFacts: wire.bool(7),
 });
 
 /** A login that its auth method has accepted and that awaits `sys/mfa/validate`. Used both in the log and in the state. */
@@ -718,6 +721,35 @@ export const accessRequestCodec: wire.MessageCodec<AccessRequest> = wire.message
   isDenied: wire.bool(19),
 });
 
+/** An invitation to create a user of `auth/userpass`. Used both in the log and in the state. */
+export interface UserInvitation {
+  /** The username, in lower case. */
+  readonly name: string;
+  /** SHA-256 of the invitation's secret. */
+  readonly secretHash: Uint8Array;
+  readonly expiresMs: number;
+  /** The keyed hash of the token that must authorize the user's creation. */
+  readonly authorTokenId: string;
+  /** Names of the groups that the user joins. */
+  readonly groups: readonly string[];
+  readonly policies: readonly string[];
+}
+export const userInvitationCodec: wire.MessageCodec<UserInvitation> = wire.message({
+  name: wire.text(1),
+  secretHash: wire.bytes(2),
+  expiresMs: wire.uint(3),
+  authorTokenId: wire.text(4),
+  groups: wire.repeatedText(5),
+  policies: wire.repeatedText(6),
+});
+
+export interface UserInvitationRemoved {
+  readonly name: string;
+}
+export const userInvitationRemovedCodec: wire.MessageCodec<UserInvitationRemoved> = wire.message({
+  name: wire.text(1),
+});
+
 export type IdentityFact =
   | ({ readonly type: 'entityStored' } & Entity)
   | ({ readonly type: 'entityRemoved' } & Removed)
@@ -758,7 +790,9 @@ export type IdentityFact =
   | ({ readonly type: 'accessRuleStored' } & AccessRule)
   | ({ readonly type: 'accessRuleRemoved' } & Removed)
   | ({ readonly type: 'accessRequestStored' } & AccessRequest)
-  | ({ readonly type: 'accessRequestRemoved' } & Removed);
+  | ({ readonly type: 'accessRequestRemoved' } & Removed)
+  | ({ readonly type: 'userInvitationStored' } & UserInvitation)
+  | ({ readonly type: 'userInvitationRemoved' } & UserInvitationRemoved);
 export const identityFacts: wire.Codec<IdentityFact> = wire.createFactCodec({
   entityStored: [1, entityCodec],
   entityRemoved: [2, removedCodec],
@@ -800,6 +834,8 @@ export const identityFacts: wire.Codec<IdentityFact> = wire.createFactCodec({
   accessRuleRemoved: [61, removedCodec],
   accessRequestStored: [62, accessRequestCodec],
   accessRequestRemoved: [63, removedCodec],
+  userInvitationStored: [81, userInvitationCodec],
+  userInvitationRemoved: [82, userInvitationRemovedCodec],
 });
 
 /** The stored requests of one entity, oldest first. */

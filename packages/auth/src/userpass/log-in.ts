@@ -1,5 +1,5 @@
 import type { Call, Decision, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
-import { LockstepError } from '@lockstep/contract/errors';
+import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
 import {
   buildFailedLoginRecord,
@@ -8,6 +8,7 @@ import {
   isLockedOut,
   lockedOutReason,
 } from '../lockout/failures.ts';
+import { validateChosenPassword } from '../roles/chosen-password.ts';
 import type { User, UserpassFact } from './facts.generated.ts';
 import { passwordBytesMax } from './limits.ts';
 import { hashPasswordInWorker, users, passwordWorkerUrl } from './users.ts';
@@ -55,6 +56,23 @@ export async function logIn(
     reply: {},
     login: buildGrant(user),
   };
+}
+
+/** Replaces the user's own password. The request is a login, so the lockout, MFA and blocks apply to it. */
+export async function changePassword(
+  call: Call,
+  fields: { readonly username: string; readonly password: string; readonly new_password: string },
+): Promise<Decision<UserpassFact>> {
+  validateChosenPassword('new_password', fields.new_password);
+  if (Buffer.byteLength(fields.new_password) > passwordBytesMax)
+    throw fieldError('new_password', `must be at most ${passwordBytesMax} bytes long`);
+  // Hash first, so that a right and a wrong guess take the same time.
+  const passwordHash = await hashPasswordInWorker(call, fields.new_password);
+  const user = users.find(call.state, fields.username);
+  const decision = await logIn(call, fields);
+  if (user === undefined || decision.login === undefined) return decision;
+  const stored = { type: 'userStored', ...user, passwordHash, hasImportedPassword: false } as const;
+  return { ...decision, completionFacts: [...(decision.completionFacts ?? []), stored], needsCompletionFacts: true };
 }
 
 /** Replaces a bcrypt hash with an Argon2id hash of the verified password. */

@@ -33,6 +33,6 @@ export const rotationRoutes: readonly Route<PkiFact>[] = [
   route.harmless({ operation: 'delete', path: 'trust-bundle/report', summary: "Withdraw the caller's report of the trust bundle", fields: reporterFields, handle: deleteBundleReport }),
   route.harmless({ operation: 'list', path: 'delegations', summary: 'List delegations', fields: pageFields, handle: delegations.listDelegations }),
   route.harmless({ operation: 'read', path: 'delegations/:name', summary: 'Read a delegation', fields: delegations.delegationNameFields, handle: delegations.readDelegation }),
-  route.reviewed({ operation: 'write', path: 'delegations/:name', restrictedBy: ['root/sign-intermediate'], summary: 'Allow another mount to obtain intermediate CA certificates', fields: delegations.delegationFields, form: { common: ['mount', 'common_name', 'max_ttl', 'permitted_dns_domains'] }, handle: delegations.writeDelegation }),
+  route.reviewed({ operation: 'write', path: 'delegations/:name', restrictedBy: ['root/sign-intermediate'], rejectsUnknownFields: true, summary: 'Allow another mount to obtain intermediate CA certificates', fields: delegations.delegationFields, form: { common: ['mount', 'common_name', 'max_ttl', 'permitted_dns_domains'] }, handle: delegations.writeDelegation }),
   route.reviewed({ operation: 'delete', path: 'delegations/:name', summary: 'Delete a delegation', fields: delegations.delegationNameFields, handle: delegations.deleteDelegation }),
 ];

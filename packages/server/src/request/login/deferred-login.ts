@@ -11,7 +11,7 @@ import { ignoreConflicts } from '@lockstep/contract/read-set';
 import type { ReadableState } from '@lockstep/contract/state';
 
 /** An auth method's `completionFacts`, and the keys of its mount that they depend on. */
-export type MethodCompletion = Pick<DeferredChanges, 'methodFacts' | 'methodReads'>;
+export type MethodCompletion = Pick<DeferredChanges, 'methodFacts' | 'methodReads' | 'needsMethodFacts'>;
 
 /**
  * Returns the changes to store in a pending login.
@@ -65,9 +65,14 @@ export function requireCurrentGroups(
 /** Returns the auth method's deferred facts, or none if they are out of date, as after a password change. */
 export function listCurrentMethodFacts(
   methodState: ReadableState,
-  { methodFacts, methodReads }: MethodCompletion,
+  { methodFacts, methodReads, needsMethodFacts }: MethodCompletion,
 ): readonly Uint8Array[] {
-  return methodReads.every(({ key, version }) => methodState.version(key) === version) ? methodFacts : [];
+  if (methodReads.every(({ key, version }) => methodState.version(key) === version)) return methodFacts;
+  if (!needsMethodFacts) return [];
+  throw new LockstepError(
+    'failed-precondition',
+    'the user changed during this request, which had no effect; repeat it',
+  );
 }
 
 function changesGroups({ facts, isNew }: ResolvedLoginEntity): boolean {

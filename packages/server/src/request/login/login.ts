@@ -155,7 +155,11 @@ export function decideImpliedLogin(
   const { call } = login;
   const { now, random } = call;
   const { grant, subjectFacts } = confineServiceLogin(runtime, call, login.grant, login.subjects);
-  const changes = beginLogin(runtime, { ...login, grant, completion: { methodFacts: [], methodReads: [] } });
+  const changes = beginLogin(runtime, {
+    ...login,
+    grant,
+    completion: { methodFacts: [], methodReads: [], needsMethodFacts: false },
+  });
   const {
     origin,
     entity: { entityId, facts },

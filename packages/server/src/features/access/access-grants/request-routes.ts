@@ -30,6 +30,7 @@ export function createRequestRoutes(runtime: TokenVerifier): readonly Route<Iden
       path: 'access-requests',
       summary: "Request temporary membership of a group. The group's access rule authorizes the token",
       fields: requestFields,
+      rejectsUnknownFields: true,
       policyCheck: 'deny-only',
       // The remedy for a full disk may need emergency access.
       allowedWhenDiskFull: true,
@@ -78,6 +79,7 @@ function createActionRoutes(runtime: TokenVerifier): readonly Route<IdentityFact
       exposes: action === 'end' ? 'nothing' : 'review',
       fields: idFields,
       policyCheck: 'deny-only',
+      rejectsUnknownFields: action === 'approve',
       isPriority: action !== 'approve',
       allowedWhenDiskFull: true,
       handle: (call, { id }): Decision<IdentityFact> => {

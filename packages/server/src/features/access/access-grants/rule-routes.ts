@@ -39,6 +39,7 @@ export function createRuleRoutes(runtime: StateReader): readonly Route<IdentityF
   return [
     route.reviewed({
       operation: 'write',
+      rejectsUnknownFields: true,
       path,
       summary: 'Create or replace the rule for temporary membership of a group',
       fields: writeFields,

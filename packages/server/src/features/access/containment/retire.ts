@@ -1,6 +1,7 @@
 // Builds retirements. See "Retirements" in docs/design/containment.md.
 import { hash } from 'node:crypto';
 import { rootNamespace } from '@lockstep/contract/ids';
+import { readBlocks } from '@lockstep/auth/token/containment/blocks';
 import { findRetirement } from '@lockstep/auth/token/containment/retirements';
 import {
   type Containment,
@@ -21,8 +22,8 @@ import { getCallScope, getRoutingState, getTenantId, listEnclosingTenants } from
 import { findCallerScope } from './authority.ts';
 import { countRoom, toFactRecord } from './store.ts';
 
-/** The owner of a service, or the group of a host. */
-type Team = { readonly kind: 'owner' | 'host group'; readonly name: string };
+/** The owner of a service, the group of a host, or the auth method of a user. */
+type Team = { readonly kind: 'owner' | 'host group' | 'auth method'; readonly name: string };
 
 interface RetiredPrincipal extends Pick<PrincipalRetired, 'principal' | 'allowsLaterLinks'> {
   /** A log time before which the principal had no credential. */
@@ -55,13 +56,28 @@ export function buildRetirement(
  * @param reserved - The room that the team's existing hosts will need.
  */
 export function requireRoomToRetire(runtime: StateReader, call: Call, team: Team, reserved = 0): void {
-  if (countRoom(runtime, 'retirements', getTenantId(call.namespace), listShares(call, team)) > reserved) return;
-  const isOperator = call.caller?.hasSudo === true && findCallerScope(runtime, call).id === rootNamespace;
-  if (isOperator && countRoom(runtime, 'retirements', rootNamespace) > 0) return;
+  if (hasRoomToRetire(runtime, call, team, reserved)) return;
   throw new LockstepError(
     'rate-limited',
     `the ${team.kind} "${team.name}" has had too many ${team.kind === 'owner' ? 'services' : 'hosts'} in the last ${retirementRetentionDays} days; add this one later, use another ${team.kind}, or ask an operator of the root namespace`,
   );
+}
+
+export function hasRoomToRetire(runtime: StateReader, call: Call, team: Team, reserved = 0): boolean {
+  if (countRoom(runtime, 'retirements', getTenantId(call.namespace), listShares(call, team)) > reserved) return true;
+  const isOperator = call.caller?.hasSudo === true && findCallerScope(runtime, call).id === rootNamespace;
+  return isOperator && countRoom(runtime, 'retirements', rootNamespace) > 0;
+}
+
+/** Refuses to reuse the name of a contained host or user. `subject` starts the message. */
+export function requireUncontained(runtime: StateReader, subject: string, principals: readonly string[]): void {
+  const blocks = principals.flatMap((principal) => readBlocks(runtime.state(clusterMounts.token), principal));
+  const id = blocks.find(({ releasedMs }) => releasedMs === 0)?.key.split('/')[1];
+  if (id !== undefined)
+    throw new LockstepError(
+      'failed-precondition',
+      `${subject} is contained; to reuse its name, first run lockstep contain release ${id}`,
+    );
 }
 
 /** A child namespace has a share, as have all host groups together, because their users can create further teams. */

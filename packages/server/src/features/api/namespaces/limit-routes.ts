@@ -174,6 +174,7 @@ export function accessRoutes(runtime: Pick<StateReader, 'state'>): readonly Rout
       operation: 'write',
       summary: 'Set the addresses and plugins that a namespace and its descendants may use',
       fields: { ...target, ...accessFields },
+      rejectsUnknownFields: true,
       handle: (call, fields) => {
         const scope = requireNamespace(runtime, call, fields.path);
         const before = resolveAccess(call.state, scope);

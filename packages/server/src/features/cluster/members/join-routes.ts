@@ -53,6 +53,7 @@ function inviteRoutes(options: JoinRouteDependencies): readonly Route<SystemFact
       operation: 'write',
       path: 'cluster/invite',
       issues: 'join-token',
+      rejectsUnknownFields: true,
       summary: 'Create a single-use join token, which is returned only once',
       needsSudo: true,
       fields: refuseNulls({

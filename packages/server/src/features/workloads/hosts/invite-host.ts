@@ -18,11 +18,12 @@ import type { Runtime } from '../../../request/runtime.ts';
 import { requireRoomForWrapping } from '../../../request/namespace-quotas.ts';
 import { getCallScope } from '../../../request/scope.ts';
 import { buildWrappingToken } from '../../../request/wrapping/wrapping-token.ts';
-import { requireRoomToRetire } from '../../access/containment/retire.ts';
+import { listInvitationMembers } from '../../../request/invitation-members.ts';
+import { requireRoomToRetire, requireUncontained } from '../../access/containment/retire.ts';
 import type { GroupRequests } from './group-requests.ts';
-import { enrollmentGraceMs, invitationMembersMax, invitationTtlSeconds } from './limits.ts';
+import { enrollmentGraceMs, invitationTtlSeconds } from './limits.ts';
 import { listHostPrincipals } from './read-hosts.ts';
-import { buildRemoval, requireUncontained } from './remove-host.ts';
+import { buildRemoval } from './remove-host.ts';
 import { describeIssuedSecretId } from './secret-ids.ts';
 
 export interface InviteOptions extends Pick<StoredHost, 'group' | 'name'> {
@@ -46,7 +47,7 @@ export async function inviteHost(
   const mount = findMountByPath(runtime.state(scope.mounts.system), appRoleMount)?.view;
   assert(mount !== undefined, 'a host group has an AppRole mount');
   const aliasName = formatMetadataAlias(getHostGroupRoleName(group), name);
-  requireUncontained(runtime, name, [
+  requireUncontained(runtime, `host "${name}"`, [
     deriveLoginPrincipal(mount, aliasName),
     deriveLoginPathPrincipal(mount, aliasName),
   ]);
@@ -67,7 +68,7 @@ export async function inviteHost(
     group,
     wrapping_token: wrapping.wrapped.token,
     expire_time: new Date(expiresMs).toISOString(),
-    members: listMembers(options.membership),
+    members: listInvitationMembers(options.membership),
   };
   return {
     facts: [...replaced.facts, ...identityFacts, { type: 'hostStored', ...entry, ...secretId, ...times }],
@@ -105,7 +106,7 @@ function buildReplacement(
 ): ReturnType<typeof buildRemoval> {
   const before = readHost(call.state, name);
   if (before === undefined) return { facts: [], parentFacts: [] };
-  requireUncontained(runtime, name, listHostPrincipals(runtime, getCallScope(call), before));
+  requireUncontained(runtime, `host "${name}"`, listHostPrincipals(runtime, getCallScope(call), before));
   if (isUnreported(call.state, before))
     throw new LockstepError(
       'failed-precondition',
@@ -163,13 +164,4 @@ function buildIdentity(
     },
     { type: 'aliasStored', id: generateUuid(call.random), ...alias, ...times },
   ];
-}
-
-function listMembers({ memberList }: Membership): HostInvitation['members'] {
-  const isStandby = (region: string): number => Number(region !== (memberList?.primaryRegion ?? region));
-  return (memberList?.members ?? [])
-    .filter(({ apiAddress }) => apiAddress !== '')
-    .map(({ apiAddress: address, region = '' }) => ({ address, region }))
-    .sort((a, b) => isStandby(a.region) - isStandby(b.region))
-    .slice(0, invitationMembersMax);
 }

@@ -6,8 +6,6 @@ export const enrollmentGraceMs = 60_000;
 export const hostNameLengthMax = 128;
 /** Maximum hosts in one page. Each can have a report of 100 KB. */
 export const hostsPerPageMax = 250;
-/** Maximum addresses in an invitation, which a user copies. */
-export const invitationMembersMax = 16;
 
 /** An unchanged report is stored only after this time. 1,000 hosts, which report every minute, cause 17 writes a second. */
 export const contactResolutionMs = 45_000;

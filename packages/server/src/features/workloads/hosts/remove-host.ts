@@ -7,15 +7,13 @@ import {
   isUnreported,
 } from '@lockstep/auth/identity/hosts/records';
 import { readEntity } from '@lockstep/auth/identity/read-identity';
-import { readBlocks } from '@lockstep/auth/token/containment/blocks';
 import type { ParentFact } from '@lockstep/contract/delegation';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
-import { clusterMounts } from '@lockstep/storage/mounts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { getCallScope } from '../../../request/scope.ts';
-import { buildRetirement } from '../../access/containment/retire.ts';
+import { buildRetirement, requireUncontained } from '../../access/containment/retire.ts';
 import type { OpenGroup } from './group-requests.ts';
 import { listHostPrincipals } from './read-hosts.ts';
 import { buildSecretIdDeletion } from './secret-ids.ts';
@@ -34,7 +32,8 @@ export async function removeHost(
   const stored = readHost(call.state, name);
   if (stored?.group !== group)
     throw new LockstepError('not-found', `host group "${group}" has no host "${name}"; see lockstep host list`);
-  requireUncontained(runtime, name, listHostPrincipals(runtime, getCallScope(call), stored));
+  // The entry of a contained host stays until the release. Otherwise its name could return in another group.
+  requireUncontained(runtime, `host "${name}"`, listHostPrincipals(runtime, getCallScope(call), stored));
   const data = { name, group, entity_id: findHostEntityId(call.state, stored) };
   return { ...(await leaveGroup(runtime, call, stored, openGroup)), reply: { data } };
 }
@@ -85,17 +84,6 @@ async function releaseGroup(call: Call, group: string, openGroup: OpenGroup): Pr
   const requests = openGroup(call, group);
   await requests.release();
   return await requests.finish();
-}
-
-/** The entry of a contained host stays until the release. Otherwise its name could return in another group. */
-export function requireUncontained(runtime: StateReader, name: string, principals: readonly string[]): void {
-  const blocks = principals.flatMap((principal) => readBlocks(runtime.state(clusterMounts.token), principal));
-  const id = blocks.find(({ releasedMs }) => releasedMs === 0)?.key.split('/')[1];
-  if (id !== undefined)
-    throw new LockstepError(
-      'failed-precondition',
-      `host "${name}" is contained; to reuse its name, first run lockstep contain release ${id}`,
-    );
 }
 
 /** Deletes a host's record, identity and secret ID, and blocks everything that derives from the secret ID. */

@@ -63,6 +63,7 @@ export function createHostRoutes(runtime: Runtime, deps: HostRouteDependencies):
         operation: 'write',
         path: 'hosts/groups/:group/invite',
         issues: 'secret-id',
+        rejectsUnknownFields: true,
         summary: 'Create a host, and return its login in a single-use token',
         fields: hostFields,
         handle: async (call, fields) => {

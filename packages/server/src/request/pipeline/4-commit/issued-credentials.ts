@@ -148,7 +148,7 @@ function getMethodCompletion({ admitted, decision, expects }: DecidedRequest): M
   const methodReads = (methodFacts.length === 0 ? [] : expects).flatMap((expect) =>
     expect.kind === 'unchanged' && expect.mount === admitted.mount.view.id ? [expect] : [],
   );
-  return { methodFacts, methodReads };
+  return { methodFacts, methodReads, needsMethodFacts: decision.needsCompletionFacts === true };
 }
 
 function toTokenFactRecord(runtime: StateReader, { fact }: { readonly fact: Uint8Array }): FactRecord {

@@ -1,0 +1,77 @@
+// START HERE: the routes under `sys/users`. A user is a login of `auth/userpass` with its entity.
+import { type IdentityFact, identityFacts } from '@lockstep/auth/identity/facts.generated';
+import { roleNameField } from '@lockstep/auth/roles/role-name';
+import { defineRoutes } from '@lockstep/contract/built-in-route';
+import { lowerCaseField } from '@lockstep/contract/canonical';
+import { createRouteFactory, type Engine } from '@lockstep/contract/engine';
+import { durationField, listField, textField } from '@lockstep/contract/fields';
+import { createPageLimitField, listPageFields } from '@lockstep/contract/list-page';
+import { secretField } from '@lockstep/contract/secret-fields';
+import type { Consensus } from '@lockstep/core/port';
+import type { Runtime } from '../../../request/runtime.ts';
+import { acceptInvitation, inviteUser, listInvitations } from './invitations.ts';
+import { invitationGrantsMax, invitationsPerPageMax, invitationTtlSecondsDefault } from './limits.ts';
+import { removeUser } from './remove-user.ts';
+
+const route = createRouteFactory<IdentityFact>();
+const name = lowerCaseField({ ...roleNameField, description: 'The username' });
+const inviteFields = {
+  name,
+  groups: listField({ description: 'Names of the groups that the user joins', default: [], max: invitationGrantsMax }),
+  policies: listField({ description: "Policies of the user's tokens", default: [], max: invitationGrantsMax }),
+  ttl: durationField({
+    description: "Lifetime of the invitation, at most one week. It also ends with the caller's token",
+    default: invitationTtlSecondsDefault,
+  }),
+};
+const acceptFields = {
+  name,
+  secret: secretField(textField({ description: "The invitation's secret", required: true })),
+  password: secretField(textField({ description: 'The password, from 8 characters to 72 bytes', required: true })),
+};
+
+/** Returns the routes. They use the identity store's state. */
+export function createUserRoutes(runtime: Runtime, consensus: Pick<Consensus, 'status'>): Engine {
+  return defineRoutes<IdentityFact>({
+    kind: 'users',
+    description: 'invitation and removal of users',
+    facts: identityFacts,
+    plainAuditFields: ['name', 'groups', 'policies', 'expire_time'],
+    routes: [
+      route.harmless({
+        operation: 'read',
+        path: 'users/invitations',
+        summary: 'List the pending invitations of users',
+        fields: { ...listPageFields, limit: createPageLimitField(invitationsPerPageMax) },
+        handle: (call, page) => listInvitations(runtime, call, page),
+      }),
+      route.reviewed({
+        operation: 'write',
+        path: 'users/:name/invite',
+        issues: 'user-invitation',
+        summary: 'Invite a new user. The caller must be allowed to write the user, its entity and its groups',
+        fields: inviteFields,
+        rejectsUnknownFields: true,
+        handle: (call, fields) => inviteUser(runtime, call, fields, consensus.status().membership),
+      }),
+      route.reviewed({
+        operation: 'write',
+        path: 'users/:name/accept',
+        summary: 'Accept an invitation, which creates the user with the given password',
+        fields: acceptFields,
+        rejectsUnknownFields: true,
+        isPublic: true,
+        handle: (call, fields) => acceptInvitation(runtime, call, fields),
+      }),
+      route.reviewed({
+        operation: 'write',
+        path: 'users/:name/remove',
+        summary: 'Delete a user with its entity and invitation, and revoke its tokens',
+        fields: { name },
+        isPriority: true,
+        allowedWhenDiskFull: true,
+        handle: (call, fields) => removeUser(runtime, call, fields.name),
+      }),
+    ],
+  });
+}

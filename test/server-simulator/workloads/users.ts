@@ -1,0 +1,46 @@
+// Invariants: an invitation works once, even across a rollback. A removal ends a user's password, tokens and invitation.
+import { restoreAfter } from '../faults/rollbacks.ts';
+import type { Workload } from '../workload.ts';
+import { anonymous, enterNamespace, pickRecent } from '../world.ts';
+
+const password = 'chosen-password';
+
+export const workload: Workload = {
+  setUp: async (world) => {
+    const { call, write, fail } = enterNamespace(world, undefined);
+    await write('sys/namespaces/people', {});
+    await write('people/sys/auth/userpass', { type: 'userpass' });
+    const [secrets, used] = [new Array<string>(), new Set<string>()];
+    const send = (path: string, data: object) => call('write', `people/${path}`, data, anonymous);
+    const invite = async (name: string) =>
+      (await write<{ secret: string }>(`people/sys/users/${name}/invite`, { ttl: '10m' })).data.secret;
+    const remove = (name: string) => write(`people/sys/users/${name}/remove`, {});
+    const accept = async (name: string, secret: string) =>
+      (await send(`sys/users/${name}/accept`, { secret, password })).ok &&
+      (used.has(secret) ? fail('used-twice/user-invitation', name) : used.add(secret));
+    return {
+      operations: {
+        inviteUser: async () => secrets.push(await invite('mia')),
+        acceptInvitation: (random) => accept('mia', pickRecent(random, secrets)),
+        removeUser: () => remove('mia'),
+      },
+      betweenRounds: {
+        restoreInvitation: async (random, id) => {
+          const secret = await invite(`user${id}`);
+          const use = () => accept(`user${id}`, secret);
+          await restoreAfter(world, random, use).then(use);
+        },
+      },
+      finish: async () => {
+        const login = 'auth/userpass/login/lee';
+        await accept('lee', await invite('lee'));
+        const changed = await send(`${login}/password`, { password, new_password: 'another-password' });
+        if (!changed.ok) return;
+        if ((await send(login, { password })).ok) fail('users/former-password', 'lee');
+        await remove('lee');
+        const lookup = await call('read', 'people/auth/token/lookup-self', {}, { token: changed.auth.client_token });
+        if (lookup.ok || (await send(login, { password: 'another-password' })).ok) fail('users/removed', 'lee');
+      },
+    };
+  },
+};
