@@ -58,6 +58,7 @@ export class ServiceSite {
       .replaceAll('db.example.com --env PGDATABASE=shop', `127.0.0.1 --env PGPORT=${port} --env PGDATABASE=postgres`)
       .replaceAll('https://token.actions.githubusercontent.com', this.issuer)
       .replaceAll('https://lockstep.example.com:8200', this.node.http)
+      .replaceAll(/username=ann$/gm, '$& password=example')
       .replaceAll('listen 443', `listen 127.0.0.1:${this.#httpsPort}`);
   }
 
@@ -74,7 +75,7 @@ export class ServiceSite {
     const page = this.readSections('docs/services/prepare.md', /^([23]\.|Connect other)/);
     await run('lockstep config new --no-cluster --trust-domain=example.org');
     await this.follow(page.replace('ann,mia', 'ann --gitlab=acme/shop@main').replaceAll('lockstep apply -f .', ''));
-    await run('printf example > secrets/ann-password; lockstep apply -f .');
+    await run('lockstep apply -f .; lockstep write auth/userpass/users/ann password=example');
     await this.run('lockstep login --no-print --method=userpass username=ann password=example');
   }
 

@@ -401,8 +401,9 @@ test("revokes a deleted pod's leases and token, and leaves no mount", async () =
 test('mounts the volume of docs/services/kubernetes.md, for a member of the team', async () => {
   await bash(`cd; lockstep config new --folder=shop --no-cluster --trust-domain=example.org --team=shop --members=ann --kubernetes=shop
     lockstep apply -f shop
+    lockstep write auth/userpass/users/ann password=example
     lockstep write database/roles/shop db_name=shop creation_statements="CREATE ROLE \\"{{name}}\\" LOGIN PASSWORD '{{password}}'"
-    LOCKSTEP_TOKEN=$(lockstep login -token-only -method=userpass username=ann password=@shop/secrets/ann-password)
+    LOCKSTEP_TOKEN=$(lockstep login -token-only -method=userpass username=ann password=example)
     ${listBlocks(readPage('services/kubernetes.md')).map(getBlockScript).join('\n')}`);
   const file = join(await schedule('cart'), 'env');
   await plane.waitFor(file, async () => existsSync(file));

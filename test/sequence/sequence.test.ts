@@ -64,10 +64,13 @@ async function follow(page: string, heading = /^\d\./, hosts = bothHosts): Promi
   for (const block of blocks) {
     const script = getBlockScript(block.language === 'bash' ? { ...block, language: 'sh' } : block);
     if (isForHost(block)) for (const host of hosts) outputs.push(await runOn(host, script));
-    else outputs.push(await run(script.replace('hosts="web-1 web-2"', `hosts="${hosts.join(' ')}"`)));
+    else outputs.push(await run(typePasswords(script).replace('hosts="web-1 web-2"', `hosts="${hosts.join(' ')}"`)));
   }
   return outputs.join('\n');
 }
+
+const typePasswords = (script: string): string =>
+  script.replaceAll(/username=(ann|mia)\b/g, '$& password=chosen-password');
 
 /** Expects that the folder describes the whole cluster, also in a clone that has no secrets. */
 async function expectNoDrift(): Promise<void> {
@@ -114,6 +117,8 @@ test('install a cluster', async () => {
 test('prepare it, add two teams, and enroll hosts', async () => {
   expect((await follow('services/prepare')).match(/^web-\d +web +enrolled/gm)).toHaveLength(2);
   await run('lockstep config add-team search --members=mia,lee --hosts=search; lockstep apply -f . --prune');
+  for (const name of ['ann', 'mia'])
+    await run(`HOME=$(mktemp -d) lockstep login "$(lockstep user invite ${name})" password=chosen-password`);
   await expectNoDrift();
 });
 
@@ -167,7 +172,7 @@ test('contain a host, and replace it', async () => {
 
 test('offboard a person', async () => {
   await expectAccess(
-    `lockstep login --token-only --method=userpass username=mia password=${await run('cat secrets/mia-password')}`,
+    'lockstep login --token-only --method=userpass username=mia password=chosen-password',
     'LOCKSTEP_TOKEN=$mia lockstep token lookup',
   );
   expect(await follow('access/departed-colleague')).toContain('mia is blocked. Revoked:');

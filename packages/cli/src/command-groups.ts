@@ -222,6 +222,11 @@ export const commandGroups: readonly CommandGroup[] = [
     load: async ({ connect }) => (await import('./commands/access.ts')).buildAccessCommand(connect),
   },
   {
+    names: ['user'],
+    section: 'access',
+    load: async ({ connect }) => (await import('./commands/user.ts')).buildUserCommand(connect),
+  },
+  {
     names: ['contain'],
     section: 'access',
     load: async ({ connect }) => (await import('./commands/contain.ts')).buildContainCommand(connect),

@@ -7,6 +7,8 @@ import { getConfigFolder, readOptionalFile, writePrivateFile } from './user-file
 export interface NamedContext {
   readonly name: string;
   readonly address: string;
+  /** The user whose password `lockstep login` asks for. An invitation sets it. */
+  readonly username?: string | undefined;
   readonly caCert?: string | undefined;
   readonly clientCert?: string | undefined;
   readonly clientKey?: string | undefined;

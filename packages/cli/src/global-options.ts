@@ -24,6 +24,7 @@ export function addGlobalOptions(program: Command): Command {
         'outputPolicy',
       ),
     )
+    .addOption(new Option('--denial-id', 'show the ID of a denial, for lockstep policy explain').hideHelp())
     .option('--output-policy', 'print the policy that the request needs, and do not send it');
 }
 
@@ -58,7 +59,7 @@ const commandsByFixedFormat = {
   table: matchCommands(
     'dev|server|run|csi-driver|completion|version|logout|print token|policy fmt|plugin new',
     'agent( enroll| add-service| validate| revoke)?|config (new|add-.+)|context (set|use|delete)',
-    '(operator raft )?snapshot (backup|test)',
+    '(operator raft )?snapshot (backup|test)|user password',
   ),
   json: matchCommands('(config )?schema|audit heads|contain export'),
   yaml: matchCommands('export'),

@@ -167,7 +167,7 @@ describe('usage errors exit with 1 and send no request', () => {
 describe('server errors exit with 2 and give a hint', () => {
   test.each<[StubResponse, string, string]>([
     [error('denied', 'permission denied'), '* permission denied', 'it has expired'],
-    [{ ...error('denied', 'permission denied'), subcode: 'policy' }, 'It is valid', 'needs an administrator'],
+    [{ ...error('denied', 'permission denied'), subcode: 'policy' }, 'It is valid', 'Ask an administrator'],
     [{ status: 403, body: 'Missing ALPN Protocol' }, 'Code: 403.', "the node's HTTP port"],
     [error('sealed', 'the node is sealed'), 'Code: 503 (sealed)', 'lockstep unseal'],
     [error('not-initialized', 'not initialized'), 'Code: 503 (not-initialized)', 'lockstep init'],
@@ -551,7 +551,7 @@ describe('login', () => {
     ] as const) {
       const result = await lockstep(input[0], { environment: withoutToken, ...input[1] });
       expect(result).toMatchObject({ code: 0, last: { path: 'auth/token/lookup-self', token: 'hvs.new' } });
-      expect(result.out).toMatch(/^token +hvs.new\n/m);
+      expect(result.out).toMatch(/^token +\(hidden/m);
       expect(readFileSync(file(), 'utf8')).toBe('hvs.new');
       expect(statSync(file()).mode & 0o777).toBe(0o600);
     }

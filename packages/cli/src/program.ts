@@ -46,10 +46,20 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
     // A message can quote a server, a secret's field names or another team's file.
     const { replaceControlCharacters } = await import('./output.ts');
     const hint = error.hint === undefined ? '' : `\n${error.hint}\n`;
-    terminal.printError(replaceControlCharacters(`Error: ${error.message}\n${hint}`));
+    terminal.printError(replaceControlCharacters(`Error: ${hideDenialId(error.message, args)}\n${hint}`));
     if (error instanceof CliError) return error.exitCode;
     return error.origin === 'local' ? localErrorExitCode : remoteErrorExitCode;
   }
+}
+
+/** A denial ID is long, and only an administrator can use it, so it is shown on request. */
+function hideDenialId(message: string, args: readonly string[]): string {
+  return args.some((arg) => /^--?denial-id$/.test(arg))
+    ? message
+    : message.replaceAll(
+        /to see why: lockstep policy explain [\w-]+/g,
+        'for an ID that tells an administrator why, add --denial-id',
+      );
 }
 
 /** Serves the completion scripts. The last argument is the word at the cursor. */
@@ -127,7 +137,10 @@ function configureCommand(cmd: Command, terminal: Terminal): void {
     .exitOverride()
     .configureOutput({ writeOut: terminal.print, writeErr: terminal.printError })
     .showHelpAfterError(`(see lockstep ${path}--help)`)
-    .configureHelp({ showGlobalOptions: true, visibleGlobalOptions: () => [...listGlobalOptions(cmd)] });
+    .configureHelp({
+      showGlobalOptions: true,
+      visibleGlobalOptions: () => listGlobalOptions(cmd).filter(({ hidden }) => !hidden),
+    });
   if (!vaultCommandPath.test(path))
     for (const option of cmd.options) if (!isRepeatable(option)) rejectSecondValue(cmd, option);
   for (const inner of cmd.commands) configureCommand(inner, terminal);

@@ -111,7 +111,7 @@ function denialHint(subcode: string, settings: ClientSettings): string {
   const source = describeTokenSource(settings);
   if (settings.token === undefined) return source;
   return subcode === 'policy'
-    ? `${source} It is valid, but its policies do not allow this request in this namespace.\nlockstep token lookup shows its policies and namespace. lockstep policy explain needs an administrator's token.`
+    ? `${source} It is valid, but its policies do not allow this request in this namespace.\nlockstep token lookup shows its policies and namespace. Ask an administrator for access.`
     : `${source}\nIf lockstep token lookup is denied too, it has expired, was revoked or belongs to another cluster: run lockstep login.`;
 }
 

@@ -1,6 +1,5 @@
 /** The output of `lockstep --help`. It fits a terminal of 80 columns and 24 lines. */
 export const shortHelp = `Usage: lockstep COMMAND [options]
-
 Use secrets:
   login      log in to a cluster
   kv         read and write key/value secrets
@@ -12,6 +11,7 @@ Deploy services:
   host       invite, list and remove the machines that run services
   agent      deliver secrets and certificates on this machine
 Control access:
+  user       invite and remove people, or change your password
   access     show who can use a secret, or ask for temporary access
   contain    block a stolen host, token or person
 Operate a cluster:

@@ -86,7 +86,7 @@ describe('lockstep run', () => {
     const policy = await cluster.createPolicy('partial', [path, 'secret/data/missing']);
     const LOCKSTEP_TOKEN = await cluster.createToken({ policies: [policy] });
     writeFileSync(join(folder, 'partial'), `DB=${path}\nA=secret/app\nB=secret/missing`);
-    const { status, out, error } = await run('-f partial', 'echo started', { LOCKSTEP_TOKEN }).ended;
+    const { status, out, error } = await run('--denial-id -f partial', 'echo started', { LOCKSTEP_TOKEN }).ended;
     expect([status, out]).toEqual([2, '']);
     expect(error).toMatch(/partial:2: cannot read secret\/app: .*"read" capability on "secret\/data\/app"/);
     expect(error).toMatch(/partial:3: cannot read secret\/missing: .*does not exist/);

@@ -48,7 +48,9 @@ function set({ homeDirectory: home, print, printError }: Terminal): Command {
       const isMoved = before !== undefined && !isSameAddress(before.address, address);
       const updateFile = (key: 'caCert' | 'clientCert' | 'clientKey'): string | undefined =>
         options[key] === '' ? undefined : options[key] === undefined ? before?.[key] : resolve(options[key]);
+      const isFirst = listContextNames(home).length === 0;
       writeContext(home, {
+        ...before,
         name,
         address,
         caCert: updateFile('caCert'),
@@ -58,7 +60,8 @@ function set({ homeDirectory: home, print, printError }: Terminal): Command {
         namespace: parseNamespacePath(options.ns ?? options.namespace ?? before?.namespace) || undefined,
         token: isMoved ? undefined : before?.token,
       });
-      print(`Success! Saved the context: ${name}\n`);
+      if (isFirst) writeCurrentContextName(home, name);
+      print(`Success! Saved ${isFirst ? 'and selected ' : ''}the context: ${name}\n`);
       if (isMoved && before.token !== undefined)
         printError(`WARNING! The token for ${before.address} was deleted, but not revoked. Log in again.\n`);
     });

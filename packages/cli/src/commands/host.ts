@@ -1,15 +1,12 @@
-import { type Address, parseAddress } from '@lockstep/client/addresses';
 import type { HostInvitation } from '@lockstep/contract/service-reports';
 import type { Command } from 'commander';
 import { addImpactOptions, approveWrite, type ImpactOptions } from '../access/approve-change.ts';
-import { decodeReport } from '../access/read-report.ts';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';
 import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
-import { type EnrollmentToken, encodeEnrollmentToken } from '../hosts/enrollment-token.ts';
-import { describeTrust } from '../hosts/token-trust.ts';
+import { encodeEnrollmentToken } from '../hosts/enrollment-token.ts';
+import { requestInvitation } from '../hosts/invitation.ts';
 import { formatJson, formatPrintable } from '../output.ts';
 import { listHosts } from '../services/requests.ts';
-import { defaultPort, isSameAddress } from '../token-source.ts';
 import { formatFittedTable } from '../terminal-width.ts';
 
 interface HostOptions extends ImpactOptions {
@@ -49,37 +46,17 @@ export function buildHostCommand(connect: SessionFactory): Command {
 }
 
 async function inviteHost(session: CommandSession, name: string, options: HostOptions): Promise<void> {
-  const { api, settings, terminal } = session;
-  if (settings.wrapTtl !== undefined)
-    throw createLocalError('host invite does not support --wrap-ttl', 'Its token is already wrapped.');
-  const given = options.hostAddress?.map(requireAddress);
-  const own = requireAddress(api.address);
-  const trust = await describeTrust(settings, own);
-  const invitation = decodeReport<HostInvitation>(await api.call('write', getGroupPath(options, 'invite'), { name }));
-  const token = encodeEnrollmentToken({
-    regions: given === undefined ? selectRegions(invitation, own) : [['', given.map(({ text }) => text)]],
-    namespace: api.namespace.slice(0, -1),
-    trust,
-    wrappingToken: invitation.wrapping_token,
-  });
-  const { group, expire_time } = invitation;
+  const { terminal } = session;
+  const path = getGroupPath(options, 'invite');
+  const { response, cluster } = await requestInvitation<HostInvitation>(session, path, { name }, options.hostAddress);
+  const token = encodeEnrollmentToken({ ...cluster, wrappingToken: response.wrapping_token });
+  const { group, expire_time } = response;
   if (session.format === 'json') return terminal.print(formatJson({ name, group, token, expire_time }));
   terminal.print(`${token}\n`);
   if (terminal.isStdoutTty === true)
     terminal.printError(
       `\nOn ${name}, run "lockstep agent enroll" as root and paste this token. It works once, until ${expire_time}.\n`,
     );
-}
-
-/** Uses the members' addresses, unless this client reaches the cluster through a load balancer. Its own region comes first. */
-function selectRegions({ members }: HostInvitation, own: Address): EnrollmentToken['regions'] {
-  const usable = members.filter(({ address }) => address.startsWith(own.isPlain ? 'http://' : 'https://'));
-  const isLoopback = /^(localhost|127(\.\d+){3}|::1)$/.test(own.host);
-  const near = usable.find(({ address }) => isSameAddress(address, own.text)) ?? (isLoopback ? usable[0] : undefined);
-  if (near === undefined) return [['', [own.text]]];
-  const hasRegions = usable.every(({ region }) => region !== '');
-  const regions = Map.groupBy([...new Set([near, ...usable])], ({ region }) => (hasRegions ? region : ''));
-  return [...regions].map(([region, list]) => [region, list.map(({ address }) => address)]);
 }
 
 async function printHosts({ api, format, terminal }: CommandSession, { group = '' }: HostOptions): Promise<void> {
@@ -125,12 +102,4 @@ async function removeHost(session: CommandSession, name: string, options: HostOp
 function getGroupPath({ group = '' }: HostOptions, action: string): string {
   if (!/^[^/]+$/.test(group)) throw createLocalError('--group must be the name of a host group');
   return `sys/hosts/groups/${group}/${action}`;
-}
-
-function requireAddress(text: string): Address {
-  try {
-    return parseAddress(text, defaultPort);
-  } catch (error) {
-    throw error instanceof TypeError ? createLocalError(error.message) : error;
-  }
 }

@@ -3,6 +3,9 @@ import type { Command } from 'commander';
 import type { NodeResponse } from '../api.ts';
 import { command, type SessionFactory, type CommandSession } from '../command.ts';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
+import { readContext } from '../contexts.ts';
+import { isUserInvitation } from '../hosts/enrollment-token.ts';
+import { acceptInvitation } from '../users/accept-invitation.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { formatDuration } from '../declarative/duration.ts';
 import { collectRepeatedOption } from '../option-values.ts';
@@ -13,7 +16,7 @@ import { completeLogin, parseMfaOptions } from './login-mfa.ts';
 import { requireTokenStore, storeToken } from './stored-token.ts';
 
 interface LoginOptions {
-  readonly method: string;
+  readonly method?: string;
   readonly path?: string;
   readonly loginPath?: string;
   readonly prompt?: readonly string[];
@@ -29,6 +32,7 @@ interface LoginOptions {
 export function buildLoginCommand(connect: SessionFactory): Command {
   return command('login', 'log in, and store the token in the context or in ~/.vault-token', [
     'lockstep login',
+    'lockstep login lockstep-user-1.eyJy…    # an invitation; --context names its new context',
     'lockstep login - < token.txt',
     'lockstep login --method=oidc role=people',
     'lockstep login --method=userpass username=ann',
@@ -40,8 +44,14 @@ export function buildLoginCommand(connect: SessionFactory): Command {
     'lockstep login --method=aws role=web header_value=lockstep.example.com',
     'lockstep login --method=cert --client-cert=web.pem --client-key=web-key.pem name=web',
   ])
-    .argument('[input...]', 'a token (- reads stdin; omit it to be prompted), or key=value fields for another method')
-    .option('--method <name>', 'token, or the type of an auth method, such as userpass or oidc', 'token')
+    .argument(
+      '[input...]',
+      'an invitation or token (- reads stdin; omit it to be prompted), or key=value fields for another method',
+    )
+    .option(
+      '--method <name>',
+      "token, or the type of an auth method, such as userpass or oidc (default: token, or the password of an invitation's context)",
+    )
     .option('--path <mount>', "the auth method's mount path (default: its name)")
     .option('--login-path <path>', "the login's path below the mount, for a plugin; the fields are sent as given")
     .option('--prompt <field>', 'ask for this field without showing it (repeatable)', collectRepeatedOption)
@@ -56,13 +66,13 @@ export function buildLoginCommand(connect: SessionFactory): Command {
     .option('--token-only', 'print only the token, and do not store it')
     .option('--field <name>', 'print only this field (token, token_policies, …)')
     .action(async (input: readonly string[], options: LoginOptions, self: Command) => {
-      const session = connect(self);
-      if (options.method === 'token' && (options.loginPath ?? options.prompt ?? options.fromEnv) !== undefined)
+      if (
+        (options.method ?? 'token') === 'token' &&
+        (options.loginPath ?? options.prompt ?? options.fromEnv) !== undefined
+      )
         throw createLocalError('--login-path, --prompt and --from-env need --method');
       const isStored = options.store && options.tokenOnly !== true;
-      if (isStored) requireTokenStore(session);
-      const { token, show } =
-        options.method === 'token' ? await verifyToken(session, input) : await logIn(session, input, options);
+      const { session, token, show } = await authenticate(connect, self, input, { ...options, store: isStored });
       if (isStored) storeToken(session, token);
       if (options.print && options.tokenOnly !== true && options.field === undefined && session.format === 'table')
         session.terminal.printError(
@@ -76,22 +86,58 @@ export function buildLoginCommand(connect: SessionFactory): Command {
 }
 
 interface LoginResult {
+  readonly session: CommandSession;
   readonly token: string;
   readonly show: (options: LoginOptions) => void;
 }
 
-async function logIn(session: CommandSession, input: readonly string[], options: LoginOptions): Promise<LoginResult> {
-  const { method, path, loginPath, mfa = [] } = options;
+async function authenticate(
+  connect: SessionFactory,
+  self: Command,
+  input: readonly string[],
+  options: LoginOptions,
+): Promise<LoginResult> {
+  const [first, ...more] = input;
+  const accept = async (invitation: string): Promise<LoginResult> => {
+    if ((options.method ?? options.path) !== undefined)
+      throw createLocalError('an invitation takes no --method or --path');
+    const outer = connect(self, { context: '' });
+    const given = await readFields(outer, more, options);
+    const { session, fields } = await acceptInvitation(outer, self.optsWithGlobals(), invitation, given);
+    return await logIn(session, fields, options);
+  };
+  if (first !== undefined && isUserInvitation(first)) return await accept(first);
+  const session = connect(self);
+  const { settings, terminal } = session;
+  if (options.store) requireTokenStore(session);
+  if ((options.method ?? 'token') !== 'token')
+    return await logIn(session, await readFields(session, input, options), options);
+  const username = settings.context && readContext(terminal.homeDirectory, settings.context).username;
+  if (username && options.method === undefined && (first?.startsWith('password=') ?? true))
+    return await logIn(session, { username, ...(await readFields(session, input, options)) }, options);
+  const presented = await readToken(first, terminal);
+  if (isUserInvitation(presented)) return await accept(presented);
+  if (more.length > 0) throw createLocalError('give one token', 'Other methods are named by --method.');
+  return await verifyToken(session, presented);
+}
+
+/** Keeps a stored token out of the table, and so out of the terminal's history. */
+function maskToken({ format }: CommandSession, { store, field }: LoginOptions, token: string): string {
+  return store && format === 'table' && field === undefined ? '(hidden; see lockstep print token)' : token;
+}
+
+async function logIn(session: CommandSession, fields: JsonObject, options: LoginOptions): Promise<LoginResult> {
+  const { method = 'userpass', path, loginPath, mfa = [] } = options;
   const mount = (path ?? method).replace(/^\/*(auth\/)?|\/+$/g, '');
   const codes = parseMfaOptions(mfa);
-  const fields = await readFields(session, input, options);
   const first = await loginWithMethod(method, { session, mount, fields }, loginPath);
   const response = await completeLogin(session, first, codes);
   const token = response.auth?.['client_token'];
   if (typeof token !== 'string' || token === '')
     throw new CliError(remoteErrorExitCode, 'the login response contains no token');
   const { terminal, format } = session;
-  return { token, show: ({ field }) => printResponse(terminal, response, { format, field, done: '' }) };
+  const shown = { ...response, auth: { ...response.auth, client_token: maskToken(session, options, token) } };
+  return { session, token, show: ({ field }) => printResponse(terminal, shown, { format, field, done: '' }) };
 }
 
 /** Collects a login's fields from the arguments, the environment and prompts. */
@@ -114,21 +160,21 @@ async function readFields(
   return { ...fields, ...Object.fromEntries(added) };
 }
 
-async function verifyToken(session: CommandSession, [input, ...more]: readonly string[]): Promise<LoginResult> {
-  if (more.length > 0) throw createLocalError('give one token', 'Other methods are named by --method.');
-  const presented = await readToken(input, session.terminal);
+async function verifyToken(session: CommandSession, presented: string): Promise<LoginResult> {
   const response = await session.api.withToken(presented).call('read', 'auth/token/lookup-self');
   const token = response.data?.['id'];
   if (typeof token !== 'string' || token === '')
     throw new CliError(remoteErrorExitCode, 'the lookup response contains no token, so nothing was stored');
-  return { token, show: (options) => printLogin(session, response, options) };
+  const show = (options: LoginOptions): void =>
+    printLogin(session, { ...response, data: { ...response.data, id: maskToken(session, options, token) } }, options);
+  return { session, token, show };
 }
 
 async function readToken(input: string | undefined, terminal: CommandSession['terminal']): Promise<string> {
   if (input !== undefined && input !== '-') return input.trim();
   const typed =
     input === undefined && terminal.promptHidden !== undefined
-      ? await terminal.promptHidden('Token (will be hidden): ')
+      ? await terminal.promptHidden('Token or invitation (will be hidden): ')
       : await terminal.readStdin();
   if (typed.trim() === '')
     throw createLocalError('no token was given', 'Type it when asked for, or send it: lockstep login - < token.txt');

@@ -90,7 +90,7 @@ describe('lockstep namespace', () => {
 
   test('explains a denial in a namespace', async () => {
     const VAULT_TOKEN = await succeed('token create -ns=a -policy=default -field=token');
-    const { err } = await lockstep('read -ns=a/b sys/mounts', { VAULT_TOKEN });
+    const { err } = await lockstep('read -denial-id -ns=a/b sys/mounts', { VAULT_TOKEN });
     const explanation = await succeed(`policy explain -ns=a ${/policy explain (\S+)/.exec(err)?.[1]}`);
     expect(explanation).toMatch(/^namespace +a\/b\/$/m);
     expect(explanation).toContain('path "b/sys/mounts"');

@@ -3,7 +3,7 @@ import type { Client, JsonObject, Outcome } from '@lockstep/client/client';
 import { openHttpClient } from '@lockstep/client/http-client';
 import { isTransientFailure, requireText } from '@lockstep/client/rotation/responses';
 import type { HostCredentials } from '@lockstep/contract/service-reports';
-import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
+import { CliError, remoteErrorExitCode } from '../failure.ts';
 import { replaceControlCharacters } from '../output.ts';
 import { type GlobalOptions, resolveClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
@@ -12,6 +12,7 @@ import { defaultPort, splitAddresses } from '../token-source.ts';
 import { readVersion } from '../version.ts';
 import { type AgentFiles, requireWritableFiles, writeAgentFiles } from './agent-files.ts';
 import { decodeEnrollmentToken } from './enrollment-token.ts';
+import { requireNoConnectionOptions } from './invitation.ts';
 import { obtainCaPem } from './token-trust.ts';
 
 export interface EnrollOptions extends GlobalOptions {
@@ -26,12 +27,7 @@ const inviteAgain =
 
 /** Runs `lockstep agent enroll`. `source` is a token, `@FILE`, or `-` for stdin. */
 export async function enroll(terminal: Terminal, options: EnrollOptions, source = '-'): Promise<void> {
-  const { caCert, namespace, ns, tlsSkipVerify, clientCert, clientKey, wrapTtl } = options;
-  if ((caCert ?? namespace ?? ns ?? tlsSkipVerify ?? clientCert ?? clientKey ?? wrapTtl) !== undefined)
-    throw createLocalError(
-      'agent enroll takes its connection settings from the token',
-      'Only --address can replace one.',
-    );
+  requireNoConnectionOptions('agent enroll', options);
   const token = decodeEnrollmentToken(await readToken(terminal, source));
   const regions = options.address === undefined ? token.regions : [['', splitAddresses(options.address)] as const];
   const addresses = regions.flatMap(([, list]) => list);

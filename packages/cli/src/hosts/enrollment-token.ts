@@ -1,16 +1,18 @@
-// The token that `host invite` prints and `agent enroll` reads. It is a secret, so no error repeats it.
+// The strings that `host invite` and `user invite` print. They are secrets, so no error repeats them.
 import { isObject } from '@lockstep/contract/fields';
 import { tryParseJsonObject } from '@lockstep/contract/json';
 import { createLocalError } from '../failure.ts';
 
-export interface EnrollmentToken {
+export interface InvitingCluster {
   /** The nodes' addresses by region. The host uses the first region. A cluster without regions has one, named `''`. */
   readonly regions: readonly (readonly [region: string, addresses: readonly string[]])[];
   /** Without a final slash, and empty for the root namespace. */
   readonly namespace: string;
   readonly trust: TokenTrust;
-  readonly wrappingToken: string;
 }
+
+export type EnrollmentToken = InvitingCluster & { readonly wrappingToken: string };
+type UserInvitation = InvitingCluster & { readonly username: string; readonly secret: string };
 
 /** How the host verifies the nodes. */
 export type TokenTrust =
@@ -22,12 +24,16 @@ export type TokenTrust =
   | { readonly kind: 'system' };
 
 const prefix = 'lockstep-host-1.';
+const userPrefix = 'lockstep-user-1.';
 /** Leaves room for about ten CA certificates. */
 export const enrollmentTokenLengthMax = 32_768;
 
-export function encodeEnrollmentToken({ regions, namespace, trust, wrappingToken }: EnrollmentToken): string {
-  const fields = { r: regions, n: namespace, t: trust, w: wrappingToken };
-  return prefix + Buffer.from(JSON.stringify(fields)).toString('base64url');
+export function encodeEnrollmentToken(token: EnrollmentToken): string {
+  return prefix + encodePayload(token, { w: token.wrappingToken });
+}
+
+export function encodeUserInvitation(invitation: UserInvitation): string {
+  return userPrefix + encodePayload(invitation, { u: invitation.username, w: invitation.secret });
 }
 
 /** @throws {CliError} If the token is malformed. */
@@ -35,15 +41,34 @@ export function decodeEnrollmentToken(text: string): EnrollmentToken {
   const input = text.trim();
   const hint = 'To get one, run on another machine: lockstep host invite --group GROUP NAME';
   if (!input.startsWith(prefix)) throw createLocalError(`an enrollment token begins with ${prefix}`, hint);
-  const { r, n, t, w } = input.length > enrollmentTokenLengthMax ? {} : parsePayload(input.slice(prefix.length));
-  const trust = parseTrust(t);
-  if (!isList(r, isRegion) || !isText(n, /^[!-~]*$/) || !isText(w, /^[!-~]+$/) || trust === undefined)
-    throw createLocalError('the enrollment token is truncated or modified', hint);
-  return { regions: r, namespace: n, trust, wrappingToken: w };
+  const payload = parsePayload(input.slice(prefix.length));
+  if (payload === undefined) throw createLocalError('the enrollment token is truncated or modified', hint);
+  return { ...payload.cluster, wrappingToken: payload.secret };
 }
 
-function parsePayload(text: string): { readonly [name: string]: unknown } {
-  return tryParseJsonObject(Buffer.from(text, 'base64url').toString()) ?? {};
+/** Reports whether text is a user's invitation, or the console's link to one. */
+export const isUserInvitation = (text: string): boolean => text.includes(userPrefix);
+
+/** @throws {CliError} If the invitation is malformed. */
+export function decodeUserInvitation(text: string): UserInvitation {
+  const payload = parsePayload(text.trim().split(userPrefix)[1] ?? '');
+  if (payload === undefined || !isText(payload.username, /^\w[\w.-]*$/))
+    throw createLocalError('the invitation is truncated or modified', 'Copy all of it, or ask for a new one.');
+  return { ...payload.cluster, username: payload.username, secret: payload.secret };
+}
+
+function encodePayload({ regions, namespace, trust }: InvitingCluster, fields: object): string {
+  return Buffer.from(JSON.stringify({ r: regions, n: namespace, t: trust, ...fields })).toString('base64url');
+}
+
+function parsePayload(
+  text: string,
+): { readonly cluster: InvitingCluster; readonly secret: string; readonly username: unknown } | undefined {
+  if (text.length > enrollmentTokenLengthMax) return undefined;
+  const { r, n, t, u, w } = tryParseJsonObject(Buffer.from(text, 'base64url').toString()) ?? {};
+  const trust = parseTrust(t);
+  if (!isList(r, isRegion) || !isText(n, /^[!-~]*$/) || !isText(w, /^[!-~]+$/) || trust === undefined) return undefined;
+  return { cluster: { regions: r, namespace: n, trust }, secret: w, username: u };
 }
 
 function parseTrust(raw: unknown): TokenTrust | undefined {

@@ -11,7 +11,10 @@ import { enrollmentTokenLengthMax, type TokenTrust } from './enrollment-token.ts
 export async function describeTrust(settings: ClientSettings, address: Address): Promise<TokenTrust> {
   if (address.isPlain) return { kind: 'system' };
   if (settings.skipVerify)
-    throw createLocalError('a host must be able to verify the nodes', 'Replace --tls-skip-verify with --ca-cert.');
+    throw createLocalError(
+      'the recipient must be able to verify the nodes',
+      'Replace --tls-skip-verify with --ca-cert.',
+    );
   const { caFile } = settings;
   if (caFile === undefined) return { kind: 'system' };
   // The file may also have a private key.
@@ -58,7 +61,7 @@ export async function obtainCaPem(
   throw new CliError(
     remoteErrorExitCode,
     failures.join('; '),
-    'The token was not sent, and is still valid. If this host reaches the cluster at another address, set --address.',
+    'The token was not sent, and is still valid. If this machine reaches the cluster at another address, set --address.',
   );
 }
 

@@ -40,7 +40,7 @@ test('writes valid files, and secrets that neither Git nor other users see', asy
     .split('\n');
   expect(tracked).toEqual(['cluster.yaml', 'mounts.yaml', 'team-shop.yaml', 'user-ann.yaml']);
   const secrets = globSync('secrets/*', { cwd: folder });
-  expect(secrets.map((name) => statSync(join(folder, name)).mode & 0o777)).toEqual(Array(5).fill(0o600));
+  expect(secrets.map((name) => statSync(join(folder, name)).mode & 0o777)).toEqual(Array(4).fill(0o600));
   for (const name of secrets) expect(out + tracked.map(read).join()).not.toContain(read(name));
 });
 
@@ -70,7 +70,7 @@ test.each([
   ['add-team billing --github=acme/billing', 'REPOSITORY@BRANCH'],
   ['add-user ../lee', 'must be'],
   ['add-user host-web-1', 'not with host-'],
-  ['add-user ann', 'ann-password already exists'],
+  ['add-user ann', 'user-ann.yaml already exists'],
 ])('refuses "%s", and changes no file', async (line, message) => {
   await configure(createWithTeam);
   const before = readAll();
@@ -86,17 +86,25 @@ test('a clone without the secrets can add a team and change a user, but cannot c
   const { node, run } = await startNode();
   await configure(createWithTeam);
   expect(await run('apply')).toMatchObject({ code: 0 });
-  const password = read('secrets/ann-password');
+  const password = 'chosen-by-ann';
+  const { secret } = await node.data('POST', 'sys/users/ann/invite', {});
+  await node.data('POST', 'sys/users/ann/accept', { secret, password });
   rmSync(join(folder, 'secrets'), { recursive: true });
   await configure('add-team billing --members=ann,lee --kubernetes=billing --gitlab=acme/billing@1.10 --hosts=007');
-  writeFileSync(join(folder, 'user-ann.yaml'), read('user-ann.yaml').replace('8h', '2h'));
+  writeFileSync(join(folder, 'cluster.yaml'), read('cluster.yaml').replace('1h', '2h'));
   expect(await run('apply --prune')).toMatchObject({ code: 0 });
   expect(await run('drift --prune')).toMatchObject({ code: 0 });
   const { body } = await node.call('POST', 'auth/userpass/login/ann', { body: { password } });
-  expect(body).toMatchObject({ auth: { identity_policies: ['billing', 'shop'], lease_duration: 7_200 } });
+  expect(body).toMatchObject({ auth: { identity_policies: ['billing', 'shop'] } });
+  expect(await node.data('GET', 'auth/userpass/users/admin')).toMatchObject({ token_ttl: 7_200 });
+  await node.data('POST', 'auth/userpass/users/ann', { token_policies: 'admin' });
+  expect(await run('drift --prune')).toMatchObject({
+    code: 2,
+    out: expect.stringContaining('auth/userpass/users/ann'),
+  });
 
-  for (const path of ['auth/userpass/users/ann', 'sys/policies/acl/backup']) await node.call('DELETE', path);
-  expect(await run('apply')).toMatchObject({ code: 1, err: expect.stringContaining('ann-password') });
+  for (const path of ['auth/userpass/users/admin', 'sys/policies/acl/backup']) await node.call('DELETE', path);
+  expect(await run('apply')).toMatchObject({ code: 1, err: expect.stringContaining('admin-password') });
   expect((await node.call('GET', 'sys/policies/acl/backup')).status).toBe(404);
 });
 

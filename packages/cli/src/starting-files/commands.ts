@@ -43,7 +43,7 @@ export function buildStartingFileCommands(terminal: Terminal): readonly Command[
     .option('--trust-domain <name>', "your organization's name in the identity of each service")
     .option('--team <name>', 'also add this team')
     .action((options: NewOptions) => writeStartingFiles(terminal, options));
-  const team = command('add-team', "write a team's policy, group and owner record, and the logins of new members", [
+  const team = command('add-team', "write a team's policy, group and owner record, and the entities of new members", [
     'lockstep config add-team shop --members=ann,mia --hosts=web --github=acme/shop@main',
   ])
     .argument('<name>', 'the team, which gets secret/NAME/ and the services NAME-*')
@@ -51,14 +51,19 @@ export function buildStartingFileCommands(terminal: Terminal): readonly Command[
       const answers = await askForTeam(createAsk(terminal, hasPlace(options)), name, options);
       extendFolder(terminal, options, (folder) => addTeam(folder, answers));
       terminal.print(`Next, run: lockstep apply -f ${options.folder}\n`);
+      if (answers.members.length > 0) terminal.print('Then, for each new member: lockstep user invite NAME\n');
     });
-  const user = command('add-user', "write a person's login, with a generated password", [
-    'lockstep config add-user lee',
-  ])
+  const user = command(
+    'add-user',
+    "write a person's entity, which teams can list; lockstep user invite then creates the login",
+    ['lockstep config add-user lee'],
+  )
     .argument('<name>', 'the login name')
     .action((name: string, options: FolderOption) => {
       extendFolder(terminal, options, (folder) => addUser(folder, parseAnswer('user', name)));
-      terminal.print(`Next, add ${name} to the members of a group, and run: lockstep apply -f ${options.folder}\n`);
+      terminal.print(
+        `Next, add ${name} to the members of a group, and run: lockstep apply -f ${options.folder} && lockstep user invite ${name}\n`,
+      );
     });
   return [addTeamOptions(create), addTeamOptions(team), user].map((cmd) =>
     cmd.option('--folder <path>', "the folder of the cluster's files; no file is replaced", '.'),

@@ -28,8 +28,6 @@ const createSecret = (name: string, content: string | Buffer): NewFile => ({
   content,
 });
 
-const createPassword = (user: string): NewFile => createSecret(`${user}-password`, randomBytes(16).toString('hex'));
-
 /** Returns `cluster.yaml` and its secrets. It names no external system, so it can also start the target of a restore. */
 export function buildClusterFiles({ nodes, loadBalancer, seal }: ClusterAnswers): readonly NewFile[] {
   const metricsToken = randomBytes(32).toString('hex');
@@ -60,7 +58,7 @@ identity:
     ...(seal === undefined ? [createSecret('seal.key', randomBytes(32))] : []),
     createSecret('cluster-secret', `${randomBytes(32).toString('base64')}\n`),
     createSecret('metrics-token', metricsToken),
-    createPassword('admin'),
+    createSecret('admin-password', randomBytes(16).toString('hex')),
     { name: 'cluster.yaml', content },
   ];
 }
@@ -113,13 +111,11 @@ objects:
   return { name: `team-${name}.yaml`, content };
 }
 
-/** Returns a person's login and password. The login has its own file, because a person can be in several teams. */
+/** Returns a person's entity. It has its own file, because a person can be in several teams. */
 export function buildUserFiles(name: string): readonly NewFile[] {
-  const password = createPassword(name);
-  const content = `objects:
-  auth/userpass/users/${name}: { password: { file: ${password.name} }, token_ttl: 8h }
+  const content = `# To let ${name} choose a password, run: lockstep user invite ${name}
 identity:
   entities/${name}: { aliases: { auth/userpass: ${inline(name)} } }
 `;
-  return [password, { name: `user-${name}.yaml`, content }];
+  return [{ name: `user-${name}.yaml`, content }];
 }

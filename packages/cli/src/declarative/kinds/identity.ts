@@ -40,7 +40,7 @@ export const identityResourceHandler: ResourceHandler = {
 };
 
 /** Returns the declared alias names by mount path, in the form `auth/userpass`. */
-function normalizeAliases(aliases: Json | undefined): JsonObject {
+export function normalizeAliases(aliases: Json | undefined): JsonObject {
   const entries = Object.entries(isJsonObject(aliases) ? aliases : {});
   return Object.fromEntries(entries.map(([mount, name]) => [`auth/${mount.replaceAll(/^auth\/|\/$/g, '')}`, name]));
 }

@@ -4,7 +4,7 @@ import { readEngineTypes } from '../../engine-types.ts';
 import { mapServices } from '../../services/requests.ts';
 import type { DeclaredResource } from '../declared-resource.ts';
 import { createDerivationFinder, type DerivationFinder } from '../../services/derivation.ts';
-import { entityFolder, findUndeclaredGrants, type NamedMember } from './policy-grants.ts';
+import { entityFolder, findUndeclaredGrants, omitDeclaredLogins, type NamedMember } from './policy-grants.ts';
 import { findUndeclaredResources, getFolder, type UndeclaredResource } from './undeclared.ts';
 
 export interface PruneOptions {
@@ -64,12 +64,12 @@ async function planNamespace(api: ApiClient, declared: readonly DeclaredResource
   const { namespace, prunes, types, accepted, members } = scope;
   const findDerivation = createDerivationFinder(api);
   const allGrants = await findUndeclaredGrants(api, declared, { types, members });
-  const grants = await omitDerived(allGrants, findDerivation);
+  const grants = await omitDerived(await omitDeclaredLogins(api, declared, allGrants), findDerivation);
   const entities = grants.flatMap(({ path, loses }) =>
     loses === undefined ? [] : { path, collection: entityFolder, loses, isIrreplaceable: true },
   );
   const candidates = prunes ? [...entities, ...(await findUndeclaredResources(api, declared, types))] : [];
-  const undeclared = await omitDerived(candidates, findDerivation);
+  const undeclared = await omitDerived(await omitDeclaredLogins(api, declared, candidates), findDerivation);
   const reasons = new Map(grants.map(({ path, reason }) => [path, reason]));
   const owners = declared.flatMap(({ service }) => service?.definition.owner ?? []);
   const ownerPaths = new Set(owners.map((owner) => `identity/group/name/${owner.toLowerCase()}`));

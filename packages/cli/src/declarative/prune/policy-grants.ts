@@ -2,7 +2,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import { getStringArrayField } from '@lockstep/contract/json';
 import type { ApiClient } from '../../api.ts';
 import { CliError } from '../../failure.ts';
-import { isHostEntity, isIdentityId } from '../kinds/identity.ts';
+import { isHostEntity, isIdentityId, normalizeAliases } from '../kinds/identity.ts';
 import { readIfExists } from '../kinds/resource-handler.ts';
 import { listEntitiesWithPolicies, listFolderEntries } from '../list-resources.ts';
 import type { DeclaredResource } from '../declared-resource.ts';
@@ -64,6 +64,32 @@ export async function findUndeclaredGrants(
   return [...byPath.values()]
     .filter(({ path, reason }) => !isDeclared(path) && !(isTeamFile && reason === deniedReason))
     .map((grant) => (isNamed(grant.path) ? { path: grant.path, reason: 'it is not under identity' } : grant));
+}
+
+/**
+ * Omits the users that an invitation creates for declared entities. Such a user has no policies of its own, so the file
+ * describes all of its access.
+ */
+export async function omitDeclaredLogins<Resource extends { readonly path: string }>(
+  api: ApiClient,
+  declared: readonly DeclaredResource[],
+  resources: readonly Resource[],
+): Promise<readonly Resource[]> {
+  const logins = new Set(
+    declared.flatMap(({ kind, path, data }) => {
+      const name = normalizeAliases(data['aliases'])['auth/userpass'];
+      const isEntity = kind === 'identity' && path.startsWith(entityFolder);
+      return isEntity && typeof name === 'string' ? `auth/userpass/users/${name.toLowerCase()}` : [];
+    }),
+  );
+  const kept: Resource[] = [];
+  for (const resource of resources) {
+    const { path } = resource;
+    const find = async (): Promise<readonly UndeclaredGrant[]> =>
+      getStringArrayField((await readIfExists(api, path)) ?? {}, 'token_policies').map(() => ({ path }));
+    if (!logins.has(path) || (await reportDenial(path, find)).length > 0) kept.push(resource);
+  }
+  return kept;
 }
 
 async function findInAuthMounts(api: ApiClient, types: JsonObject): Promise<readonly UndeclaredGrant[]> {

@@ -1,0 +1,57 @@
+import { mkdtempSync } from 'node:fs';
+import { join } from 'node:path';
+import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
+import { afterAll, expect, test } from 'vitest';
+import { decodeUserInvitation, encodeUserInvitation } from '../hosts/enrollment-token.ts';
+import { createTerminal, runCli } from '../run-cli.fixture.ts';
+
+const node = await startTestNode({ hasTls: true });
+afterAll(() => node.close());
+await node.data('POST', 'sys/auth/userpass', { type: 'userpass' });
+
+/** Returns a function that runs commands in a new home folder, and types `answers` at the prompts. */
+function createShell(environment: { readonly [name: string]: string } = {}) {
+  const terminal = createTerminal(mkdtempSync(join(node.folder, 'home-')), environment);
+  return (line: string, ...answers: string[]) =>
+    runCli(line, { ...terminal, promptHidden: async () => answers.shift() ?? '' });
+}
+const admin = createShell({ LOCKSTEP_ADDR: node.http, LOCKSTEP_TOKEN: node.rootToken, LOCKSTEP_CACERT: node.caFile });
+
+test('a user accepts an invitation, changes her password, logs in again and is removed', async () => {
+  const mia = createShell();
+  const invitation = (await admin('user invite Mia')).out.trim();
+  expect((await admin('user list')).out).toMatch(/mia +invited/);
+  expect((await mia(`login ${invitation}`, 'first-one', 'mistyped')).err).toContain('differ');
+  expect((await mia(`login ${invitation}`, 'short', 'short')).err).toContain('at least 8');
+  expect((await mia('context list')).out).toContain('no contexts');
+  const login = await mia('login', invitation, 'first-one', 'first-one');
+  expect(login.code, login.err).toBe(0);
+  expect(login.out + login.err).not.toContain((await mia('print token')).out.trim());
+  expect((await mia(`login ${invitation} password=another-one`)).err).toContain('was used');
+  expect(await mia('user password', 'first-one', 'second-one', 'second-one')).toMatchObject({ code: 0 });
+  expect([(await mia('login', 'first-one')).code, (await mia('login', 'second-one')).code]).toEqual([2, 0]);
+  expect((await mia('policy list')).err).not.toMatch(/[\w-]{60}/);
+  const [explain = ''] = /policy explain \S+/.exec((await mia('policy list --denial-id')).err) ?? [];
+  expect((await admin(explain)).out).toContain('sys/policies/acl');
+  expect((await admin('user remove mia')).out).toContain('Success!');
+  expect(await mia('token lookup')).toMatchObject({ code: 2 });
+});
+
+test('an invitation replaces no context, and is sent only to a node with its CA', async () => {
+  const lee = createShell({ LOCKSTEP_SKIP_VERIFY: 'true' });
+  const { link } = JSON.parse((await admin('user invite lee --format=json')).out);
+  for (const trust of [{ kind: 'hash', value: '0'.repeat(64) }, { kind: 'system' }] as const) {
+    const forged = encodeUserInvitation({ ...decodeUserInvitation(link), trust });
+    expect(await lee(`login ${forged} password=first-one`)).toMatchObject({ code: 2 });
+  }
+  await lee('context set prod --address=https://127.0.0.1:1');
+  expect((await lee(`login --context=prod ${link}`)).err).toContain('exists');
+  expect(await lee(`login --context=work ${link} password=first-one`)).toMatchObject({ code: 0 });
+  expect((await lee('context list')).out).toMatch(/\* +work/);
+});
+
+test('context set selects only the first context', async () => {
+  const shell = createShell();
+  for (const name of ['a', 'b']) await shell(`context set ${name} --address=${node.http}`);
+  expect((await shell('context list')).out).toMatch(/\* +a /);
+});

@@ -1,0 +1,144 @@
+import { getObjectField } from '@lockstep/contract/json';
+import type { HostInvitation } from '@lockstep/contract/service-reports';
+import type { Command } from 'commander';
+import { decodeReport } from '../access/read-report.ts';
+import { command, type CommandSession, type SessionFactory } from '../command.ts';
+import { listFolderEntries } from '../declarative/list-resources.ts';
+import { createLocalError } from '../failure.ts';
+import { encodeUserInvitation } from '../hosts/enrollment-token.ts';
+import { requestInvitation } from '../hosts/invitation.ts';
+import { parseKeyValues } from '../key-values.ts';
+import { collectRepeatedOption } from '../option-values.ts';
+import { formatJson, formatPrintable, formatValue, printResponse } from '../output.ts';
+import { formatFittedTable } from '../terminal-width.ts';
+import { readNewPassword } from '../users/new-password.ts';
+import { getLoginField, sendLoginRequest } from './login-input.ts';
+import { promptSecret } from './login-methods.ts';
+import { completeLogin, parseMfaOptions } from './login-mfa.ts';
+
+interface UserOptions {
+  readonly team?: readonly string[];
+  readonly policy?: readonly string[];
+  readonly ttl?: string;
+  readonly userAddress?: readonly string[];
+  readonly path?: string;
+  readonly mfa?: readonly string[];
+}
+
+type Invitation = Pick<HostInvitation, 'name' | 'expire_time' | 'members'> & {
+  readonly groups: readonly string[];
+  readonly policies: readonly string[];
+  readonly secret: string;
+};
+type ListedInvitation = Pick<Invitation, 'name' | 'expire_time'> & { readonly ended: boolean };
+
+/** Builds the `lockstep user` command. */
+export function buildUserCommand(connect: SessionFactory): Command {
+  const invite = command('invite', 'print an invitation with which one person chooses a password and logs in', [
+    'lockstep user invite mia --policy developer',
+    'lockstep user invite ann    # a member that a team file lists',
+  ])
+    .argument('<name>', 'the new username')
+    .option('--policy <name>', 'give the user this policy (repeatable)', collectRepeatedOption)
+    .option('--team <name>', 'add the user to this group (repeatable)', collectRepeatedOption)
+    .option('--ttl <duration>', "the invitation's lifetime; it also ends with your token (default: 24h)")
+    .option(
+      '--user-address <url>',
+      'an address at which the user reaches the cluster (repeatable)',
+      collectRepeatedOption,
+    )
+    .action((name: string, options: UserOptions, cmd: Command) => inviteUser(connect(cmd), name, options));
+  const list = command('list', 'list the users and the pending invitations', ['lockstep user list']).action(
+    (_options: object, cmd: Command) => printUsers(connect(cmd)),
+  );
+  const password = command('password', 'change your own password', [
+    'lockstep user password',
+    'lockstep user password username=mia password=@old.txt new_password=@new.txt',
+  ])
+    .argument('[fields...]', 'username (default: that of your token), password and new_password (default: prompt)')
+    .option('--path <mount>', "the auth method's mount path (default: that of your token, or userpass)")
+    .option('--mfa <method:code>', 'a one-time code (repeatable; default: prompt)', collectRepeatedOption)
+    .action((pairs: string[], options: UserOptions, cmd: Command) => changePassword(connect(cmd), pairs, options));
+  const remove = command(
+    'remove',
+    "delete a user or an invitation, and revoke the user's tokens; after a theft, use contain",
+    ['lockstep user remove mia'],
+  )
+    .argument('<name>', 'the username')
+    .action(async (name: string, _options: object, cmd: Command) => {
+      const { api, format, terminal } = connect(cmd);
+      const response = await api.call('write', `sys/users/${requireUsername(name)}/remove`);
+      const done = `Success! Removed ${name}. The user's password, tokens and invitations no longer work.`;
+      printResponse(terminal, { ...response, data: undefined }, { format, field: undefined, done });
+    });
+  return command('user', 'invite, list and remove people, or change your password', [])
+    .addCommand(invite)
+    .addCommand(list)
+    .addCommand(password)
+    .addCommand(remove);
+}
+
+async function inviteUser(session: CommandSession, wanted: string, options: UserOptions): Promise<void> {
+  const { print, printError } = session.terminal;
+  const path = `sys/users/${requireUsername(wanted)}/invite`;
+  const fields = { groups: options.team, policies: options.policy, ttl: options.ttl };
+  const { response, cluster } = await requestInvitation<Invitation>(session, path, fields, options.userAddress);
+  const { name, groups, policies, expire_time, secret } = response;
+  const invitation = encodeUserInvitation({ ...cluster, username: name, secret });
+  const link = `${cluster.regions[0]?.[1][0]}/ui/#/invitation/${invitation}`;
+  if (session.format === 'json') return print(formatJson({ name, groups, policies, invitation, link, expire_time }));
+  print(`${invitation}\n`);
+  const grants = [...groups.map((group) => `team ${group}`), ...policies.map((policy) => `policy ${policy}`)];
+  printError(
+    `\nSend this invitation privately to ${name}, who runs: lockstep login INVITATION\n` +
+      `It grants: ${formatPrintable(grants.join(', ')) || 'nothing; to change that, invite again with --policy or --team'}.\n` +
+      `It works once, until ${expire_time.replace(/\.\d+/, '')}, and only while your own token is valid.\n`,
+  );
+  // The link has the secret, which must not reach the log of a script that captures stdout.
+  if (session.terminal.isStdoutTty === true) printError(`\nOr send this link to the console:\n${link}\n`);
+  if (options.team !== undefined)
+    printError(
+      `\nIf a file declares the team, add ${name} to its members. Otherwise lockstep apply ends the membership.\n`,
+    );
+}
+
+async function printUsers({ api, format, terminal }: CommandSession): Promise<void> {
+  const names = await listFolderEntries(api.forLookup(), 'auth/userpass/users');
+  const response = await api.forLookup().call('read', 'sys/users/invitations');
+  const { invitations } = decodeReport<{ readonly invitations: readonly ListedInvitation[] }>(response);
+  const users = [
+    ...names.map((name) => ({ name, state: 'active', expire_time: null })),
+    ...invitations.flatMap(({ name, expire_time, ended }) => (ended ? [] : { name, state: 'invited', expire_time })),
+  ];
+  if (format === 'json') return terminal.print(formatJson(users));
+  if (users.length === 0) return terminal.printError('No users. To add one, run: lockstep user invite NAME\n');
+  const rows = users.map(({ name, state, expire_time }) => [name, state, expire_time?.replace(/\.\d+/, '') ?? '-']);
+  terminal.print(formatFittedTable(['User', 'State', 'Invitation expires'], rows));
+}
+
+async function changePassword(outer: CommandSession, pairs: readonly string[], options: UserOptions): Promise<void> {
+  const session = { ...outer, api: outer.api.forLookup() };
+  const { api, terminal } = session;
+  const codes = parseMfaOptions(options.mfa ?? []);
+  const { username: named, ...fields } = await parseKeyValues(pairs, terminal.readStdin);
+  const token = named === undefined ? ((await api.call('read', 'auth/token/lookup-self')).data ?? {}) : {};
+  const username = named ?? getObjectField(token, 'meta')?.['username'];
+  if (typeof username !== 'string') throw createLocalError('your token is not that of a user', 'Add username=NAME.');
+  const mount = options.path ?? /^auth\/(.+?)\/login\//.exec(formatValue(token['path']))?.[1] ?? 'userpass';
+  const input = { session, mount, fields };
+  const password = getLoginField(input, 'password') ?? (await promptSecret(input, 'Current password'));
+  const body = { ...fields, password, new_password: await readNewPassword(input, 'new_password') };
+  const first = await sendLoginRequest(input, `login/${requireUsername(username)}/password`, body);
+  const { auth } = await completeLogin(session, first, codes);
+  terminal.print(`Success! Changed the password of ${username}. Existing tokens stay valid.\n`);
+  // Nobody needs the token of this login. If it cannot be revoked, it expires.
+  await api
+    .withToken(formatValue(auth?.['client_token']))
+    .call('write', 'auth/token/revoke-self')
+    .catch(() => undefined);
+}
+
+function requireUsername(name: string): string {
+  if (/^\w[\w.-]*$/.test(name)) return name;
+  throw createLocalError('a username must be ASCII letters, digits, "_", "-" and "."');
+}

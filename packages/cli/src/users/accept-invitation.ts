@@ -1,0 +1,77 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import type { JsonObject } from '@lockstep/client/client';
+import { createApiClient } from '../api.ts';
+import type { CommandSession } from '../command.ts';
+import { deleteContext, findContext, type NamedContext, writeContext, writeCurrentContextName } from '../contexts.ts';
+import { CliError, createLocalError } from '../failure.ts';
+import { decodeUserInvitation } from '../hosts/enrollment-token.ts';
+import { requireAddress, requireNoConnectionOptions } from '../hosts/invitation.ts';
+import { obtainCaPem } from '../hosts/token-trust.ts';
+import { type GlobalOptions, resolveClientSettings } from '../settings.ts';
+import { splitAddresses } from '../token-source.ts';
+import { getConfigFolder, writePrivateFile } from '../user-files.ts';
+import { readNewPassword } from './new-password.ts';
+
+/** Creates the invited user, and selects a new context. Returns its session, and the fields of the first login. */
+export async function acceptInvitation(
+  outer: CommandSession,
+  options: GlobalOptions,
+  text: string,
+  fields: JsonObject,
+): Promise<{ readonly session: CommandSession; readonly fields: JsonObject }> {
+  requireNoConnectionOptions('login', options);
+  if (Object.keys(fields).some((name) => name !== 'password'))
+    throw createLocalError('an invitation takes only the field password');
+  const { homeDirectory: home, environment, printError } = outer.terminal;
+  const { regions, namespace, trust, username, secret } = decodeUserInvitation(text);
+  const address = options.address ?? regions.flatMap(([, list]) => list).join();
+  const addresses = splitAddresses(address).map(requireAddress);
+  const name = options.context || findFreeName(home, `${username}.${addresses[0]?.host}`);
+  if (findContext(home, name) !== undefined)
+    throw createLocalError(`the context "${name}" exists`, 'An invitation creates a context. Choose another name.');
+  const caPem = await obtainCaPem(outer.settings, trust, addresses);
+  printError(`You are invited to ${address}${namespace && `, namespace ${namespace},`} as ${username}.\n`);
+  const password = await readNewPassword({ session: outer, mount: 'userpass', fields }, 'password');
+  // Write the files first, so that an unwritable folder does not spend the invitation.
+  const caFile = join(getConfigFolder(home), 'contexts', `${name}.pem`);
+  if (caPem !== undefined) writePrivateFile(caFile, caPem);
+  const context = { name, address, username, namespace: namespace || undefined, caCert: caPem && caFile };
+  const session = openContext(outer, context);
+  await session.api.call('write', `sys/users/${username}/accept`, { secret, password }).catch((error: unknown) => {
+    if (!(error instanceof CliError)) throw error;
+    if (error.status === undefined || error.status === 409 || error.status >= 500) {
+      const hint = `If lockstep login --context=${name} refuses your new password, use the invitation again.`;
+      throw new CliError(error.exitCode, error.message, hint);
+    }
+    deleteContext(home, name);
+    rmSync(caFile, { force: true });
+    throw error;
+  });
+  writeCurrentContextName(home, name);
+  printError(`Your password is set, and the context "${name}" is selected. Next time, run: lockstep login\n`);
+  for (const variable of Object.keys(environment))
+    if (environment[variable] && /^(LOCKSTEP|VAULT)_(CONTEXT|ADDR|TOKEN|CACERT|NAMESPACE)$/.test(variable))
+      printError(`WARNING! ${variable} is set: unset it, so that later commands use this context.\n`);
+  return { session, fields: { username, password } };
+}
+
+/** Saves a context. Its session ignores the variables, which could replace the CA or turn verification off. */
+function openContext(outer: CommandSession, context: NamedContext): CommandSession {
+  const { selectProxy, timeoutMs, serverName } = outer.settings;
+  writeContext(outer.terminal.homeDirectory, context);
+  const saved = resolveClientSettings({ context: context.name }, { ...outer.terminal, environment: {} });
+  const settings = { ...saved, selectProxy, timeoutMs, serverName };
+  return { ...outer, settings, api: createApiClient(settings) };
+}
+
+/** An invitation never replaces a context, because its sender could then redirect the commands that name it. */
+function findFreeName(home: string, wanted: string): string {
+  const base = wanted
+    .toLowerCase()
+    .replaceAll(/^[\W_]+|[^\w.-]/g, '')
+    .slice(0, 56);
+  let name = base;
+  for (let count = 2; findContext(home, name) !== undefined; count++) name = `${base}-${count}`;
+  return name;
+}
