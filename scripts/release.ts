@@ -11,8 +11,9 @@ const usage = `usage: npm run release -- [OPTION…]
   --image NAME       the image repository that the chart uses by default
   --go-module PATH   the path of the protos' Go module (default: example.com/lockstep/api)
   --minimal          leave the optional dependencies out of the server archives
+  --native           build only for this machine's architecture, and leave out the protos
 
-Needs git, GNU tar and Go 1.25 or later. --key also needs cosign 3, which reads the key's password from COSIGN_PASSWORD.
+Needs git, GNU tar and, without --native, Go 1.25 or later. --key also needs cosign 3, which reads the key's password from COSIGN_PASSWORD.
 `;
 
 try {
@@ -23,6 +24,7 @@ try {
       key: { type: 'string' },
       'go-module': { type: 'string', default: 'example.com/lockstep/api' },
       minimal: { type: 'boolean', default: false },
+      native: { type: 'boolean', default: false },
       help: { type: 'boolean', short: 'h', default: false },
     },
   });
@@ -30,7 +32,7 @@ try {
   else {
     const out = resolve(values.out ?? '.lockstep/release');
     const options = { key: values.key, image: values.image, goModule: values['go-module'], isMinimal: values.minimal };
-    for (const name of await buildRelease(out, options, console.log))
+    for (const name of await buildRelease(out, { ...options, isNative: values.native }, console.log))
       console.log(`${join(out, name)}: ${Math.ceil(statSync(join(out, name)).size / 1024)} KiB`);
     if (values.key === undefined) console.log('The release is not signed. To sign one, add --key.');
   }

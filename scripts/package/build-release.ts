@@ -19,6 +19,8 @@ export interface ReleaseOptions {
   readonly goModule: string;
   /** Leaves the optional dependencies out of the server archives. */
   readonly isMinimal: boolean;
+  /** Leaves out the other architecture, and the protos, which need Go. */
+  readonly isNative?: boolean;
 }
 
 /**
@@ -29,17 +31,17 @@ export interface ReleaseOptions {
  */
 export async function buildRelease(
   out: string,
-  { key, image, goModule, isMinimal }: ReleaseOptions,
+  { key, image, goModule, isMinimal, isNative = false }: ReleaseOptions,
   report: (step: string) => void,
 ): Promise<readonly string[]> {
-  for (const tool of ['go', ...(key === undefined ? [] : ['cosign'])])
+  for (const tool of [...(isNative ? [] : ['go']), ...(key === undefined ? [] : ['cosign'])])
     if (spawnSync(tool, ['help']).error !== undefined) throw new Error(`${tool} is not on the PATH; install it`);
   mkdirSync(out, { recursive: true });
   if (readdirSync(out).length > 0)
     throw new Error(`${out} is not empty; delete it, or choose another folder with --out`);
 
-  report('Building the protos and the chart');
-  buildProtosArchive(out, goModule);
+  report(isNative ? 'Building the chart' : 'Building the protos and the chart');
+  if (!isNative) buildProtosArchive(out, goModule);
   buildChart(out, image);
   report('Building the CLI package');
   await buildCliPackage(out);
@@ -49,7 +51,7 @@ export async function buildRelease(
       cwd: join(repositoryRoot, 'packages', library),
     });
   report('Building the server archives');
-  await buildServerArchives(out, { architectures: ['x64', 'arm64'], isMinimal });
+  await buildServerArchives(out, { architectures: isNative ? [process.arch] : ['x64', 'arm64'], isMinimal });
 
   const sums = readdirSync(out)
     .sort()

@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repositoryRoot } from '../source-tree.ts';
@@ -33,8 +33,12 @@ export function listInstalledPackages(folder: string): readonly string[] {
 
 /** Returns the fields that identify a build. `gitHead` is npm's name for the commit, and `lockstep version` prints it. */
 export function readReleaseVersion(): { readonly version: string; readonly gitHead: string } {
+  const { version } = readManifest(repositoryRoot);
+  // A downloaded copy of the sources has no history, and its machine may have no Git.
+  if (spawnSync('git', ['rev-parse', 'HEAD'], { cwd: repositoryRoot }).status !== 0)
+    return { version, gitHead: 'unknown' };
   const git = (...args: readonly string[]): string =>
     execFileSync('git', args, { cwd: repositoryRoot, encoding: 'utf8' }).trim();
   const suffix = git('status', '--porcelain') === '' ? '' : '-dirty';
-  return { version: readManifest(repositoryRoot).version, gitHead: `${git('rev-parse', 'HEAD')}${suffix}` };
+  return { version, gitHead: `${git('rev-parse', 'HEAD')}${suffix}` };
 }
