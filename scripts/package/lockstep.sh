@@ -15,7 +15,7 @@ fi
 set -- "$here/node_modules/@lockstep/cli/lib/cli-main.cjs" "$@"
 # Only nodes get these settings. V8 options slow down the start, and `lockstep run` would pass the variable to its child.
 case ${2-} in
-server | dev)
+server | dev | up)
   export UV_THREADPOOL_SIZE="${UV_THREADPOOL_SIZE:-16}"
   # The options of development nodes and benchmarks; see runtime-options.ts in packages/dev-cluster.
   set -- --initial-old-space-size=128 --max-semi-space-size=16 --report-exclude-env "$@"

@@ -22,8 +22,8 @@ test.each(['vm', 'nginx', 'kubernetes', 'ci'])('%s.md has three steps, and no po
   expect(listBlocks(readGuide(name)).filter(({ text }) => /policy|policies|\brole\b/.test(text))).toEqual([]);
 });
 
-test("the README's first screen runs a service", async () => {
-  const screen = site.readPage('README.md').split('\n').slice(0, 25).join('\n');
+test("the README's quick start runs a service", async () => {
+  const screen = site.readPage('README.md').split('## Why Lockstep')[0] ?? '';
   expect(screen).toMatch(/lockstep run --service .*# prints/);
   await site.follow(screen);
   await site.run('lockstep service delete shop-orders');

@@ -219,6 +219,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
  */
 export const serverLayers: readonly string[] = [
   'main.ts',
+  'managed-node.ts',
   'run-server.ts',
   'node',
   'listeners',

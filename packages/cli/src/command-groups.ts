@@ -39,6 +39,11 @@ export interface CommandGroup {
  */
 export const commandGroups: readonly CommandGroup[] = [
   {
+    names: ['up'],
+    section: 'start',
+    load: async ({ terminal }) => (await import('./commands/up.ts')).buildUpCommand(terminal),
+  },
+  {
     names: ['dev'],
     section: 'start',
     load: async ({ terminal }) => (await import('./commands/dev.ts')).buildDevCommand(terminal),

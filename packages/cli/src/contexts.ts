@@ -15,6 +15,8 @@ export interface NamedContext {
   readonly tlsServerName?: string | undefined;
   readonly namespace?: string | undefined;
   readonly token?: string | undefined;
+  /** The folder of the node, if `lockstep up` maintains this context. */
+  readonly upDirectory?: string | undefined;
 }
 
 /** Returns a context. Throws if it does not exist. */

@@ -49,7 +49,7 @@ const singleRequestCommands = matchCommands(
 
 /** The commands that connect to no node, or to the nodes in their own configuration. */
 const commandsWithoutContext = matchCommands(
-  'dev|server|break-glass|csi-driver|completion|version|policy (test|fmt)|cluster (bootstrap|recover)|region promote',
+  'up|dev|server|break-glass|csi-driver|completion|version|policy (test|fmt)|cluster (bootstrap|recover)|region promote',
   '(agent|config|context|time)( .+)?|plugin( new| check)?',
   '(operator raft )?snapshot (list|inspect|test)',
 );
@@ -57,7 +57,7 @@ const commandsWithoutContext = matchCommands(
 /** The commands whose output has one form, by that form. They ignore the format variables. */
 const commandsByFixedFormat = {
   table: matchCommands(
-    'dev|server|run|csi-driver|completion|version|logout|print token|policy fmt|plugin new',
+    'up|dev|server|run|csi-driver|completion|version|logout|print token|policy fmt|plugin new',
     'agent( enroll| add-service| validate| revoke)?|config (new|add-.+)|context (set|use|delete)',
     '(operator raft )?snapshot (backup|test)|user password',
   ),

@@ -12,6 +12,8 @@ interface FailedRequest {
 }
 
 const portHint = "Check that the address has the node's HTTP port, which is 8200 by default.";
+const unknownCaHint =
+  "The node's certificate is signed by an authority that is not known here: set LOCKSTEP_CACERT or --ca-cert to its certificate.";
 const unknownOutcomeHint = 'The request may or may not have been applied: read before you try again.';
 
 /** Builds the error for a request that a node rejected, with a hint for the next step. */
@@ -109,6 +111,8 @@ function explainedDenialHint(lines: readonly string[], subcode: string, settings
 
 function denialHint(subcode: string, settings: ClientSettings): string {
   const source = describeTokenSource(settings);
+  if (settings.upDirectory !== undefined && subcode !== 'policy')
+    return `${source}\nTo get a new administrator's token, stop the node and run lockstep up --dir ${settings.upDirectory}, or restart its systemd unit.`;
   if (settings.token === undefined) return source;
   return subcode === 'policy'
     ? `${source} It is valid, but its policies do not allow this request in this namespace.\nlockstep token lookup shows its policies and namespace. Ask an administrator for access.`
@@ -126,10 +130,16 @@ export function createNoResponseError(message: string, { address }: ClientSettin
   return new CliError(remoteErrorExitCode, message, hints.join('\n') || undefined);
 }
 
-export function createConnectionError(reason: string, { address }: ClientSettings): CliError {
+export function createConnectionError(reason: string, { address, upDirectory }: ClientSettings): CliError {
   // Node.js suggests an option of its own, which the CLI does not have.
   const message = reason.replaceAll(/; if the root CA is installed locally.*/g, '');
   const tlsHint = /ECONNREFUSED|ENOTFOUND/.test(message) ? undefined : findTlsHint(message);
+  if (upDirectory !== undefined && (tlsHint === unknownCaHint || /ECONNREFUSED/.test(message)))
+    return new CliConnectionError(
+      remoteErrorExitCode,
+      message,
+      `${tlsHint === undefined ? 'The node is not running.' : 'Another program may have the port. Nothing was sent to it.'} Start the node: lockstep up --dir ${upDirectory}`,
+    );
   if (tlsHint !== undefined) return new CliTlsError(remoteErrorExitCode, message, tlsHint);
   if (/through the proxy/.test(message))
     return new CliConnectionError(
@@ -146,8 +156,7 @@ export function createConnectionError(reason: string, { address }: ClientSetting
 function findTlsHint(message: string): string | undefined {
   if (/EPROTO|wrong version number|packet length/i.test(message))
     return 'The node may speak plain HTTP: try an address with http://.';
-  if (/self.signed|unable to (get|verify)|issuer|SELF_SIGNED/i.test(message))
-    return "The node's certificate is signed by an authority that is not known here: set LOCKSTEP_CACERT or --ca-cert to its certificate.";
+  if (/self.signed|unable to (get|verify)|issuer|SELF_SIGNED/i.test(message)) return unknownCaHint;
   if (/altnames|Hostname\/IP/i.test(message))
     return 'The certificate is for another name: use that name in the address, or set LOCKSTEP_TLS_SERVER_NAME.';
   if (/has.expired|not.yet.valid/i.test(message))

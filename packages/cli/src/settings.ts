@@ -34,6 +34,8 @@ export interface ClientSettings {
   readonly isLookup?: boolean;
   /** The name of the context in use. */
   readonly context: string | undefined;
+  /** The folder of the node, if `lockstep up` maintains the context. */
+  readonly upDirectory?: string | undefined;
   readonly token: string | undefined;
   readonly tokenSource: TokenSource;
   /** A file or a folder. */
@@ -74,6 +76,7 @@ export function resolveClientSettings(options: GlobalOptions, terminal: Terminal
     },
     address: options.address ?? context?.address ?? fromEnvironment('ADDR') ?? addressDefault,
     context: context?.name,
+    upDirectory: options.address === undefined ? context?.upDirectory : undefined,
     ...resolveToken(context, { ...terminal, environment }),
     caFile: options.caCert ?? fromEnvironment('CACERT') ?? fromEnvironment('CAPATH') ?? context?.caCert,
     certFile: options.clientCert ?? fromEnvironment('CLIENT_CERT') ?? context?.clientCert,

@@ -1,6 +1,7 @@
 /** The output of `lockstep --help`. It fits a terminal of 80 columns and 24 lines. */
 export const shortHelp = `Usage: lockstep COMMAND [options]
 Use secrets:
+  up         start a durable node on this machine
   login      log in to a cluster
   kv         read and write key/value secrets
   run        run a command with secrets in its environment
@@ -15,7 +16,6 @@ Control access:
   access     show who can use a secret, or ask for temporary access
   contain    block a stolen host, token or person
 Operate a cluster:
-  dev        run a local development cluster
   config     write and check cluster files
   doctor     check for current and upcoming problems
   snapshot   back up and restore the cluster

@@ -18,11 +18,11 @@ export function readOptionalFile(file: string): string | undefined {
 }
 
 /** Atomically replaces a file with one that only its owner can read. */
-export function writePrivateFile(file: string, text: string): void {
+export function writePrivateFile(file: string, content: string | Uint8Array): void {
   const temporaryFile = `${file}.${process.pid}`;
   try {
     mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-    writeFileSync(temporaryFile, text, { mode: 0o600, flag: 'wx' });
+    writeFileSync(temporaryFile, content, { mode: 0o600, flag: 'wx', flush: true });
     renameSync(temporaryFile, file);
   } catch (cause) {
     if (existsSync(temporaryFile)) rmSync(temporaryFile);

@@ -18,8 +18,12 @@ import { exitCodeInterrupted, onStopSignals } from './node/stop-signals.ts';
 import { createNodeLogger, reloadLogLevel } from './node/node-logger.ts';
 import type { LogFlags } from './telemetry/log-config.ts';
 
-/** Runs a node until SIGTERM or SIGINT, a disk failure (exit 74), or data that needs a newer build (exit 78). */
-export async function runServer(source: ConfigSource, options: ServerOptions = {}): Promise<void> {
+/**
+ * Runs a node until SIGTERM or SIGINT, a disk failure (exit 74), or data that needs a newer build (exit 78).
+ *
+ * @returns A function that returns the node, or undefined while it stops or restarts.
+ */
+export async function runServer(source: ConfigSource, options: ServerOptions = {}): Promise<NodeGetter> {
   // The databases' file modes come from the umask. All of a node's files must be private.
   process.umask(0o077);
   // Node's diagnostic reports include the environment by default, and it may contain cloud credentials.
@@ -76,10 +80,13 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
   const onOpened = (opened: RunningNode | undefined): void => {
     node = opened;
   };
-  await startNode({ start, log, onFatal, onOpened, signal: startup.signal, firstStart: options.firstStart });
+  await startNode({ ...options, start, log, onFatal, onOpened, signal: startup.signal });
+  return () => (isStopping ? undefined : node);
 }
 
-interface StartOptions extends Pick<ServerOptions, 'firstStart'> {
+export type NodeGetter = () => RunningNode | undefined;
+
+interface StartOptions extends Pick<ServerOptions, 'firstStart' | 'initialisesItself'> {
   readonly start: StartConfig;
   readonly log: RootLogger;
   readonly onFatal: (error: unknown) => void;
@@ -94,7 +101,7 @@ async function startNode(options: StartOptions): Promise<void> {
   const config = await resolveNodeConfig(start, { log, wallMs: () => Date.now(), signal });
   if (config === 'stopping') process.exit(0);
   await finishPromotion(config, log.named('raft'), Date.now());
-  const initialisesItself = firstStart !== undefined && config.autoJoin !== undefined;
+  const initialisesItself = options.initialisesItself ?? (firstStart !== undefined && config.autoJoin !== undefined);
   const { promise: isRestartDue, resolve: restart } = Promise.withResolvers<void>();
   const node = await openNode({ ...config, initialisesItself }, log, onFatal, { restart });
   // A stop signal arrived during startup.
@@ -134,6 +141,8 @@ export interface ServerOptions extends LogFlags {
    * a file path.
    */
   readonly rereadConfig?: (() => ConfigSource) | undefined;
+  /** Disables `sys/init`, because the caller initializes the cluster. */
+  readonly initialisesItself?: boolean;
   readonly stopsWithStdin?: boolean;
   readonly joinTokenFile?: string | undefined;
   /**

@@ -53,6 +53,7 @@ function set({ homeDirectory: home, print, printError }: Terminal): Command {
         ...before,
         name,
         address,
+        upDirectory: isMoved ? undefined : before?.upDirectory,
         caCert: updateFile('caCert'),
         clientCert: updateFile('clientCert'),
         clientKey: updateFile('clientKey'),

@@ -88,7 +88,8 @@ function requireDedicatedUser(name: string): void {
     );
 }
 
-function runProgram([program = '', ...args]: readonly string[], hint?: string): string {
+/** Runs a program, and returns its output. Throws a local `CliError` with the hint if it fails. */
+export function runProgram([program = '', ...args]: readonly string[], hint?: string): string {
   const { status, error, stdout, stderr } = spawnSync(program, args, { encoding: 'utf8' });
   if (status !== 0)
     throw createLocalError(`${program} ${args.join(' ')} failed: ${error?.message ?? stderr.trim()}`, hint);

@@ -44,7 +44,7 @@ StartLimitIntervalSec=0
 Type=exec
 User=${name}
 ${environment}EnvironmentFile=${join(directory, name, 'env').replaceAll('%', '%%')}
-ExecStart=${command.map((word) => quoteWord(word).replaceAll('$', () => '$$')).join(' ')}
+ExecStart=${formatUnitCommand(command)}
 Restart=on-failure
 RestartSec=5
 NoNewPrivileges=yes
@@ -54,6 +54,11 @@ LimitCORE=0
 [Install]
 WantedBy=multi-user.target
 `;
+}
+
+/** Formats a program and its arguments for `ExecStart`. */
+export function formatUnitCommand(command: readonly string[]): string {
+  return command.map((word) => quoteWord(word).replaceAll('$', () => '$$')).join(' ');
 }
 
 /** Quotes a word as in systemd.syntax(7), and escapes the specifiers of systemd.unit(5). */

@@ -30,6 +30,7 @@ const dnsName = [
 ] as const;
 const repository = [/^[\w.-]+(\/[\w.-]+)+@[\w./-]+$/, 'REPOSITORY@BRANCH, such as acme/shop@main'] as const;
 const rules = {
+  '--host': dnsName,
   '--nodes': dnsName,
   '--load-balancer': dnsName,
   '--trust-domain': dnsName,

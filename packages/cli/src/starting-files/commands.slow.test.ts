@@ -45,7 +45,7 @@ test('writes valid files, and secrets that neither Git nor other users see', asy
 });
 
 test('asks for the missing options, and writes no key for a KMS', async () => {
-  const answers = ['a b c', '', 'type=awskms,kms_key_id=alias/a', 'example.org', 'shop', 'ann, mia', 'web'];
+  const answers = ['a b c', '', 'type=awskms,kms_key_id=alias/a', 'shop', 'ann, mia', 'web'];
   expect(await configure('new', async () => answers.shift() ?? '')).toMatchObject({ code: 0 });
   expect(read('cluster.yaml')).toContain('seal: { type: awskms, kms_key_id: alias/a }');
   expect(

@@ -20,7 +20,7 @@ interface FolderOption {
 
 interface NewOptions extends ClusterOptions, TeamOptions, FolderOption {
   readonly cluster: boolean;
-  readonly trustDomain?: string;
+  readonly trustDomain: string;
   readonly team?: string;
 }
 
@@ -28,8 +28,8 @@ interface NewOptions extends ClusterOptions, TeamOptions, FolderOption {
 export function buildStartingFileCommands(terminal: Terminal): readonly Command[] {
   const create = command('new', 'write the starting files of a cluster: its nodes, secrets, mounts and first team', [
     'lockstep config new    # asks on a terminal',
-    'lockstep config new --nodes=a.example.com,b.example.com,c.example.com --trust-domain=example.org',
-    'lockstep config new --no-cluster --trust-domain=example.org --team=shop --members=ann --hosts=web',
+    'lockstep config new --nodes=a.example.com,b.example.com,c.example.com',
+    'lockstep config new --no-cluster --team=shop --members=ann --hosts=web',
   ])
     .option('--nodes <names>', "the nodes' host names, separated by commas or spaces")
     .option('--load-balancer <name>', "a further DNS name for the nodes' certificates")
@@ -40,7 +40,11 @@ export function buildStartingFileCommands(terminal: Terminal): readonly Command[
         "for a running cluster or a namespace: add only the mounts that the folder's files lack",
       ).conflicts(['nodes', 'loadBalancer', 'seal']),
     )
-    .option('--trust-domain <name>', "your organization's name in the identity of each service")
+    .option(
+      '--trust-domain <name>',
+      "the domain of the services' SPIFFE IDs; it cannot change later",
+      'lockstep.internal',
+    )
     .option('--team <name>', 'also add this team')
     .action((options: NewOptions) => writeStartingFiles(terminal, options));
   const team = command('add-team', "write a team's policy, group and owner record, and the entities of new members", [
@@ -80,13 +84,9 @@ function addTeamOptions(cmd: Command): Command {
 }
 
 async function writeStartingFiles(terminal: Terminal, options: NewOptions): Promise<void> {
-  const ask = createAsk(
-    terminal,
-    options.trustDomain !== undefined && (options.nodes !== undefined || !options.cluster),
-  );
+  const ask = createAsk(terminal, options.nodes !== undefined || !options.cluster);
   const cluster = options.cluster ? await askForCluster(ask, options) : undefined;
-  const domain = options.trustDomain ?? (await ask("Your organization's domain, for the identities of services"));
-  const trustDomain = parseAnswer('--trust-domain', domain);
+  const trustDomain = parseAnswer('--trust-domain', options.trustDomain);
   const name = options.team ?? (await ask('Name of the first team (empty for none)'));
   if (name === undefined && (hasPlace(options) || options.members !== undefined))
     throw createLocalError('members and places need --team');

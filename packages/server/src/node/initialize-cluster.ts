@@ -1,4 +1,4 @@
-import { createRootToken } from '@lockstep/auth/token/create-root-token';
+import { createRootToken, type RootTokenSettings } from '@lockstep/auth/token/create-root-token';
 import { LockstepError } from '@lockstep/contract/errors';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -34,8 +34,7 @@ export interface ClusterInitialization {
 export async function prepareClusterInitialization(options: {
   readonly clusterId: string;
   readonly seals: readonly SealMethod[];
-  /** The root token to use. Generated if omitted. */
-  readonly rootToken?: Secret;
+  readonly rootToken?: RootTokenSettings;
   /** The CA that this node created at bootstrap. It is stored at once, so that every snapshot contains it. */
   readonly ca?: ClusterCa | undefined;
   readonly nowMs: number;
@@ -44,11 +43,7 @@ export async function prepareClusterInitialization(options: {
 }): Promise<ClusterInitialization> {
   const { clusterId, ca, nowMs, random } = options;
   const { configuration, rootKey, shares } = await initialiseSeals(options);
-  const { token, facts } = createRootToken({
-    random,
-    nowMs,
-    ...(options.rootToken === undefined ? {} : { token: options.rootToken }),
-  });
+  const { token, facts } = createRootToken({ ...options.rootToken, random, nowMs });
   const caFacts = ca === undefined ? [] : [systemFacts.encode({ type: 'clusterCaCreated', ...ca })];
   const bootstrapTransaction = encodeTransaction({
     expects: [],

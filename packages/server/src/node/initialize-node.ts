@@ -9,7 +9,7 @@ import {
   type InitPgpKeys,
   buildInitReply,
 } from './initialize-cluster.ts';
-import type { Secret } from '@lockstep/contract/secret';
+import type { RootTokenSettings } from '@lockstep/auth/token/create-root-token';
 import { clusterInitRetryMs, requestDeadlineMs } from '../limits.ts';
 import { pause } from '../features/cluster/members/pause.ts';
 import type { NodeContext } from './node-context.ts';
@@ -23,7 +23,7 @@ import { commitControlEntry } from '../features/cluster/seals/commit-control.ts'
  * @throws {LockstepError} `failed-precondition` if auto-unseal is not configured, or `invalid-input` if no retry can succeed
  * with the configured seals.
  */
-export async function autoInitialize(node: NodeContext, rootToken: Secret): Promise<void> {
+export async function autoInitialize(node: NodeContext, rootToken: RootTokenSettings): Promise<void> {
   const seals = node.sealController.autoSeals.map((seal): SealMethod => ({ kind: 'auto', seal }));
   if (seals.length === 0)
     throw new LockstepError(
@@ -57,7 +57,7 @@ export async function initializeNode(
 
 async function commitInitialization(
   node: NodeContext,
-  options: { readonly seals: readonly SealMethod[]; readonly rootToken?: Secret },
+  options: { readonly seals: readonly SealMethod[]; readonly rootToken?: RootTokenSettings },
 ): Promise<ClusterInitialization> {
   if (node.sealController.isInitialized) throw new LockstepError('failed-precondition', 'Vault is already initialized');
   const initialized = await prepareClusterInitialization({

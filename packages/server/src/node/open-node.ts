@@ -391,7 +391,7 @@ async function startServing(
     reopenAudit: () => node.runtime.audit.reopen(),
     reloadCertificates,
     createRootToken: () => recordRootToken(node.runtime, wallMs()),
-    initialize: async (rootToken) => await autoInitialize(node, rootToken),
+    initialize: async (token) => await autoInitialize(node, { token }),
     stepDown: () => stepDown(consensus, log),
     close: () => opened.disposeAsync(),
   };

@@ -21,7 +21,12 @@ export interface JoinHttpResponse {
  * trusted.
  */
 export async function postWithPinnedCa(
-  target: { readonly address: string; readonly pin: string | undefined; readonly path: string },
+  target: {
+    readonly address: string;
+    readonly pin: string | undefined;
+    readonly path: string;
+    readonly token?: string;
+  },
   body: object,
 ): Promise<JoinHttpResponse> {
   const socket = await connectPinned(target);
@@ -95,14 +100,14 @@ function findTrustError(socket: TLSSocket, pin: string): string | undefined {
 
 async function post(
   socket: TLSSocket,
-  { address, path }: { readonly address: string; readonly path: string },
+  { address, path, token }: Parameters<typeof postWithPinnedCa>[0],
   text: string,
 ): Promise<JoinHttpResponse> {
   // Run this timeout handler before the one in `connectPinned`, which would close the socket without an error message.
   socket.prependOnceListener('timeout', () => socket.destroy(new Error('the response timed out')));
   const response = await sendRequest(new URL(`/v1/${path}`, address), {
     method: 'POST',
-    headers: { 'Content-Type': 'application/json' },
+    headers: { 'Content-Type': 'application/json', ...(token !== undefined && { 'X-Vault-Token': token }) },
     body: text,
     socket,
     // Bounds the whole response, because a server that sends it byte by byte never trips the idle timeout.

@@ -1,0 +1,65 @@
+import { setTimeout } from 'node:timers/promises';
+import { downloadVerifiedSnapshot } from '../snapshots/snapshot-store.ts';
+import { createDirectoryBackupStore } from '../snapshots/stores/directory-store.ts';
+import { abandonedUploadAgeMs } from '../snapshots/stores/limits.ts';
+import { formatBackupName, listBackups, pruneBackups } from '../snapshots/stores/retention.ts';
+import {
+  maintenanceIntervalMs,
+  snapshotIntervalMs,
+  snapshotsMax,
+  tickIntervalMs,
+  tokenPeriodSeconds,
+} from './limits.ts';
+import { listAddresses, renewToken, saveContext, updateAddresses } from './node-context.ts';
+import { type NodeSession, withRootToken } from './node-session.ts';
+
+/** Keeps the context current and saves the daily snapshots, until the process exits. */
+export async function maintainNode(session: NodeSession): Promise<never> {
+  let addresses = '';
+  let [maintainedMs, renewedMs] = [Date.now(), Date.now()];
+  const renew = async (): Promise<void> => {
+    // A token that has expired during a long suspend is replaced. One that was revoked stays so until the next start.
+    await (Date.now() - renewedMs >= tokenPeriodSeconds * 1_000 ? saveContext : renewToken)(session);
+    renewedMs = Date.now();
+  };
+  for (; ; await setTimeout(tickIntervalMs)) {
+    if (!session.node.isRunning) continue;
+    if (addresses !== listAddresses(session)) {
+      addresses = listAddresses(session);
+      await warnOnFailure(session, 'update the context', async () => updateAddresses(session));
+    }
+    if (Math.abs(Date.now() - maintainedMs) < maintenanceIntervalMs) continue;
+    maintainedMs = Date.now();
+    await warnOnFailure(session, "renew the context's token", renew);
+    await saveDailySnapshot(session);
+  }
+}
+
+/** Saves a snapshot unless there is one from the last day, and deletes the oldest. It only warns of a failure. */
+export async function saveDailySnapshot(session: NodeSession): Promise<void> {
+  const { terminal, folder } = session;
+  const store = createDirectoryBackupStore(folder.snapshots);
+  const nowMs = Date.now();
+  const name = formatBackupName(new Date(nowMs));
+  const dayAgo = formatBackupName(new Date(nowMs - snapshotIntervalMs));
+  await warnOnFailure(session, 'save the daily snapshot', async () => {
+    if ((await listBackups(store)).some((backup) => backup.name > dayAgo && backup.name <= name)) return;
+    await store.removeIncomplete(nowMs - abandonedUploadAgeMs);
+    await withRootToken(session, (api) =>
+      store.add(name, async (write) => void (await downloadVerifiedSnapshot({ api, terminal }, write))),
+    );
+    await pruneBackups(store, snapshotsMax, name);
+  });
+}
+
+/** Runs a task whose failure must not stop the node, which can serve reads even with a full disk. */
+export async function warnOnFailure<T>(
+  session: NodeSession,
+  action: string,
+  task: () => Promise<T>,
+): Promise<T | undefined> {
+  return await task().catch((error: Error) => {
+    if (session.node.isRunning) session.terminal.printError(`WARNING! Cannot ${action}: ${error.message}\n`);
+    return undefined;
+  });
+}

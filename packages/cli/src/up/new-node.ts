@@ -1,0 +1,159 @@
+// The first start of `lockstep up`. The next start repeats or completes any step that a crash has interrupted.
+import { randomBytes } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import type { ApiClient } from '../api.ts';
+import { createLocalError } from '../failure.ts';
+import { formatJson } from '../output.ts';
+import { readFileChunks } from '../snapshots/read-file-chunks.ts';
+import { snapshotApiPath } from '../snapshots/snapshot-store.ts';
+import type { Terminal } from '../terminal.ts';
+import { writePrivateFile } from '../user-files.ts';
+import { waitMsMax } from './limits.ts';
+import type { PlannedConfig } from './node-config.ts';
+import type { NodeFolder } from './node-folder.ts';
+import { redeemInvitation } from './node-invitation.ts';
+import { type NodeSession, waitFor, withRootToken } from './node-session.ts';
+
+export interface OriginOptions {
+  readonly join?: boolean;
+  readonly restore?: string;
+  readonly sealKey?: string;
+}
+
+const sealKeyBytes = 32;
+
+const mounts = [
+  ['sys/mounts', 'secret', { type: 'kv-v2' }],
+  ['sys/auth', 'userpass', { type: 'userpass', config: { listing_visibility: 'unauth' } }],
+  ['sys/auth', 'approle', { type: 'approle' }],
+] as const;
+
+const policies = {
+  developer: `path "secret/data/*"     { capabilities = ["create", "read", "update", "patch", "delete"] }
+path "secret/metadata/*" { capabilities = ["read", "list", "scan"] }
+path "secret/subkeys/*"  { capabilities = ["read"] }
+path "secret/undelete/*" { capabilities = ["update"] }
+`,
+  admin: 'path "*" { capabilities = ["create", "read", "update", "patch", "delete", "list", "scan", "sudo"] }',
+};
+
+/** Writes the seal key and the configuration of a new node, and its identity or join token. It keeps an existing node. */
+export async function createNode(
+  terminal: Terminal,
+  folder: NodeFolder,
+  config: PlannedConfig,
+  options: OriginOptions,
+): Promise<void> {
+  if (existsSync(folder.restoreMarker)) {
+    if (options.restore === undefined)
+      throw createLocalError(`the restore into ${folder.path} did not finish`, 'Repeat the command with --restore.');
+    rmSync(folder.data, { recursive: true, force: true });
+  }
+  if (existsSync(folder.identity)) return requireSameOrigin(folder, options);
+  requireNoEarlierNode(folder, config, options);
+  if (options.restore === undefined && options.join !== true && config.parsed.joinTokenFile !== undefined) return;
+  if (options.join === true) {
+    const { joinToken, sealKey } = await redeemInvitation(terminal, config.parsed.advertised.api);
+    rmSync(folder.setupMarker, { force: true });
+    await saveSealKey(folder, sealKey);
+    await saveConfig(config);
+    return await writeDurably(folder.joinToken, joinToken);
+  }
+  if (options.sealKey !== undefined) await saveSealKey(folder, readFileSync(options.sealKey));
+  if (options.restore !== undefined) await writeDurably(folder.restoreMarker, '');
+  else if (!existsSync(folder.sealKey)) await saveSealKey(folder, randomBytes(sealKeyBytes));
+  await saveConfig(config);
+  await writeDurably(folder.setupMarker, '');
+  rmSync(dirname(folder.identity), { recursive: true, force: true });
+  const { bootstrapCluster } = await import('@lockstep/server/node/bootstrap/bootstrap-cluster');
+  await bootstrapCluster(config, { nowMs: Date.now(), isDryRun: false });
+}
+
+export async function saveConfig({ file, content }: PlannedConfig): Promise<void> {
+  await writeDurably(file, formatJson(content));
+}
+
+function requireSameOrigin(folder: NodeFolder, options: OriginOptions): void {
+  if ((options.join ?? options.restore) === undefined) return;
+  throw createLocalError(
+    `${folder.path} already has a node`,
+    `To start it, omit ${options.join === true ? '--join' : '--restore and --seal-key'}. For a new node, choose another --dir.`,
+  );
+}
+
+/** An empty node in the place of a lost one would look like a success, and its snapshots would displace the old ones. */
+function requireNoEarlierNode(folder: NodeFolder, { parsed }: PlannedConfig, options: OriginOptions): void {
+  if (existsSync(folder.data) && readdirSync(folder.data).some((name) => name !== 'identity'))
+    throw createLocalError(`${folder.identity} is missing`, 'Put it back, or use --restore with another --dir.');
+  if ((options.join ?? options.restore) !== undefined) return;
+  if (parsed.joinTokenFile !== undefined && !existsSync(folder.joinToken))
+    throw createLocalError(
+      `the node in ${folder.path} is not a member of its cluster`,
+      'Use --join with a new invitation.',
+    );
+  const newest = readdirSync(folder.snapshots)
+    .toSorted()
+    .findLast((name) => name.endsWith('.snapshot'));
+  if (newest !== undefined)
+    throw createLocalError(
+      `${folder.path} has snapshots, but no data`,
+      `If other nodes still run, use --join. Otherwise, add: --restore ${join(folder.snapshots, newest)} --seal-key ${folder.sealKey}`,
+    );
+}
+
+/** Keeps a different earlier key under another name, because it may be the only key of some snapshots. */
+async function saveSealKey({ sealKey: file }: NodeFolder, key: Buffer): Promise<void> {
+  if (key.length !== sealKeyBytes) throw createLocalError(`a seal key must have exactly ${sealKeyBytes} bytes`);
+  const earlier = existsSync(file) ? readFileSync(file) : key;
+  if (!earlier.equals(key)) await writeDurably(`${file}.${Date.now()}`, earlier);
+  await writeDurably(file, key);
+}
+
+/** Enables the first mounts and policies, or restores the given snapshot. Later starts change nothing. */
+export async function setUpCluster(session: NodeSession, snapshot: string | undefined): Promise<void> {
+  const { folder } = session;
+  rmSync(folder.joinToken, { force: true });
+  if (!existsSync(folder.setupMarker)) return;
+  await (snapshot === undefined ? withRootToken(session, writeDefaults) : restoreSnapshot(session, snapshot));
+  for (const marker of [folder.setupMarker, folder.restoreMarker]) rmSync(marker, { force: true });
+  await syncFolder(folder.path);
+}
+
+async function writeDefaults(api: ApiClient): Promise<void> {
+  for (const [table, name, fields] of mounts)
+    if ((await api.call('read', table)).data?.[`${name}/`] === undefined)
+      await api.call('write', `${table}/${name}`, fields);
+  for (const [name, policy] of Object.entries(policies))
+    await api.call('write', `sys/policies/acl/${name}`, { policy });
+}
+
+/** Restores a snapshot, and adopts its CA, so that hosts and colleagues reconnect unchanged. */
+async function restoreSnapshot(session: NodeSession, file: string): Promise<void> {
+  const { node } = session;
+  await withRootToken(session, (api) =>
+    api.upload(`${snapshotApiPath}-force`, { bytes: statSync(file).size, data: readFileChunks(file) }),
+  ).catch((error: Error) => {
+    throw createLocalError(
+      `cannot restore ${file}: ${error.message}`,
+      'Check that --seal-key is the key of the node that saved it.',
+    );
+  });
+  if (!(await waitFor(() => node.findRestoredCa() !== undefined, waitMsMax)))
+    throw createLocalError(`the restore of ${file} did not finish`, 'Repeat the command.');
+  await withRootToken(session, (api) =>
+    api.call('write', 'sys/cluster/adopt-ca', { certificate: node.findRestoredCa() }),
+  );
+  await node.reloadCertificates();
+}
+
+async function writeDurably(file: string, content: string | Uint8Array): Promise<void> {
+  writePrivateFile(file, content);
+  await syncFolder(dirname(file));
+}
+
+async function syncFolder(path: string): Promise<void> {
+  await using folder = await open(path);
+  await folder.sync();
+}

@@ -1,0 +1,85 @@
+// The CLI context through which the user reaches a node of `lockstep up`.
+import {
+  findContext,
+  listContextNames,
+  type NamedContext,
+  readCurrentContextName,
+  writeContext,
+  writeCurrentContextName,
+} from '../contexts.ts';
+import { CliError } from '../failure.ts';
+import { formatValue } from '../output.ts';
+import type { Terminal } from '../terminal.ts';
+import { tokenPeriodSeconds } from './limits.ts';
+import type { NodeFolder } from './node-folder.ts';
+import { connect, type NodeSession, withRootToken } from './node-session.ts';
+
+const displayName = 'up-admin';
+
+export function findNodeContext({ homeDirectory: home }: Terminal, folder: NodeFolder): NamedContext | undefined {
+  for (const name of listContextNames(home))
+    try {
+      const context = findContext(home, name);
+      if (context?.upDirectory === folder.path) return context;
+    } catch (error) {
+      // Another cluster's damaged context must not stop this node.
+      if (!(error instanceof CliError)) throw error;
+    }
+  return undefined;
+}
+
+/**
+ * Saves the node's context with a valid administrator's token, and returns its name. It replaces no other context, and
+ * does not undo the user's later choice of another one.
+ */
+export async function saveContext(session: NodeSession): Promise<string> {
+  const { terminal, folder, config } = session;
+  const home = terminal.homeDirectory;
+  const earlier = findNodeContext(terminal, folder);
+  const token = (await renewToken(session)) ?? (await createToken(session));
+  const name = earlier?.name ?? chooseName(listContextNames(home));
+  // With a certificate of the user's own, the system's CAs apply unless she has set another.
+  const otherCa = earlier?.caCert === folder.ca ? undefined : earlier?.caCert;
+  const caCert = config.http.tls === 'node-certificate' ? folder.ca : otherCa;
+  writeContext(home, { ...earlier, name, address: listAddresses(session), caCert, token, upDirectory: folder.path });
+  if (earlier === undefined || readCurrentContextName(home) === undefined) writeCurrentContextName(home, name);
+  return name;
+}
+
+/** Lists the current members in the context, so that commands still work while this node is down. */
+export function updateAddresses(session: NodeSession): void {
+  const context = findNodeContext(session.terminal, session.folder);
+  if (context !== undefined)
+    writeContext(session.terminal.homeDirectory, { ...context, address: listAddresses(session) });
+}
+
+export const listAddresses = ({ config, node }: NodeSession): string =>
+  [config.advertised.api, ...node.peerUrls].join(',');
+
+/** Renews and returns the context's token. Returns undefined if it is invalid, or comes from `lockstep login`. */
+export async function renewToken(session: NodeSession): Promise<string | undefined> {
+  const { token } = findNodeContext(session.terminal, session.folder) ?? {};
+  if (token === undefined) return undefined;
+  const api = await connect(session, token);
+  try {
+    const { data } = await api.call('read', 'auth/token/lookup-self');
+    if (data?.['display_name'] !== `token-${displayName}`) return undefined;
+    await api.call('write', 'auth/token/renew-self');
+    return token;
+  } catch (error) {
+    if (error instanceof CliError && error.status === 403) return undefined;
+    throw error;
+  }
+}
+
+async function createToken(session: NodeSession): Promise<string> {
+  const fields = { policies: ['admin'], period: tokenPeriodSeconds, display_name: displayName };
+  const { auth } = await withRootToken(session, (api) => api.call('write', 'auth/token/create-orphan', fields));
+  return formatValue(auth?.['client_token']);
+}
+
+function chooseName(taken: readonly string[]): string {
+  let name = 'local';
+  for (let number = 2; taken.includes(name); number++) name = `local-${number}`;
+  return name;
+}

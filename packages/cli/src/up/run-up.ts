@@ -1,0 +1,137 @@
+import { accessSync, constants, existsSync } from 'node:fs';
+import { readCurrentContextName } from '../contexts.ts';
+import { createLocalError } from '../failure.ts';
+import type { Terminal } from '../terminal.ts';
+import { slowStartMs, snapshotsMax, waitMsMax } from './limits.ts';
+import { maintainNode, saveDailySnapshot, warnOnFailure } from './maintenance.ts';
+import { createNode, type OriginOptions, saveConfig, setUpCluster } from './new-node.ts';
+import { type AddressOptions, isLoopbackUrl, planConfig, type PlannedConfig, requireFreePorts } from './node-config.ts';
+import { saveContext } from './node-context.ts';
+import { locateFolder, type NodeFolder, prepareFolder } from './node-folder.ts';
+import { printInvitation } from './node-invitation.ts';
+import { connect, type NodeSession, waitFor } from './node-session.ts';
+import { getUnitName, installUnit, pauseUnit } from './user-unit.ts';
+
+export interface UpOptions extends AddressOptions, OriginOptions {
+  readonly dir?: string;
+  readonly systemd?: boolean;
+  readonly invite?: boolean;
+}
+
+/** Runs `lockstep up`. With `--systemd`, the node first starts in this process, so that the user sees any error. */
+export async function runUp(terminal: Terminal, options: UpOptions): Promise<void> {
+  const folder = locateFolder(terminal, options.dir);
+  if (options.invite === true) return await printInvitation(terminal, folder);
+  if ((options.restore === undefined) !== (options.sealKey === undefined))
+    throw createLocalError('--restore and --seal-key must be given together');
+  if (options.restore !== undefined) accessSync(options.restore, constants.R_OK);
+  process.umask(0o077);
+  prepareFolder(folder);
+  const config = await planConfig(folder, options);
+  await using opened = new AsyncDisposableStack();
+  if (options.systemd === true) opened.defer(pauseUnit(folder));
+  const running = opened.use(new AsyncDisposableStack());
+  running.defer(await lockFolder(folder));
+  await requireFreePorts(config.parsed);
+  await createNode(terminal, folder, config, options);
+  const { ManagedNode } = await import('@lockstep/server/managed-node');
+  const node = running.adopt(await ManagedNode.start(config), (started) => started.close());
+  // A server reloads on SIGHUP. On a terminal, the signal means that the window was closed.
+  if (terminal.isStdoutTty === true) process.once('SIGHUP', () => process.kill(process.pid, 'SIGTERM'));
+  const session = { terminal, folder, config: config.parsed, node };
+  const summary = await finishStart(session, config, options);
+  if (options.systemd !== true) {
+    terminal.print(`${summary}Press Ctrl-C to stop. The next start continues with the same data.\n`);
+    return await maintainNode(session);
+  }
+  const api = await connect(session);
+  await running.disposeAsync();
+  installUnit(terminal, folder);
+  const unit = getUnitName(folder);
+  const isServing = (): Promise<boolean> =>
+    api.call('read', 'sys/health', { standbyok: true }).then(
+      ({ status }) => status === 200,
+      () => false,
+    );
+  if (!(await waitFor(isServing, waitMsMax)))
+    throw createLocalError(`the unit ${unit} is installed, but does not serve`, `See: journalctl --user -u ${unit}`);
+  terminal.print(`${summary}The node runs in the background. To see it, run: systemctl --user status ${unit}\n`);
+}
+
+async function lockFolder(folder: NodeFolder): Promise<() => void> {
+  const unlock = (await import('@lockstep/storage/file-lock')).lockFile(folder.lock);
+  if (unlock !== undefined) return unlock;
+  throw createLocalError(
+    `lockstep up is already running in ${folder.path}`,
+    `Other commands can use that node. To stop it, press Ctrl-C in its terminal, or run: systemctl --user stop ${getUnitName(folder)}\nFor another node, pass --dir and --port.`,
+  );
+}
+
+/** Makes a started node usable, and returns the text that tells the user so. */
+async function finishStart(session: NodeSession, config: PlannedConfig, options: UpOptions): Promise<string> {
+  const { node, terminal } = session;
+  const { advertised } = config.parsed;
+  // A refused address must not reach the file.
+  node.planAddressChange(advertised);
+  if ((options.host ?? options.port) !== undefined || !existsSync(config.file)) await saveConfig(config);
+  await waitUntilReady(session);
+  await node.advertise(advertised);
+  await setUpCluster(session, options.restore);
+  if (options.restore !== undefined)
+    terminal.print(
+      `Restored ${options.restore}. Repeat any later revocations.\nUnless this is a test, let the node change databases and other external systems again: lockstep lease resume\n\n`,
+    );
+  const context = await warnOnFailure(session, 'save the context', () => saveContext(session));
+  await saveDailySnapshot(session);
+  return formatSummary(session, context);
+}
+
+/** Waits without a deadline, because the other members may need this node's vote whenever they return. */
+async function waitUntilReady({ node, terminal, folder, config }: NodeSession): Promise<void> {
+  const isReady = async (): Promise<boolean> => node.isRunning && (await node.checkReadiness()) === 'ready';
+  if (await waitFor(isReady, slowStartMs)) return;
+  terminal.printError(
+    (await node.checkReadiness()) === 'sealed'
+      ? `The node is still sealed. Check that ${folder.sealKey} is the key of this data, and start it again.\n`
+      : `Waiting for a leader. Most of the cluster's nodes must run, and reach this one at ${config.advertised.peer}.\n`,
+  );
+  await waitFor(isReady, Number.POSITIVE_INFINITY);
+}
+
+function formatSummary({ terminal, folder, config }: NodeSession, context: string | undefined): string {
+  const { api } = config.advertised;
+  return `Lockstep is ready at ${api}, for ${isLoopbackUrl(api) ? 'this machine only' : 'every machine that can reach it'}.
+${context === undefined ? '' : describeContext(terminal, context)}
+  Seal key   ${folder.sealKey}
+  Data       ${folder.data}
+  Snapshots  ${folder.snapshots} (daily, the last ${snapshotsMax})
+  Audit log  ${folder.audit}
+  Console    ${api}/ui/ (log in with: lockstep print token)
+
+The seal key, together with the data or a snapshot, reveals every secret.
+Back up the key once and the snapshots regularly, in two separate places.
+A restore needs both, because snapshots do not contain the key.
+
+Next, in another terminal:
+  lockstep kv put secret/app @.env
+  lockstep run --env secret/app -- npm start
+  lockstep snapshot save first.snapshot    # a backup before tomorrow's
+
+`;
+}
+
+/** Says whether the user's next command reaches this node, because it might otherwise write to another cluster. */
+function describeContext({ environment, homeDirectory }: Terminal, name: string): string {
+  const variables = Object.keys(environment).filter(
+    (variable) =>
+      /^((LOCKSTEP|VAULT)_(ADDR|TOKEN|CACERT|CAPATH|NAMESPACE)|LOCKSTEP_CONTEXT)$/.test(variable) &&
+      environment[variable],
+  );
+  return [
+    `You are logged in as its administrator, in the context "${name}".\n`,
+    readCurrentContextName(homeDirectory) === name
+      ? ''
+      : `WARNING! Another context is selected. Run: lockstep context use ${name}\n`,
+    variables.length === 0 ? '' : `WARNING! Variables override the context. Run: unset ${variables.join(' ')}\n`,
+  ].join('');
+}

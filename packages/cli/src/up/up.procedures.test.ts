@@ -1,0 +1,206 @@
+// The tests follow one node through its life, in order.
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { createServer } from 'node:https';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { gunzipSync } from 'node:zlib';
+import { extractShellScript } from '@lockstep/test/docs/page-commands';
+import { nextBasePort } from '@lockstep/test/support/cluster/ports';
+import { waitTimeoutMs } from '@lockstep/test/support/wait';
+import { afterAll, expect, test, vi } from 'vitest';
+import { readContext } from '../contexts.ts';
+import { createTerminal, runCli } from '../run-cli.fixture.ts';
+
+const repository = join(import.meta.dirname, '../../../..');
+const program = join(repository, 'scripts/bundle/cli.cjs');
+const root = mkdtempSync(join(tmpdir(), 'lockstep-up-'));
+const port = nextBasePort(5);
+const children: ChildProcess[] = [];
+const getFile = (user: string, name = ''): string => join(root, user, '.local/share/lockstep', name);
+const getEnvironment = (user: string) => ({
+  HOME: join(root, user),
+  PATH: process.env['PATH'],
+  LOCKSTEP_REQUEST_WORKERS: '0',
+});
+const cli = (user: string, line: string) => runCli(line, createTerminal(join(root, user), {}));
+const readSecret = (user: string) => cli(user, 'kv get --field=GREETING secret/example');
+const until = (condition: () => unknown, interval = 100) =>
+  vi.waitUntil(condition, { timeout: waitTimeoutMs, interval });
+const found = { code: 0, out: expect.stringContaining('hello') };
+
+function spawnUp(user: string, line = '', { input = '', daysLater = 0 } = {}) {
+  // SIGUSR2 adds 25 hours, as a suspend of the machine does.
+  const clock = `import os from 'node:os'; import { syncBuiltinESMExports } from 'node:module';
+    let ms = ${daysLater} * 864e5; const { now } = Date, { uptime } = os;
+    Date.now = () => now() + ms; os.uptime = () => uptime() + ms / 1000; syncBuiltinESMExports();
+    process.on('SIGUSR2', () => (ms += 9e7));`;
+  const preload = daysLater === 0 ? [] : [`--import=data:text/javascript,${encodeURIComponent(clock)}`];
+  const child = spawn(process.execPath, [...preload, program, 'up', ...(line.match(/\S+/g) ?? [])], {
+    env: getEnvironment(user),
+  });
+  children.push(child);
+  child.stdin.end(input);
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (data: Buffer) => (output += data.toString()));
+  const closed = once(child, 'close');
+  const up = {
+    child,
+    output: () => output,
+    ready: async () => {
+      await until(() => output.includes('Ctrl-C to stop') || child.exitCode !== null).catch(() => undefined);
+      expect(output).toContain('Lockstep is ready');
+      expect(output).not.toContain('WARNING!');
+      return up;
+    },
+    fails: async (message: string) => {
+      await until(() => child.exitCode !== null || output.includes('is ready'));
+      expect(output).not.toContain('is ready');
+      const [code] = await closed;
+      expect(output).toContain(message);
+      expect([1, 2]).toContain(code);
+    },
+    kill: async () => {
+      child.kill('SIGKILL');
+      await closed;
+    },
+  };
+  return up;
+}
+
+let first: ReturnType<typeof spawnUp>;
+
+afterAll(() => {
+  for (const child of children) child.kill('SIGKILL');
+  rmSync(root, { recursive: true, maxRetries: 5 });
+});
+
+test('completes a first start that was killed at each step, and lets no client initialize it', async () => {
+  const attacker = new AbortController();
+  const codes = new Set<number>();
+  const attack = until(async () => {
+    codes.add((await cli('eve', `write -f sys/init --tls-skip-verify --address=https://127.0.0.1:${port}`)).code);
+    return attacker.signal.aborted;
+  }, 5);
+  for (const file of ['seal.key', 'data/identity/node.key', 'data/state', 'data/log', 'audit/audit.log']) {
+    const up = spawnUp('ann', `--port=${port}`);
+    await until(() => existsSync(getFile('ann', file)) || up.child.exitCode !== null, 1);
+    await up.kill();
+  }
+  const up = spawnUp('ann');
+  await until(
+    () => up.child.exitCode !== null || readFileSync(getFile('ann', 'audit/audit.log')).includes('sys/auth'),
+    1,
+  );
+  await up.kill();
+  first = await spawnUp('ann').ready();
+  attacker.abort();
+  await attack;
+  expect([...codes]).toEqual([2]);
+  expect(JSON.parse((await cli('ann', 'token lookup --format=json')).out).data.policies).toEqual(['admin', 'default']);
+  expect(first.output()).not.toContain(readContext(join(root, 'ann'), 'local').token);
+  expect(statSync(getFile('ann')).mode & 0o777).toBe(0o700);
+});
+
+test("runs the guide's commands", async () => {
+  const script = extractShellScript(readFileSync(join(repository, 'docs/operations/up.md'), 'utf8'));
+  const alias = `lockstep() { '${process.execPath}' '${program}' "$@"; }`;
+  await promisify(execFile)('bash', ['-c', `${alias}\n${script}`], { cwd: root, env: getEnvironment('ann') });
+  const key = readFileSync(getFile('ann', 'seal.key'));
+  expect(gunzipSync(readFileSync(join(root, 'today.snapshot'))).includes(key)).toBe(false);
+});
+
+test('refuses a second copy, a port in use and an unsafe folder', async () => {
+  await spawnUp('ann', `--port=${port + 10}`).fails('already running');
+  await spawnUp('eve', `--port=${port - 1}`).fails(`port ${port} is in use`);
+  await spawnUp('eve', `--dir=${root}`).fails('did not create');
+  mkdirSync(join(root, 'shared'));
+  chmodSync(join(root, 'shared'), 0o777);
+  await spawnUp('eve', `--dir=${root}/shared/node`).fails('other users can write');
+  expect(await readSecret('ann')).toMatchObject(found);
+});
+
+test('sends nothing to a program that takes the port, and keeps the data and token after SIGKILL', async () => {
+  const { token } = readContext(join(root, 'ann'), 'local');
+  await first.kill();
+  expect((await readSecret('ann')).err).toContain('The node is not running');
+  await (await spawnUp('eve', `--port=${port}`).ready()).kill();
+  const [cert, key] = ['pem', 'key'].map((type) => readFileSync(getFile('eve', `data/identity/node.${type}`)));
+  await using impostor = createServer({ cert, key }, (_request, response) => response.end()).listen(port, '127.0.0.1');
+  await once(impostor, 'listening');
+  expect((await readSecret('ann')).err).toContain('Nothing was sent');
+  first = await spawnUp('ann', `--port=${port + 10}`).ready();
+  expect(await readSecret('ann')).toMatchObject(found);
+  expect(readContext(join(root, 'ann'), 'local').token).toBe(token);
+});
+
+test('replaces a revoked token at the next start, and does not repeat the setup', async () => {
+  expect(await cli('ann', 'delete sys/policies/acl/developer')).toMatchObject({ code: 0 });
+  await cli('ann', 'token revoke --self');
+  expect((await readSecret('ann')).err).toContain('run lockstep up');
+  await first.kill();
+  first = await spawnUp('ann', '--host=127.0.0.2').ready();
+  expect(await readSecret('ann')).toMatchObject(found);
+  expect((await cli('ann', 'policy list')).out).not.toContain('developer');
+});
+
+test('grows to three nodes under its new address, which serve without the first', async () => {
+  const others = [];
+  for (const [at, user] of ['b', 'c'].entries()) {
+    const { out: input } = await cli('ann', 'up --invite');
+    expect(input).not.toContain(readFileSync(getFile('ann', 'seal.key'), 'hex'));
+    others.push(await spawnUp(user, `--join --port=${port + 20 + 10 * at}`, { input }).ready());
+    if (at === 0) await spawnUp('late', `--join --port=${port}`, { input }).fails('expired or was used');
+  }
+  await until(async () => (await cli('ann', 'cluster members')).out.includes('3 voters'), 500);
+  await first.kill();
+  for (const user of ['ann', 'b']) await until(async () => (await readSecret(user)).code === 0);
+  await spawnUp('ann', '--host=127.0.0.3').fails('cannot change');
+  others.push(await spawnUp('ann').ready());
+  for (const up of others) await up.kill();
+});
+
+test('restores a daily snapshot with the seal key and the old CA, and never starts empty instead', async () => {
+  cpSync(getFile('b', 'snapshots'), getFile('new', 'snapshots'), { recursive: true });
+  const [name] = readdirSync(getFile('new', 'snapshots'));
+  const address = `--host=127.0.0.2 --port=${port + 10}`;
+  const restore = (user: string) =>
+    spawnUp(
+      'new',
+      `${address} --restore=${getFile('new', `snapshots/${name}`)} --seal-key=${getFile(user, 'seal.key')}`,
+    );
+  await spawnUp('new', address).fails('has snapshots, but no data');
+  await restore('eve').fails('Check that --seal-key');
+  await spawnUp('new').fails('did not finish');
+  const up = await restore('ann').ready();
+  for (const user of ['new', 'ann']) expect(await readSecret(user)).toMatchObject(found);
+  await up.kill();
+  await restore('ann').fails('already has a node');
+});
+
+test('works after a year, and then renews the token and keeps 14 daily snapshots', async () => {
+  for (let day = 10; day < 30; day++)
+    writeFileSync(getFile('new', `snapshots/lockstep-202001${day}T000000Z.snapshot`), '');
+  const listSnapshots = () => readdirSync(getFile('new', 'snapshots'));
+  const up = await spawnUp('new', '', { daysLater: 365 }).ready();
+  expect(await readSecret('new')).toMatchObject(found);
+  const [oldest] = listSnapshots();
+  up.child.kill('SIGUSR2');
+  await until(() => listSnapshots()[0] !== oldest || up.output().includes('WARNING!'));
+  await up.ready();
+  expect(listSnapshots()).toHaveLength(14);
+  expect(JSON.parse((await cli('new', 'token lookup --format=json')).out).data.ttl).toBeGreaterThan(31.9 * 86_400);
+});

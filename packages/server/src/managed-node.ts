@@ -1,0 +1,124 @@
+import { LockstepError } from '@lockstep/contract/errors';
+import type { Secret } from '@lockstep/contract/secret';
+import type { Member } from '@lockstep/core/raft/types';
+import { readRetainedClusterCas } from '@lockstep/engine-system/cluster-state';
+import { clusterCaStorageKey } from '@lockstep/engine-system/keys';
+import { clusterMounts } from '@lockstep/storage/mounts';
+import { encodePem } from '@lockstep/x509/pem';
+import { requestMembershipChange } from './features/cluster/members/leader-requests.ts';
+import { recordRootToken } from './features/cluster/seals/record-root-token.ts';
+import { requestDeadlineMs } from './limits.ts';
+import type { ConfigSource, DynamicMembershipConfig } from './node/config/config.ts';
+import { formatLocalUrl } from './node/config/listener-config.ts';
+import { autoInitialize } from './node/initialize-node.ts';
+import { canServeReads } from './node/node-context.ts';
+import type { RunningNode } from './node/running-node.ts';
+import { type NodeGetter, runServer } from './run-server.ts';
+
+type Advertised = DynamicMembershipConfig['advertised'];
+
+/** Long enough to restore a large snapshot. The token outlives its task only if the process is killed. */
+const rootTokenTtlSeconds = 3_600;
+
+/**
+ * An ordinary node in this process, with the operations that `lockstep up` cannot do through the API. Each method throws
+ * the `LockstepError` `unavailable` while the node stops or restarts.
+ */
+export class ManagedNode {
+  readonly #getNode: NodeGetter;
+
+  private constructor(getNode: NodeGetter) {
+    this.#getNode = getNode;
+  }
+
+  /** Starts a node like `runServer`, and initializes a new cluster. No client can call `sys/init` first. */
+  static async start(source: ConfigSource): Promise<ManagedNode> {
+    const managed = new ManagedNode(await runServer(source, { initialisesItself: true }));
+    const { context } = managed.#node;
+    // Nobody receives the initial root token, so it expires at once.
+    if (!context.config.isJoining && !context.sealController.isInitialized)
+      await autoInitialize(context, { ttlSeconds: 1 }).catch(async (error: unknown) => {
+        await managed.close();
+        throw error;
+      });
+    return managed;
+  }
+
+  get #node(): RunningNode {
+    const node = this.#getNode();
+    if (node === undefined) throw new LockstepError('unavailable', 'the node is stopping');
+    return node;
+  }
+
+  get isRunning(): boolean {
+    return this.#getNode() !== undefined;
+  }
+
+  /** The URL at which this machine reaches the HTTP listener. */
+  get localUrl(): string {
+    return formatLocalUrl(this.#node.context.config.http);
+  }
+
+  /** The API addresses of the other members. */
+  get peerUrls(): readonly string[] {
+    const { consensus, config } = this.#node.context;
+    return consensus.status().members.flatMap(({ node, apiAddress }) => (node === config.node.id ? [] : apiAddress));
+  }
+
+  async checkReadiness(): Promise<'ready' | 'sealed' | 'no-leader'> {
+    const { sealController, readiness } = this.#node.context;
+    if (sealController.isInitialized && sealController.isSealed) return 'sealed';
+    return (await readiness.check()) ? 'ready' : 'no-leader';
+  }
+
+  /** Creates a root token that expires in an hour. Audit lines show it as `up`. */
+  async createRootToken(): Promise<Secret> {
+    const { runtime } = this.#node.context;
+    const nowMs = await runtime.confirmRead(performance.now() + requestDeadlineMs);
+    return await recordRootToken(runtime, nowMs, { displayName: 'up', ttlSeconds: rootTokenTtlSeconds });
+  }
+
+  /**
+   * Returns this node's member record with the given addresses, or undefined if it already has them.
+   *
+   * @throws {LockstepError} `failed-precondition` if they differ and the node has peers, which could not reach it to agree.
+   */
+  planAddressChange({ api, grpc, peer }: Advertised): Member | undefined {
+    const { consensus, config } = this.#node.context;
+    const self = consensus.status().members.find(({ node }) => node === config.node.id);
+    if (self === undefined || (self.apiAddress === api && self.grpcAddress === grpc && self.peerAddress === peer))
+      return undefined;
+    if (this.peerUrls.length === 0) return { ...self, apiAddress: api, grpcAddress: grpc, peerAddress: peer };
+    throw new LockstepError(
+      'failed-precondition',
+      `the other members know this node as ${self.apiAddress}, so its host and port cannot change; start it as before, or replace it with a new node`,
+    );
+  }
+
+  /** Records the addresses in the member list. The node must be ready. Throws like `planAddressChange`. */
+  async advertise(advertised: Advertised): Promise<void> {
+    const member = this.planAddressChange(advertised);
+    if (member === undefined) return;
+    const steps = [{ kind: 'update', node: member.node }] as const;
+    await requestMembershipChange(this.#node.context.consensus, { steps, members: [member] });
+  }
+
+  /** Returns the PEM certificate of the CA in another cluster's snapshot, once its restore is complete. */
+  findRestoredCa(): string | undefined {
+    const { context } = this.#node;
+    if (!canServeReads(context)) return undefined;
+    const state = context.runtime.state(clusterMounts.system);
+    const [ca] =
+      state.version(clusterCaStorageKey) > context.runtime.rollback.version ? readRetainedClusterCas(state) : [];
+    return ca && encodePem('CERTIFICATE', ca.certificate);
+  }
+
+  /** Makes the listeners and `ca.pem` follow a change of the cluster CA at once. */
+  async reloadCertificates(): Promise<void> {
+    await this.#node.reloadCertificates();
+  }
+
+  async close(): Promise<void> {
+    await this.#getNode()?.close();
+  }
+}
