@@ -3,6 +3,7 @@ import { createSessionFactory } from './command.ts';
 import { commandGroups } from './command-groups.ts';
 import { buildProgram } from './program.ts';
 import type { Terminal } from './terminal.ts';
+import { runCli } from './run-cli.fixture.ts';
 
 const ignore = (): void => undefined;
 const terminal: Terminal = {
@@ -33,4 +34,9 @@ it.each([
 ])('loads only the commands that "%s" needs', async (args, expected) => {
   const program = await buildProgram(args.split(' '), terminal, ignore);
   expect(program.commands.map((cmd) => cmd.name()).toSorted()).toEqual(expected.toSorted());
+});
+
+it("lists a group's commands before the global options", async () => {
+  const { out } = await runCli('service --help', terminal);
+  expect(out.match(/^[A-Z][\w ]+:$/gm)).toEqual(['Options:', 'Commands:', 'Global Options:', 'Examples:']);
 });

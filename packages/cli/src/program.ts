@@ -1,6 +1,6 @@
 // Entry point of the CLI. `command-groups.ts` lists the commands, and each has its own file in `commands/`.
 import { ImportError } from '@lockstep/importer/import-error';
-import { Command, CommanderError, type Option } from 'commander';
+import { Command, CommanderError, Help, type Option } from 'commander';
 import { connectToRootNamespace, createSessionFactory, getCommandPath } from './command.ts';
 import { commandGroups, helpHeadings } from './command-groups.ts';
 import {
@@ -140,10 +140,16 @@ function configureCommand(cmd: Command, terminal: Terminal): void {
     .configureHelp({
       showGlobalOptions: true,
       visibleGlobalOptions: () => listGlobalOptions(cmd).filter(({ hidden }) => !hidden),
+      formatHelp,
     });
   if (!vaultCommandPath.test(path))
     for (const option of cmd.options) if (!isRepeatable(option)) rejectSecondValue(cmd, option);
   for (const inner of cmd.commands) configureCommand(inner, terminal);
+}
+
+/** Moves the global options behind a group's commands, which they would push off the screen. */
+function formatHelp(cmd: Command, helper: Help): string {
+  return new Help().formatHelp.call(helper, cmd, helper).replace(/(\nGlobal Options:\n(?:.+\n)+)([^]*)/, '$2$1');
 }
 
 /**

@@ -5,6 +5,7 @@ test.each([
   [7200, '1h', ['x: 7200 → 1h']],
   [null, 'a\nb\n', ['x:', '+ a', '+ b']],
   ['a\nb\nc\nd\nold\ne\n', 'a\nb\nc\nd\nnew\ne\n', ['x:', '…', 'c', 'd', '- old', '+ new', 'e']],
+  [['a', 'b'], ['CREATE a', 'GRANT b, c'], ['x: [a, b] → ["CREATE a", "GRANT b, c"]']],
   [undefined, '1h', ['x: 1h']],
   ['a\nb\nc', 'b\nd', ['x:', '- a', 'b', '- c', '+ d']],
   ['a\r\nb', 'a\nb', ['x: only its spacing changes']],

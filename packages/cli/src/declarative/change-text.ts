@@ -18,7 +18,7 @@ export function formatFieldChange(
   const isDiff = typeof desired === 'string' && Math.max(before.length, after.length) > 1;
   if (!isDiff || before.length + after.length > diffLinesMax) {
     const values = now === undefined ? [desired] : [now, desired];
-    const text = values.map((value) => formatValue(value).replace(/\n$/, '')).join(' → ');
+    const text = values.map((value) => formatPlanValue(value).replace(/\n$/, '')).join(' → ');
     return replaceControlCharacters(`    ${field}: ${text}\n`);
   }
   const lines = diffLines(before, after);
@@ -31,6 +31,12 @@ export function formatFieldChange(
     return at === 0 || isShown(at - 1) ? '        …\n' : '';
   });
   return replaceControlCharacters(`    ${field}:\n${shown.join('')}`);
+}
+
+/** Like `formatValue`, but separates a list's items with commas, and quotes those whose ends would be unclear. */
+export function formatPlanValue(value: Json | undefined): string {
+  if (!Array.isArray(value)) return formatValue(value);
+  return `[${value.map((item) => (typeof item === 'string' && /^[^\s,"]+$/.test(item) ? item : JSON.stringify(item))).join(', ')}]`;
 }
 
 function toLines(value: Json): readonly string[] {

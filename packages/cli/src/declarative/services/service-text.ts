@@ -1,6 +1,6 @@
 import type { Json } from '@lockstep/client/client';
 import { listPlaceGroups } from '@lockstep/contract/service-place';
-import { formatValue } from '../../output.ts';
+import { formatPlanValue } from '../change-text.ts';
 import type { PlanStep } from '../plan.ts';
 import { listHostGroupPaths } from './derived-paths.ts';
 
@@ -13,7 +13,7 @@ export function formatDerivedObjects({ derived = [], declared }: PlanStep): stri
     const body =
       typeof policy === 'string'
         ? policy.split('\n').filter((line) => line !== '' && !line.startsWith('#'))
-        : Object.entries(data).flatMap(([field, value]) => (isSet(value) ? `${field}: ${formatValue(value)}` : []));
+        : Object.entries(data).flatMap(([field, value]) => (isSet(value) ? `${field}: ${formatPlanValue(value)}` : []));
     return [`derives ${path}`, ...body.map((line) => `  ${line}`)];
   });
   const shared = listPlaceGroups(place).map((group) => `shares ${listHostGroupPaths(group).join(', ')}`);
