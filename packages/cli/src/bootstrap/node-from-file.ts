@@ -31,7 +31,7 @@ export function readNodeConfigFromClusterFile(
     return refuse(
       'cluster.nodes',
       nodeName === undefined
-        ? `has no entry for hostname ${hostname}: select a node with --node`
+        ? describeUnlistedHost(hostname)
         : `has no ${nodeName}; choose from ${all.map(({ name }) => name).join(', ')}`,
     );
   if (secretFile === undefined)
@@ -47,6 +47,10 @@ export function readNodeConfigFromClusterFile(
     node: { name: node.name },
     auto_join: { ...autoJoin, nodes: addresses, secret_file: secretFile },
   };
+}
+
+export function describeUnlistedHost(hostname: string): string {
+  return `has no entry for hostname ${hostname}: select a node with --node, or name one after this machine. Under systemd, set LOCKSTEP_SERVER_OPTIONS=--node=NAME in /etc/lockstep/environment`;
 }
 
 /** Returns the API addresses of the nodes in a cluster file, and whether one of them runs on `hostname`. */

@@ -1,5 +1,5 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from '../program.ts';
@@ -128,4 +128,15 @@ test('accepts a static seal for each region, unless they have the same name', as
     west: { nodes: { b: b.test }, seal: { type: static, key_file: key } }`;
   expect(await validate([text])).toMatchObject({ code: 0 });
   expect((await validate([text.replace('type:', 'name: west, type:')])).err).toContain('must have a different name');
+});
+
+test('refuses an installed file that has no node for this machine, and notes that of any other file', async () => {
+  const file = join(folder, 'etc/lockstep/cluster.yaml');
+  mkdirSync(join(file, '..'), { recursive: true });
+  writeFileSync(file, cluster);
+  const err = expect.stringContaining(`no entry for hostname ${hostname()}`);
+  expect(await validate([], file)).toMatchObject({ code: 1, err });
+  expect(await validate([cluster])).toMatchObject({ code: 0, err });
+  writeFileSync(file, cluster.replace('a.test', hostname()));
+  expect(await validate([], file)).toMatchObject({ code: 0, err: expect.not.stringContaining('no entry') });
 });

@@ -1,3 +1,5 @@
+import { hostname } from 'node:os';
+import { resolve } from 'node:path';
 import type { JsonObject } from '@lockstep/client/client';
 import { listConfigProblems } from '@lockstep/server/node/config/config-problems';
 import { isMap, isNode, isScalar, isSeq } from 'yaml';
@@ -5,7 +7,12 @@ import { getObjectField } from '@lockstep/contract/json';
 import { parseStrictYaml, parseYamlFile } from '../declarative/strict-yaml.ts';
 import type { Terminal } from '../terminal.ts';
 import { readNodeConfigFile } from './node-config-file.ts';
-import { listClusterFileNodes, readNodeConfigFromClusterFile } from './node-from-file.ts';
+import {
+  describeUnlistedHost,
+  listClusterFileNodes,
+  readClusterFileNodes,
+  readNodeConfigFromClusterFile,
+} from './node-from-file.ts';
 import type { Findings } from './validate-resources.ts';
 import { readTextFile } from '../text-input.ts';
 
@@ -55,6 +62,12 @@ export function validateClusterSection(
       (kind === 'missing-input' && localNode === undefined ? unchecked : problems).add(
         `${locateSetting(name, path)}: ${message}`,
       );
+  if (localNode === undefined && !readClusterFileNodes(file, hostname()).hasHost) {
+    // The systemd unit starts a node from that path. Any other copy may be on an operator's own machine.
+    if (resolve(file).endsWith('/etc/lockstep/cluster.yaml'))
+      problems.add(`${file}: cluster.nodes ${describeUnlistedHost(hostname())}`);
+    else unchecked.add(`${file} has no entry for hostname ${hostname()}, so a node on this machine would need --node`);
+  }
   const owners = new Map<unknown, string>();
   for (const [name, config] of names.map((node) => [node, read(node)] as const))
     for (const listener of ['http', 'peer', 'grpc']) {
