@@ -11,6 +11,8 @@ interface FailedRequest {
   readonly subcode: string;
 }
 
+export const mountHint =
+  'A path starts with its mount, as in secret/app. To see what exists, run lockstep secrets list or lockstep auth list.';
 const portHint = "Check that the address has the node's HTTP port, which is 8200 by default.";
 const unknownCaHint =
   "The node's certificate is signed by an authority that is not known here: set LOCKSTEP_CACERT or --ca-cert to its certificate.";
@@ -35,6 +37,7 @@ export function buildRequestFailure(
       : (loginHint(request, status) ??
           bootstrapHint(request, code) ??
           namespaceHint(subcode) ??
+          routeHint(lines) ??
           principalHint(request, status) ??
           serviceHint(request, status, subcode) ??
           explainedDenialHint(lines, subcode, settings) ??
@@ -60,6 +63,10 @@ function bootstrapHint(request: string, code: string): string | undefined {
   return code === 'not-initialized' && request.endsWith('/v1/sys/init')
     ? 'To create a new cluster without auto_join, stop its first node, and run lockstep cluster bootstrap there.'
     : undefined;
+}
+
+function routeHint(lines: readonly string[]): string | undefined {
+  return lines.some((line) => line.includes('no handler for route')) ? mountHint : undefined;
 }
 
 function principalHint(request: string, status: number): string | undefined {

@@ -54,6 +54,42 @@ function run(options: string, script: string, variables: NodeJS.ProcessEnv = {})
 
 const expectNoLeases = (path: string): Promise<void> => expect.poll(() => cluster.listLeases(path)).toEqual([]);
 
+describe('a .env file', () => {
+  it.each(['\n', '\r\n'])('reaches npm start unchanged if its lines end with %j', async (end) => {
+    const DATABASE_URL = 'postgres://app:p%40ss$1@localhost:5432/app?sslmode=disable&a=b';
+    const text = `\uFEFF# Local settings\nexport PORT=3000 # HTTP\nNODE_ENV = production\n\nDATABASE_URL=${DATABASE_URL}
+KEY="-----BEGIN KEY-----\nYQ==\n-----END KEY-----"\nESCAPED="a\\nb"\nJSON='{"a": "#é"}'\nEMPTY=\n`;
+    writeFileSync(join(folder, '.env'), text.replaceAll('\n', end));
+    const scripts = { start: 'node -p "JSON.stringify(process.env)"' };
+    writeFileSync(join(folder, 'package.json'), JSON.stringify({ scripts }));
+    expect(await lockstep('kv put secret/dotenv @.env').ended).toMatchObject({ status: 0, error: '' });
+    const { out } = await lockstep('run --env secret/dotenv -- npm start --silent --no-update-notifier').ended;
+    expect(JSON.parse(out)).toMatchObject({
+      PORT: '3000',
+      NODE_ENV: 'production',
+      DATABASE_URL,
+      KEY: '-----BEGIN KEY-----\nYQ==\n-----END KEY-----',
+      ESCAPED: 'a\nb',
+      JSON: '{"a": "#é"}',
+      EMPTY: '',
+    });
+  });
+
+  it.each(['put secret/tuned', 'patch --mount=secret tuned'])(
+    'with reserved names makes kv %s print the options for run',
+    async (line) => {
+      writeFileSync(join(folder, '.env'), 'PORT=1\nNODE_OPTIONS=--no-warnings\nPYTHONUNBUFFERED=1\n');
+      const { error } = await lockstep(`kv ${line} @.env`).ended;
+      const options = ['--env secret/tuned', ...(error.match(/--env \w+=\S+/g) ?? [])].join(' ');
+      expect((await run(options, 'echo $PORT $NODE_OPTIONS').ended).out).toMatch(/^1 .*--no-warnings\n$/);
+    },
+  );
+
+  it.each(['put app a=b', 'get app', 'put app/staging a=b'])('needs a mount, as kv %s explains', async (line) => {
+    expect((await lockstep(`kv ${line}`).ended).error).toContain('starts with its mount, as in secret/app');
+  });
+});
+
 describe('lockstep run', () => {
   it('passes variables, arguments, stdin and the exit code, but not the token', async () => {
     const script = 'echo "$APP_PASSWORD $APP_PORT $KEPT [$LOCKSTEP_TOKEN$VAULT_TOKEN] $*"; cat; exit 42';

@@ -30,7 +30,9 @@ const escapes: { readonly [character: string]: string } = { n: '\n', r: '\r', '\
  *
  * @throws {FormatError} With the number of the first malformed line.
  */
-export function parseEnvFile(text: string): ReadonlyMap<string, string> {
+export function parseEnvFile(content: string): ReadonlyMap<string, string> {
+  // A carriage return is part of a quoted value, unless all lines of the file end with one.
+  const text = /(?<!\r)\n/.test(content) ? content : content.replaceAll('\r\n', '\n');
   const values = new Map<string, string>();
   let offset = text.startsWith('\uFEFF') ? 1 : 0;
   const take = (pattern: RegExp): RegExpExecArray | null => {

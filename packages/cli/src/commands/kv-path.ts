@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
 import { getObjectField, type JsonObject } from '@lockstep/contract/json';
 import { command, type CommandSession } from '../command.ts';
-import { CliConnectionError, CliError, createLocalError } from '../failure.ts';
+import { CliConnectionError, CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
+import { mountHint } from '../request-failure.ts';
 
 export interface KvMountOption {
   readonly mount?: string;
@@ -49,7 +50,11 @@ export async function resolveKvLocation(
   return {
     mount: mountPath,
     hasVersions: found.hasVersions,
-    path: (kind) => joinPath(mountPath, found.hasVersions ? kind : '', rest),
+    path: (kind) => {
+      if (kind === 'data' && rest === '' && found.isUnknown === true)
+        throw new CliError(remoteErrorExitCode, `"${path}" is not the path of a secret`, mountHint);
+      return joinPath(mountPath, found.hasVersions ? kind : '', rest);
+    },
   };
 }
 
@@ -76,7 +81,7 @@ export function requireKvV2(location: KvLocation): void {
 async function lookupMount(
   { api }: Pick<CommandSession, 'api'>,
   path: string,
-): Promise<{ mount: string; hasVersions: boolean }> {
+): Promise<{ mount: string; hasVersions: boolean; isUnknown?: boolean }> {
   const fallback = { mount: path.split('/', 1)[0] ?? path, hasVersions: true };
   try {
     const { data } = await api.forLookup().call('read', `sys/internal/ui/mounts/${path}`);
@@ -85,7 +90,7 @@ async function lookupMount(
     return { mount: trimSlashes(mount), hasVersions: getObjectField(data, 'options')?.['version'] === '2' };
   } catch (error) {
     // The token may lack permission to look up the mount. Fall back to using the first path segment as the mount path.
-    if (error instanceof CliError && !(error instanceof CliConnectionError)) return fallback;
+    if (error instanceof CliError && !(error instanceof CliConnectionError)) return { ...fallback, isUnknown: true };
     throw error;
   }
 }

@@ -3,13 +3,23 @@ import { FormatError, toVariables } from '@lockstep/agent/format/variables';
 import type { JsonObject } from '@lockstep/client/client';
 import { Command } from 'commander';
 import { getObjectField } from '@lockstep/contract/json';
+import { isReservedVariable } from '@lockstep/service/delivery/reserved-variables';
+import { toVariableName } from '@lockstep/service/delivery/variables';
 import type { Change } from '../access/impact.ts';
 import type { NodeResponse } from '../api.ts';
 import { addImpactOptions, approveChange, type ImpactOptions } from '../access/approve-change.ts';
 import { command, type SessionFactory, type CommandSession } from '../command.ts';
 import { CliError, createLocalError } from '../failure.ts';
 import { parseKeyValues, parseSecretFile } from '../key-values.ts';
-import { formatJson, printResponse, printField, printKeys, toSortedRows, formatTable } from '../output.ts';
+import {
+  formatJson,
+  formatPrintable,
+  printResponse,
+  printField,
+  printKeys,
+  toSortedRows,
+  formatTable,
+} from '../output.ts';
 import { parseVersionList, parseWholeNumber } from '../option-values.ts';
 import type { GlobalOptions } from '../settings.ts';
 import { buildKvMetadataCommand } from './kv-metadata.ts';
@@ -18,6 +28,7 @@ import {
   resolveKvV2Path,
   resolveKvLocation,
   createKvSubcommand,
+  type KvLocation,
   type KvMountOption,
   requireKvV2,
   forceHelp,
@@ -67,6 +78,7 @@ function put(connect: SessionFactory): Command {
         const response = await session.api.call('write', location.path('data'), body);
         const done = location.hasVersions ? '' : `Success! Data written to: ${path}`;
         printResponse(session.terminal, response, { format: session.format, field: options.field, done });
+        warnOfReservedFields(session, location, data);
       },
     );
 }
@@ -80,9 +92,23 @@ function patch(connect: SessionFactory): Command {
       const session = connect(self);
       const data = await parseKeyValues(args, session.terminal.readStdin, parseSecretFile);
       const body = { data, ...formatWriteOptions(options) };
-      const response = await session.api.call('patch', await resolveKvV2Path(session, 'data', path, options), body);
+      const location = await resolveKvLocation(session, path, options);
+      requireKvV2(location);
+      const response = await session.api.call('patch', location.path('data'), body);
       printResponse(session.terminal, response, { format: session.format, done: '' });
+      warnOfReservedFields(session, location, data);
     });
+}
+
+/** The write succeeds, because a secret need not become variables. */
+function warnOfReservedFields({ terminal }: CommandSession, location: KvLocation, data: JsonObject): void {
+  for (const [field, value] of Object.entries(data)) {
+    const name = toVariableName(field, undefined);
+    if (value !== null && isReservedVariable(name))
+      terminal.printError(
+        `Warning: ${name} changes how programs run, so lockstep run and services refuse to set it from a whole secret.\nRemove the field, or add this option to lockstep run: --env ${name}=${location.path('')}#${formatPrintable(field)}\n`,
+      );
+  }
 }
 
 function get(connect: SessionFactory): Command {
