@@ -134,10 +134,10 @@ describe('an operator', () => {
     await invite(node, 'web', 'web-2');
     await logIn(page, node.rootToken);
     await follow(page, 'Hosts');
-    await waitForRow(page, /^web-1 web shop-orders not ready .*shop\/stripe.* shop-web ready 9\.9\.9 .* ago$/);
+    await waitForRow(page, /^web-1 web shop-orders not ready .*shop\/stripe.* shop-web delivered 9\.9\.9 .* ago$/);
     await waitForRow(page, /^web-2 invited web never$/);
     await follow(page, 'shop-web');
-    await waitForRow(getRegion(page, 'Hosts'), /^web-1 ready secret\/shop\/orders/);
+    await waitForRow(getRegion(page, 'Hosts'), /^web-1 delivered secret\/shop\/orders/);
   });
 
   browserTest('learns that a policy or role belongs to a service', async (page) => {
@@ -274,7 +274,7 @@ describe("a developer with only her team's policy", () => {
     await page.getByLabel('Value of key').fill('made-up-stripe');
     await press(page, 'Save');
     await verdict.getByText('The check found nothing missing').waitFor();
-    await waitForRow(getRegion(page, 'Hosts'), /^web-1 ready/);
+    await waitForRow(getRegion(page, 'Hosts'), /^web-1 delivered/);
     expect(host.read('run/shop-orders/env')).toMatch(/STRIPE_KEY=.?made-up-stripe/);
     expect(await getRegion(page, 'Credentials').innerText()).toContain('1 token and 0 leases');
     expect(await copy(page, "the agent's line")).toBe('services: [shop-orders]');

@@ -105,15 +105,24 @@ describe('on a host', () => {
   });
 
   test('check and status find the service on its host', async () => {
+    await expect.poll(() => site.run('lockstep service check'), { interval: 1_000 }).toContain(': 0 failed');
     const output = await site.follow(readSections('diagnose', /^Check/));
     expect(output).toContain('shop-orders has all that it needs.');
-    expect(output).toMatch(/web-1 .* ready/);
+    expect(output).toMatch(/web-1 .* healthy/);
   });
 
   test('the history names the authors, and a rollback succeeds', async () => {
     expect(await site.followAsAdministrator(readSections('history', /^(# See|Policies)/))).toMatch(
       /Version 1, created .*ann.*Success!/s,
     );
+  });
+
+  test('add-service refuses a program that soon exits or fails its check, and gives its user a home', async () => {
+    const add = (args: string) => site.runOnHost(`lockstep agent add-service shop-orders ${args}`);
+    await expect(add('-- sleep 6')).rejects.toThrow(/exited after|not ready/);
+    // This check passes only once.
+    await expect(add("--health='mkdir /run/checked' -- sleep 60")).rejects.toThrow('health: sh exited with status 1');
+    expect(await site.runOnHost('stat -c %U ~shop-orders')).toContain('shop-orders');
   });
 
   test("removing the host drops its service's account", async () => {

@@ -3177,6 +3177,8 @@ export interface HostServiceReport {
    * room for them.
    */
   readonly retained: readonly string[];
+  /** True if the service is ready and has a health check. */
+  readonly healthy: boolean;
 }
 
 export interface RemoveHostRequest {
@@ -3619,6 +3621,8 @@ export interface ServicesPutServiceRequest {
   readonly cas?: number | undefined;
   /** On hosts, the credentials to deliver even if nothing needs them: svid, token or both. */
   readonly identity?: readonly string[] | undefined;
+  /** Writes a new version, for which agents obtain new tokens, leases and certificates. */
+  readonly replace_credentials?: boolean | undefined;
 }
 
 export interface ServicesPutServiceResponse {
@@ -3686,6 +3690,8 @@ export interface ServicesCheckServiceResponse {
   readonly ok: boolean;
   /** In the order of a delivery, so the first failure is the first missing piece. */
   readonly steps: readonly ServiceCheckStep[];
+  /** True if hosts run the service, and it is healthy on each. */
+  readonly healthy: boolean;
 }
 
 export interface ServiceCheckStep {

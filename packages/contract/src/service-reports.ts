@@ -76,6 +76,8 @@ export type ServiceDelivery = Pick<ServiceDefinition, 'env_from' | 'require'> & 
     /** The credentials that a service on hosts needs or asks for. Without this member, the service receives both. */
     readonly identity?: ServiceIdentity;
   } | null;
+  /** The number of writes with `replace_credentials`, if any. An agent reuses no credential of another generation. */
+  readonly credentials_generation?: number;
 };
 
 /** `LIST sys/services`, with `after` and `limit`. Without `sudo`, it has only the services that the caller can read. */
@@ -112,6 +114,8 @@ export type ServiceCheck = {
   readonly name: string;
   /** True if no step has failed. */
   readonly ok: boolean;
+  /** True if hosts run the service, and it is healthy on each. Otherwise absent. */
+  readonly healthy?: boolean;
   /** In the order of a delivery, so the first failure is the first missing piece. */
   readonly steps: readonly ServiceCheckStep[];
 };
@@ -269,7 +273,10 @@ export type HostServiceReport = {
   readonly name: string;
   /** The version of the definition that the agent delivers, or 0 if it has not read one. */
   readonly version: number;
+  /** Whether the files are delivered, the reload has not failed, and any health check passes. */
   readonly ready: boolean;
+  /** True if the service is ready and has a health check. Otherwise absent. */
+  readonly healthy?: boolean | undefined;
   /** The ID of the revision that the agent delivers, if it takes part in rollouts. */
   readonly revision?: string | undefined;
   /** The KV versions that the program has last received, as `VERSION:WRITTEN_MS:PATH`. `*` means that the report had no room for them. */

@@ -154,6 +154,35 @@ it.concurrent('keeps the last good value of a secret that loses a field, and sti
   }
 });
 
+it.concurrent('gives each host an account of the corrected role, and drops the old one', async ({ expect }) => {
+  const DB = await cluster.createRole('grant');
+  await put('grant', { key: 'one' });
+  await declare('grant', { DB });
+  await using machines = await startHosts('grant', 2, { services: { grant: { reload, revocation_delay: '0s' } } });
+  const before = await cluster.listLeases(DB);
+  const readPrivileged = () =>
+    Promise.all(
+      machines.map(readLoaded).map(({ DB_USERNAME: username, DB_PASSWORD: password }) =>
+        cluster.query({ username, password }, 'SELECT FROM pg_authid').then(
+          () => true,
+          () => false,
+        ),
+      ),
+    );
+  await cluster.postgresql.query('GRANT pg_read_all_data TO lockstep WITH ADMIN OPTION');
+  const creation_statements = `CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}' IN ROLE pg_read_all_data`;
+  await cluster.createRole('grant', { creation_statements });
+  expect((await runLockstep(node, 'service rollout --now grant')).out).toContain('service replace-credentials grant');
+  expect(await readPrivileged()).toEqual([false, false]);
+  expect(await runLockstep(node, 'service replace-credentials grant')).toMatchObject({ code: 0 });
+  await expect.poll(readPrivileged, slowly).toEqual([true, true]);
+  const isNew = expect.not.toBeOneOf([...before]);
+  await expect.poll(() => cluster.listLeases(DB), slowly).toEqual([isNew, isNew]);
+  await expect
+    .poll(async () => (await runLockstep(node, 'service check grant')).out, slowly)
+    .toContain('passes every step');
+});
+
 it.concurrent('follows a failed health check, a correction and a destroyed version without a poll', async ({
   expect,
 }) => {

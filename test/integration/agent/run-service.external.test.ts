@@ -303,7 +303,7 @@ it("gives a service's files to the user of its name only if that user has a grou
   const lockedOut = ['joined', 'primary', 'renamed', 'nobody'];
   await expect.poll(() => lockedOut.every((name) => existsSync(join(machine, 'run', name, 'env')))).toBe(true);
   const { code, out } = await runAgentCommand(host, 'status');
-  expect([code, ...(out.match(/^\S+(?= +no )/gm) ?? [])]).toEqual([2, ...lockedOut]);
+  expect([code, ...(out.match(/^\S+(?= +not ready )/gm) ?? [])]).toEqual([2, ...lockedOut]);
   expect(out).toContain(
     'joined: only the agent\'s user can read the files, because the primary group of the user "joined" may be shared',
   );

@@ -383,7 +383,10 @@ test('a check reports a host that has stopped reporting, and then an expired CA'
   await report(shop.host, [{}]);
   node.advance(2 * 60_000);
   expect((await readCheck(admin)).steps).toContainEqual(
-    expect.objectContaining({ result: 'ok', message: 'named by the agent on web-1, as of 2m ago' }),
+    expect.objectContaining({
+      result: 'ok',
+      message: 'named by the agent on web-1, as of 2m ago; delivered without a health check on web-1',
+    }),
   );
   node.advance(60_000);
   expect(await listProblems(admin)).toEqual(['failed place web: no report for 3m: web-1']);

@@ -193,6 +193,17 @@ test('only an owner skips the slots, and only a host of the service takes one', 
   expect([await b.isWoken(), await a.ask(), await b.ask()]).toEqual([true, 'run 2', 'run 2']);
 });
 
+test('only an owner replaces the credentials, on one host first, and a later write does not repeat that', async () => {
+  const { name, path, declare, a, b } = await startService();
+  const body = { owner: 'shop', runs_on: { hosts: 'web' }, replace_credentials: true };
+  const [outsider, own] = [await createTeam(root, 'third', manageServices), await logInOnHost(a.session, 'web', name)];
+  for (const session of [a.session, own, outsider]) expect(await session.status('POST', path, body)).toBe(403);
+  await declare({ replace_credentials: true });
+  expect([await a.ask(), await b.ask()]).toEqual(['try 1', 'run 1']);
+  await declare();
+  expect(await team.read('data', path)).toMatchObject({ version: 2, delivery: { credentials_generation: 1 } });
+});
+
 test('a check warns of a host whose report omits its versions', async () => {
   const { name, a } = await startService();
   await report(a.session, [{ name, retained: ['*'] }]);

@@ -1,6 +1,7 @@
 // Invariants: the first host tries a revision alone, and later at most `max_parallel` do. A halted revision reaches no further
 // host, and no host keeps a deleted version. A write after a deletion has a trial, and adding or removing a host group stops no other.
 // A silent host is not ready. See docs/design/rollouts.md.
+import type { JsonObject } from '@lockstep/contract/json';
 import type { RolloutAssignment, RolloutRequest } from '@lockstep/contract/rollout-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { startChecks, startSequence } from '../model/oracle.ts';
@@ -21,6 +22,7 @@ interface Replica {
 /** A service of one step, whose replicas run version 1 of a secret that has version 2. Its second secret never changes. */
 interface Deployment {
   readonly name: string;
+  readonly definition: JsonObject;
   readonly limit: number;
   readonly replicas: readonly Replica[];
   readonly send: (some: readonly Replica[], result?: RolloutRequest['result']) => Promise<void>;
@@ -45,7 +47,12 @@ export const workload: Workload = {
     const start = (random: SeededRandom, id: number): Promise<Deployment> => deploy(world, random, addName(id));
     return {
       operations: {
-        complete: async (random, id) => await complete(await start(random, id), 2),
+        complete: async (random, id) => {
+          const deployment = await start(random, id);
+          await complete(deployment, 2);
+          await write(`sys/services/${deployment.name}`, { ...deployment.definition, replace_credentials: true });
+          await deployment.compete('first-alone', 1);
+        },
         halt: async (random, id) => {
           const deployment = await start(random, id);
           const { name, replicas, send, compete, requireVersion } = deployment;
@@ -130,12 +137,13 @@ async function checkDeadHost(world: World, name: string): Promise<void> {
   const path = `sys/services/${name}`;
   await write(path, { owner: 'roll', runs_on: { hosts: name } });
   const { token } = await enrollHost(world, name, name);
-  const services = [{ name, version: 1, ready: true }];
+  const services = [{ name, version: 1, ready: true, healthy: true }];
   await write('sys/hosts/self', { agent_version: '1', id: 'first', services }, { token });
   await write('sys/hosts/self', { agent_version: '1', repeats: 'first' }, { token });
   await world.settle(200_000);
   const { instances } = (await read<ServiceStatus>(`${path}/status`)).data;
-  if (instances.some(({ report }) => report?.ready === true)) fail('rollout/dead-host-ready');
+  if (instances.some(({ report }) => report?.ready === true || report?.healthy === true))
+    fail('rollout/dead-host-ready');
 }
 
 async function deploy(world: World, random: SeededRandom, name: string): Promise<Deployment> {
@@ -144,8 +152,13 @@ async function deploy(world: World, random: SeededRandom, name: string): Promise
   const check = startChecks(world, 'rollout');
   const limit = 1 + random.below(2);
   await putSecret(world, name, 1);
-  const definition = { owner: 'roll', runs_on: { hosts: name }, env: { A: `roll-kv/${name}`, B: 'roll-kv/shared' } };
-  await world.write(`sys/services/${name}`, { ...definition, rollout: { max_parallel: limit } });
+  const definition = {
+    owner: 'roll',
+    runs_on: { hosts: name },
+    env: { A: `roll-kv/${name}`, B: 'roll-kv/shared' },
+    rollout: { max_parallel: limit },
+  };
+  await world.write(`sys/services/${name}`, definition);
   const hosts = await Promise.all(['a', 'b', 'c', 'd'].map((suffix) => enrollHost(world, name, `${name}-${suffix}`)));
   const replicas = hosts.map(({ token }): Replica => ({ token, revision: '', trial: '', version: 0 }));
   const exchange = async (replica: Replica, result?: RolloutRequest['result']): Promise<void> => {
@@ -167,6 +180,7 @@ async function deploy(world: World, random: SeededRandom, name: string): Promise
   await putSecret(world, name, 2);
   return {
     name,
+    definition,
     limit,
     replicas,
     send,

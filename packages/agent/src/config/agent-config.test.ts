@@ -62,7 +62,6 @@ describe('readAgentConfig', () => {
     [`${workload('spiffe: s/role/r')}services: [a]`, '5: services.0 has the name of another workload or service'],
     [`${login}services:\n  - a: { user: root }`, '3: services.0 must be a name; for settings, make services a mapping'],
     [`${login}services:\n  a: { files: {} }`, '3: services.a.files is unknown here'],
-    [`${login}services:\n  a: { health: [b] }`, '3: services.a.health needs reload'],
     [`${login}services:\n  a: { health_timeout: 9s }`, '3: services.a.health_timeout needs health'],
     [
       `${login}services:\n  a: { reload: [b], health: [b], health_timeout: 4m }`,

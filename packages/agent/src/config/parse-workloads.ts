@@ -124,9 +124,8 @@ function parseService(name: string, entry: Setting): ServiceSpec {
 }
 
 function parseHealth(service: Setting): HealthSpec | undefined {
-  const [reload, health, timeout] = ['reload', 'health', 'health_timeout'].map((key) => service.get(key).optional);
+  const [health, timeout] = ['health', 'health_timeout'].map((key) => service.get(key).optional);
   if (health === undefined) return timeout?.fail('needs health');
-  if (reload === undefined) health.fail('needs reload, because it runs after the reload of a rollout');
   const seconds = timeout?.asSeconds(healthTimeoutSeconds.min) ?? healthTimeoutSeconds.default;
   if (seconds > healthTimeoutSeconds.max) timeout?.fail(`must be at most ${healthTimeoutSeconds.max}s`);
   return { command: parseCommand(health, '[systemctl, is-active, orders]'), timeoutMs: seconds * 1_000 };

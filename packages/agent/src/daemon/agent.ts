@@ -40,6 +40,8 @@ export async function startAgent(config: AgentConfig, environment: AgentEnvironm
   const getStatus = (): AgentStatus => agent?.status() ?? { items: [], workloads: [] };
   const unlock = await lockDirectories(config, (request, response) => {
     if (agent === undefined) return void response.writeHead(503).end();
+    const [, restarted] = /^\/restarted\/(.+)/.exec(request.url ?? '') ?? [];
+    if (request.method === 'POST' && restarted !== undefined) agent.resetHealth(restarted);
     response.end(JSON.stringify(getStatus()));
     if (request.method === 'POST' && request.url === '/stop') void agent.stop();
   });
@@ -124,12 +126,19 @@ export class Agent {
   listServiceReports(): readonly HostServiceReport[] {
     return [...this.#workloads.values()].flatMap(({ spec, workload }) => {
       if (!('service' in spec)) return [];
-      const { service, isReady, items } = readStatus(workload);
+      const { service, isReady, health, items } = readStatus(workload);
       const failed = items.find(({ error }) => error !== undefined);
       const error = failed === undefined ? '' : `${failed.name}: ${failed.error}`;
       const { version = 0, revision, retained } = service ?? {};
-      return [{ name: spec.service, version, revision, retained, ready: isReady, error }];
+      const healthy = health === 'healthy' || undefined;
+      return [{ name: spec.service, version, revision, retained, ready: isReady, healthy, error }];
     });
+  }
+
+  /** Forgets the results of a service's health command. */
+  resetHealth(name: string): void {
+    const workload = this.#workloads.get(name)?.workload;
+    if (workload instanceof HostService) workload.monitor?.reset();
   }
 
   /**
@@ -196,11 +205,12 @@ export class Agent {
   }
 }
 
-/** A program whose reload fails does not use the delivered files, so its workload is not ready. */
+/** A workload is ready if it has its files, its reload has not failed, and it passes its health check, if it has one. */
 function readStatus(workload: Workload): AgentStatus['workloads'][number] {
   const status = workload.status();
   const isFailing = status.items.some(({ name, error }) => name === 'reload' && error !== undefined);
-  return { ...status, isDelivered: status.isReady, isReady: status.isReady && !isFailing };
+  const { isReady: isDelivered, health = 'healthy' } = status;
+  return { ...status, isDelivered, isReady: isDelivered && !isFailing && health === 'healthy' };
 }
 
 /**

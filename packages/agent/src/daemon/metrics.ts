@@ -7,7 +7,7 @@ import { controlTimeoutMs, metricsCacheMs, metricsConnectionsMax } from './limit
 export interface AgentStatus {
   /** What belongs to the agent itself: `login`, `configuration` and `revocation`. */
   readonly items: readonly ItemStatus[];
-  /** `isDelivered` is true if a workload is ready, apart from its reload command. */
+  /** `isDelivered` is true if a workload is ready, apart from its reload and health commands. */
   readonly workloads: readonly (WorkloadStatus & { readonly isDelivered?: boolean })[];
   /** Undefined for the CSI driver, which has no login of its own. */
   readonly isLoggedIn?: boolean;
@@ -51,7 +51,7 @@ function formatMetrics(status: AgentStatus): string {
   return [
     formatFamily(
       'lockstep_agent_workload_ready',
-      'Whether every file is delivered, none has expired, and the reload has not failed.',
+      'Whether every file is delivered, none has expired, the reload has not failed, and any health check passes.',
       ready,
     ),
     formatFamily('lockstep_agent_expiry_timestamp_seconds', 'When a certificate, token or lease expires.', expiries),

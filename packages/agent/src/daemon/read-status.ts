@@ -37,7 +37,7 @@ export async function readAgentStatus(
 /**
  * Reports whether every workload is ready. An agent without workloads is ready once its host has logged in.
  *
- * @param ignoresReload - True for a wait before a program's start, because a reload can fail until the program runs.
+ * @param ignoresReload - True for a wait before a program's start, because its reload and health commands can fail until the program runs.
  */
 export function isAgentReady(
   { workloads, isLoggedIn = true }: AgentStatus,
@@ -45,4 +45,9 @@ export function isAgentReady(
 ): boolean {
   if (workloads.length === 0) return isLoggedIn;
   return workloads.every(({ isReady, isDelivered = false }) => isReady || (ignoresReload && isDelivered));
+}
+
+/** Tells the agent that a service's program was replaced, so that its status shows only the health of the new one. */
+export async function reportRestart(directory: string, service: string): Promise<void> {
+  await callAgent(join(directory, privateDirectoryName), 'POST', `/restarted/${service}`);
 }

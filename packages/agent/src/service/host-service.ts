@@ -6,6 +6,7 @@ import { parseSpiffeRolePath } from '../config/parse-workloads.ts';
 import type { AgentContext } from '../workload/context.ts';
 import type { SpiffeSpec, Workload, WorkloadLogin, WorkloadStatus } from '../workload/options.ts';
 import { type DeliveryClient, DeliveryRequestError, type ServiceResponse, toRequestError } from './delivery-client.ts';
+import { HealthMonitor } from './health-monitor.ts';
 import { type HeldSecret, mergeSecrets, updateSecrets } from './held-secrets.ts';
 import { HostRollout } from './host-rollout.ts';
 import { type Definition, getDefinitionPath, getLoginRole } from './read-definition.ts';
@@ -39,6 +40,8 @@ interface Received {
  */
 export class HostService implements Workload {
   readonly ready: Promise<void>;
+  /** Set if the host has a health command for the service. */
+  readonly monitor: HealthMonitor | undefined;
   readonly #context: AgentContext;
   readonly #options: HostServiceOptions;
   readonly #service: ServiceWorkload;
@@ -60,23 +63,26 @@ export class HostService implements Workload {
     this.#loop = new RefreshLoop({ action: '', onError: () => undefined, run: (signal) => this.#refresh(signal) }, 0);
     this.#watch([]);
     options.deliveries.noteChange();
+    const { health } = options;
+    const getWorkload = (): ServiceWorkload['workload'] => this.#service.workload;
+    this.monitor = health && new HealthMonitor(context.log, { ...options, health, getWorkload, delivered: this.ready });
     if (options.reload !== undefined)
       this.#rollout = new HostRollout(context, {
         ...options,
         host: options.login.host,
         saved: this.#service.state?.revision,
-        getWorkload: () => this.#service.workload,
+        getWorkload,
         wake: () => this.#loop.wake(),
         onFailure: () => this.#waiting.abort(),
       });
   }
 
-  readonly status = (): WorkloadStatus => this.#service.status(this.#rollout);
+  readonly status = (): WorkloadStatus => this.#service.status(this.#rollout, this.monitor);
 
   readonly stop: Workload['stop'] = async (options) => {
     const stopping = this.#loop.stop();
     this.#waiting.abort();
-    await stopping;
+    await Promise.all([stopping, this.monitor?.stop()]);
     this.#rollout?.stop();
     for (const stop of this.#stops) stop();
     await this.#service.stop(options);

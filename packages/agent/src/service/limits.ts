@@ -6,10 +6,16 @@ export const trialDeliveryTimeoutMs = 110_000;
 export const deliveryPollIntervalMs = 50;
 /** The default and the maximum of `health_timeout`. The minimum leaves time for the required successes. */
 export const healthTimeoutSeconds = { min: 4, default: 30, max: 180 } as const;
-/** Pause before each run of a health command. */
+/** Pause before each run of a health command, in a trial and while the service starts. */
 export const healthIntervalMs = 1_000;
-/** Consecutive successes after which a service is healthy. */
+/** Consecutive successes after which a trial has passed. */
 export const healthSuccessesMin = 3;
+/** Pause between later runs. It is shorter than `RestartSec` in the unit of `add-service`, so that each crash is noticed. */
+export const monitorIntervalMs = 4_000;
+/** Time for which a health command must pass before the service is healthy. */
+export const healthyAfterMs = 10_000;
+/** A service that fails after passing for less than this time must then pass for all of it. That also limits its reports. */
+export const crashLoopPeriodMs = 60_000;
 /** Length of the error that a failed trial reports. The server keeps no more. */
 export const trialErrorLengthMax = 400;
 /** Interval between the tests whether a host can still run an earlier definition. They send no request. */

@@ -25,6 +25,7 @@ export interface Delivery {
   readonly files: readonly FileSpec[];
   readonly spiffe: Pick<SpiffeSpec, 'mount' | 'role'> | undefined;
   readonly identity: ServiceIdentity;
+  readonly credentialsGeneration: string | undefined;
 }
 
 export const getDefinitionPath = (service: string): string => `sys/services/${service}`;
@@ -77,7 +78,8 @@ export function parseDelivery(definition: Definition, newest: Definition = defin
   const repeated = files.find((file) => files.find(({ name }) => name === file.name) !== file);
   if (repeated !== undefined)
     throw new ConfigError(`two files would have the name ${repeated.name}; rename a file or a prefix`);
-  return { files, identity, spiffe: spiffe && parseSpiffeRolePath(spiffe.get('role')) };
+  const credentialsGeneration = delivery.get('credentials_generation').optional?.asText(/^\d+$/, 'a whole number');
+  return { files, identity, credentialsGeneration, spiffe: spiffe && parseSpiffeRolePath(spiffe.get('role')) };
 }
 
 /**
@@ -98,7 +100,14 @@ function openDelivery({ delivery }: Definition): Setting {
   if (typeof delivery !== 'object' || delivery === null) throw new ConfigError('delivery must be a mapping');
   if (Buffer.byteLength(JSON.stringify(delivery)) > deliveryBytesMax)
     throw new ConfigError(`delivery must have at most ${deliveryBytesMax} bytes`);
-  return parseJsonSettings(delivery).allowKeys(['env_from', 'env', 'require', 'files', 'spiffe']);
+  return parseJsonSettings(delivery).allowKeys([
+    'env_from',
+    'env',
+    'require',
+    'files',
+    'spiffe',
+    'credentials_generation',
+  ]);
 }
 
 /** Returns `env` with all variables, and a file such as `db.env` for each prefix. */

@@ -11,6 +11,7 @@ import { isRefusedAs } from '../workload/send-request.ts';
 import { StateFile } from '../workload/state-file.ts';
 import { type StartedWorkload, startWorkload } from '../workload/workload.ts';
 import { revokeWorkload } from '../workload/workload-state.ts';
+import type { HealthMonitor } from './health-monitor.ts';
 import { type HeldSecret, type Revision, updateSecrets } from './held-secrets.ts';
 import type { HostRollout } from './host-rollout.ts';
 import { type Definition, parseDelivery } from './read-definition.ts';
@@ -36,7 +37,7 @@ interface ServiceState {
   readonly hostSpiffe?: SpiffeSpec | undefined;
 }
 
-type Content = Pick<WorkloadOptions, 'spiffe' | 'loginSpiffe' | 'files' | 'hasTokenFile'> & {
+type Content = Pick<WorkloadOptions, 'spiffe' | 'loginSpiffe' | 'files' | 'hasTokenFile' | 'credentialsGeneration'> & {
   readonly pinnedPaths: readonly string[];
 };
 
@@ -98,7 +99,7 @@ export class ServiceWorkload {
     return this.#running?.workload;
   }
 
-  status(hostRollout?: HostRollout): WorkloadStatus {
+  status(hostRollout?: HostRollout, monitor?: HealthMonitor): WorkloadStatus {
     const { name, directory, service, note, isUserRefused = false } = this.#options;
     const { isReady = false, spiffeId, files = [], items = [] } = this.#running?.workload.status() ?? {};
     const { error, failures } = this.#health;
@@ -112,9 +113,16 @@ export class ServiceWorkload {
       name,
       directory,
       isReady: isReady && !this.#isRefused && !isUserRefused,
+      health: monitor?.state,
       spiffeId,
       files,
-      items: [{ name: 'definition', expiresMs: undefined, error, failures }, ...access, ...items, ...rollout],
+      items: [
+        { name: 'definition', expiresMs: undefined, error, failures },
+        ...access,
+        ...items,
+        ...(monitor ? [monitor.item] : []),
+        ...rollout,
+      ],
       service: {
         name: service,
         version: (revision?.definition ?? definition)?.version ?? 0,
@@ -175,7 +183,7 @@ export class ServiceWorkload {
     const { definition: newest, revision, hostSpiffe } = state;
     const { definition = newest } = revision ?? {};
     try {
-      const { files, spiffe, identity } = parseDelivery(definition, newest);
+      const { files, spiffe, identity, credentialsGeneration } = parseDelivery(definition, newest);
       if (hostSpiffe !== undefined && spiffe === undefined) throw new Error('it has no SPIFFE ID');
       const { adaptFile = (file: FileSpec): FileSpec => file, hasTokenFile = identity.includes('token') } =
         this.#options;
@@ -185,6 +193,7 @@ export class ServiceWorkload {
         spiffe: identity.includes('svid') ? (hostSpiffe ?? (spiffe && { ...spiffe, workload: {} })) : undefined,
         loginSpiffe: hostSpiffe,
         hasTokenFile,
+        credentialsGeneration,
         pinnedPaths: [...new Set(paths)].filter((path) => listPinned(state).some((one) => one.path === path)),
       };
     } catch (cause) {

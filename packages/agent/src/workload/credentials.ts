@@ -305,7 +305,7 @@ function buildSvidLogin(host: Requester, spiffe: SpiffeSpec): LoginMethod {
 }
 
 function describeIdentity(context: AgentContext, options: WorkloadOptions, plan: LoginPlan): string {
-  const { loginSpiffe: spiffe = options.spiffe, access } = options;
+  const { loginSpiffe: spiffe = options.spiffe, access, credentialsGeneration } = options;
   const { connection, enrollment } = context;
   // JSON omits the functions that read credentials.
   const caller = plan.kind === 'own' ? plan.login : { hasToken: plan.kind === 'svid' };
@@ -320,6 +320,7 @@ function describeIdentity(context: AgentContext, options: WorkloadOptions, plan:
       spiffe?.workload,
       spiffe?.login,
       ...(enrollment === undefined ? [] : [enrollment]),
+      ...(credentialsGeneration === undefined ? [] : [{ credentialsGeneration }]),
     ]),
   );
 }

@@ -39,11 +39,13 @@ export type ServiceSpec = Omit<WorkloadSpec, 'spiffe' | 'files' | 'hasTokenFile'
   readonly isUserRefused?: boolean | undefined;
 };
 
-/** A command that tests the service after the reload of a rollout. */
+/** A command that tests whether the service's program works. */
 export interface HealthSpec {
   readonly command: readonly string[];
   readonly timeoutMs: number;
 }
+
+export type HealthState = 'starting' | 'healthy' | 'unhealthy';
 
 /** A KV secret that the host has received for a service. The workload does not read it. */
 export interface PinnedSecret {
@@ -95,6 +97,8 @@ export interface WorkloadOptions extends WorkloadSpec {
   readonly login: WorkloadLogin;
   /** The identity with which a host's workload logs in if it needs a token. Defaults to `spiffe`. */
   readonly loginSpiffe?: SpiffeSpec | undefined;
+  /** The workload replaces the saved credentials of another generation. */
+  readonly credentialsGeneration?: string | undefined;
   /** The sources that are known to be in a database mount, so that their first read needs no lookup. */
   readonly databasePaths?: readonly string[] | undefined;
   /** Called when `status` may have changed, except by an expiry or by another process. */
@@ -122,6 +126,8 @@ export interface WorkloadStatus {
   readonly directory: string;
   /** Whether every file is `current`, and every socket is open. */
   readonly isReady: boolean;
+  /** Undefined without a health command. */
+  readonly health?: HealthState | undefined;
   readonly spiffeId: string | undefined;
   readonly files: readonly FileStatus[];
   readonly items: readonly ItemStatus[];
@@ -160,7 +166,7 @@ export interface FileStatus {
 
 /** The state of one thing that the agent keeps current. It holds no secret. */
 export interface ItemStatus {
-  /** `definition`, `rollout`, `svid`, `token`, `socket`, `api_proxy`, `directory`, `reload`, `revocation`, or the name of a file. */
+  /** `definition`, `rollout`, `svid`, `token`, `socket`, `api_proxy`, `directory`, `reload`, `health`, `revocation`, or the name of a file. */
   readonly name: string;
   /** The expiry of what is delivered, in milliseconds since the Unix epoch. */
   readonly expiresMs: number | undefined;

@@ -16,6 +16,7 @@ export async function runReloadCommand(
   [program = '', ...args]: readonly string[],
   { name, directory }: Pick<WorkloadOptions, 'name' | 'directory'>,
   signal: AbortSignal,
+  timeoutMs: number = reloadTimeoutMs,
 ): Promise<void> {
   const env = { PATH: searchPath, LOCKSTEP_WORKLOAD: name, LOCKSTEP_DIRECTORY: directory };
   const child = spawn(program, args, { cwd: '/', env, stdio: 'ignore', detached: true });
@@ -27,7 +28,7 @@ export async function runReloadCommand(
       // The command has ended, or belongs to another user.
     }
   };
-  const timeout = AbortSignal.timeout(reloadTimeoutMs);
+  const timeout = AbortSignal.timeout(timeoutMs);
   try {
     const [code, signalName] = await once(child, 'exit', { signal: AbortSignal.any([signal, timeout]) });
     if (code === 0) return;
@@ -41,6 +42,6 @@ export async function runReloadCommand(
         },
       );
     if (signal.aborted || timeout.aborted) kill();
-    throw timeout.aborted ? new Error(`${program} did not finish within ${reloadTimeoutMs / 1_000} seconds`) : error;
+    throw timeout.aborted ? new Error(`${program} did not finish within ${timeoutMs / 1_000} seconds`) : error;
   }
 }

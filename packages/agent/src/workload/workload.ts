@@ -52,6 +52,8 @@ export interface StartedWorkload extends Workload {
   readonly getOutcome: () => DeliveryOutcome;
   /** Returns the KV versions that the program has last received. For any other secret, it returns the version in the files. */
   readonly listRetained: () => readonly string[];
+  /** Returns the latest monotonic time at which the reload command was running, or `-Infinity`. */
+  readonly getLastReloadMs: () => number;
 }
 
 type DeliveryOutcome = { readonly kind: 'pending' | 'reloaded' } | { readonly kind: 'failed'; readonly error: string };
@@ -89,6 +91,8 @@ class RunningWorkload implements StartedWorkload {
   #pinned: readonly PinnedSecret[] = [];
   /** The workload is not ready before this time, or its first reload would restart a service that waited for it. */
   #firstReloadDeadlineMs = 0;
+  /** `Infinity` while the reload command runs. */
+  #reloadEndMs = -Infinity;
 
   constructor(context: AgentContext, options: WorkloadOptions) {
     this.#context = context;
@@ -166,6 +170,8 @@ class RunningWorkload implements StartedWorkload {
     const rendered = new Set(this.#renderer.save().flatMap(({ secrets = [] }) => secrets));
     return [...this.#loadedSecrets, ...[...rendered].filter((one) => !loaded.has(parseRetainedVersion(one).path))];
   };
+
+  readonly getLastReloadMs = (): number => Math.min(this.#reloadEndMs, performance.now());
 
   readonly status = (): WorkloadStatus => {
     const { name, directory, spiffe, reload, files, hasTokenFile } = this.#options;
@@ -266,12 +272,14 @@ class RunningWorkload implements StartedWorkload {
       const isNeeded = reload !== undefined && delivery.files.length > 0;
       // A failed command may have stopped the program, so the previous files need a reload too.
       [this.#reloadedDigest, this.#failedDigest] = ['', ''];
+      if (isNeeded) this.#reloadEndMs = Infinity;
       try {
         if (isNeeded) await runReloadCommand(reload, this.#options, signal);
       } catch (error) {
         this.#failedDigest = delivery.digest;
         throw error;
       } finally {
+        this.#reloadEndMs = this.getLastReloadMs();
         if (delivery.isComplete) this.#firstReloadDeadlineMs = 0;
       }
       this.#reloadedDigest = delivery.digest;

@@ -24,6 +24,7 @@ import type { Terminal } from '../terminal.ts';
 import { splitAddresses } from '../token-source.ts';
 import { readVersion } from '../version.ts';
 import { formatFittedTable } from '../terminal-width.ts';
+import { formatServiceState } from '@lockstep/contract/service-state';
 
 interface AgentOptions extends GlobalOptions {
   readonly config: string;
@@ -38,7 +39,7 @@ export function buildAgentCommand({ terminal, exitWith }: CommandContext): Comma
     ['lockstep agent status', 'lockstep agent status --wait=60s orders'],
   )
     .argument('[workloads...]', 'the workloads or services to show (default: all)')
-    .option('--wait <duration>', 'first wait this long for the workloads to be ready; ignores a failing reload')
+    .option('--wait <duration>', 'first wait this long for the files; ignores the reload and health commands')
     .action(withOptions(async (options, names) => exitWith(await printStatus(terminal, options, names))));
   const validate = command('validate', 'check the configuration, without contacting the cluster', []).action(
     withOptions(async ({ config }) => {
@@ -95,7 +96,10 @@ function buildAddServiceCommand(terminal: Terminal): Command {
     .argument('<name>', 'the service; its unit and its Unix user get the same name')
     .argument('<command...>', 'the program and its arguments, after --')
     .option('--env <name=value>', 'set a variable that is not secret; repeatable', collectRepeatedOption)
-    .option('--health <command>', 'a shell command that the agent runs after a change (default: systemctl is-active)')
+    .option(
+      '--health <command>',
+      'a shell command that succeeds while the program works (default: systemctl is-active)',
+    )
     .option('--dry-run', 'only print the unit')
     .action(
       withOptions(async (options, args) =>
@@ -216,6 +220,7 @@ function toJson({ items, workloads }: AgentStatus): JsonObject {
       name: one.name,
       directory: one.directory,
       ready: one.isReady,
+      health: one.health ?? null,
       spiffe_id: one.spiffeId ?? null,
       service:
         one.service === undefined
@@ -237,7 +242,11 @@ function toJson({ items, workloads }: AgentStatus): JsonObject {
 }
 
 function formatStatus({ items, workloads }: AgentStatus): string {
-  const summary = workloads.map(({ name, isReady, spiffeId = '-' }) => [name, isReady ? 'yes' : 'no', spiffeId]);
+  const summary = workloads.map(({ name, isReady, health, spiffeId = '-' }) => [
+    name,
+    formatServiceState({ ready: isReady, healthy: health === 'healthy' }),
+    spiffeId,
+  ]);
   const files = workloads.flatMap((owner) =>
     owner.files.map(({ name, state, version = '-', expiresMs }) => [
       owner.name,
@@ -256,14 +265,14 @@ function formatStatus({ items, workloads }: AgentStatus): string {
       .map(({ name, expiresMs, error = '-' }) => [owner.name, name, formatTime(expiresMs) ?? '-', error]),
   );
   return [
-    formatFittedTable(['Workload', 'Ready', 'SPIFFE ID'], summary),
+    formatFittedTable(['Workload', 'State', 'SPIFFE ID'], summary),
     formatFittedTable(['Workload', 'File', 'State', 'Expires', 'Version'], files),
     formatFittedTable(['Workload', 'Item', 'Expires', 'Last error'], details),
     ...workloads.flatMap(describeService),
   ].join('\n');
 }
 
-function describeService({ service, items }: WorkloadStatus): readonly string[] {
+function describeService({ service, health, items }: WorkloadStatus): readonly string[] {
   if (service === undefined) return [];
   const { name, version, note, hasPendingChange } = service;
   const lines = [
@@ -271,6 +280,7 @@ function describeService({ service, items }: WorkloadStatus): readonly string[] 
     ...(hasPendingChange === true
       ? [`the latest change is waiting, on trial or halted; see lockstep service rollout ${name}`]
       : []),
+    ...(health === 'starting' ? ['its health command has not yet passed for long enough'] : []),
     ...(note === undefined ? [] : [note]),
     ...(items.some(({ error }) => error !== undefined)
       ? [`to find the cause of an error, run lockstep service check ${name}`]

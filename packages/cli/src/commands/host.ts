@@ -8,6 +8,7 @@ import { requestInvitation } from '../hosts/invitation.ts';
 import { formatJson, formatPrintable } from '../output.ts';
 import { listHosts } from '../services/requests.ts';
 import { formatFittedTable } from '../terminal-width.ts';
+import { formatServiceState } from '@lockstep/contract/service-state';
 
 interface HostOptions extends ImpactOptions {
   readonly group?: string;
@@ -70,7 +71,7 @@ async function printHosts({ api, format, terminal }: CommandSession, { group = '
     host.state,
     host.agent_version || '-',
     host.last_contact_time?.replace(/\.\d+/, '') ?? '-',
-    host.services.map(({ name, ready }) => (ready ? name : `${name} (not ready)`)).join(', ') || '-',
+    host.services.map((report) => `${report.name} (${formatServiceState(report)})`).join(', ') || '-',
   ]);
   const errors = hosts.flatMap(({ name, services }) =>
     services.filter(({ error }) => error !== '').map((service) => [name, service.name, service.error]),

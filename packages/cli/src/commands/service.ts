@@ -31,6 +31,7 @@ export function buildServiceCommand(connect: SessionFactory): Command {
     .addCommand(check(connect))
     .addCommand(status(connect))
     .addCommand(rollout(connect))
+    .addCommand(replaceCredentials(connect))
     .addCommand(buildHistoryCommand(connect, 'service', getServicePath))
     .addCommand(rollback(connect))
     .addCommand(compare(connect))
@@ -118,11 +119,39 @@ function rollout(connect: SessionFactory): Command {
           await (now === true ? session.api.call('write', path, { now }) : session.api.forLookup().call('read', path)),
         );
         const isSkipped = now === true && report.state !== 'none';
-        const done = `Success! All hosts now receive the latest change of ${name}.\n`;
+        const done = `Success! All hosts now receive the latest definition and KV secrets of ${name}.\nAfter a change of a database or PKI role, run: lockstep service replace-credentials ${name}\n`;
         printReport(session, report, isSkipped ? done : formatRollout(name, report));
         if (report.state === 'halted') return 'found';
         return !isSkipped && (report.state === 'in-progress' || !report.has_all_hosts) ? 'unknown' : 'none';
       });
+    });
+}
+
+function replaceCredentials(connect: SessionFactory): Command {
+  return command(
+    'replace-credentials',
+    "roll out new database accounts, certificates and tokens to a service's agents",
+    ['lockstep service replace-credentials shop-orders'],
+  )
+    .argument('<service>')
+    .action(async (name: string, _options: object, self: Command) => {
+      const { api, format, terminal } = connect(self);
+      const {
+        version,
+        updated_time: _time,
+        derived: _derived,
+        delivery: _delivery,
+        name: _name,
+        ...definition
+      } = await readService(api.forLookup(), name);
+      const response = await api.call('write', getServicePath(name), {
+        ...definition,
+        cas: version,
+        replace_credentials: true,
+      });
+      if (format === 'json') return terminal.print(formatJson(response.body));
+      const done = `Success! Agents replace the credentials of ${name} when they deliver version ${version + 1}. lockstep run needs a restart.\nTo see their progress, run: lockstep service status ${name}`;
+      printResponse(terminal, { ...response, data: undefined }, { format, done });
     });
 }
 

@@ -62,3 +62,7 @@ test.each([
 ])("keeps the agent's other settings in %j", (before, health, services) => {
   expect(parse(planServiceEntry(writeConfig(before), 'a', health).text).services).toEqual(services);
 });
+
+test("the unit creates the user's home, apart from the directories of other programs", async () => {
+  expect((await printUnit(['dpkg', '--', 'true'])).out).toContain('\nStateDirectory=lockstep-services/dpkg\n');
+});

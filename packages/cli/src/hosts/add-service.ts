@@ -4,11 +4,13 @@ import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { findServiceAccount } from '@lockstep/agent/config/accounts';
 import { readAgentConfig } from '@lockstep/agent/config/agent-config';
+import { readAgentStatus, reportRestart } from '@lockstep/agent/daemon/read-status';
 import { createLocalError } from '../failure.ts';
+import { formatPrintable } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 import { readOptionalFile } from '../user-files.ts';
 import { planServiceEntry, replaceFiles } from './agent-files.ts';
-import { formatServiceUnit, unitHeader } from './service-unit.ts';
+import { formatServiceUnit, getStateDirectory, unitHeader } from './service-unit.ts';
 
 export interface AddServiceOptions {
   readonly config: string;
@@ -21,8 +23,10 @@ export interface AddServiceOptions {
 const unitConfigFile = '/etc/lockstep/agent.yaml';
 const unitFolder = '/etc/systemd/system';
 const unitFolders = ['/etc', '/run', '/usr/local/lib', '/usr/lib', '/lib'].map((base) => `${base}/systemd/system`);
-/** Time after which a started program must still run. It is shorter than the unit's `RestartSec`. */
-const startCheckMs = 3_000;
+/** Interval between the checks of a started program. It is shorter than the unit's `RestartSec`. */
+const startCheckIntervalMs = 1_000;
+/** Time limit for the agent's result. It exceeds the longest `health_timeout`. */
+const startTimeoutMs = 240_000;
 
 /** Runs `lockstep agent add-service`. Repeating it is safe, and restarts the program. */
 export async function addService(
@@ -57,10 +61,25 @@ export async function addService(
   const hint = `To find the cause, run lockstep agent status ${name} and journalctl -u ${name}.`;
   if (existing !== undefined) runProgram(['systemctl', 'try-restart', unit], hint);
   runProgram(['systemctl', 'enable', '--now', unit], hint);
-  await sleep(startCheckMs);
-  if (spawnSync('systemctl', ['is-active', unit]).status !== 0)
-    throw createLocalError(`${name} exited after it started`, hint);
-  terminal.print(`Success! Started ${name}.\n`);
+  terminal.print('Waiting for the health check.\n');
+  const problem = await findStartProblem(directory, name);
+  if (problem !== undefined) throw createLocalError(`${name} ${problem}`, hint);
+  terminal.print(`Success! Started ${name}, and it is healthy.\n`);
+}
+
+/** Waits for the agent's result, because the health command must pass as the agent runs it. */
+async function findStartProblem(directory: string, name: string): Promise<string | undefined> {
+  await reportRestart(directory, name);
+  for (const deadlineMs = performance.now() + startTimeoutMs; performance.now() < deadlineMs; ) {
+    await sleep(startCheckIntervalMs);
+    if (spawnSync('systemctl', ['is-active', `${name}.service`]).status !== 0) return 'exited after it started';
+    const status = (await readAgentStatus(directory, { names: [name], waitMs: 0 }))?.workloads[0];
+    if (status?.health === undefined) return 'was started, but the agent has not loaded its health command';
+    if (status.health === 'starting') continue;
+    const errors = status.items.flatMap((item) => (item.error === undefined ? [] : `${item.name}: ${item.error}`));
+    return status.isReady ? undefined : `was started, but is not ready: ${formatPrintable(errors.join('; '))}`;
+  }
+  return 'was started, but its health check has no result';
 }
 
 function findUnit(name: string): string | undefined {
@@ -70,7 +89,16 @@ function findUnit(name: string): string | undefined {
 function prepareUser(name: string): void {
   // getent(1) exits with 2 if the key is not found.
   if (spawnSync('getent', ['passwd', name]).status === 2)
-    runProgram(['useradd', '--system', '--user-group', '--shell', '/usr/sbin/nologin', name]);
+    runProgram([
+      'useradd',
+      '--system',
+      '--user-group',
+      '--home-dir',
+      `/var/lib/${getStateDirectory(name)}`,
+      '--shell',
+      '/usr/sbin/nologin',
+      name,
+    ]);
   if (findServiceAccount(name).access.kind !== 'group')
     throw createLocalError(
       `the user "${name}" must not be root, and must have a group of its own`,

@@ -189,7 +189,7 @@ describe('enrollment', () => {
     await expect.poll(() => machine.read('run/orders/env')).toContain('first');
     await expect
       .poll(async () => (await run('host list')).out)
-      .toMatch(/^running +web +enrolled +9\.9\.9 +\S+Z +orders$/m);
+      .toMatch(/^running +web +enrolled +9\.9\.9 +\S+Z +orders \(delivered\)$/m);
     expect(await run('host remove -dry-run running')).toMatchObject({ out: expect.stringContaining('Impact') });
     expect(await findHost(node, 'running')).toMatchObject({ state: 'enrolled' });
     expect((await run('host list -group db -format=json')).out).toBe('[]\n');

@@ -14,6 +14,9 @@ export interface ServiceUnit {
 /** The first line of each unit that `agent add-service` may replace. */
 export const unitHeader = '# Written by lockstep agent add-service. Make changes with systemctl edit.\n';
 
+/** Returns the user's home below `/var/lib`. systemd changes its owner, so a team's choice of name must not select another program's. */
+export const getStateDirectory = (name: string): string => `lockstep-services/${name}`;
+
 /**
  * Returns a systemd unit that starts the command with the service's variables, once the agent has delivered them.
  *
@@ -43,6 +46,8 @@ StartLimitIntervalSec=0
 [Service]
 Type=exec
 User=${name}
+StateDirectory=${getStateDirectory(name)}
+StateDirectoryMode=0700
 ${environment}EnvironmentFile=${join(directory, name, 'env').replaceAll('%', '%%')}
 ExecStart=${formatUnitCommand(command)}
 Restart=on-failure

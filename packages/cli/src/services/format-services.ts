@@ -13,6 +13,7 @@ import { formatCount, formatLines, formatSection, formatTime } from '../access/r
 import { formatPrintable, formatTable } from '../output.ts';
 import type { ListedService } from './requests.ts';
 import { formatFittedTable, listResultLines } from '../terminal-width.ts';
+import { formatServiceState } from '@lockstep/contract/service-state';
 
 const toPage = <T>(items: readonly T[]) => ({ items, total: items.length });
 
@@ -65,22 +66,26 @@ function formatPlace(place: ServicePlace): string {
 }
 
 /** Formats each step, and ends with the first failure. */
-export function formatCheck({ name, ok, steps }: ServiceCheck): string {
+export function formatCheck({ name, ok, healthy, steps }: ServiceCheck): string {
   const lines = steps.flatMap(({ kind, subject, result, message, next_step: next }) =>
     listResultLines(result === 'failed' ? 'FAILED' : result, formatPrintable(`${kind} ${subject}: ${message}`), next),
   );
   const first = steps.find(({ result }) => result === 'failed');
   const warnings = steps.filter(({ result }) => result === 'warning').length;
   const doubt = `may not work as declared: no step failed, but the check has ${formatCount(warnings, 'warning')}`;
+  const success =
+    healthy === true
+      ? 'has all that it needs'
+      : 'passes every step, but no health check confirms that each instance runs';
   const verdict = ok
-    ? [`${name} ${warnings === 0 ? 'has all that it needs' : doubt}.`]
+    ? [`${name} ${warnings === 0 ? success : doubt}.`]
     : [`${name} fails first at ${first?.kind} ${first?.subject}: ${first?.message}`, `Next step: ${first?.next_step}`];
   return `${formatLines(lines)}\n${formatLines(verdict)}`;
 }
 
 function formatAgent({ report, report_age_seconds: age = 0, state = 'enrolled' }: ServiceInstance): string {
   if (report === undefined) return '';
-  const readiness = report.ready ? 'ready' : 'not ready';
+  const readiness = formatServiceState(report);
   return `${state === 'enrolled' ? readiness : state}, version ${report.version}, as of ${formatAge(age)} ago`;
 }
 

@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createTerminal, runCli } from '../run-cli.fixture.ts';
 import { afterAll, expect, test } from 'vitest';
@@ -7,9 +7,9 @@ import { findHost, HostMachine, prepareForServices } from '@lockstep/test/integr
 
 const node = await startTestNode();
 afterAll(() => node.close());
+await prepareForServices(node);
 
 test('a service is not ready while its reload fails, or after its agent has stopped', async () => {
-  await prepareForServices(node);
   await node.data('POST', 'sys/services/orders', { owner: 'shop', runs_on: { hosts: 'web' } });
   await using machine = await HostMachine.enroll(node, 'web-1');
   const started = join(machine.folder, 'started');
@@ -30,6 +30,11 @@ test('a service is not ready while its reload fails, or after its agent has stop
   writeFileSync(started, '');
   await pollReport().toMatchObject({ ready: true });
   expect(await readCodes(status, 'service check orders', 'service check')).toEqual([0, 0, 0]);
+  for (const line of [status, 'service status orders', 'service check orders', 'host list']) {
+    const { out } = await run(line);
+    expect(out).toContain('delivered');
+    expect(out).not.toMatch(/healthy|has all that it needs/);
+  }
 
   await machine.agent?.stop();
   expect((await run('service status orders')).out).toMatch(/web-1 .* not ready/);
@@ -49,4 +54,28 @@ test('a service is not ready while its reload fails, or after its agent has stop
     code: 3,
     out: expect.stringContaining('its agent may be down'),
   });
+});
+
+test('a service is healthy only while its health command passes', async () => {
+  await node.data('POST', 'sys/services/cart', { owner: 'shop', runs_on: { hosts: 'web' } });
+  await using machine = await HostMachine.enroll(node, 'web-2');
+  const running = join(machine.folder, 'running');
+  const services = { cart: { health: ['test', '-e', running], health_timeout: '4s' } };
+  writeFileSync(machine.configFile, JSON.stringify({ ...JSON.parse(machine.read('agent.yaml')), services }));
+  await machine.startAgent();
+  const run = (line: string) =>
+    runCli(line, createTerminal(machine.folder, { VAULT_ADDR: node.http, VAULT_TOKEN: node.rootToken }));
+  const status = `agent status -config=${machine.configFile}`;
+  const pollCheck = () => expect.poll(async () => (await run('service check cart')).out, { interval: 500 });
+
+  // The program's unit waits with this command, so it cannot depend on the program's health.
+  expect((await run(`${status} -wait=30s`)).code).toBe(0);
+  expect((await run(status)).code).toBe(2);
+  writeFileSync(running, '');
+  await pollCheck().toContain('cart has all that it needs');
+  for (const line of [status, 'service status cart', 'host list']) expect((await run(line)).out).toContain('healthy');
+
+  rmSync(running);
+  await pollCheck().toMatch(/cart fails first at place web-2: .*health: test exited with status 1/);
+  expect(await run(status)).toMatchObject({ code: 2, out: expect.stringMatching(/^cart +not ready/m) });
 });

@@ -331,7 +331,7 @@ describe('compare', () => {
 
 // This test moves the clock, so it comes last.
 test('status, host list and doctor show a host that has stopped reporting', async () => {
-  expect((await lockstep('service status shop-api')).out).toMatch(/web-2 .* ready, version 2, as of \d+s ago/);
+  expect((await lockstep('service status shop-api')).out).toMatch(/web-2 .* delivered, version 2, as of \d+s ago/);
   node.advance(13 * 60_000);
   expect((await lockstep('service status shop-api', root)).out).toMatch(/web-2 .* silent, version 2, as of 1\dm ago/);
   expect((await lockstep('host list', root)).out).toMatch(/web-2 +web +silent .* shop-api \(not ready\)/);

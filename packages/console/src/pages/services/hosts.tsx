@@ -10,6 +10,7 @@ import { Disclosure } from '../../forms/generated-form.tsx';
 import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
 import { buildLink } from '../../router.ts';
 import { Snippet } from './delivery.tsx';
+import { formatServiceState } from '@lockstep/contract/service-state';
 
 const columns: Columns<EnrolledHost> = {
   Host: ({ name, state }) => (
@@ -96,7 +97,7 @@ export function AgentState({ report, version = report.version }: AgentStateProps
   const isOutdated = report.version !== 0 && report.version < version;
   return (
     <>
-      <small class={report.ready ? undefined : 'gone'}>{report.ready ? 'ready' : 'not ready'}</small>
+      <small class={report.ready ? undefined : 'gone'}>{formatServiceState(report)}</small>
       {isOutdated ? <small class="caution">, has version {report.version}</small> : null}
       {report.error === '' ? null : <p class="muted">{report.error}</p>}
     </>

@@ -45,7 +45,8 @@ export const reportFields = refuseNulls({
         description: 'KV versions that the program has last received, as VERSION:WRITTEN_MS:PATH',
         max: retainedVersionsMax.count,
       }),
-      ready: booleanField({ description: 'Whether all files are delivered', default: false }),
+      ready: booleanField({ description: 'Whether all files are delivered, and no check fails', default: false }),
+      healthy: booleanField({ description: 'Whether the service has a health check, and passes it' }),
       error: textField({ description: "The agent's last error", default: '' }),
     },
   }),
@@ -146,6 +147,7 @@ function sanitizeReport({ agent_version: agentVersion, services }: HostReport): 
       revision: service.revision && toName(service.revision),
       retained: service.retained && limitRetained(service.retained),
       ready: service.ready,
+      healthy: service.healthy,
       error:
         shown.has(service) || service.error === agentStoppedError
           ? toPrintable(service.error)

@@ -86,10 +86,10 @@ export function formatHost(runtime: ReportReader, scope: Scope, stored: StoredHo
     state: state === 'enrolled' && isSilent ? 'silent' : state,
     last_contact_time: stored.contactMs === 0 ? null : new Date(stored.contactMs).toISOString(),
     agent_version: report.agent_version,
-    services: report.services.map((service) => ({
-      ...service,
-      ready: service.ready && !isSilent && state === 'enrolled',
-    })),
+    services: report.services.map(({ healthy, ...service }) => {
+      const ready = service.ready && !isSilent && state === 'enrolled';
+      return { ...service, ready, ...(ready && healthy === true && { healthy }) };
+    }),
   };
 }
 

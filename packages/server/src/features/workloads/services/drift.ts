@@ -90,7 +90,8 @@ async function findServiceDrift(
   }
   const outdated = await findOutdatedObjects(requests, expansion.objects, service.derived);
   const report = (message: string): readonly Drift[] => [...outdated, { kind: 'derived', subject, message }];
-  if (JSON.stringify(keepEarlierIdentity({ ...parsed, ...expansion }, service)) !== service.deliveryJson)
+  const { credentials_generation: _, ...stored } = service.delivery;
+  if (JSON.stringify(keepEarlierIdentity({ ...parsed, ...expansion }, service)) !== JSON.stringify(stored))
     return report('the SPIFFE mount has changed since the service was written');
   if ('hosts' in parsed.definition.runs_on && expansion.pkiMounts.join() !== service.pkiMounts.join())
     return report("the owner's access to trust bundle reports has changed since the service was written");

@@ -44,6 +44,10 @@ const writeFields = {
       description: 'On hosts, the credentials to deliver even if nothing needs them: svid, token or both',
     }),
     cas: integerField({ description: 'Write only if this is the current version; 0 writes only a new service' }),
+    replace_credentials: booleanField({
+      description: 'Write a new version, for which agents obtain new tokens, leases and certificates',
+      default: false,
+    }),
     dry_run: booleanField({ description: 'Change nothing, and return the derived objects', default: false }),
   }),
   body: bodyField({ description: 'The definition. Any other key is an error' }),
@@ -76,9 +80,19 @@ function createChangeRoutes(runtime: Runtime): readonly Route<ServiceFact>[] {
       summary: 'Create or replace a service, with its policy and roles',
       fields: writeFields,
       exists: (call, fields) => call.state.get(servicePrefix + fields.name) !== undefined,
-      handle: (call, { name: service, dry_run: isDryRun, cas, body, ...definition }) => {
-        const unknown = { ...body, name: undefined, dry_run: undefined, cas: undefined };
-        return writeService(runtime, call, parseDefinition(service, { ...unknown, ...definition }), { isDryRun, cas });
+      handle: (
+        call,
+        { name: service, dry_run: isDryRun, cas, replace_credentials: replacesCredentials, body, ...definition },
+      ) => {
+        const unknown = {
+          ...body,
+          name: undefined,
+          dry_run: undefined,
+          cas: undefined,
+          replace_credentials: undefined,
+        };
+        const parsed = parseDefinition(service, { ...unknown, ...definition });
+        return writeService(runtime, call, parsed, { isDryRun, cas, replacesCredentials });
       },
     }),
     route.reviewed({

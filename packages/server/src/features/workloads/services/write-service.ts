@@ -43,18 +43,24 @@ import { createMountFinder } from '../../../request/mount-finder.ts';
 import { listKvRequirements } from '@lockstep/service/required-fields';
 import { findRequestViolation } from './allowed-requests.ts';
 
+interface WriteOptions {
+  /** True to run every check, and return the derived objects instead of recording them. */
+  readonly isDryRun: boolean;
+  /** The version that the service must have, or 0 if it must not exist. */
+  readonly cas: number | undefined;
+  readonly replacesCredentials: boolean;
+}
+
 /**
  * Stores a definition, and makes its derived objects match it. Records nothing if they all do already.
  *
- * @param isDryRun - True to run every check, and return the derived objects instead of recording them.
- * @param cas - The version that the service must have, or 0 if it must not exist.
  * @throws {ServiceError}
  */
 export async function writeService(
   runtime: Runtime,
   call: Call,
   service: ParsedService,
-  { isDryRun, cas }: { readonly isDryRun: boolean; readonly cas: number | undefined },
+  { isDryRun, cas, replacesCredentials }: WriteOptions,
 ): Promise<Decision<ServiceFact>> {
   const { name, definition } = service;
   const requests = new NestedRequests(runtime, call);
@@ -90,7 +96,9 @@ export async function writeService(
     };
   }
   const hasMoved = before !== undefined && !includesPlace(definition.runs_on, before.definition.runs_on);
-  const record = { ...buildRecord(requests, service, expansion, before), derived };
+  const generation = (before?.delivery.credentials_generation ?? 0) + Number(replacesCredentials);
+  const delivery = { ...expansion.delivery, ...(generation > 0 && { credentials_generation: generation }) };
+  const record = { ...buildRecord(requests, service, { ...expansion, delivery }, before), derived };
   const reply = buildReply(requests, formatService(runtime, requests.scope, toStoredService(record)));
   const parentFacts = await requests.finish();
   const isUnchanged =

@@ -31,6 +31,12 @@ export async function checkPlace(
   });
 }
 
+/** Reports whether some host has the service, and each such host reports it as healthy. */
+export function isHealthy({ items, isComplete }: BoundedList<GroupHost>): boolean {
+  const reports = items.flatMap(({ report }) => report ?? []);
+  return isComplete && reports.length > 0 && reports.every(({ healthy }) => healthy === true);
+}
+
 /** Names only the hosts that deliver the service, because the group's other hosts may belong to other teams. */
 function checkGroup({ runtime, service, call }: ServiceContext, group: string, hosts: readonly GroupHost[]): Finding {
   const invite = `lockstep host invite --group ${group} HOST, and then lockstep agent enroll on that host`;
@@ -55,8 +61,10 @@ function checkGroup({ runtime, service, call }: ServiceContext, group: string, h
       `no report for ${formatReportAge(silent, call.now)}: ${nameHosts(silent)}`,
       'run lockstep agent status on each host, or lockstep host remove for one that is gone',
     );
+  const unchecked = working.filter(({ report }) => report?.ready === true && report.healthy !== true);
+  const note = unchecked.length === 0 ? '' : `; delivered without a health check on ${nameHosts(unchecked)}`;
   if (working.length > 0)
-    return pass(`named by the agent on ${nameHosts(working)}, as of ${formatReportAge(working, call.now)} ago`);
+    return pass(`named by the agent on ${nameHosts(working)}, as of ${formatReportAge(working, call.now)} ago${note}`);
   if (!hosts.some(({ state }) => state === 'enrolled' || state === 'silent'))
     return fail(
       'no host is enrolled in the group',
@@ -111,6 +119,11 @@ function diagnoseAgent(
   // An error that was reported after the change counts, because it may be why the agent lacks the new version.
   if (report.version < version && contactMs <= updatedMs)
     return warn(`the host has not yet reported version ${version} of the definition`, 'check again in a minute');
+  if (report.error.startsWith('health: '))
+    return fail(
+      `the service is not ready: ${report.error}`,
+      `check that the program runs, and read its log on the host: journalctl -u ${report.name}`,
+    );
   if (!report.ready) return fail(`the service is not ready: ${report.error || 'it is starting'}`, nextStep);
   if (report.error !== '') return warn(`the agent reports: ${report.error}`, nextStep);
   // The step for the rollout covers a host that has a revision.

@@ -16,7 +16,7 @@ import {
 } from '../../../../request/services/owner-records.ts';
 import { checkIdentity, checkLogin, resolveLogin, type ServiceLogin } from './check-login.ts';
 import { checkNeed, getStepKind } from './check-needs.ts';
-import { checkAgents, checkPlace } from './check-place.ts';
+import { checkAgents, checkPlace, isHealthy } from './check-place.ts';
 import type { ServiceContext } from './context.ts';
 import { checkDenials, type MemberDenials } from './denials.ts';
 import { listGroupHosts } from './instances.ts';
@@ -70,7 +70,8 @@ export async function checkService(
     ...stepKinds.flatMap((kind) => found.filter((step) => step.kind === kind && wants(kind))),
     ...(wants('place') ? checkAgents(context, hosts?.items ?? []) : []),
   ];
-  return { name: service.name, ok: steps.every(({ result }) => result !== 'failed'), steps };
+  const ok = steps.every(({ result }) => result !== 'failed');
+  return { name: service.name, ok, ...(hosts && isHealthy(hosts) && { healthy: true }), steps };
 }
 
 /** The service keeps a need that its owner has lost, so that is only a warning. Exceeding an owner record is a failure. */

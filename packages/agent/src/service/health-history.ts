@@ -1,0 +1,48 @@
+import type { HealthState } from '../workload/options.ts';
+import { crashLoopPeriodMs, healthyAfterMs } from './limits.ts';
+
+/**
+ * Derives a service's state from the results of its health command. A program in a crash loop passes between its crashes, so
+ * only a period of successes makes it healthy. Times are monotonic, in milliseconds.
+ */
+export class HealthHistory {
+  state: HealthState = 'starting';
+  /** Why the service is unhealthy. */
+  error: string | undefined;
+  readonly #startTimeoutMs: number;
+  #passingSinceMs: number | undefined;
+  /** The first failure after the last sufficient period of successes. */
+  #failingSinceMs: number | undefined;
+  /** When the program last failed soon after it had begun to pass. */
+  #crashedMs = -Infinity;
+
+  /** @param startTimeoutMs - Time for which the command may fail while the program starts or reloads. */
+  constructor(startTimeoutMs: number) {
+    this.#startTimeoutMs = startTimeoutMs;
+  }
+
+  /**
+   * @param error - Undefined if the command has succeeded.
+   * @param reloadedMs - When the reload command last ran. A reload may interrupt the program, and may repair it.
+   */
+  record(error: string | undefined, nowMs: number, reloadedMs: number): void {
+    if (error !== undefined) return this.#recordFailure(error, nowMs, reloadedMs);
+    this.#passingSinceMs ??= nowMs;
+    if (nowMs - this.#passingSinceMs < (this.#crashedMs > reloadedMs ? crashLoopPeriodMs : healthyAfterMs)) return;
+    this.state = 'healthy';
+    [this.error, this.#failingSinceMs, this.#crashedMs] = [undefined, undefined, -Infinity];
+  }
+
+  #recordFailure(error: string, nowMs: number, reloadedMs: number): void {
+    if ((this.#passingSinceMs ?? -Infinity) > Math.max(reloadedMs, nowMs - crashLoopPeriodMs)) this.#crashedMs = nowMs;
+    this.#passingSinceMs = undefined;
+    this.#failingSinceMs ??= nowMs;
+    const hasCrashed = this.#crashedMs > reloadedMs;
+    const startMs = this.state === 'starting' ? this.#failingSinceMs : Math.min(this.#failingSinceMs, reloadedMs);
+    if (!hasCrashed && nowMs - startMs < this.#startTimeoutMs) return;
+    this.state = 'unhealthy';
+    this.error = hasCrashed
+      ? `${error} soon after it had passed, so it must now pass for ${crashLoopPeriodMs / 1_000} seconds`
+      : error;
+  }
+}
