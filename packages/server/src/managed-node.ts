@@ -31,12 +31,12 @@ export class ManagedNode {
     this.#getNode = getNode;
   }
 
-  /** Starts a node like `runServer`, and initializes a new cluster. No client can call `sys/init` first. */
-  static async start(source: ConfigSource): Promise<ManagedNode> {
+  /** Starts a node like `runServer`, and initializes the cluster if it `isNew`. No client can call `sys/init` first. */
+  static async start(source: ConfigSource, isNew: boolean): Promise<ManagedNode> {
     const managed = new ManagedNode(await runServer(source, { initialisesItself: true }));
     const { context } = managed.#node;
     // Nobody receives the initial root token, so it expires at once.
-    if (!context.config.isJoining && !context.sealController.isInitialized)
+    if (isNew && !context.sealController.isInitialized)
       await autoInitialize(context, { ttlSeconds: 1 }).catch(async (error: unknown) => {
         await managed.close();
         throw error;

@@ -57,13 +57,13 @@ export async function createNode(
   if (options.join === true) {
     const { joinToken, sealKey } = await redeemInvitation(terminal, config.parsed.advertised.api);
     rmSync(folder.setupMarker, { force: true });
-    await saveSealKey(folder, sealKey);
+    await saveSealKey(terminal, folder, sealKey);
     await saveConfig(config);
     return await writeDurably(folder.joinToken, joinToken);
   }
-  if (options.sealKey !== undefined) await saveSealKey(folder, readFileSync(options.sealKey));
+  if (options.sealKey !== undefined) await saveSealKey(terminal, folder, readSealKey(options.sealKey));
   if (options.restore !== undefined) await writeDurably(folder.restoreMarker, '');
-  else if (!existsSync(folder.sealKey)) await saveSealKey(folder, randomBytes(sealKeyBytes));
+  else if (!existsSync(folder.sealKey)) await saveSealKey(terminal, folder, randomBytes(sealKeyBytes));
   await saveConfig(config);
   await writeDurably(folder.setupMarker, '');
   rmSync(dirname(folder.identity), { recursive: true, force: true });
@@ -103,11 +103,21 @@ function requireNoEarlierNode(folder: NodeFolder, { parsed }: PlannedConfig, opt
     );
 }
 
+function readSealKey(file: string): Buffer {
+  const content = readFileSync(file);
+  const key = content.length === sealKeyBytes ? content : Buffer.from(content.toString(), 'base64');
+  if (key.length === sealKeyBytes) return key;
+  throw createLocalError(`${file} is neither a seal key of ${sealKeyBytes} bytes nor its base64 text`);
+}
+
 /** Keeps a different earlier key under another name, because it may be the only key of some snapshots. */
-async function saveSealKey({ sealKey: file }: NodeFolder, key: Buffer): Promise<void> {
-  if (key.length !== sealKeyBytes) throw createLocalError(`a seal key must have exactly ${sealKeyBytes} bytes`);
+async function saveSealKey(terminal: Terminal, { sealKey: file }: NodeFolder, key: Buffer): Promise<void> {
   const earlier = existsSync(file) ? readFileSync(file) : key;
-  if (!earlier.equals(key)) await writeDurably(`${file}.${Date.now()}`, earlier);
+  if (!earlier.equals(key)) {
+    const copy = `${file}.${Date.now()}`;
+    await writeDurably(copy, earlier);
+    terminal.printError(`The folder had another seal key, which is now ${copy}\n`);
+  }
   await writeDurably(file, key);
 }
 

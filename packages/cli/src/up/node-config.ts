@@ -2,6 +2,7 @@ import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { createServer } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import type { JsonObject } from '@lockstep/client/client';
 import { getObjectField } from '@lockstep/contract/json';
 import type { DynamicMembershipConfig } from '@lockstep/server/node/config/config';
@@ -43,7 +44,9 @@ export async function planConfig(
   const port = options.port ?? stored?.parsed.http.port ?? defaultPort;
   if (port < 1 || port > 65_533) throw createLocalError('--port must be from 1 to 65533');
   const base = stored?.content ?? defaults;
-  const bound = isLoopbackUrl(`https://${host}:${port}`) ? host : '0.0.0.0';
+  // An address of one interface, such as a VPN's, must not open the others. A name may resolve differently for clients.
+  const isOwn = Object.values(networkInterfaces()).some((list) => list?.some(({ address }) => address === host));
+  const bound = isOwn || isLoopbackUrl(`https://${host}:${port}`) ? host : '0.0.0.0';
   const sections = listeners.map((name, at) => [
     name,
     { ...getObjectField(base, name), address: `${bound}:${port + at}`, advertise: `${host}:${port + at}` },

@@ -1,4 +1,6 @@
 // The CLI context through which the user reaches a node of `lockstep up`.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import {
   findContext,
   listContextNames,
@@ -10,6 +12,7 @@ import {
 import { CliError } from '../failure.ts';
 import { formatValue } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
+import { getConfigFolder, writePrivateFile } from '../user-files.ts';
 import { tokenPeriodSeconds } from './limits.ts';
 import type { NodeFolder } from './node-folder.ts';
 import { connect, type NodeSession, withRootToken } from './node-session.ts';
@@ -31,26 +34,37 @@ export function findNodeContext({ homeDirectory: home }: Terminal, folder: NodeF
 /**
  * Saves the node's context with a valid administrator's token, and returns its name. It replaces no other context, and
  * does not undo the user's later choice of another one.
+ *
+ * @param isRestored - The node may be a trial of a backup, so it must not take the selection from a live one.
  */
-export async function saveContext(session: NodeSession): Promise<string> {
+export async function saveContext(session: NodeSession, isRestored = false): Promise<string> {
   const { terminal, folder, config } = session;
   const home = terminal.homeDirectory;
   const earlier = findNodeContext(terminal, folder);
   const token = (await renewToken(session)) ?? (await createToken(session));
   const name = earlier?.name ?? chooseName(listContextNames(home));
+  const ca = copyCa(session, name);
   // With a certificate of the user's own, the system's CAs apply unless she has set another.
-  const otherCa = earlier?.caCert === folder.ca ? undefined : earlier?.caCert;
-  const caCert = config.http.tls === 'node-certificate' ? folder.ca : otherCa;
+  const otherCa = earlier?.caCert === ca ? undefined : earlier?.caCert;
+  const caCert = config.http.tls === 'node-certificate' ? ca : otherCa;
   writeContext(home, { ...earlier, name, address: listAddresses(session), caCert, token, upDirectory: folder.path });
-  if (earlier === undefined || readCurrentContextName(home) === undefined) writeCurrentContextName(home, name);
+  if ((earlier === undefined && !isRestored) || readCurrentContextName(home) === undefined)
+    writeCurrentContextName(home, name);
   return name;
 }
 
 /** Lists the current members in the context, so that commands still work while this node is down. */
 export function updateAddresses(session: NodeSession): void {
   const context = findNodeContext(session.terminal, session.folder);
-  if (context !== undefined)
-    writeContext(session.terminal.homeDirectory, { ...context, address: listAddresses(session) });
+  if (context === undefined) return;
+  writeContext(session.terminal.homeDirectory, { ...context, address: listAddresses(session) });
+}
+
+/** The context has its own copy, because another user could create a deleted folder again, with a CA of her own. */
+function copyCa({ terminal, folder }: NodeSession, name: string): string {
+  const file = join(getConfigFolder(terminal.homeDirectory), 'contexts', `${name}.pem`);
+  writePrivateFile(file, readFileSync(folder.ca));
+  return file;
 }
 
 export const listAddresses = ({ config, node }: NodeSession): string =>

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, lstatSync, mkdirSync, readdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { createLocalError } from '../failure.ts';
@@ -65,8 +66,8 @@ export function prepareFolder(folder: NodeFolder): void {
   for (let parent = dirname(path); parent !== '/'; parent = dirname(parent)) {
     const { uid, gid, mode } = lstatSync(parent);
     if (uid !== 0) requireOwn(parent);
-    // Many systems give each user a group of her own, and a umask of 002. A sticky folder, such as /tmp, is safe.
-    if ((mode & (gid === process.getgid?.() ? 0o002 : 0o022)) !== 0 && (mode & 0o1000) === 0)
+    const isSticky = (mode & 0o1000) !== 0;
+    if (!isSticky && ((mode & 0o002) !== 0 || ((mode & 0o020) !== 0 && !isPrivateGroup(gid))))
       throw createLocalError(`other users can write to ${parent}, and so replace the node's files`, hint);
   }
   requireOwn(path);
@@ -79,4 +80,10 @@ export function prepareFolder(folder: NodeFolder): void {
   // The folder may be inside a project.
   if (!existsSync(join(path, '.gitignore'))) writeFileSync(join(path, '.gitignore'), '*\n');
   for (const child of [folder.audit, folder.snapshots]) mkdirSync(child, { recursive: true });
+}
+
+/** Many systems give each user a primary group with her name, and a umask of 002. */
+function isPrivateGroup(gid: number): boolean {
+  const [user, group] = ['-un', '-gn'].map((option) => spawnSync('id', [option], { encoding: 'utf8' }).stdout);
+  return gid === process.getgid?.() && Boolean(user) && user === group;
 }

@@ -35,7 +35,8 @@ export async function runUp(terminal: Terminal, options: UpOptions): Promise<voi
   await requireFreePorts(config.parsed);
   await createNode(terminal, folder, config, options);
   const { ManagedNode } = await import('@lockstep/server/managed-node');
-  const node = running.adopt(await ManagedNode.start(config), (started) => started.close());
+  const isNew = existsSync(folder.setupMarker);
+  const node = running.adopt(await ManagedNode.start(config, isNew), (started) => started.close());
   // A server reloads on SIGHUP. On a terminal, the signal means that the window was closed.
   if (terminal.isStdoutTty === true) process.once('SIGHUP', () => process.kill(process.pid, 'SIGTERM'));
   const session = { terminal, folder, config: config.parsed, node };
@@ -81,7 +82,9 @@ async function finishStart(session: NodeSession, config: PlannedConfig, options:
     terminal.print(
       `Restored ${options.restore}. Repeat any later revocations.\nUnless this is a test, let the node change databases and other external systems again: lockstep lease resume\n\n`,
     );
-  const context = await warnOnFailure(session, 'save the context', () => saveContext(session));
+  const context = await warnOnFailure(session, 'save the context', () =>
+    saveContext(session, options.restore !== undefined),
+  );
   await saveDailySnapshot(session);
   return formatSummary(session, context);
 }
@@ -100,7 +103,8 @@ async function waitUntilReady({ node, terminal, folder, config }: NodeSession): 
 
 function formatSummary({ terminal, folder, config }: NodeSession, context: string | undefined): string {
   const { api } = config.advertised;
-  return `Lockstep is ready at ${api}, for ${isLoopbackUrl(api) ? 'this machine only' : 'every machine that can reach it'}.
+  const listened = config.http.host === '0.0.0.0' ? 'all network interfaces' : config.http.host;
+  return `Lockstep is ready at ${api}, ${isLoopbackUrl(api) ? 'for this machine only' : `and listens on ${listened}`}.
 ${context === undefined ? '' : describeContext(terminal, context)}
   Seal key   ${folder.sealKey}
   Data       ${folder.data}
@@ -111,6 +115,7 @@ ${context === undefined ? '' : describeContext(terminal, context)}
 The seal key, together with the data or a snapshot, reveals every secret.
 Back up the key once and the snapshots regularly, in two separate places.
 A restore needs both, because snapshots do not contain the key.
+The key is binary. For a password manager, run: base64 ${folder.sealKey}
 
 Next, in another terminal:
   lockstep kv put secret/app @.env

@@ -66,12 +66,12 @@ function spawnUp(user: string, line = '', { input = '', daysLater = 0 } = {}) {
       expect(output).not.toContain('WARNING!');
       return up;
     },
-    fails: async (message: string) => {
+    fails: async (message: string, codes = [1, 2]) => {
       await until(() => child.exitCode !== null || output.includes('is ready'));
       expect(output).not.toContain('is ready');
       const [code] = await closed;
       expect(output).toContain(message);
-      expect([1, 2]).toContain(code);
+      expect(codes).toContain(code);
     },
     kill: async () => {
       child.kill('SIGKILL');
@@ -203,4 +203,52 @@ test('works after a year, and then renews the token and keeps 14 daily snapshots
   await up.ready();
   expect(listSnapshots()).toHaveLength(14);
   expect(JSON.parse((await cli('new', 'token lookup --format=json')).out).data.ttl).toBeGreaterThan(31.9 * 86_400);
+  await up.kill();
+});
+
+test('restores with a seal key that was kept as text', async () => {
+  const up = await spawnUp('kim', `--port=${port}`).ready();
+  await up.kill();
+  const key = readFileSync(getFile('kim', 'seal.key'));
+  writeFileSync(join(root, 'key.txt'), `${key.toString('base64')}\n`);
+  const snapshot = getFile('kim', `snapshots/${readdirSync(getFile('kim', 'snapshots'))[0]}`);
+  await (await spawnUp('text', `--port=${port} --restore=${snapshot} --seal-key=${root}/key.txt`).ready()).kill();
+});
+
+test.each([['log', 'state'], ['log'], ['*']])(
+  'never starts empty after the loss of some data (%#)',
+  async (...lost) => {
+    const user = `partial-${children.length}`;
+    cpSync(getFile('kim'), getFile(user), { recursive: true });
+    for (const name of readdirSync(getFile(user, 'data')))
+      if (lost.includes(name) || (lost[0] === '*' && name !== 'identity'))
+        rmSync(getFile(user, `data/${name}`), { recursive: true });
+    const up = spawnUp(user);
+    await up.fails('its log is gone', [65]).finally(() => up.child.kill());
+  },
+);
+
+test('does not trust a CA that another user puts in the place of a deleted folder', async () => {
+  const folder = join(root, 'temporary');
+  await (await spawnUp('lee', `--dir=${folder} --port=${port}`).ready()).kill();
+  rmSync(folder, { recursive: true });
+  cpSync(getFile('kim', 'data/identity/ca.pem'), join(folder, 'data/identity/ca.pem'));
+  const [cert, key] = ['pem', 'key'].map((type) => readFileSync(getFile('kim', `data/identity/node.${type}`)));
+  const tokens: unknown[] = [];
+  await using impostor = createServer({ cert, key }, (request, response) => {
+    tokens.push(request.headers['x-vault-token']);
+    response.end();
+  }).listen(port, '127.0.0.1');
+  await once(impostor, 'listening');
+  await readSecret('lee');
+  expect(tokens).toEqual([]);
+});
+
+test('a trial restore next to a node does not select its context', async () => {
+  const [name] = readdirSync(getFile('kim', 'snapshots'));
+  const backup = `--restore=${getFile('kim', `snapshots/${name}`)} --seal-key=${root}/key.txt`;
+  const up = spawnUp('kim', `--dir=${root}/trial --port=${port} ${backup}`);
+  await until(() => up.output().includes('is ready') || up.child.exitCode !== null);
+  expect(up.output()).toContain('Another context is selected. Run: lockstep context use local-2');
+  await up.kill();
 });
