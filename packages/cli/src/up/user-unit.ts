@@ -40,7 +40,7 @@ Environment=UV_THREADPOOL_SIZE=16
 ExecStart=${formatUnitCommand([...program, 'up', '--dir', folder.path])}
 SyslogIdentifier=lockstep
 Restart=on-failure
-RestartPreventExitStatus=74 78
+RestartPreventExitStatus=65 74 78
 RestartSec=5
 LimitCORE=0
 MemorySwapMax=0
