@@ -140,7 +140,7 @@ test('a member compares two environments, and sees what production lacks before 
     lockstep write sys/config/namespace-access allowed_addresses=127.0.0.1
     ${prepare}`);
   await site.run(`
-    ${logIn.replace('invitation)"', '$& password=ann-password')}
+    ${logIn.replace('invitation"', '$& password=ann-password')}
     echo 'services: { shop-a: { owner: shop, runs_on: { hosts: web }, env: { A: secret/shop/a } } }' > a.yaml
     lockstep kv put -context=staging secret/shop/a key=1
     lockstep apply -context=staging -f a.yaml`);

@@ -40,6 +40,9 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 // By default, SIGUSR1 makes Node.js open a debugger that every local user can reach. Log rotation tools send that signal.
 process.on('SIGUSR1', () => undefined);
 
+// Other local users can read the arguments, and an invitation stays usable while its holder types a password.
+if (process.argv.some((arg) => arg.includes('lockstep-user-1.'))) process.title = 'lockstep';
+
 // The bundle is CommonJS, which has no top-level await. A command that never finishes must not exit with 0.
 process.exitCode = 1;
 void run(process.argv.slice(2), terminal).then((code) => {

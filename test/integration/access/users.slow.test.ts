@@ -182,3 +182,70 @@ test.each([
     text: expect.stringMatching(/tll.* is unknown/),
   });
 });
+
+test.each([false, true])('a login that awaits MFA does not outlast a removal (shared entity: %s)', async (isShared) => {
+  const name = `pending-${isShared}`;
+  const methodId = await root.ask('identity/mfa/method/totp', { issuer: name }, 'data.method_id');
+  const write = async (path: string, body: JsonFields) => JSON.parse((await root.send(path, body)).text || '{}');
+  const { entityId, url } = await createMfaUser(write, { name, accessor, methodId });
+  const enforcement = { mfa_method_ids: [methodId], identity_entity_ids: [entityId] };
+  await root.ask(`identity/mfa/login-enforcement/${name}`, enforcement);
+  const mount_accessor = await root.ask('sys/auth/approle', undefined, 'data.accessor');
+  if (isShared) await root.ask('identity/entity-alias', { name, canonical_id: entityId, mount_accessor });
+  const member = 'auth.mfa_requirement.mfa_request_id';
+  const mfa_request_id = await anonymous.ask(`auth/userpass/login/${name}`, { password: 'pw' }, member);
+  await root.ask(`sys/users/${name}/remove`, {});
+  const mfa_payload = { [methodId]: [computePasscode(url)] };
+  expect((await anonymous.send('sys/mfa/validate', { mfa_request_id, mfa_payload })).text).not.toContain(
+    'client_token',
+  );
+});
+
+test('a contained, disabled or distant user cannot change her password', async () => {
+  for (const name of ['off', 'far', 'thief']) await root.hire(name);
+  await root.ask('identity/entity/name/off', { disabled: true });
+  await root.ask('auth/userpass/users/far', { token_bound_cidrs: '127.9.9.9/32' });
+  await root.block('thief');
+  for (const name of ['off', 'far', 'thief']) {
+    expect((await change(name, 'pw')).status).toBe(403);
+    expect([await tryLogIn(name, 'pw'), await tryLogIn(name, password)]).toEqual([403, 400]);
+  }
+});
+
+test('a concurrent password change does not undo a removal', async () => {
+  for (const name of ['race-a', 'race-b', 'race-c']) {
+    await root.hire(name);
+    const changes = [0, 1, 2].map(() => change(name, 'pw'));
+    await tryLogIn('nobody', 'pw');
+    await root.ask(`sys/users/${name}/remove`, {});
+    await Promise.all(changes);
+    expect((await root.send(`auth/userpass/users/${name}`)).status).toBe(404);
+  }
+});
+
+test('a containment lists the user that the thief has invited', async () => {
+  await accept('backdoor', await invite('backdoor', { policies: ['all'] }, await root.hire('robbed')));
+  expect(JSON.stringify(await root.contain('robbed'))).toContain('backdoor');
+});
+
+test('a removed user can still be contained', async () => {
+  const login = await (await root.hire('gone')).issueSecretId('jobs');
+  await root.ask('sys/users/gone/remove', {});
+  await root.contain('gone');
+  expect((await anonymous.send('auth/approle/login', login)).status).not.toBe(200);
+});
+
+test('an invitation creates no alias if its author is denied that', async () => {
+  await root.ask('sys/policy/no-alias', { policy: 'path "identity/entity-alias*" { capabilities = ["deny"] }' });
+  const author = await root.obtain('auth/token/create', { policies: ['all', 'no-alias'] });
+  expect(await tryInvite('aliased', {}, author)).toContain('permission denied');
+});
+
+test('a restore does not bring back a used invitation', async () => {
+  const secret = await invite('replayed');
+  const { bytes } = await root.send('sys/storage/raft/snapshot');
+  expect(await accept('replayed', secret)).toBe(200);
+  await root.ask('sys/storage/raft/snapshot-force', bytes);
+  await waitUntil(async () => (await root.send('auth/userpass/users/replayed')).status === 404, 'the restore');
+  expect(await accept('replayed', secret)).toBe(400);
+});

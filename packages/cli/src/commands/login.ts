@@ -10,6 +10,7 @@ import { parseKeyValues } from '../key-values.ts';
 import { formatDuration } from '../declarative/duration.ts';
 import { collectRepeatedOption } from '../option-values.ts';
 import { formatJson, printResponse, printField, printValue, formatTable } from '../output.ts';
+import { readFileOrStdin } from '../text-input.ts';
 import { describeTokenStore } from '../token-source.ts';
 import { loginWithMethod, promptSecret } from './login-methods.ts';
 import { completeLogin, parseMfaOptions } from './login-mfa.ts';
@@ -31,8 +32,8 @@ interface LoginOptions {
 /** Builds the `lockstep login` command, which obtains or verifies a token and stores it for later commands. */
 export function buildLoginCommand(connect: SessionFactory): Command {
   return command('login', 'log in, and store the token in the context or in ~/.vault-token', [
-    'lockstep login',
-    'lockstep login lockstep-user-1.eyJy…    # an invitation; --context names its new context',
+    'lockstep login    # asks for a token or an invitation',
+    'lockstep login --context=staging @invitation.txt',
     'lockstep login - < token.txt',
     'lockstep login --method=oidc role=people',
     'lockstep login --method=userpass username=ann',
@@ -107,14 +108,22 @@ async function authenticate(
     return await logIn(session, fields, options);
   };
   if (first !== undefined && isUserInvitation(first)) return await accept(first);
+  // With an invitation, --context names a context that does not exist yet.
+  if (first?.startsWith('@') === true && options.method === undefined)
+    return await accept(await readFileOrStdin(first.slice(1), connect(self, { context: '' }).terminal.readStdin));
   const session = connect(self);
   const { settings, terminal } = session;
   if (options.store) requireTokenStore(session);
   if ((options.method ?? 'token') !== 'token')
     return await logIn(session, await readFields(session, input, options), options);
   const username = settings.context && readContext(terminal.homeDirectory, settings.context).username;
-  if (username && options.method === undefined && (first?.startsWith('password=') ?? true))
-    return await logIn(session, { username, ...(await readFields(session, input, options)) }, options);
+  if (username && options.method === undefined && (first?.startsWith('password=') ?? true)) {
+    const fields = await readFields(session, input, options);
+    const password =
+      fields['password'] ?? (await promptSecret({ session }, `Password of ${username}, or an invitation`));
+    if (typeof password === 'string' && isUserInvitation(password)) return await accept(password);
+    return await logIn(session, { username, ...fields, password }, options);
+  }
   const presented = await readToken(first, terminal);
   if (isUserInvitation(presented)) return await accept(presented);
   if (more.length > 0) throw createLocalError('give one token', 'Other methods are named by --method.');

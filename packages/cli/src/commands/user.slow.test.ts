@@ -1,4 +1,4 @@
-import { mkdtempSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
 import { afterAll, expect, test } from 'vitest';
@@ -35,6 +35,8 @@ test('a user accepts an invitation, changes her password, logs in again and is r
   expect((await admin(explain)).out).toContain('sys/policies/acl');
   expect((await admin('user remove mia')).out).toContain('Success!');
   expect(await mia('token lookup')).toMatchObject({ code: 2 });
+  const next = (await admin('user invite mia')).out;
+  expect(await mia('login', next, 'third-one', 'third-one')).toMatchObject({ code: 0 });
 });
 
 test('an invitation replaces no context, and is sent only to a node with its CA', async () => {
@@ -46,7 +48,8 @@ test('an invitation replaces no context, and is sent only to a node with its CA'
   }
   await lee('context set prod --address=https://127.0.0.1:1');
   expect((await lee(`login --context=prod ${link}`)).err).toContain('exists');
-  expect(await lee(`login --context=work ${link} password=first-one`)).toMatchObject({ code: 0 });
+  writeFileSync(join(node.folder, 'link'), link);
+  expect(await lee(`login --context=work @${node.folder}/link password=first-one`)).toMatchObject({ code: 0 });
   expect((await lee('context list')).out).toMatch(/\* +work/);
 });
 

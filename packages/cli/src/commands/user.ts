@@ -68,7 +68,7 @@ export function buildUserCommand(connect: SessionFactory): Command {
     .action(async (name: string, _options: object, cmd: Command) => {
       const { api, format, terminal } = connect(cmd);
       const response = await api.call('write', `sys/users/${requireUsername(name)}/remove`);
-      const done = `Success! Removed ${name}. The user's password, tokens and invitations no longer work.`;
+      const done = `Success! Removed ${name}. The user's password, tokens and invitations no longer work.\nOrphan tokens, secret IDs and certificates that the user issued stay valid. To end those too: lockstep contain ${name}`;
       printResponse(terminal, { ...response, data: undefined }, { format, field: undefined, done });
     });
   return command('user', 'invite, list and remove people, or change your password', [])
@@ -90,7 +90,7 @@ async function inviteUser(session: CommandSession, wanted: string, options: User
   print(`${invitation}\n`);
   const grants = [...groups.map((group) => `team ${group}`), ...policies.map((policy) => `policy ${policy}`)];
   printError(
-    `\nSend this invitation privately to ${name}, who runs: lockstep login INVITATION\n` +
+    `\nSend this invitation privately to ${name}, who runs "lockstep login" and pastes it.\n` +
       `It grants: ${formatPrintable(grants.join(', ')) || 'nothing; to change that, invite again with --policy or --team'}.\n` +
       `It works once, until ${expire_time.replace(/\.\d+/, '')}, and only while your own token is valid.\n`,
   );

@@ -27,11 +27,15 @@ export async function acceptInvitation(
   const { regions, namespace, trust, username, secret } = decodeUserInvitation(text);
   const address = options.address ?? regions.flatMap(([, list]) => list).join();
   const addresses = splitAddresses(address).map(requireAddress);
-  const name = options.context || findFreeName(home, `${username}.${addresses[0]?.host}`);
+  const name =
+    options.context ||
+    findFreeName(home, `${username.replaceAll('.', '-').slice(0, 16)}.${addresses[0]?.host.slice(-39)}`);
   if (findContext(home, name) !== undefined)
     throw createLocalError(`the context "${name}" exists`, 'An invitation creates a context. Choose another name.');
   const caPem = await obtainCaPem(outer.settings, trust, addresses);
   printError(`You are invited to ${address}${namespace && `, namespace ${namespace},`} as ${username}.\n`);
+  if (addresses.some(({ isPlain }) => isPlain))
+    printError('WARNING! With http://, your password is sent unencrypted.\n');
   const password = await readNewPassword({ session: outer, mount: 'userpass', fields }, 'password');
   // Write the files first, so that an unwritable folder does not spend the invitation.
   const caFile = join(getConfigFolder(home), 'contexts', `${name}.pem`);
@@ -67,10 +71,7 @@ function openContext(outer: CommandSession, context: NamedContext): CommandSessi
 
 /** An invitation never replaces a context, because its sender could then redirect the commands that name it. */
 function findFreeName(home: string, wanted: string): string {
-  const base = wanted
-    .toLowerCase()
-    .replaceAll(/^[\W_]+|[^\w.-]/g, '')
-    .slice(0, 56);
+  const base = wanted.toLowerCase().replaceAll(/^[\W_]+|[^\w.-]/g, '');
   let name = base;
   for (let count = 2; findContext(home, name) !== undefined; count++) name = `${base}-${count}`;
   return name;

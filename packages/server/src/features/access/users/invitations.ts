@@ -135,7 +135,12 @@ async function validateTerms(
   const { state } = requests.call;
   requireAuthority(user, 'create', [user.path], buildUserBody(terms, '*'));
   // Adopting an entity grants all that it has, so no constraint may limit the author there.
-  requireAuthority(user, 'update', listIdentityPaths('entity', entity ?? { name }), entity ? undefined : {});
+  requireAuthority(
+    user,
+    'update',
+    [...listIdentityPaths('entity', entity ?? { name }), 'identity/entity-alias'],
+    entity ? undefined : {},
+  );
   const present = entity === undefined ? [] : listDirectGroups(state, entity.id);
   await mapYielding(present, (group) => requireAuthority(user, 'update', listIdentityPaths('group', group)));
   const joined = new Map<string, Group>();
