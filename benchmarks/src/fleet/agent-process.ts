@@ -1,8 +1,9 @@
 // A process that runs the agents of a part of the fleet. It answers each message of its parent with its counts and one current error.
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { subscribe } from 'node:diagnostics_channel';
 import type { ClientRequest } from 'node:http';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { setImmediate } from 'node:timers/promises';
+import { setImmediate, setTimeout } from 'node:timers/promises';
 import type { ClientOptions } from '@lockstep/client/client';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { shuffle } from '@lockstep/test/support/wait';
@@ -10,7 +11,11 @@ import { restrictKeyExchange } from '../key-exchange.ts';
 import { type AgentLogin, type EnrolledAgent, type ServiceRecord, startEnrolledAgent } from './enrolled-agent.ts';
 
 export interface FleetMessage {
-  readonly start?: { readonly connection: ClientOptions; readonly logins: readonly AgentLogin[] };
+  readonly start?: {
+    readonly connection: ClientOptions;
+    readonly logins: readonly AgentLogin[];
+    readonly rampMs: number;
+  };
   /** Asks for `expired`, for which every agent inspects its files. */
   readonly countsExpired?: boolean;
   /** Restarts the figures of the current phase after the answer. */
@@ -37,6 +42,8 @@ export interface FleetCounts {
   readonly failures: number;
   /** HTTP requests, including subscriptions. A batch counts as one. */
   readonly httpRequests: number;
+  /** Of those, each host's requests until it has all its credentials, and the next one, which is its report. */
+  readonly startRequests: number;
   readonly connectionsOpened: number;
   readonly connectionsOpen: number;
 }
@@ -51,11 +58,14 @@ export interface FleetAnswer extends FleetCounts {
   readonly error: string | undefined;
 }
 
-restrictKeyExchange();
-answerParent([]);
+/** Identifies the host that sends a request. */
+type CurrentHost = AsyncLocalStorage<{ agent?: EnrolledAgent; hasStarted?: boolean }>;
 
-function answerParent(agents: EnrolledAgent[]): void {
-  const connections = { connectionsOpened: 0, connectionsOpen: 0, subscribed: 0, httpRequests: 0 };
+restrictKeyExchange();
+answerParent([], new AsyncLocalStorage());
+
+function answerParent(agents: EnrolledAgent[], currentHost: CurrentHost): void {
+  const connections = { connectionsOpened: 0, connectionsOpen: 0, subscribed: 0, httpRequests: 0, startRequests: 0 };
   const paths = new Map<string, number>();
   const loopDelay = monitorEventLoopDelay({ resolution: 50 });
   loopDelay.enable();
@@ -63,10 +73,13 @@ function answerParent(agents: EnrolledAgent[]): void {
   // A request whose connection fails is never sent, and counts only as a connection.
   subscribe('http.client.request.created', (message) => {
     const request: ClientRequest = Object(message).request;
+    const host = currentHost.getStore() ?? {};
     request.once('finish', () => {
       const path = request.path.replace(/\?.*/, '').replaceAll(/-\d+/g, '-N');
       paths.set(path, (paths.get(path) ?? 0) + 1);
       connections.httpRequests += 1;
+      connections.startRequests += Number(host.hasStarted !== true);
+      host.hasStarted ||= host.agent !== undefined && hasCredentials(host.agent);
     });
     request.once('upgrade', (_, socket) => {
       connections.subscribed += 1;
@@ -79,7 +92,7 @@ function answerParent(agents: EnrolledAgent[]): void {
     Object(message).socket.once('close', () => (connections.connectionsOpen -= 1));
   });
   process.on('message', ({ start, ...expected }: FleetMessage) => {
-    if (start !== undefined) void startAgents(agents, start);
+    if (start !== undefined) void startAgents(agents, currentHost, start);
     const errors = agents.flatMap(({ records }) => records.flatMap(({ error }) => error ?? []));
     process.send?.({
       ...count(agents, expected),
@@ -100,22 +113,34 @@ function answerParent(agents: EnrolledAgent[]): void {
 /** Starts one agent in each turn of the event loop, so that this process keeps serving the handshakes of the others. */
 async function startAgents(
   agents: EnrolledAgent[],
-  { connection, logins }: NonNullable<FleetMessage['start']>,
+  currentHost: CurrentHost,
+  { connection, logins, rampMs }: NonNullable<FleetMessage['start']>,
 ): Promise<void> {
   const { path } = createTemporaryFolder('lockstep-fleet-');
-  for (const login of logins) {
+  const startedMs = performance.now();
+  for (const [index, login] of logins.entries()) {
+    const delayMs = startedMs + (rampMs * index) / logins.length - performance.now();
+    if (delayMs > 0) await setTimeout(delayMs);
     // `lockstep agent` also starts at a random address.
     const addresses = shuffle(connection.addresses, Math.random);
+    const host: { agent?: EnrolledAgent } = {};
     // Waiting for the start would pace the fleet by the load of this process. A failure ends the process.
-    void startEnrolledAgent({ ...connection, addresses }, login, path).then((agent) => agents.push(agent));
+    void currentHost.run(host, async () => {
+      host.agent = await startEnrolledAgent({ ...connection, addresses }, login, path);
+      agents.push(host.agent);
+    });
     await setImmediate();
   }
+}
+
+function hasCredentials({ records: [, ...services] }: EnrolledAgent): boolean {
+  return services.every(({ svid, secretVersion = 0 }) => svid !== undefined && secretVersion > 0);
 }
 
 function count(
   agents: readonly EnrolledAgent[],
   { secretVersion, bundle, countsExpired = false }: FleetMessage,
-): Omit<FleetCounts, `connections${string}` | 'httpRequests' | 'subscribed'> {
+): Omit<FleetCounts, `connections${string}` | `${string}Requests` | 'subscribed'> {
   const records = agents.flatMap((agent) => agent.records);
   const expiries = countsExpired ? agents.flatMap((agent) => agent.listExpiries()) : [];
   const sum = (read: (record: ServiceRecord) => number | boolean): number =>

@@ -23,8 +23,8 @@ test('counts the work of enrolled hosts', async () => {
     svids: 20,
   };
   expect(result).toMatchObject({
-    cold_start: { ...counts, items_per_host: positive, connections_open: positive },
-    taint: { reporters: 2, expired_svids: 0, expired_credentials: 0 },
+    cold_start: { ...counts, start_requests: positive, items_per_host: positive, connections_open: positive },
+    taint: { start_requests: 0, reporters: 2, expired_svids: 0, expired_credentials: 0 },
   });
   expect(table).toMatch(/^Expired credentials( +0){5}$/m);
   expect(table).not.toMatch(/NaN|undefined/);

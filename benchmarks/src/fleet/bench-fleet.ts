@@ -21,6 +21,7 @@ interface FleetOptions {
   /** How many services of each host have a reload command. */
   readonly reloads: number;
   readonly processes: number;
+  readonly rampSeconds: number;
   readonly steadySeconds: number;
   readonly ttlSeconds: number | undefined;
   readonly isPinned: boolean;
@@ -35,13 +36,14 @@ export const fleetBenchmark: Benchmark = {
     --groups 50       number of host groups
     --reloads N       how many services of a host have a reload command, and so rollouts; adds a halted period (default: none)
     --processes 2     processes that run the agents
+    --ramp N          start the hosts evenly over N seconds (default: all at once)
     --seconds 60      duration of the steady period
     --ttl N           let SVIDs expire after N seconds instead of an hour, and keep measuring that long after the leader is killed
     --pin             run the nodes on core 0, and the agents and PostgreSQL on core 1 (needs taskset)
     --busy-loops N    like --pin, with N busy loops on the nodes' core
     --until PHASE     stop after cold_start, steady, changed_secret or killed_leader
 `,
-  options: ['hosts', 'groups', 'reloads', 'processes', 'seconds', 'ttl', 'busy-loops', 'until'],
+  options: ['hosts', 'groups', 'reloads', 'processes', 'ramp', 'seconds', 'ttl', 'busy-loops', 'until'],
   flags: ['pin'],
   run: (args, report, print) => benchFleet(parseOptions(args), report, print),
 };
@@ -53,6 +55,7 @@ function parseOptions(args: BenchmarkArgs): FleetOptions {
     groups: args.count('groups', Math.min(50, hosts), 100),
     reloads: args.has('reloads') ? args.count('reloads', 1, servicesPerGroup) : 0,
     processes: args.count('processes', 2, 64),
+    rampSeconds: args.has('ramp') ? args.count('ramp', 1, 1_200) : 0,
     steadySeconds: args.count('seconds', 60, 3_600),
     ttlSeconds: args.has('ttl') ? args.count('ttl', 1, 3_600) : undefined,
     isPinned: args.has('pin') || args.has('busy-loops'),
@@ -147,10 +150,10 @@ class FleetPhases {
   }
 
   async start(logins: readonly AgentLogin[]): Promise<PhaseTimes> {
-    const { cluster, fleet } = this.#parts;
+    const { cluster, fleet, options } = this.#parts;
     const connection = { addresses: cluster.nodes.map(({ http }) => http), caFile: cluster.caFile };
     const startedMs = performance.now();
-    await fleet.start(connection, logins);
+    await fleet.start(connection, logins, options.rampSeconds * 1_000);
     return await fleet.timeGoals(Object.values(this.#goals), startedMs);
   }
 

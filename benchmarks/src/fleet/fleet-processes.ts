@@ -31,10 +31,10 @@ export class FleetProcesses {
       child.once('exit', () => this.#exited.abort(new Error('a process of agents has exited; raise --processes')));
   }
 
-  /** Starts all agents as fast as the processes can. */
-  async start(connection: ClientOptions, logins: readonly AgentLogin[]): Promise<void> {
+  /** Starts the agents evenly over `rampMs`, or as fast as the processes can. */
+  async start(connection: ClientOptions, logins: readonly AgentLogin[], rampMs: number): Promise<void> {
     await this.#ask((index) => ({
-      start: { connection, logins: logins.filter((_, at) => at % this.children.length === index) },
+      start: { connection, rampMs, logins: logins.filter((_, at) => at % this.children.length === index) },
     }));
   }
 
@@ -59,6 +59,7 @@ export class FleetProcesses {
       expired: sum('expired'),
       failures: sum('failures'),
       httpRequests: sum('httpRequests'),
+      startRequests: sum('startRequests'),
       connectionsOpened: sum('connectionsOpened'),
       connectionsOpen: sum('connectionsOpen'),
     };

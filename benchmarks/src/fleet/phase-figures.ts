@@ -14,6 +14,7 @@ export type PhaseTimes = { readonly [name: string]: number };
 const labels = [
   ['seconds', 'Seconds'],
   ['http_requests_per_host', 'Requests per host'],
+  ['start_requests_per_host', 'Of those, to start'],
   ['items_per_host', 'Items per host'],
   ['audit_kb_per_host', 'Audit kB per host'],
   ['node_cpu_ms_per_host', 'Node CPU ms per host'],
@@ -62,6 +63,7 @@ export async function measurePhase(
     ...times,
     ...costs,
     http_requests_per_host: perHost('http_requests'),
+    start_requests_per_host: perHost('start_requests'),
     items_per_host: perHost('items'),
     audit_kb_per_host: perHost('audit_bytes', 0.001),
     node_cpu_ms_per_host: perHost('node_cpu_seconds', 1_000),
@@ -89,7 +91,7 @@ To make the nodes the limit, use fewer --hosts with --busy-loops, or more cores 
 type Costs = ReadonlyMap<string, { readonly [name: string]: number }>;
 
 async function readCosts(cluster: TestCluster, fleet: FleetProcesses, counts: FleetCounts): Promise<Costs> {
-  const { failures, lapses, connectionsOpened, httpRequests, svids } = counts;
+  const { failures, lapses, connectionsOpened, httpRequests, startRequests, svids } = counts;
   const agentSeconds = fleet.children.reduce((sum, { pid = 0 }) => sum + (readCpuSeconds(pid) ?? 0), 0);
   const costs = new Map<string, { readonly [name: string]: number }>();
   let commitIndex = 0;
@@ -109,6 +111,7 @@ async function readCosts(cluster: TestCluster, fleet: FleetProcesses, counts: Fl
   }
   return costs.set('cluster', { log_entries: commitIndex }).set('agents', {
     http_requests: httpRequests,
+    start_requests: startRequests,
     connections_opened: connectionsOpened,
     agent_cpu_seconds: agentSeconds,
     agent_errors: failures,
