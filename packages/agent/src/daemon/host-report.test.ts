@@ -1,6 +1,46 @@
-import { expect, it } from 'vitest';
-import { createReportSender } from './host-report.ts';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { openSession } from '../login/session.ts';
+import { DeliveryClient } from '../service/delivery-client.ts';
+import { openAgentContext } from '../workload/context.ts';
+import { createLoggedHealth } from '../workload/item-health.ts';
+import { createReportSender, startHostReports } from './host-report.ts';
 import { hostReportBurst } from './limits.ts';
+
+it.each([
+  { writeSeconds: 3, expected: ['3'] },
+  { writeSeconds: 15, expected: ['11', '15'] },
+])(
+  'combines the changes of up to ten seconds while files are written: $writeSeconds s',
+  async ({ writeSeconds, expected }) => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const [connection, sent] = [{ addresses: ['127.0.0.1:1'] }, new Set<unknown>()];
+    const context = openAgentContext({ connection, now: Date.now, log: () => undefined });
+    let second = 0;
+    const reports = startHostReports(context, {
+      session: openSession(context.client, { connection, login: { method: 'token', token: () => '' } }),
+      deliveries: new DeliveryClient({
+        request: async (_operation, _path, { report } = {}) => {
+          sent.add(Object(report).agent_version);
+          return { kind: 'applied', data: { services: [] }, address: '' };
+        },
+      }),
+      health: createLoggedHealth(context.log, { item: 'report' }),
+      hasServices: () => false,
+      getReport: () => ({ agent_version: `${second}`, services: [] }),
+    });
+    context.busyDirectories.add('orders');
+    await vi.advanceTimersByTimeAsync(0);
+    while (second < writeSeconds) {
+      second += 1;
+      reports.noteChange();
+      await vi.advanceTimersByTimeAsync(second === 1 ? 750 : 1_000);
+    }
+    context.busyDirectories.clear();
+    await vi.advanceTimersByTimeAsync(1_000);
+    expect([...sent]).toEqual(expected);
+  },
+);
 
 it("reports a service's recovery within 30 seconds, while another service's error keeps changing", async () => {
   const sent: { readonly second: number; readonly services: unknown }[] = [];

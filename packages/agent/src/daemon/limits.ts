@@ -18,6 +18,10 @@ export const urgentHostReportIntervalMs = 30_000;
 export const firstErrorReportWaitMsMax = 15_000;
 /** Delay between a service's change and the report, so that one report covers the changes that happen together. */
 export const hostReportDelayMs = 500;
+/** Longest further delay while workloads write their files. A slow host would otherwise report each service by itself. */
+export const busyReportWaitMsMax = 10_000;
+/** Interval between the checks whether those writes have ended. */
+export const busyReportCheckIntervalMs = 100;
 /** Interval between the checks of a report while it is held back, or while a service is failing or not ready. */
 export const hostReportCheckIntervalMs = 5_000;
 /** A timer can fire early, so a report counts as due this long before its time. */

@@ -47,6 +47,8 @@ export interface AgentContext extends AgentContextOptions {
   /** Admits the generation of RSA keys. */
   readonly keyQueue: ConcurrencyLimiter;
   readonly steps: StepQueue;
+  /** The directories of the workloads that are rendering or writing their files. */
+  readonly busyDirectories: Set<string>;
   readonly hostName: string;
   readonly changes: ChangeFeeds;
   readonly revalidators: Revalidators;
@@ -78,6 +80,7 @@ export function openAgentContext(options: AgentContextOptions): AgentContext {
     mounts: new MountLookups(),
     keyQueue: new ConcurrencyLimiter({ inFlightMax: rsaGenerationsMax }),
     steps,
+    busyDirectories: new Set(),
     hostName: options.hostName ?? hostname(),
     changes: new ChangeFeeds(connection, options.log),
     revalidators: new Revalidators({ schedule, now: options.now }),

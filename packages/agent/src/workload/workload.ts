@@ -135,7 +135,10 @@ class RunningWorkload implements StartedWorkload {
     const startLoop = (key: string, action: string, run: (signal: AbortSignal) => Promise<number>): RefreshLoop =>
       this.#getHealth(key).startLoop(action, (signal) => run(signal).finally(options.onStatusChange));
     this.#loops = {
-      directory: startLoop('directory', 'write the files', (signal) => this.#deliver(signal)),
+      directory: startLoop('directory', 'write the files', (signal) => {
+        context.busyDirectories.add(directory);
+        return this.#deliver(signal).finally(() => context.busyDirectories.delete(directory));
+      }),
       reload: startLoop('reload', 'reload the workload', (signal) => this.#reload(signal)),
       socket: spiffe && startLoop('socket', 'open the socket', () => this.#keepSocket(spiffe)),
       apiProxy: proxy && startLoop('api_proxy', 'open the API proxy', () => this.#keepApiProxy(proxy)),
