@@ -5,6 +5,7 @@ import {
   batchSilenceMs,
   batchStallMs,
   combinedCallsMax,
+  requestDeadlineMsDefault,
 } from './limits.ts';
 
 /** One attempt of a call. */
@@ -140,7 +141,9 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
       this.#schedule();
     };
     const calls = this.#takeCalls();
-    const silenceMs = Math.max(batchSilenceMs, Math.min(...calls.map(({ request }) => request.timeoutMs)) / 2);
+    // The calls that wait for this batch usually have the default timeout.
+    const timeoutMs = Math.min(requestDeadlineMsDefault, ...calls.map(({ request }) => request.timeoutMs));
+    const silenceMs = Math.max(batchSilenceMs, timeoutMs / 2);
     const startTimer = (): NodeJS.Timeout => {
       const isExternal = calls
         .filter(isUnsettled)

@@ -9,6 +9,7 @@ const applied = (data: JsonObject): Outcome => ({ kind: 'applied', data, address
 /** `sent` has the names of each request's services, or else its path. */
 function open(respond: (names: readonly string[]) => Outcome) {
   const sent: string[] = [];
+  const timeouts: (number | undefined)[] = [];
   const timers = new Map<() => void, number>();
   const schedule = (ms: number, work: () => void) => (timers.set(work, ms), () => void timers.delete(work));
   /** Runs three rounds of the timers that are shorter than `delayMsMax`. */
@@ -20,7 +21,8 @@ function open(respond: (names: readonly string[]) => Outcome) {
   };
   const client = new DeliveryClient(
     {
-      request: async (_operation, path, { services } = {}) => {
+      request: async (_operation, path, { services } = {}, options) => {
+        timeouts.push(options?.deadlineMs);
         const names = Array.isArray(services) ? services.map(({ name }) => name) : [];
         sent.push(names.join() || path);
         return respond(names);
@@ -29,7 +31,7 @@ function open(respond: (names: readonly string[]) => Outcome) {
     schedule,
   );
   onTestFinished(() => client.stop());
-  return { client, sent, runTimers };
+  return { client, sent, timeouts, runTimers };
 }
 
 test('a service that is always deferred does not keep the first place', async () => {
@@ -57,6 +59,15 @@ test.each<[string, Outcome, number]>([
   client.noteChange();
   await runTimers(20);
   expect(sent).toHaveLength(count);
+});
+
+test.each([
+  { held: undefined, expected: [55_000, undefined] },
+  { held: 'tag', expected: [undefined, undefined] },
+])('only the first delivery of a host that holds nothing has a long timeout: $held', async ({ held, expected }) => {
+  const { client, timeouts, runTimers } = open(() => applied({ services: [{ absent: true }] }));
+  for (const name of ['orders', 'billing']) await Promise.all([client.request({ name, held }, signal), runTimers(20)]);
+  expect(timeouts).toEqual(expected);
 });
 
 test('a large report fails without the services', async () => {

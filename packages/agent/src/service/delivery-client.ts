@@ -18,6 +18,7 @@ import {
   carriedReportLengthMax,
   deliveryCollectionMs,
   failuresPerFailover,
+  firstDeliveryTimeoutMs,
   retryAfterJitterMs,
   retryAfterMsMax,
 } from './limits.ts';
@@ -119,11 +120,13 @@ export class DeliveryClient {
     // A service that fills each response, or makes it fail, must not stay ahead of the others.
     for (const first of services.slice(0, 1)) if (this.#services.delete(first)) this.#services.add(first);
     const retriesOverload = (this.#failures + 1) % failuresPerFailover === 0;
+    const isStarting = !this.hasResponse && services.length > 0 && services.every(({ request }) => !request.held);
     const outcome = await this.#host.request('write', deliveryPath, data, {
       signal,
       idempotencyKeys: 'none',
       retriesOverload,
       mayAbandon: true,
+      ...(isStarting && { deadlineMs: firstDeliveryTimeoutMs }),
     });
     if (outcome.kind !== 'applied') return this.#fail(outcome);
     const host = decodeResponse(outcome.data, services.length);

@@ -23,7 +23,12 @@ export const lostSourceCheckIntervalMs = 1_000;
 /** Time for which calls are collected for one delivery request. It is below `batchDelayMs`, so that a poll joins the revalidation's batch. */
 export const deliveryCollectionMs = 4;
 /** Maximum `Retry-After` that the agent obeys. A node asks for no more. */
-export const retryAfterMsMax = 60_000;
+export const retryAfterMsMax = 180_000;
+/**
+ * Timeout of a host's first delivery, which waits in a node's queue while a fleet starts. It is below the 60 seconds after which many
+ * load balancers end a request. The host still leaves a node whose health check fails.
+ */
+export const firstDeliveryTimeoutMs = 55_000;
 /** `Retry-After` has whole seconds, so the hosts that get the same value spread over one second. */
 export const retryAfterJitterMs = 1_000;
 /** A host keeps its place at an overloaded node, but one in this many consecutive failures lets it try the other nodes. */

@@ -114,13 +114,12 @@ export class EndpointPool {
    * Reports whether a late response means only that the endpoint is busy. A node that fails its health checks ends its subscriptions.
    * Probes and new connections would then add to the load, and so would a retry while the first attempt still runs.
    */
-  isKnownHealthy({ condition, heartbeatAtMs, respondedAtMs }: Endpoint): boolean {
-    const nowMs = this.#now();
-    return (
-      condition === 'serving' &&
-      nowMs - heartbeatAtMs < heartbeatLifetimeMs &&
-      nowMs - respondedAtMs < slowEndpointMsMax
-    );
+  isKnownHealthy(endpoint: Endpoint): boolean {
+    return this.#hasHeartbeat(endpoint) && this.#now() - endpoint.respondedAtMs < slowEndpointMsMax;
+  }
+
+  #hasHeartbeat({ condition, heartbeatAtMs }: Endpoint): boolean {
+    return condition === 'serving' && this.#now() - heartbeatAtMs < heartbeatLifetimeMs;
   }
 
   /** A caller that gives up early says nothing about the endpoint. A probe decides, unless another response arrives first. */
@@ -134,12 +133,12 @@ export class EndpointPool {
   }
 
   /**
-   * Probes the endpoint of a request that has no response, unless it has recently served another or is known to be healthy.
+   * Probes the endpoint of a request that has no response, unless it has recently served another or has a heartbeat.
    *
    * @returns True if the endpoint is ejected, and another one serves.
    */
   async checkSilence(endpoint: Endpoint): Promise<boolean> {
-    if (this.#now() - endpoint.respondedAtMs < silenceMsMax / 2 || this.isKnownHealthy(endpoint)) return false;
+    if (this.#now() - endpoint.respondedAtMs < silenceMsMax / 2 || this.#hasHeartbeat(endpoint)) return false;
     await this.#check(endpoint);
     await this.#failover;
     return endpoint.condition !== 'serving' && this.#current.condition === 'serving';

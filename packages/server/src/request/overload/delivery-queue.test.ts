@@ -24,8 +24,7 @@ async function runTimers(): Promise<void> {
   await runTimers();
 }
 
-/** Each delivery has a timeout of ten seconds. */
-function createNode(getDurationMs: (running: number) => number = () => 1_000) {
+function createNode(getDurationMs: (running: number) => number = () => 1_000, timeoutMs = 10_000) {
   const counts = { running: 0, late: 0 };
   const [queue, started] = [new DeliveryQueue({ nowMs: () => nowMs, after }), new Map<string, number | undefined>()];
   const send = (host: string, { held = '', tenant = 'root', signal = new AbortController().signal } = {}) => {
@@ -40,7 +39,7 @@ function createNode(getDurationMs: (running: number) => number = () => 1_000) {
       namespace: undefined,
       idempotencyKey: undefined,
       wrapTtl: undefined,
-      deadlineMs: 10_000,
+      deadlineMs: timeoutMs,
       signal,
     };
     return queue.run(
@@ -122,6 +121,27 @@ test('starts no delivery that misses its deadline on a node that completes two a
   expect((await Promise.all(starts)).reduce((sum, count) => sum + count)).toBeLessThan(250);
   expect(counts.late).toBe(0);
   expect(nowMs - startMs).toBeLessThan(65_000);
+});
+
+test.each([
+  { hosts: 80, requestsMax: 1 },
+  { hosts: 400, requestsMax: 2 },
+])('starts $hosts hosts with long timeouts in at most $requestsMax requests each', async ({ hosts, requestsMax }) => {
+  const { startHost, counts } = createNode((running) => 500 * running, 55_000);
+  const [startMs, starts] = [nowMs, Array.from({ length: hosts }, (_, index) => startHost(`host-${index}`))];
+  await runTimers();
+  expect([Math.max(...(await Promise.all(starts))), counts.late]).toEqual([requestsMax, 0]);
+  expect(nowMs - startMs).toBeLessThan(1.05 * 500 * hosts);
+});
+
+test('frees the places of a host as soon as it disconnects', async () => {
+  const [{ send, started, startFleet }, connection] = [createNode(), new AbortController()];
+  const { signal } = connection;
+  const responses = [...startFleet(16), send('restarted', { signal }), send('restarted', { signal })];
+  connection.abort();
+  await setImmediate();
+  await Promise.all([...responses, send('restarted'), runTimers()]);
+  expect(started.has('restarted')).toBe(true);
 });
 
 test('recognizes a delivery of one service that is not in a list', () => {

@@ -7,6 +7,7 @@ import type { RequestClass } from './classify-request.ts';
 import {
   deliveriesPerHostMax,
   deliveryRetryAfterMsMax,
+  deliveryRunMs,
   scheduledTimeoutMsMin,
   deliveryWaitFraction,
   deliveryWindow,
@@ -14,6 +15,7 @@ import {
   returnIntervalFraction,
   runningHostTurns,
   shedRetryAfterSeconds,
+  startIntervalSamples,
 } from './limits.ts';
 
 interface QueueClock {
@@ -22,6 +24,9 @@ interface QueueClock {
   /** Starts a timer, and returns the function that cancels it. */
   readonly after: (ms: number, run: () => void) => () => void;
 }
+
+/** The turn that all starting hosts share. */
+const startingKey = '';
 
 const systemClock: QueueClock = {
   nowMs: () => performance.now(),
@@ -63,8 +68,9 @@ export class DeliveryQueue {
     const isStarting = listServices(request).every((service) => !isObject(service) || !service['held']);
     this.#tenants.set(tenant, queue);
     queue.places.add(place);
+    const waitMs = Math.max(deliveryWaitFraction * timeoutMs, timeoutMs - deliveryRunMs);
     try {
-      if (await queue.waitForSlot(isStarting, request.signal, deliveryWaitFraction * timeoutMs))
+      if (await queue.waitForSlot(isStarting ? startingKey : hostId, request.signal, waitMs))
         return await queue.runInSlot(() => handle({ ...request, deadlineMs: timeoutMs - (nowMs() - queuedMs) }));
       const isScheduled = isStarting && !request.signal.aborted && timeoutMs >= scheduledTimeoutMsMin;
       const delayMs = isScheduled ? queue.scheduleReturn() : 0;
@@ -94,9 +100,8 @@ class TenantQueue {
   readonly #waiting = new RoundRobinQueue<() => void>();
   #window: number = deliveryWindow.initial;
   #running = 0;
-  #runningHostRequests = 0;
-  /** The moving average of the time between two completions. */
-  #intervalMs = deliveryWindow.targetMs / deliveryWindow.initial;
+  /** The times at which the latest starting hosts got their slots. The polls of running hosts do not shorten the backlog. */
+  #startTimesMs: readonly number[] = [];
   /** The time at which the last refused host returns. */
   #lastReturnMs = 0;
 
@@ -104,21 +109,28 @@ class TenantQueue {
     this.#clock = clock;
   }
 
-  /** Resolves to true if the caller has a slot. It must then call `runInSlot`. */
-  waitForSlot(isStarting: boolean, signal: AbortSignal, waitMs: number): Promise<boolean> {
-    if (this.#waiting.size >= waitingDeliveriesMax) return Promise.resolve(false);
-    // Each key has one turn in a round.
-    const key = isStarting ? 'starting' : this.#runningHostRequests++ % runningHostTurns;
+  /** Resolves to true if the caller has a slot. It must then call `runInSlot`. Keys take turns. */
+  waitForSlot(key: string, signal: AbortSignal, waitMs: number): Promise<boolean> {
+    const waitingMax = key === startingKey ? waitingDeliveriesMax / 2 : waitingDeliveriesMax;
+    if (signal.aborted || this.#waiting.size >= waitingMax) return Promise.resolve(false);
     return new Promise((resolve) => {
-      const cancelTimer = this.#clock.after(waitMs, () => {
-        this.#waiting.delete(key, start);
-        resolve(false);
-      });
-      const start = (): void => {
+      const end = (hasSlot: boolean): void => {
         cancelTimer();
-        if (!signal.aborted) this.#running += 1;
-        resolve(!signal.aborted);
+        signal.removeEventListener('abort', leave);
+        resolve(hasSlot);
       };
+      const leave = (): void => {
+        this.#waiting.delete(key, start);
+        end(false);
+      };
+      const start = (): void => {
+        this.#running += 1;
+        if (key === startingKey)
+          this.#startTimesMs = [...this.#startTimesMs.slice(-startIntervalSamples), this.#clock.nowMs()];
+        end(true);
+      };
+      const cancelTimer = this.#clock.after(waitMs, leave);
+      signal.addEventListener('abort', leave);
       this.#waiting.add(key, start);
       this.#startWaiting();
     });
@@ -131,17 +143,19 @@ class TenantQueue {
     } finally {
       const { min, max, targetMs, decrease } = deliveryWindow;
       const durationMs = this.#clock.nowMs() - startedMs;
-      this.#intervalMs += (durationMs / Math.max(this.#running, this.#window) - this.#intervalMs) / 8;
       this.#window = durationMs < targetMs ? Math.min(max, this.#window + 1) : Math.max(min, this.#window * decrease);
       this.#running -= 1;
       this.#startWaiting();
     }
   }
 
-  /** Returns a delay in milliseconds. The refused hosts then return at about the rate at which deliveries complete. */
+  /** Returns a delay in milliseconds. The refused hosts then return at about the rate at which hosts start. */
   scheduleReturn(): number {
     const nowMs = this.#clock.nowMs();
-    const nextMs = Math.max(0, this.#lastReturnMs - nowMs) + returnIntervalFraction * this.#intervalMs;
+    const [firstMs = nowMs, ...later] = this.#startTimesMs;
+    // A stall, or a period without starting hosts, says nothing about the capacity.
+    const intervalMs = Math.min((nowMs - firstMs) / (later.length || 1), deliveryWindow.targetMs);
+    const nextMs = Math.max(0, this.#lastReturnMs - nowMs) + returnIntervalFraction * intervalMs;
     // If all further hosts got the maximum, they would return together.
     const delayMs = nextMs > deliveryRetryAfterMsMax ? deliveryRetryAfterMsMax / 2 : nextMs;
     this.#lastReturnMs = nowMs + delayMs;

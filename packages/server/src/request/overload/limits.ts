@@ -86,13 +86,15 @@ export const deliveryWindow = { min: 3, initial: 4, max: 16, targetMs: 1_500, de
 export const deliveriesPerHostMax = 2;
 /** A shed delivery with a shorter timeout does not delay the return of other hosts, because a host could send many. */
 export const scheduledTimeoutMsMin = 4_000;
-/** Turns of running hosts for each turn of a starting host, while both wait. It does not grow with the fleet, so a new host always starts. */
-export const runningHostTurns = 7;
-/** Maximum waiting deliveries of one tenant. */
-export const waitingDeliveriesMax = 1_024;
+/** Maximum waiting deliveries of one tenant. Starting hosts may fill half of the queue. */
+export const waitingDeliveriesMax = 2_048;
 /** The part of its timeout for which a delivery may wait. The rest is several times `deliveryWindow.targetMs`. */
 export const deliveryWaitFraction = 0.45;
+/** A delivery with a long timeout may wait until only this much of it remains. */
+export const deliveryRunMs = 10_000;
+/** The number of recent starts from which their interval is estimated. It is twice the largest window. */
+export const startIntervalSamples = 32;
 /** Longest `Retry-After` of a starting host. It bounds the idle time that a wrong estimate can cause. */
-export const deliveryRetryAfterMsMax = 60_000;
-/** Refused hosts return at this fraction of the interval between deliveries. An early host only waits, and a late one wastes capacity. */
-export const returnIntervalFraction = 0.9;
+export const deliveryRetryAfterMsMax = 180_000;
+/** Refused hosts return at this fraction of the interval between starts. An early host only waits, and a late one wastes capacity. */
+export const returnIntervalFraction = 0.8;
