@@ -103,7 +103,8 @@ async function benchFleet(options: FleetOptions, report: WriteLine, print: Write
   const results = new Map<string, PhaseFigures>();
   for (const [name, run] of Object.entries(runs)) {
     const figures = await measurePhase(cluster, fleet, options.hosts, run);
-    report(`${name}: ${figures.seconds} s, ${figures.http_requests_per_host} requests per host`);
+    // A large fleet takes many minutes, and a later phase may fail.
+    report(`\n${formatPhases(new Map([[name, figures]]))}`);
     results.set(name, figures);
     if (name === options.lastPhase) break;
   }
