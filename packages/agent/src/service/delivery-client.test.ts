@@ -64,10 +64,26 @@ test.each<[string, Outcome, number]>([
 test.each([
   { held: undefined, expected: [55_000, undefined] },
   { held: 'tag', expected: [undefined, undefined] },
-])('only the first delivery of a host that holds nothing has a long timeout: $held', async ({ held, expected }) => {
+])('the first delivery has a long timeout if the host holds nothing: $held', async ({ held, expected }) => {
   const { client, timeouts, runTimers } = open(() => applied({ services: [{ absent: true }] }));
   for (const name of ['orders', 'billing']) await Promise.all([client.request({ name, held }, signal), runTimers(20)]);
   expect(timeouts).toEqual(expected);
+});
+
+test.each([
+  { held: undefined, expected: undefined },
+  { held: 'tag', expected: 55_000 },
+])('a running host returns soon after an overload, and waits only with tags: $held', async ({ held, expected }) => {
+  const { client, timeouts, runTimers } = open((names) =>
+    names.includes('orders')
+      ? applied({ services: [{ absent: true }] })
+      : { kind: 'refused', code: 'unavailable', subcode: 'overloaded', message: '', retryAfterMs: 180_000 },
+  );
+  for (const name of ['orders', 'billing']) {
+    client.request({ name, held }, signal).catch(() => undefined);
+    await runTimers(11_000);
+  }
+  expect(timeouts.slice(1)).toEqual([undefined, expected]);
 });
 
 test('a large report fails without the services', async () => {

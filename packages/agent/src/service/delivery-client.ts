@@ -18,7 +18,7 @@ import {
   carriedReportLengthMax,
   deliveryCollectionMs,
   failuresPerFailover,
-  firstDeliveryTimeoutMs,
+  queuedDeliveryTimeoutMs,
   retryAfterJitterMs,
   retryAfterMsMax,
 } from './limits.ts';
@@ -55,6 +55,7 @@ export class DeliveryClient {
   /** False while a request is scheduled or in flight. */
   #isIdle = true;
   #failures = 0;
+  #wasOverloaded = false;
   /** Whether the next request waits after a failure other than an overload. */
   #isBackingOff = false;
 
@@ -120,19 +121,21 @@ export class DeliveryClient {
     // A service that fills each response, or makes it fail, must not stay ahead of the others.
     for (const first of services.slice(0, 1)) if (this.#services.delete(first)) this.#services.add(first);
     const retriesOverload = (this.#failures + 1) % failuresPerFailover === 0;
-    const isStarting = !this.hasResponse && services.length > 0 && services.every(({ request }) => !request.held);
+    // A node queues a request without tags behind the starting hosts, so a running host's other services would wait too.
+    const hasTags = services.some(({ request }) => request.held !== undefined);
+    const mayWait = hasTags ? this.#wasOverloaded : !this.hasResponse && services.length > 0;
     const outcome = await this.#host.request('write', deliveryPath, data, {
       signal,
       idempotencyKeys: 'none',
       retriesOverload,
       mayAbandon: true,
-      ...(isStarting && { deadlineMs: firstDeliveryTimeoutMs }),
+      ...(mayWait && { deadlineMs: queuedDeliveryTimeoutMs }),
     });
     if (outcome.kind !== 'applied') return this.#fail(outcome);
     const host = decodeResponse(outcome.data, services.length);
     if (host === undefined)
       return this.#fail({ kind: 'unknown', message: `${deliveryPath} returned a malformed response` });
-    [this.hasResponse, this.#failures] = [true, 0];
+    [this.hasResponse, this.#failures, this.#wasOverloaded] = [true, 0, false];
     report?.resolve(host);
     for (const [index, result] of host.services.entries())
       if (!('deferred' in result)) services[index]?.resolve({ host, result });
@@ -153,9 +156,10 @@ export class DeliveryClient {
     // The session has not retried these failures, so the first one is not reported.
     if (++this.#failures > 1 || !(isOverload || outcome.kind === 'unknown' || outcome.code === 'deadline-exceeded'))
       for (const { reject } of [...this.#services, ...this.#reports]) reject(error);
-    this.#isBackingOff = !isOverload;
+    [this.#isBackingOff, this.#wasOverloaded] = [!isOverload, isOverload];
     if (!isOverload || outcome.retryAfterMs === undefined) throw error;
-    return Math.min(outcome.retryAfterMs, retryAfterMsMax) + randomInt(retryAfterJitterMs);
+    const delayMsMax = retryAfterMsMax[this.hasResponse ? 'running' : 'starting'];
+    return Math.min(outcome.retryAfterMs, delayMsMax) + randomInt(retryAfterJitterMs);
   }
 }
 

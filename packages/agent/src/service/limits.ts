@@ -22,13 +22,13 @@ export const trialErrorLengthMax = 400;
 export const lostSourceCheckIntervalMs = 1_000;
 /** Time for which calls are collected for one delivery request. It is below `batchDelayMs`, so that a poll joins the revalidation's batch. */
 export const deliveryCollectionMs = 4;
-/** Maximum `Retry-After` that the agent obeys. A node asks for no more. */
-export const retryAfterMsMax = 180_000;
+/** Maximum `Retry-After` that the agent obeys. A running host's new service must not delay the changes of its others for minutes. */
+export const retryAfterMsMax = { starting: 180_000, running: 10_000 } as const;
 /**
- * Timeout of a host's first delivery, which waits in a node's queue while a fleet starts. It is below the 60 seconds after which many
- * load balancers end a request. The host still leaves a node whose health check fails.
+ * Timeout of a delivery that is likely to wait in a node's queue: a host's first, and one after an overload. It is below the 60 seconds after
+ * which many load balancers end a request. The host still leaves a node whose health check fails.
  */
-export const firstDeliveryTimeoutMs = 55_000;
+export const queuedDeliveryTimeoutMs = 55_000;
 /** `Retry-After` has whole seconds, so the hosts that get the same value spread over one second. */
 export const retryAfterJitterMs = 1_000;
 /** A host keeps its place at an overloaded node, but one in this many consecutive failures lets it try the other nodes. */

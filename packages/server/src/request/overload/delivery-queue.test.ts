@@ -144,6 +144,18 @@ test('frees the places of a host as soon as it disconnects', async () => {
   expect(started.has('restarted')).toBe(true);
 });
 
+test("one host's refused requests do not delay the return of another", async () => {
+  const [{ send }, connections] = [createNode(), Array.from({ length: 1_028 }, () => new AbortController())];
+  // Four deliveries run, and the others fill the queue.
+  const backlog = connections.map(({ signal }, index) => send(`host-${index}`, { signal }));
+  nowMs += 900;
+  for (let count = 0; count < 100; count++) await send('hostile');
+  const response = await send('honest');
+  for (const connection of connections) connection.abort();
+  await Promise.all([...backlog, runTimers()]);
+  expect(response).toEqual({ kind: 'shed', retryAfterSeconds: 1 });
+});
+
 test('recognizes a delivery of one service that is not in a list', () => {
   const forms = [{ name: 'orders' }, [], undefined];
   expect(forms.map((services) => isDelivery({ path: 'team/sys/hosts/self/deliver', data: { services } }))).toEqual([

@@ -8,7 +8,6 @@ import {
   deliveriesPerHostMax,
   deliveryRetryAfterMsMax,
   deliveryRunMs,
-  scheduledTimeoutMsMin,
   deliveryWaitFraction,
   deliveryWindow,
   waitingDeliveriesMax,
@@ -26,7 +25,7 @@ interface QueueClock {
 }
 
 /** The turn that all starting hosts share. */
-const startingKey = '';
+const startingKey = 'starting';
 
 const systemClock: QueueClock = {
   nowMs: () => performance.now(),
@@ -70,10 +69,9 @@ export class DeliveryQueue {
     queue.places.add(place);
     const waitMs = Math.max(deliveryWaitFraction * timeoutMs, timeoutMs - deliveryRunMs);
     try {
-      if (await queue.waitForSlot(isStarting ? startingKey : hostId, request.signal, waitMs))
+      if (await queue.waitForSlot(isStarting, request.signal, waitMs))
         return await queue.runInSlot(() => handle({ ...request, deadlineMs: timeoutMs - (nowMs() - queuedMs) }));
-      const isScheduled = isStarting && !request.signal.aborted && timeoutMs >= scheduledTimeoutMsMin;
-      const delayMs = isScheduled ? queue.scheduleReturn() : 0;
+      const delayMs = isStarting && !request.signal.aborted ? queue.scheduleReturn(hostId) : 0;
       return { kind: 'shed', retryAfterSeconds: Math.max(shedRetryAfterSeconds, Math.ceil(delayMs / 1_000)) };
     } finally {
       queue.places.delete(place);
@@ -100,19 +98,25 @@ class TenantQueue {
   readonly #waiting = new RoundRobinQueue<() => void>();
   #window: number = deliveryWindow.initial;
   #running = 0;
+  #runningHostRequests = 0;
   /** The times at which the latest starting hosts got their slots. The polls of running hosts do not shorten the backlog. */
   #startTimesMs: readonly number[] = [];
   /** The time at which the last refused host returns. */
   #lastReturnMs = 0;
+  /** A host that returns early keeps its time, so that it cannot delay the others. */
+  readonly #returnMsByHost = new Map<string, number>();
 
   constructor(clock: QueueClock) {
     this.#clock = clock;
   }
 
-  /** Resolves to true if the caller has a slot. It must then call `runInSlot`. Keys take turns. */
-  waitForSlot(key: string, signal: AbortSignal, waitMs: number): Promise<boolean> {
-    const waitingMax = key === startingKey ? waitingDeliveriesMax / 2 : waitingDeliveriesMax;
-    if (signal.aborted || this.#waiting.size >= waitingMax) return Promise.resolve(false);
+  /** Resolves to true if the caller has a slot. It must then call `runInSlot`. */
+  waitForSlot(isStarting: boolean, signal: AbortSignal, waitMs: number): Promise<boolean> {
+    const starting = this.#waiting.count(startingKey);
+    const waiting = isStarting ? starting : this.#waiting.size - starting;
+    if (signal.aborted || waiting >= waitingDeliveriesMax) return Promise.resolve(false);
+    // Each key has one turn in a round.
+    const key = isStarting ? startingKey : this.#runningHostRequests++ % runningHostTurns;
     return new Promise((resolve) => {
       const end = (hasSlot: boolean): void => {
         cancelTimer();
@@ -125,8 +129,7 @@ class TenantQueue {
       };
       const start = (): void => {
         this.#running += 1;
-        if (key === startingKey)
-          this.#startTimesMs = [...this.#startTimesMs.slice(-startIntervalSamples), this.#clock.nowMs()];
+        if (isStarting) this.#startTimesMs = [...this.#startTimesMs.slice(-startIntervalSamples), this.#clock.nowMs()];
         end(true);
       };
       const cancelTimer = this.#clock.after(waitMs, leave);
@@ -150,8 +153,10 @@ class TenantQueue {
   }
 
   /** Returns a delay in milliseconds. The refused hosts then return at about the rate at which hosts start. */
-  scheduleReturn(): number {
+  scheduleReturn(hostId: string): number {
     const nowMs = this.#clock.nowMs();
+    const remainingMs = (this.#returnMsByHost.get(hostId) ?? 0) - nowMs;
+    if (remainingMs > 0) return remainingMs;
     const [firstMs = nowMs, ...later] = this.#startTimesMs;
     // A stall, or a period without starting hosts, says nothing about the capacity.
     const intervalMs = Math.min((nowMs - firstMs) / (later.length || 1), deliveryWindow.targetMs);
@@ -159,6 +164,7 @@ class TenantQueue {
     // If all further hosts got the maximum, they would return together.
     const delayMs = nextMs > deliveryRetryAfterMsMax ? deliveryRetryAfterMsMax / 2 : nextMs;
     this.#lastReturnMs = nowMs + delayMs;
+    this.#returnMsByHost.set(hostId, this.#lastReturnMs);
     return delayMs;
   }
 

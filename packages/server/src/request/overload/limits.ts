@@ -84,10 +84,10 @@ export const shedRetryAfterSeconds = 1;
 export const deliveryWindow = { min: 3, initial: 4, max: 16, targetMs: 1_500, decrease: 0.8 } as const;
 /** Maximum waiting and running deliveries of one host. An agent sends one, but the node may still have one that the agent has given up. It is below `deliveryWindow.min`. */
 export const deliveriesPerHostMax = 2;
-/** A shed delivery with a shorter timeout does not delay the return of other hosts, because a host could send many. */
-export const scheduledTimeoutMsMin = 4_000;
-/** Maximum waiting deliveries of one tenant. Starting hosts may fill half of the queue. */
-export const waitingDeliveriesMax = 2_048;
+/** Turns of running hosts for each turn of a starting host, while both wait. It does not grow with the fleet, so a new host always starts. */
+export const runningHostTurns = 7;
+/** Maximum waiting deliveries of one tenant's starting hosts, and of its running hosts. */
+export const waitingDeliveriesMax = 1_024;
 /** The part of its timeout for which a delivery may wait. The rest is several times `deliveryWindow.targetMs`. */
 export const deliveryWaitFraction = 0.45;
 /** A delivery with a long timeout may wait until only this much of it remains. */
