@@ -113,7 +113,8 @@ function findOwnerNamespace(
   if (subject === undefined) return undefined;
   if (subject.kind === 'lease') return parseLeaseIdSuffix(subject.id);
   const named = subject.kind === 'token' && subject.value !== '' ? Secret.fromText(subject.value) : callerToken;
-  const token = findAnyToken(runtime, named, now);
+  // The caller's credential may be a session cookie, which only findValidToken opens.
+  const token = named === callerToken ? findValidToken(runtime, named, now) : findAnyToken(runtime, named, now);
   if (subject.kind === 'wrapping-token' && token?.policies.includes(responseWrappingPolicyName) !== true)
     return undefined;
   // A public wrapping token has its cubbyhole in the root namespace, whichever namespace issued it.
