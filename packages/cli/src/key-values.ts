@@ -1,5 +1,4 @@
-import { parseEnvFile } from '@lockstep/agent/format/env-file';
-import { FormatError } from '@lockstep/agent/format/variables';
+import { parseEnvFile } from '@lockstep/contract/env-file';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { isJsonObject, parseExactJson } from '@lockstep/contract/json';
 import { createLocalError } from './failure.ts';
@@ -41,9 +40,9 @@ export function parseSecretFile(text: string, source: string): JsonObject {
     const values = parseEnvFile(text);
     // Empty input, as from a failed pipeline, would erase the secret. One word in base64 would become a field's name.
     if (values.size > 1 || [...values.values()].some((value) => !/^=?$/.test(value))) return Object.fromEntries(values);
-    throw new FormatError('it has no values');
+    throw new SyntaxError('it has no values');
   } catch (error) {
-    if (!(error instanceof FormatError)) throw error;
+    if (!(error instanceof SyntaxError)) throw error;
     throw createLocalError(
       `${name} is not valid JSON or .env text: ${error.message}`,
       `To store it as one field, write key=${source}.`,

@@ -1,6 +1,6 @@
 import { runInNewContext } from 'node:vm';
 import { parseVolumeAttributes } from '@lockstep/agent/csi/volume-attributes';
-import { parseEnvFile } from '@lockstep/agent/format/env-file';
+import { parseEnvFile } from '@lockstep/contract/env-file';
 import { FormatError } from '@lockstep/agent/format/variables';
 import { StatusError } from '@lockstep/agent/grpc-methods';
 import { MappingError, parseMappings } from '@lockstep/agent/run/mappings';
@@ -94,8 +94,8 @@ export function fuzzAgentParsers(
     try {
       runInNewContext('parse(text)', { parse, text }, { timeout: parseTimeoutMs });
     } catch (error) {
-      if (![StatusError, FormatError, MappingError].some((type) => error instanceof type))
-        failures.push(`${String(error)}: ${input}`);
+      const expected = parse === parseEnvFile ? [SyntaxError] : [StatusError, FormatError, MappingError];
+      if (!expected.some((type) => error instanceof type)) failures.push(`${String(error)}: ${input}`);
     }
     const cpuMs = Math.round(readOwnThreadCpuMs() - startedMs);
     longestMs = Math.max(longestMs, cpuMs);

@@ -2,7 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { parse } from 'dotenv';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { formatEnvFile, parseEnvFile } from './env-file.ts';
+import { parseEnvFile } from '@lockstep/contract/env-file';
+import { formatEnvFile } from './env-file.ts';
 import { toVariables } from './variables.ts';
 
 const characters = Array.from('an \t\n\r\'"`$\\#=~*;(){}!é😀');

@@ -1,3 +1,4 @@
+import { describeRolloutChange, listRolloutChanges } from '@lockstep/contract/rollout-changes';
 import type { RolloutStatus } from '@lockstep/contract/rollout-reports';
 import { formatLines } from '../access/report-text.ts';
 
@@ -5,16 +6,13 @@ const namedHostsMax = 10;
 
 /** Formats a rollout's state, what it changes, and how to end a halt. */
 export function formatRollout(name: string, rollout: RolloutStatus): string {
-  const { state, halt, newest, starting } = rollout;
+  const { state, halt } = rollout;
   if (state === 'none')
     return formatLines([`${name} has no rollout, because no agent delivers it with a reload command.`]);
-  const changes = [
-    { subject: 'the definition', from: starting.version, to: newest.version, command: 'service', target: name },
-    ...Object.entries(starting.secrets).map(([path, from]) => {
-      return { subject: path, from, to: newest.secrets[path] ?? from, command: 'kv', target: path };
-    }),
-  ].filter(({ from, to }) => from !== to);
-  const undo = changes.map(({ command, from, target }) => `lockstep ${command} rollback --version=${from} ${target}`);
+  const changes = listRolloutChanges(rollout);
+  const undo = changes.map(
+    ({ path, from }) => `lockstep ${path === undefined ? 'service' : 'kv'} rollback --version=${from} ${path ?? name}`,
+  );
   const remedies = [
     `Correct the change, or roll it back: ${undo.join('; ') || 'see lockstep kv rollback and lockstep service rollback'}`,
     `To deliver it to all hosts at once: lockstep service rollout --now ${name}`,
@@ -22,7 +20,7 @@ export function formatRollout(name: string, rollout: RolloutStatus): string {
   return formatLines([
     `The rollout of ${name} is ${state.replace('-', ' ')}.`,
     halt === null ? '' : `Failed:   ${halt.host}: ${halt.reason}`,
-    ...changes.map(({ subject, from, to }) => `Change:   ${subject}, from version ${from} to ${to || 'a deleted one'}`),
+    ...changes.map((change) => `Change:   ${describeRolloutChange(change)}`),
     formatHosts('Updated: ', rollout.updated),
     formatHosts('Updating:', rollout.updating),
     formatHosts('Waiting: ', rollout.waiting),
