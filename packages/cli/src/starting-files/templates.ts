@@ -45,7 +45,7 @@ cluster:
 mounts:
   secret: { type: kv-v2 }
 auth:
-  userpass: { type: userpass }
+  userpass: { type: userpass, config: { listing_visibility: unauth } }
 policies:
   admin: path "*" { capabilities = ["create", "read", "update", "patch", "delete", "list", "scan", "sudo"] }
   backup: path "sys/storage/raft/snapshot" { capabilities = ["read", "sudo"] }
@@ -67,7 +67,11 @@ identity:
 export function buildMountFiles(trustDomain: string, declared: ReadonlySet<string>): readonly NewFile[] {
   const sections = {
     mounts: { secret: { type: 'kv-v2' }, spiffe: { type: 'spiffe' } },
-    auth: { userpass: { type: 'userpass' }, approle: { type: 'approle' }, spiffe: { type: 'spiffe' } },
+    auth: {
+      userpass: { type: 'userpass', config: { listing_visibility: 'unauth' } },
+      approle: { type: 'approle' },
+      spiffe: { type: 'spiffe' },
+    },
     objects: {
       // Each login of a service on a host signs a JWT, and ES256 is cheaper than the default.
       'spiffe/config': { trust_domain: trustDomain, jwt_signing_algorithm: 'ES256' },
