@@ -487,9 +487,6 @@ importers:
       '@lockstep/contract':
         specifier: workspace:*
         version: link:../contract
-      dotenv:
-        specifier: 'catalog:'
-        version: 18.0.10
       preact:
         specifier: 'catalog:'
         version: 11.2.0

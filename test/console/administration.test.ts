@@ -13,6 +13,7 @@ import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { runWithClusterFile } from './apply-cluster-file.ts';
 import {
   type ConsolePage,
+  chooseUnlistedMethod,
   findChromium,
   logIn,
   openBrowser,
@@ -296,10 +297,10 @@ describe('tools', () => {
     await call('POST', 'sys/mounts/apps', { type: 'kv-v2' });
     await call('POST', 'apps/data/web', { data: { retries: 3, PORT: '80' } });
     await open(page, '#/secrets/apps/web?edit=yes');
-    await press(page, 'Import .env');
+    await press(page, 'Paste .env');
     const buffer = Buffer.from('# Shop\r\nexport PORT=8080 # comment\r\nKEY="a#b\nc"\r\nURL=https://x/?a=b\r\n');
-    await field(page, 'File').setInputFiles({ name: '.env', mimeType: 'text/plain', buffer });
-    await expect.poll(() => field(page, 'Or paste its content').inputValue()).toContain('PORT');
+    await field(page, 'Or choose a file').setInputFiles({ name: '.env', mimeType: 'text/plain', buffer });
+    await expect.poll(() => field(page, 'Content').inputValue()).toContain('PORT');
     await press(page, 'Import');
     await press(page, 'Save as version 2');
     await page.getByRole('button', { name: 'Show KEY' }).waitFor();
@@ -407,7 +408,7 @@ describe('namespaces', () => {
 
   browserTest('let a tenant administrator get a certificate and a database user', async () => {
     const { page, errors } = await openSeparateConsolePage(browser, node.http);
-    await page.getByRole('tab', { name: 'User name' }).click();
+    await chooseUnlistedMethod(page, 'User name');
     await page.getByRole('textbox', { name: 'User name' }).fill('tess');
     await fill(page, { Password: 'made-up', Namespace: 'shop' });
     await press(page, 'Log in');

@@ -38,8 +38,15 @@ export async function openSeparateConsolePage(browser: Browser, address: string)
   return await openConsolePage(context, address);
 }
 
+export async function chooseUnlistedMethod(page: Page, name: string): Promise<void> {
+  await page.getByRole('tablist').waitFor();
+  const others = page.getByRole('button', { name: 'Other methods' });
+  if (await others.isVisible()) await others.press('Enter');
+  await page.getByRole('tab', { name }).click();
+}
+
 export async function logInWithPassword(page: Page, username: string, password: string): Promise<void> {
-  await page.getByRole('tab', { name: 'User name' }).click();
+  await chooseUnlistedMethod(page, 'User name');
   await page.getByRole('textbox', { name: 'User name' }).fill(username);
   await page.getByLabel('Password').fill(password);
   await page.getByRole('button', { name: 'Log in', exact: true }).click();

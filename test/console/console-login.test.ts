@@ -6,6 +6,7 @@ import { computePasscode, getAt } from '../support/login-mfa.fixture.ts';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import {
+  chooseUnlistedMethod,
   findChromium,
   logIn,
   logInWithPassword,
@@ -96,6 +97,8 @@ browserTest('logs in with OIDC in a popup window', async (page) => {
   await other.evaluate(
     "void setInterval(() => new BroadcastChannel('lockstep-login').postMessage('?error=other&state=other'), 20)",
   );
+  expect(await page.getByRole('tab').allInnerTexts()).toEqual(['Token']);
+  await page.getByRole('button', { name: 'Other methods' }).click();
   await page.getByRole('tab', { name: 'Token' }).focus();
   for (const name of ['Plugin', 'GitHub', 'OIDC']) {
     await page.keyboard.press('ArrowLeft');
@@ -127,7 +130,7 @@ browserTest('sends a password to the namespace of a link only after the user cho
   const listed = page.waitForResponse('**/sys/internal/ui/mounts');
   await page.goto(`${node.http}/ui/?${parameters}#/?${parameters}`);
   await listed;
-  await page.getByRole('tab', { name: 'User name' }).click();
+  await chooseUnlistedMethod(page, 'User name');
   expect(await submitPassword()).toEqual([undefined, '/v1/auth/userpass/login/sam']);
   await page.getByRole('alert').waitFor();
 
@@ -137,6 +140,7 @@ browserTest('sends a password to the namespace of a link only after the user cho
   await page.getByRole('navigation', { name: 'Sections' }).waitFor();
   await page.reload();
   await page.getByRole('button', { name: 'Namespace shop' }).waitFor();
+  await page.getByText('staff-sam').waitFor();
   await logOut(page);
   await page.goto(`${node.http}/ui/`);
 });
@@ -192,6 +196,86 @@ browserTest('offers the listed methods first', async (page) => {
   await page.keyboard.press('Enter');
   await page.getByText('people-eve').waitFor();
 });
+
+browserTest('offers single sign-on before passwords, and reaches an unlisted mount of a listed type', async (page) => {
+  await logOut(page);
+  await node.data('POST', 'sys/auth/ci', { type: 'jwt' });
+  for (const [path, visibility] of Object.entries({
+    ci: 'unauth',
+    userpass: 'unauth',
+    oidc: 'unauth',
+    people: 'hidden',
+  }))
+    await node.data('POST', `sys/auth/${path}/tune`, { listing_visibility: visibility });
+  await page.reload();
+  await page.getByRole('tab', { name: 'OIDC', selected: true }).waitFor();
+  expect(await page.getByRole('tab').allInnerTexts()).toEqual(['OIDC', 'User name', 'ci/', 'Token']);
+  await page.getByRole('tab', { name: 'User name' }).click();
+  await page.getByRole('button', { name: 'Other methods' }).click();
+  await page.getByLabel('Mount path').fill('people');
+  await logInWithPassword(page, 'eve', 'pw');
+  await page.getByText('people-eve').waitFor();
+});
+
+browserTest('accepts an invitation once, and keeps it out of URLs', async (page) => {
+  await node.data('POST', 'shop/sys/auth/userpass', { type: 'userpass' });
+  const secret = String((await node.data('POST', 'shop/sys/users/ida/invite', {}))['secret']);
+  const fields = { r: [['', ['https://127.0.0.1:1']]], n: 'shop', u: 'ida', w: secret };
+  const link = `${node.http}/ui/#/invitation/lockstep-user-1.${Buffer.from(JSON.stringify(fields)).toString('base64url')}`;
+  const recipients: string[] = [];
+  page.on('request', (request) => {
+    const sent = JSON.stringify([request.url().split('#')[0], request.headers(), request.postData()]);
+    if (sent.includes(secret) || sent.includes('lockstep-user')) recipients.push(request.url());
+  });
+  await page.goto(link.slice(0, -8));
+  await page.getByRole('alert').getByText('This invitation is incomplete').waitFor();
+  await page.goto('about:blank');
+  await page.goto(link);
+  await page.getByText('belongs to the namespace shop').waitFor();
+  const { entries } = await (await page.context().newCDPSession(page)).send('Page.getNavigationHistory');
+  expect(entries.map(({ url }) => url).join()).not.toContain('lockstep-user');
+  await submitNewPassword(page, 'first password', 'typo');
+  await page.getByRole('alert').getByText('The two passwords differ').waitFor();
+  await submitNewPassword(page, 'first password');
+  await page.getByText('userpass-ida').waitFor();
+  expect(recipients).toEqual([`${node.http}/v1/sys/users/ida/accept`]);
+  await page.goto(link);
+  await submitNewPassword(page, 'other password');
+  await page.getByRole('alert').getByText('invitation').waitFor();
+  await page.getByRole('button', { name: 'Cancel' }).click();
+});
+
+browserTest('changes a password only with the current one and a one-time code', async (page) => {
+  const write = (path: string, body: { readonly [name: string]: unknown }) => node.data('POST', `shop/${path}`, body);
+  const tryLogin = (password: string) => node.call('POST', 'shop/auth/userpass/login/ida', { body: { password } });
+  const entityId = getAt((await tryLogin('first password')).body, 'auth.entity_id');
+  const { method_id: methodId } = await write('identity/mfa/method/totp', { issuer: 'Acme' });
+  const { url } = await write('identity/mfa/method/totp/admin-generate', { method_id: methodId, entity_id: entityId });
+  await write('identity/mfa/login-enforcement/all', { mfa_method_ids: [methodId], auth_method_types: 'userpass' });
+  await page.getByRole('link', { name: 'Change password' }).click();
+  await page.getByLabel('Current password').fill('wrong');
+  await submitNewPassword(page, 'second password');
+  await page.getByRole('alert').waitFor();
+  await page.getByLabel('Current password').fill('first password');
+  await submitNewPassword(page, 'second password');
+  await page.getByRole('button', { name: 'Cancel' }).click();
+  expect((await tryLogin('second password')).status).toBe(400);
+  await page.getByLabel('Current password').fill('first password');
+  await submitNewPassword(page, 'second password');
+  await page.getByLabel('One-time code').fill(computePasscode(String(url)));
+  await page.getByRole('button', { name: 'Verify' }).click();
+  await page.getByText('Your password is changed').waitFor();
+  expect((await tryLogin('second password')).status).toBe(200);
+  await page.reload();
+  await page.getByText('userpass-ida').waitFor();
+  await page.goto(`${node.http}/ui/`);
+});
+
+async function submitNewPassword(page: Page, password: string, repeated = password): Promise<void> {
+  await page.getByLabel('New password').fill(password);
+  await page.getByLabel('Repeat the password').fill(repeated);
+  await page.keyboard.press('Enter');
+}
 
 browserTest('pages and filters a folder of 10,000 secrets', async (page) => {
   await node.call('POST', 'sys/mounts/team', { body: { type: 'kv', options: { version: '2' } } });

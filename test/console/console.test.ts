@@ -142,7 +142,7 @@ describe('secrets', () => {
     await page.getByRole('button', { name: 'Save as version 4' }).click();
     await page
       .getByRole('alert')
-      .getByText(/check-and-set/)
+      .getByText(/Saving again replaces their change to user/)
       .waitFor();
   });
 

@@ -56,7 +56,9 @@ const follow = (page: Page, name: string) => page.getByRole('link', { name, exac
 const readVerdict = (page: Page) => page.locator('.verdict').innerText();
 
 async function compare(page: Page, paths: string): Promise<void> {
-  await follow(page, 'Environments');
+  // A single path starts no comparison, whose requests the tests would count.
+  await page.evaluate("location.hash = '#/environments/one-path'");
+  await page.locator('summary', { hasText: 'one-path' }).click();
   await page.getByLabel('Paths').fill(paths);
   await page.getByRole('button', { name: 'Compare' }).click();
 }
@@ -73,7 +75,6 @@ browserTest(
   'marks missing, deleted and denied keys for a member who can read no value',
   async (page) => {
     await follow(page, 'Environments');
-    await follow(page, 'secret/shop/dev/, secret/shop/staging/, secret/shop/production/');
     expect(await readRows(page)).toEqual([
       'Secret and key dev staging production',
       'mail 2 keys Deleted 2 keys',
@@ -132,11 +133,12 @@ browserTest('finds environments that are mounts, namespaces, top folders or secr
   }
   for (const path of ['teams/kv-qa/', 'qa/kv/', 'secret/qa/', 'secret/app/qa']) {
     await follow(page, 'Environments');
-    await follow(page, `${path}, ${path.replace('qa', 'prod')}`);
+    await follow(page, path.replace('qa', '*'));
+    await page.getByText(`${path}, ${path.replace('qa', 'prod')}`).waitFor();
     expect((await readRows(page)).slice(2), path).toEqual([
       'both Present Present',
-      'prod Missing Present',
-      'qa Present Missing',
+      expect.stringMatching(/^prod Missing ?Add prod to \S*qa.* Present$/),
+      expect.stringMatching(/^qa Present Missing ?Add qa to \S*prod/),
     ]);
   }
 });

@@ -1,4 +1,4 @@
-// Tests what the console does between a save and the reload that follows it, and where the focus goes after a dialog.
+// Tests what the console saves, what it does until the reload that follows, and where the focus goes after a dialog.
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
@@ -135,4 +135,69 @@ browserTest('returns the focus after a confirmation is followed by its result', 
   await press(page, 'Done');
   await page.getByRole('dialog').waitFor({ state: 'detached' });
   expect(await page.locator('button:focus').allInnerTexts()).toEqual([expect.stringMatching(/^Rotate/)]);
+});
+
+async function paste(page: Page, text: string): Promise<void> {
+  await page.evaluate(`navigator.clipboard.writeText(${JSON.stringify(text)})`);
+  await page.getByLabel('Field', { exact: true }).last().press('ControlOrMeta+V');
+}
+
+browserTest('shows the masked difference of a pasted .env file, and keeps the types of other values', async (page) => {
+  const kept = { PORT: 80, FLAGS: { beta: true }, UNSET: null };
+  await call('POST', 'apps/data/pasted', { data: { ...kept, API_KEY: 'made-up-old', LEGACY_URL: 'made-up' } });
+  await open(page, '#/secrets/apps/pasted?edit=yes');
+  await press(page, 'Remove LEGACY_URL');
+  await press(page, 'Add a field');
+  await paste(page, 'A=1\nmade-up');
+  await page.getByRole('alert').getByText('line 2: expected NAME=value').waitFor();
+  await paste(page, 'PORT=80\nexport API_KEY=made-up#new\nconstructor="a\\"b"\n');
+  await page.getByLabel('Value of constructor').waitFor();
+  const changes = await page.locator('.compared tbody tr').allTextContents();
+  expect(changes.map((row) => row.replace(/[•–]+/, ' '))).toEqual([
+    'API_KEY changed',
+    'LEGACY_URL removed',
+    'constructor added',
+  ]);
+  await press(page, 'Show values');
+  await page.getByRole('row', { name: 'API_KEY made-up-old made-up#new' }).waitFor();
+  await press(page, 'Save as version 2');
+  await page.getByRole('link', { name: 'Edit' }).waitFor();
+  expect((await call('GET', 'apps/data/pasted')).data).toEqual({ ...kept, API_KEY: 'made-up#new', constructor: 'a"b' });
+});
+
+for (const type of ['kv', 'kv-v2'])
+  browserTest(`keeps the changes of both writers in a ${type} mount`, async (page) => {
+    await call('POST', `sys/mounts/${type}`, { type });
+    const path = type === 'kv' ? 'kv/shared' : 'kv-v2/data/shared';
+    const put = (data: { readonly [name: string]: unknown }) => call('POST', path, type === 'kv' ? data : { data });
+    const read = async () => (type === 'kv' ? await call('GET', path) : (await call('GET', path)).data);
+    await put({ a: '1', b: '1', c: '1', d: '1' });
+    await open(page, `#/secrets/${type}/shared?edit=yes`);
+    await page.getByLabel('Value of a').fill('mine');
+    await press(page, 'Remove b');
+    const theirs = { a: '1', b: '1', c: 'theirs', e: 5 };
+    await put(theirs);
+    await page.getByRole('button', { name: /^Save/ }).click();
+    await page.getByRole('alert').getByText('someone else has changed c, d, e').waitFor();
+    expect(await read()).toEqual(theirs);
+    await page.getByRole('button', { name: /^Save/ }).click();
+    await page.getByRole('link', { name: 'Edit' }).waitFor();
+    expect(await read()).toEqual({ a: 'mine', c: 'theirs', e: 5 });
+  });
+
+browserTest('fills the gaps of an environment in the grid', async (page) => {
+  await call('POST', 'apps/data/shop/staging/web', { data: { PORT: 80, SESSION_KEY: 'staging' } });
+  await call('POST', 'apps/data/shop/staging/mail', { data: { SMTP_PASSWORD: 'staging' } });
+  await call('POST', 'apps/data/shop/production/web', { data: { PORT: 443 } });
+  await open(page, '#/environments');
+  for (const [name, key] of Object.entries({ web: 'SESSION_KEY', mail: 'SMTP_PASSWORD' })) {
+    await press(page, `Add ${key} to apps/shop/production/${name}`);
+    await page.getByLabel(`Value of ${key}`).fill('new');
+    await press(page, 'Save');
+    await page.getByRole('row', { name: `${key} Present Present` }).waitFor();
+  }
+  expect((await call('GET', 'apps/data/shop/production/web')).data).toEqual({ PORT: 443, SESSION_KEY: 'new' });
+  await open(page, '#/secrets/apps/shop/');
+  await page.getByRole('link', { name: 'Compare the keys of these folders' }).click();
+  await page.getByText('Every environment has the 3 keys').waitFor();
 });

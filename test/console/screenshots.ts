@@ -46,7 +46,7 @@ const otherShots: readonly Shot[] = [
   { name: 'derived', hash: '#/access/policy/service%2Fshop-orders', ready: 'belongs to the service' },
   { name: 'mounts', hash: '#/secrets', ready: 'Team secrets' },
   { name: 'folder', hash: '#/secrets/secret/web/', ready: 'cdn-token' },
-  { name: 'import', hash: '#/secrets/secret/web/cdn-token?edit=yes', ready: 'Import', prepare: (page) => click(page, 'Import .env') },
+  { name: 'import', hash: '#/secrets/secret/web/cdn-token?edit=yes', ready: 'Paste', prepare: (page) => click(page, 'Paste .env') },
   { name: 'metadata', hash: '#/secrets/secret/web/cdn-token', ready: 'Versions', prepare: (page) => click(page, 'Edit metadata') },
   { name: 'issued', hash: '#/certificates/pki', ready: 'node-1.example.com', prepare: issueCertificate },
   { name: 'engines', hash: '#/engines', ready: 'Team secrets' },
@@ -92,8 +92,7 @@ const developerShots: readonly Shot[] = [
 const ownerShots: readonly Shot[] = [
   { name: 'service', hash: '#/services/shop-orders', ready: 'Recent denials' },
   { name: 'new-service', hash: '#/services?new=yes&owner=shop', ready: 'Runs on', prepare: describeService },
-  { name: 'keys', hash: '#/environments', ready: 'secret/shop/dev/', prepare: compareKeys },
-  { name: 'environments', hash: '#/environments', ready: 'secret/shop/dev/' },
+  { name: 'keys', hash: '#/environments', ready: 'WEBHOOK_SECRET' },
   { name: 'my-home', hash: '#/', ready: 'My secrets' },
   {
     name: 'created',
@@ -208,11 +207,6 @@ async function describeService(page: Page): Promise<void> {
   const paths = { 'Path 1': 'secret/shop/dev/mail', 'Path 2': 'secret/shop/orders#key', 'Variable 2': 'ORDERS_KEY' };
   for (const [label, value] of Object.entries({ Name: 'shop-cart', 'Host groups': 'web', ...paths }))
     await page.getByLabel(label, { exact: true }).fill(value);
-}
-
-async function compareKeys(page: Page): Promise<void> {
-  await page.getByRole('link', { name: 'secret/shop/dev/' }).click();
-  await page.getByRole('table').waitFor();
 }
 
 async function getCredentials(page: Page): Promise<void> {

@@ -10,6 +10,7 @@ import type { JsonFields, TestNode } from '../support/cluster/test-node.ts';
 import { runWithClusterFile } from './apply-cluster-file.ts';
 import { findChromium, logIn, logInWithPassword, openBrowser, openSeparateConsolePage } from './browser.ts';
 import { owner, seedServices, startHost } from './seed-services.ts';
+import { enrollHost } from '../integration/services/diagnosis.fixture.ts';
 
 const executable = findChromium();
 const job = { github: { repository: 'example/shop', branch: 'main' } };
@@ -330,6 +331,44 @@ describe("a developer with only her team's policy", () => {
     await page.getByRole('alert').getByText('already has the field "key"').waitFor();
     expect(await readSecret('shop/race')).toEqual({ key: 'theirs' });
   });
+});
+
+browserTest('rolls back a halted rollout, but not over a later write', async (page) => {
+  const path = 'sys/services/shop-halted';
+  const declare = (env: JsonFields) => write(path, { owner: 'shop', runs_on: { hosts: 'canary' }, env });
+  const put = (data: JsonFields) => write('secret/data/shop/halted', { data });
+  await put({ key: 'good' });
+  await declare({ KEY: 'secret/shop/halted#key' });
+  const agent = await enrollHost(new Session(node, node.rootToken), 'canary-1', [], 'canary');
+  const send = (body: JsonFields) => agent.writeFor('data.id', `${path}/rollout`, body);
+  const revision = await send({ revision: '' });
+  const halt = async (): Promise<void> => {
+    await send({ revision, trial: await send({ revision }), result: 'failed', error: 'the health check failed' });
+    await send({ revision });
+  };
+  await put({ key: 'typo' });
+  await halt();
+  await logInAsOwner(page);
+  await follow(page, 'shop-halted');
+  await press(page, 'Roll back');
+  await put({ key: 'typo', other: 'later' });
+  const dialog = page.getByRole('dialog');
+  await press(dialog, 'Roll back');
+  await dialog.getByText('check-and-set').waitFor();
+  expect(await readSecret('shop/halted')).toEqual({ key: 'typo', other: 'later' });
+
+  // Each definition requires a field that only its own version of the secret has.
+  await declare({ KEY: 'secret/shop/halted#other' });
+  await put({ other: 'later' });
+  await halt();
+  await press(dialog, 'Cancel');
+  await page.getByText('the definition, from version 1 to 2').waitFor();
+  await press(page, 'Roll back');
+  await press(dialog, 'Roll back');
+  await getRegion(page, 'Rollout').waitFor({ state: 'detached' });
+  expect(await readSecret('shop/halted')).toEqual({ key: 'good' });
+  expect(await node.data('GET', path)).toMatchObject({ version: 3, env: { KEY: 'secret/shop/halted#key' } });
+  await node.call('DELETE', path);
 });
 
 browserTest("lists a developer's services before 1,000 others, without a request for each", async (page) => {

@@ -15,10 +15,12 @@ import { LoginPage } from './pages/login.tsx';
 import { UnsealPage } from './pages/unseal.tsx';
 import { ApiErrorNotice } from './components/notices.tsx';
 import { useSelectedNamespace } from './router.ts';
+import { useInvitation } from './api/use-invitation.ts';
+import { InvitationPage } from './pages/invitation.tsx';
 
 const pollIntervalMs = 3_000;
 
-/** Root component. Renders the unseal page, the login page, the OIDC provider's page or the main layout. */
+/** Root component. Renders the unseal page, an invitation, the login page, the OIDC provider's page or the main layout. */
 export function Console(): JSX.Element {
   const [isWaiting, setWaiting] = useState(false);
   const [status] = useQuery('status', (signal) => callApi('sys/seal-status', { signal }, setWaiting), pollIntervalMs);
@@ -30,6 +32,7 @@ export function Console(): JSX.Element {
 
   const [authorization] = useState(() => parseAuthorizationRequest(new URL(location.href)));
   const [state, { start, update, end }] = useLogin(isNodeReady, authorization === undefined);
+  const [invitation, discardInvitation] = useInvitation();
   const selected = useSelectedNamespace();
   const session = useMemo(
     () => (state.kind === 'logged-in' ? createSession(state.login, selected, { setWaiting, end }) : undefined),
@@ -40,6 +43,16 @@ export function Console(): JSX.Element {
     return <ApiErrorNotice error={status.error} resource="this node" />;
   if (data !== undefined && !isNodeReady) return <UnsealPage status={data} />;
   const clusterName = asString(data?.['cluster_name']);
+  if (invitation !== undefined)
+    return (
+      <InvitationPage
+        key={invitation}
+        invitation={invitation}
+        clusterName={clusterName}
+        onLogin={(login) => (start(login), discardInvitation())}
+        onCancel={discardInvitation}
+      />
+    );
   if (authorization !== undefined)
     return <AuthorizePage request={authorization} clusterName={clusterName} state={state} onLogin={start} />;
   if (state.kind === 'logged-out')

@@ -22,6 +22,7 @@ import { SearchPage } from './pages/search.tsx';
 import { SecretsPage } from './pages/secrets.tsx';
 import { TwoFactorPage } from './pages/two-factor.tsx';
 import type { HashRoute } from './router.ts';
+import { ChangePasswordPage } from './pages/change-password.tsx';
 
 export type Access = Permissions & Pick<Session, 'mounts' | 'usesAccessRequests'>;
 
@@ -167,6 +168,7 @@ export const sectionsByJob: { readonly [job: string]: readonly Section[] } = {
 export const sections: readonly Section[] = [
   ...Object.values(sectionsByJob).flat(),
   { section: 'find', Page: SearchPage },
+  { section: 'password', Page: ChangePasswordPage },
   { section: 'setup', Page: SetupPage },
   { section: 'two-factor', Page: TwoFactorPage },
 ];

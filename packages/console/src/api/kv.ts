@@ -39,7 +39,7 @@ export async function getKvMount(session: Session, path: string, signal?: AbortS
   return found;
 }
 
-type KvKind = 'data' | 'subkeys' | 'metadata' | 'detailed-metadata' | 'delete' | 'undelete' | 'destroy';
+type KvKind = 'data' | 'subkeys' | 'metadata' | 'detailed-metadata' | 'delete' | 'undelete' | 'destroy' | 'rollback';
 
 /** Builds the path of a secret as a policy names it. */
 export function buildKvPolicyPath({ path, isVersioned }: KvMount, kind: KvKind, name: string): string {
@@ -164,6 +164,15 @@ export async function readSecret(
   return { fields: asObject(data['data']), version: asNumber(asObject(data['metadata'])['version']) };
 }
 
+/** Reads the value that a write would replace. A missing or deleted secret has no fields. */
+export async function readLatestSecret(session: Session, mount: KvMount, name: string): Promise<SecretValue> {
+  return await readSecret(session, mount, name).catch((error: unknown): SecretValue => {
+    if (!(error instanceof ApiError) || error.status !== 404) throw error;
+    // The response for a deleted secret has the version that check-and-set needs.
+    return { fields: {}, version: asNumber(asObject(asObject(error.body['data'])['metadata'])['version']) };
+  });
+}
+
 /** Builds the CLI command that reads a secret. */
 export function buildKvGetCommand(namespace: string, { path }: KvMount, name: string): string {
   return formatCommand('kv get', namespace, [`--mount=${path}`, name]);
@@ -187,11 +196,7 @@ export async function addSecretFields(
   name: string,
   added: JsonObject,
 ): Promise<void> {
-  const { fields, version } = await readSecret(session, mount, name).catch((error: unknown): SecretValue => {
-    if (!(error instanceof ApiError) || error.status !== 404) throw error;
-    // The response for a deleted secret has the version that check-and-set needs.
-    return { fields: {}, version: asNumber(asObject(asObject(error.body['data'])['metadata'])['version']) };
-  });
+  const { fields, version } = await readLatestSecret(session, mount, name);
   const existing = Object.keys(added).find((field) => Object.hasOwn(fields, field) && fields[field] !== null);
   if (existing !== undefined)
     throw new Error(`The secret already has the field "${existing}". To change it, edit the secret.`);

@@ -1,6 +1,6 @@
 // Starts, resumes and ends a login. It is kept in a cookie that scripts cannot read, or else in the page's memory.
 import { asString, asStringArray, type JsonObject } from './fields.ts';
-import { ApiError, callApi, type Credentials, hasStatus } from './request.ts';
+import { ApiError, callApi, type Credentials, encodePath, hasStatus } from './request.ts';
 
 export interface Login {
   /** Has a token only if the login is kept in memory. */
@@ -62,6 +62,15 @@ export async function loginWithToken(token: string, consoleMode: Credentials['co
     if (!hasStatus(error, 400, 403, 404)) throw error;
   }
   return { client_token: token };
+}
+
+/**
+ * Returns the API path that changes the password with which a token logged in, if there is one. A token does not name its
+ * method's type, so an LDAP mount is recognized only by its name. The server refuses the request for any other LDAP mount.
+ */
+export function findPasswordPath(self: Login['self']): string | undefined {
+  const [path, mount = ''] = /^auth\/(.+)\/login\/[^/]+$/.exec(asString(self['path'])) ?? [];
+  return path === undefined || mount.includes('ldap') ? undefined : `${encodePath(path)}/password`;
 }
 
 /** Restarts the cookie's idle limit. */

@@ -9,6 +9,7 @@ interface TextFieldProps {
   readonly type?: 'text' | 'password';
   readonly value?: string;
   readonly hint?: string;
+  readonly autocomplete?: 'current-password' | 'new-password';
   readonly isMono?: boolean;
   readonly required?: boolean;
   readonly autoFocus?: boolean;
@@ -42,7 +43,7 @@ export function TextField({
         name={name}
         defaultValue={value ?? ''}
         class={isMono ? 'mono' : ''}
-        autocomplete="off"
+        autocomplete={input.autocomplete ?? 'off'}
         spellcheck={false}
         onInput={(event) => onInput?.(event.currentTarget.value)}
         {...(hint === undefined ? {} : { 'aria-describedby': `${id}-hint` })}

@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { asNumber, asString, type JsonObject } from '../api/fields.ts';
-import { logOut, usesCookie } from '../api/login.ts';
+import { findPasswordPath, logOut, usesCookie } from '../api/login.ts';
 import { useSession } from '../api/session.ts';
 import { toApiError } from '../api/use-query.ts';
 import { buildLink } from '../router.ts';
@@ -40,6 +40,7 @@ export function SessionPanel({ onTokenRenewed }: { readonly onTokenRenewed: (sel
           Stay logged in
         </button>
       ) : null}
+      {findPasswordPath(self) === undefined ? null : <a href={buildLink('password')}>Change password</a>}
       {asString(self['entity_id']) !== '' && mayEnroll ? <a href={buildLink('two-factor')}>Two-factor login</a> : null}
       <button type="button" class="quiet" onClick={() => void logOut(session, namespace).then(end, showError)}>
         Log out

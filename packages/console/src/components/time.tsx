@@ -50,7 +50,8 @@ export function ExpiryBar({ fromMs, untilMs }: { readonly fromMs: number; readon
 /** Shows an RFC 3339 time as `3 days ago` or `in 3 days`, with the date as its tooltip. */
 export function RelativeTime({ time }: { readonly time: string }): JSX.Element {
   const ms = Date.parse(time);
-  const ageMs = useNow(30_000) - ms;
+  // Between two ticks, a recent event would appear to be in the future.
+  const ageMs = Math.max(useNow(30_000), Date.now()) - ms;
   return (
     <time class="timestamp" dateTime={time} title={formatLocalTime(ms)}>
       {ageMs < 0 ? `in ${formatDuration(ageMs)}` : `${formatDuration(ageMs)} ago`}

@@ -1,13 +1,14 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { type JsonObject, isJsonObject, parseExactJson } from '../api/fields.ts';
-import { type KvMount, formatValue, writeSecret } from '../api/kv.ts';
+import { type KvMount, formatValue, readLatestSecret, type SecretValue, writeSecret } from '../api/kv.ts';
 import { useSession } from '../api/session.ts';
 import { toApiError } from '../api/use-query.ts';
 import { ActionForm } from '../components/forms.tsx';
 import { ErrorMessage } from '../components/notices.tsx';
-import { ImportEnvDialog } from './import-env.tsx';
+import { ImportEnvDialog, mergeEnvFile } from './import-env.tsx';
 import { Warnings } from '../components/response-fields.tsx';
+import { listChangedFields, SecretDiff } from './secret-diff.tsx';
 
 interface EditProps {
   readonly mount: KvMount;
@@ -62,7 +63,11 @@ export function SecretEditor(props: EditProps): JSX.Element {
         <p class="verdict no">You cannot read the current value. Saving replaces all of its fields.</p>
       ) : null}
       <ErrorMessage text={errorMessage} />
-      <SaveForm {...props} getValue={() => (json === undefined ? rowsToSecret(rows) : parseSecret(json))}>
+      <SaveForm
+        {...props}
+        getValue={() => (json === undefined ? rowsToSecret(rows) : parseSecret(json))}
+        onMerge={(value) => (setRows(secretToRows(value)), setJson(undefined))}
+      >
         {json === undefined ? (
           <SecretRows rows={rows} onChange={setRows} />
         ) : (
@@ -73,21 +78,44 @@ export function SecretEditor(props: EditProps): JSX.Element {
   );
 }
 
-/** Offers to force a write only after a service's required field has refused it. */
-function SaveForm(
-  props: EditProps & { readonly getValue: () => JsonObject; readonly children: JSX.Element },
-): JSX.Element {
-  const { mount, name, cas, onDone, onCancel, getValue, children } = props;
+interface SaveFormProps extends EditProps {
+  /** Throws if the input is invalid. */
+  readonly getValue: () => JsonObject;
+  /** Replaces the input after a concurrent write. */
+  readonly onMerge: (value: JsonObject) => void;
+  readonly children: JSX.Element;
+}
+
+/** Shows the changes and saves them. Offers to force a write only after a service's required field has refused it. */
+function SaveForm(props: SaveFormProps): JSX.Element {
+  const { mount, name, initialValue, onDone, onCancel, getValue, children } = props;
   const session = useSession();
+  const [base, setBase] = useState<SecretValue>({ fields: initialValue ?? {}, version: props.cas });
   const [force, setForce] = useState<boolean>();
   const [warnings, setWarnings] = useState<readonly string[]>([]);
+  const rejectIfOutdated = async (): Promise<void> => {
+    if (initialValue === undefined) return;
+    const latest = await readLatestSecret(session, mount, name);
+    if (latest.version === base.version && listChangedFields(base.fields, latest.fields).length === 0) return;
+    const { value, message } = mergeChanges(base.fields, getValue(), latest.fields);
+    setBase(latest);
+    props.onMerge(value);
+    throw new Error(message);
+  };
   const save = async (): Promise<void> => {
+    // KV version 1 has no check-and-set, so a write between this read and the save goes unnoticed.
+    if (!mount.isVersioned) await rejectIfOutdated();
     try {
-      const found = await writeSecret(session, mount, name, { value: getValue(), cas, ...(force ? { force } : {}) });
+      const found = await writeSecret(session, mount, name, {
+        value: getValue(),
+        cas: base.version,
+        ...(force ? { force } : {}),
+      });
       if (force || found.length === 0) onDone();
       else setWarnings(found.map((warning) => `Saved, but ${warning}.`));
     } catch (error) {
       if (toApiError(error).subcode === 'required-field') setForce(false);
+      else if (toApiError(error).code === 'failed-precondition') await rejectIfOutdated();
       throw error;
     }
   };
@@ -99,8 +127,13 @@ function SaveForm(
       </button>
     </>
   ) : (
-    <ActionForm submitLabel={cas > 0 ? `Save as version ${cas + 1}` : 'Save'} onCancel={onCancel} onSubmit={save}>
+    <ActionForm
+      submitLabel={base.version > 0 ? `Save as version ${base.version + 1}` : 'Save'}
+      onCancel={onCancel}
+      onSubmit={save}
+    >
       {children}
+      <UnsavedChanges before={base.fields} getValue={getValue} />
       {force === undefined ? null : (
         <label class="option">
           <input type="checkbox" checked={force} onChange={() => setForce(!force)} />
@@ -109,6 +142,39 @@ function SaveForm(
       )}
     </ActionForm>
   );
+}
+
+/** Applies the user's changes to a newer value, and returns a message that names the other writer's changes. */
+function mergeChanges(
+  base: JsonObject,
+  edited: JsonObject,
+  latest: JsonObject,
+): { readonly value: JsonObject; readonly message: string } {
+  const [ours, theirs] = [new Set(listChangedFields(base, edited)), listChangedFields(base, latest)];
+  const value = Object.fromEntries([
+    ...Object.entries(latest).filter(([key]) => !ours.has(key) || Object.hasOwn(edited, key)),
+    ...Object.entries(edited).filter(([key]) => ours.has(key)),
+  ]);
+  const conflicts = listChangedFields(latest, value).filter((key) => theirs.includes(key));
+  const outcome =
+    conflicts.length === 0
+      ? 'The table now has their changes and yours'
+      : `Saving again replaces their change to ${conflicts.join(', ')}`;
+  return {
+    value,
+    message: `Not saved: someone else has changed ${theirs.join(', ') || 'this secret'}. ${outcome}. Review the changes before you save.`,
+  };
+}
+
+function UnsavedChanges({
+  before,
+  getValue,
+}: Pick<SaveFormProps, 'getValue'> & { readonly before: JsonObject }): JSX.Element {
+  try {
+    return <SecretDiff title="Unsaved changes" headings={['Now', 'After saving']} before={before} after={getValue()} />;
+  } catch (error) {
+    return <p class="muted">Cannot show the changes: {toApiError(error).message}</p>;
+  }
 }
 
 function JsonBox({
@@ -120,7 +186,7 @@ function JsonBox({
 }): JSX.Element {
   return (
     <textarea
-      class="mono code"
+      class="mono code masked"
       aria-label="The secret as JSON"
       rows={16}
       spellcheck={false}
@@ -140,11 +206,11 @@ function ImportEnvButton({ rows, onChange }: RowsProps): JSX.Element {
   return (
     <>
       <button type="button" class="quiet" onClick={() => setOpen(true)}>
-        Import .env
+        Paste .env
       </button>
       {isOpen ? (
         <ImportEnvDialog
-          onImport={(variables) => onChange(secretToRows({ ...rowsToSecret(rows), ...variables }))}
+          onImport={(text) => onChange(secretToRows(mergeEnvFile(rowsToSecret(rows), text)))}
           onClose={() => setOpen(false)}
         />
       ) : null}
@@ -155,15 +221,32 @@ function ImportEnvButton({ rows, onChange }: RowsProps): JSX.Element {
 export function SecretRows({ rows, onChange }: RowsProps): JSX.Element {
   const set = (id: number, change: Partial<Row>): void =>
     onChange(rows.map((row) => (row.id === id ? { ...row, ...change } : row)));
+  const [errorMessage, setErrorMessage] = useState('');
+  const pasteEnvFile = (event: ClipboardEvent): void => {
+    const text = event.clipboardData?.getData('text') ?? '';
+    if (!text.includes('=')) return;
+    event.preventDefault();
+    try {
+      onChange(secretToRows(mergeEnvFile(rowsToSecret(rows), text)));
+      setErrorMessage('');
+    } catch (error) {
+      setErrorMessage(`Nothing was pasted: ${toApiError(error).message}`);
+    }
+  };
   return (
     <div class="edited">
+      <div class="edited-row muted" aria-hidden>
+        <span>Field</span>
+        <span>Value</span>
+      </div>
       {rows.map(({ id, key, text, isJson }) => (
         <div key={id} class="edited-row">
           <input
             class="mono"
             aria-label="Field"
-            placeholder="field"
+            placeholder="name, or paste .env"
             value={key}
+            onPaste={key === '' ? pasteEnvFile : undefined}
             spellcheck={false}
             onInput={(event) => set(id, { key: event.currentTarget.value })}
           />
@@ -189,6 +272,7 @@ export function SecretRows({ rows, onChange }: RowsProps): JSX.Element {
       <button type="button" class="quiet" onClick={() => onChange([...rows, emptyRow(rows)])}>
         Add a field
       </button>
+      <ErrorMessage text={errorMessage} />
     </div>
   );
 }
@@ -213,19 +297,25 @@ export function rowsToSecret(rows: readonly Row[]): JsonObject {
   if (nameless !== undefined) throw new Error('a field has a value and no name');
   const duplicate = filled.find(({ key }, index) => filled.findIndex((other) => other.key === key) !== index);
   if (duplicate !== undefined) throw new Error(`duplicate field "${duplicate.key}"`);
-  return Object.fromEntries(filled.map(({ key, text, isJson }) => [key, isJson ? parseField(key, text) : text]));
+  return Object.fromEntries(
+    filled.map(({ key, text, isJson }) => [
+      key,
+      isJson ? parseJson(text, `"${key}" must be valid JSON because it is not a string field`) : text,
+    ]),
+  );
 }
 
-function parseField(key: string, text: string): unknown {
+/** Replaces the parser's error message, which would quote a value. */
+function parseJson(text: string, problem: string): unknown {
   try {
     return parseExactJson(text);
   } catch {
-    throw new Error(`"${key}" must be valid JSON because it is not a string field`);
+    throw new Error(problem);
   }
 }
 
 function parseSecret(json: string): JsonObject {
-  const value: unknown = parseExactJson(json);
+  const value = parseJson(json, 'the text is not valid JSON');
   if (!isJsonObject(value)) throw new Error('a secret must be a JSON object: { "field": "value" }');
   return value;
 }

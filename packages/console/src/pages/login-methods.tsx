@@ -20,12 +20,13 @@ export const unlistedMethods: readonly LoginMethod[] = [
   { kind: 'github', label: 'GitHub' },
   { kind: 'plugin', label: 'Plugin' },
 ];
-const kindsByType = new Map<unknown, LoginMethod['kind']>([
-  ['userpass', 'password'],
-  ['ldap', 'password'],
+/** In the order in which the page offers them. A `jwt` mount usually serves CI jobs, so it comes late. */
+const kindsByType = new Map<unknown, keyof typeof defaultMounts>([
   ['oidc', 'oidc'],
-  ['jwt', 'oidc'],
+  ['ldap', 'password'],
+  ['userpass', 'password'],
   ['github', 'github'],
+  ['jwt', 'oidc'],
 ]);
 /** The built-in methods that a person cannot use in a browser. Any other unknown type is a plugin. */
 const machineTypes = new Set<unknown>(['approle', 'aws', 'cert', 'kubernetes', 'spiffe', 'token', 'ns_token']);
@@ -33,7 +34,7 @@ const defaultMounts = { password: 'userpass', oidc: 'oidc', github: 'github', pl
 /** Time for which typing in the namespace field must pause before its methods are requested. */
 const typingPauseMs = 400;
 
-/** Lists the auth methods that `listing_visibility` exposes and that a browser can use. */
+/** Lists the auth methods that `listing_visibility` exposes and that a browser can use, the usual one first. */
 export function useListedMethods(namespace: string): readonly LoginMethod[] {
   const [listing] = useQuery(namespace, async (signal) => {
     if (namespace !== '') await new Promise((resolve) => setTimeout(resolve, typingPauseMs));
@@ -41,12 +42,15 @@ export function useListedMethods(namespace: string): readonly LoginMethod[] {
   });
   // Ignore a failure: the user can still enter the mount path.
   const mounts = listing.kind === 'loaded' ? asObject(listing.value['auth']) : {};
-  return Object.entries(mounts).flatMap(([path, info]) => {
+  const rank = (info: unknown): number => [...kindsByType.keys()].reverse().indexOf(asObject(info)['type']);
+  const sorted = Object.entries(mounts).sort(([, a], [, b]) => rank(b) - rank(a));
+  return sorted.flatMap(([path, info]) => {
     const { type, description } = asObject(info);
-    const kind = machineTypes.has(type) ? undefined : (kindsByType.get(type) ?? 'plugin');
-    return kind === undefined
-      ? []
-      : [{ kind, label: path, mount: path.slice(0, -1), description: asString(description) }];
+    if (machineTypes.has(type)) return [];
+    const kind = kindsByType.get(type) ?? 'plugin';
+    const mount = path.slice(0, -1);
+    const generic = unlistedMethods.find((method) => method.kind === kind && mount === defaultMounts[kind]);
+    return { kind, label: generic?.label ?? path, mount, description: asString(description) };
   });
 }
 

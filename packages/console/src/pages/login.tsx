@@ -28,10 +28,36 @@ interface LoginProps {
 }
 
 export function LoginPage({ clusterName, logoutReason, onLogin }: LoginProps): JSX.Element {
-  const [mfaRequirement, setMfaRequirement] = useState<JsonObject>();
   // Start in the root namespace whatever the URL says. A link must not choose who receives the credentials.
   const [namespaceText, setNamespaceText] = useState('');
   const namespace = normalizeNamespace(namespaceText);
+  const { options, handleAuth, codeForm } = useLoginSteps(namespace, onLogin);
+  return (
+    <main class="auth-page">
+      <ClusterLogo members={[]} />
+      <h1>Log in to {clusterName === '' ? 'Lockstep' : clusterName}</h1>
+      {logoutReason === '' ? null : <p role="status">{logoutReason}</p>}
+      {codeForm ?? (
+        <CredentialsForm options={options} onAuth={handleAuth}>
+          <NamespaceField text={namespaceText} onChange={setNamespaceText} />
+        </CredentialsForm>
+      )}
+    </main>
+  );
+}
+
+interface LoginSteps {
+  /** The options of the login request. */
+  readonly options: RequestOptions;
+  /** Receives the `auth` object of the response. */
+  readonly handleAuth: (auth: JsonObject) => Promise<void>;
+  /** Present while the login needs a one-time code. */
+  readonly codeForm: JSX.Element | undefined;
+}
+
+/** Completes a login after its first request. */
+export function useLoginSteps(namespace: string, onLogin: (login: Login) => void): LoginSteps {
+  const [mfaRequirement, setMfaRequirement] = useState<JsonObject>();
   const [acceptsCookie, setAcceptsCookie] = useState(navigator.cookieEnabled);
   const options: RequestOptions = { namespace, consoleMode: acceptsCookie ? 'login' : undefined };
 
@@ -48,20 +74,10 @@ export function LoginPage({ clusterName, logoutReason, onLogin }: LoginProps): J
   const validate = async (body: JsonObject): Promise<void> =>
     await handleAuth((await callApi('sys/mfa/validate', { ...options, method: 'POST', body })).auth ?? {});
 
-  return (
-    <main class="auth-page">
-      <ClusterLogo members={[]} />
-      <h1>Log in to {clusterName === '' ? 'Lockstep' : clusterName}</h1>
-      {logoutReason === '' ? null : <p role="status">{logoutReason}</p>}
-      {mfaRequirement === undefined ? (
-        <CredentialsForm options={options} onAuth={handleAuth}>
-          <NamespaceField text={namespaceText} onChange={setNamespaceText} />
-        </CredentialsForm>
-      ) : (
-        <LoginCodeForm requirement={mfaRequirement} onSubmit={validate} onCancel={() => setMfaRequirement(undefined)} />
-      )}
-    </main>
+  const codeForm = mfaRequirement && (
+    <LoginCodeForm requirement={mfaRequirement} onSubmit={validate} onCancel={() => setMfaRequirement(undefined)} />
   );
+  return { options, handleAuth, codeForm };
 }
 
 /** The namespace to log in to. The namespace of the page's URL is only offered. */
@@ -121,8 +137,12 @@ function CredentialsForm({ options, onAuth, children }: CredentialsFormProps): J
   const listed = useListedMethods(namespace);
   const [chosen, setChosen] = useState<LoginMethod>();
   const [showsUnlisted, setShowsUnlisted] = useState(false);
-  const method = chosen ?? listed[0] ?? tokenMethod;
-  const offered = [...listed, tokenMethod, ...(showsUnlisted || listed.length === 0 ? unlistedMethods : [])];
+  // A generic method replaces the listed one with the same label, and adds a field for the mount's path.
+  const byLabel = new Map(
+    [...listed, tokenMethod, ...(showsUnlisted ? unlistedMethods : [])].map((one) => [one.label, one]),
+  );
+  const offered = [...byLabel.values()];
+  const method = chosen === undefined ? (offered[0] ?? tokenMethod) : (byLabel.get(chosen.label) ?? chosen);
   const [errorMessage, setErrorMessage] = useState('');
   const [isBusy, setBusy] = useState(false);
 
@@ -148,7 +168,7 @@ function CredentialsForm({ options, onAuth, children }: CredentialsFormProps): J
   return (
     <>
       <MethodTabs
-        methods={offered.some(({ label }) => label === method.label) ? offered : [...offered, method]}
+        methods={byLabel.has(method.label) ? offered : [...offered, method]}
         selected={method}
         onChoose={choose}
       />
@@ -163,7 +183,7 @@ function CredentialsForm({ options, onAuth, children }: CredentialsFormProps): J
           {isBusy ? 'Logging in …' : 'Log in'}
         </button>
       </form>
-      {listed.length === 0 || showsUnlisted ? null : (
+      {showsUnlisted ? null : (
         <button type="button" class="quiet" onClick={() => setShowsUnlisted(true)}>
           Other methods
         </button>

@@ -7,6 +7,7 @@ import { ActionForm, Dialog, TextField } from '../components/forms.tsx';
 import { EmptyState, LoadingIndicator, ApiErrorNotice } from '../components/notices.tsx';
 import { navigate, buildLink } from '../router.ts';
 import { IfAllowed } from '../components/if-allowed.tsx';
+import { isComparable } from './environments/find-environments.ts';
 
 /** Number of names rendered at a time, to keep large folders responsive. */
 const pageSize = 400;
@@ -21,6 +22,7 @@ export function SecretFolderPage({ mount, folder }: { readonly mount: KvMount; r
   const [isCreating, setCreating] = useState(false);
   const all = names.kind === 'loaded' ? names.value.names : [];
   const matching = filter === '' ? all : all.filter((name) => name.toLowerCase().includes(filter.toLowerCase()));
+  const subfolders = matching.filter((name) => name.endsWith('/')).map((name) => `${mount.path}/${folder}${name}`);
   const title = folder === '' ? mount.path : (folder.split('/').at(-2) ?? folder);
   return (
     <>
@@ -49,6 +51,9 @@ export function SecretFolderPage({ mount, folder }: { readonly mount: KvMount; r
         </div>
       ) : null}
       <Names mount={mount} folder={folder} names={matching.slice(0, visibleCount)} />
+      {mount.isVersioned && isComparable(subfolders) ? (
+        <a href={buildLink('environments', subfolders)}>Compare the keys of these folders</a>
+      ) : null}
       {matching.length > visibleCount ? (
         <button type="button" class="quiet more" onClick={() => setVisibleCount(visibleCount + pageSize)}>
           Show {Math.min(pageSize, matching.length - visibleCount)} more of{' '}

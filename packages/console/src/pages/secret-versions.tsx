@@ -1,12 +1,10 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { JsonObject } from '../api/fields.ts';
 import {
   type KvMount,
   buildKvApiPath,
   buildKvPolicyPath,
   type SecretHistory,
-  formatValue,
   readSecret,
   type SecretVersion,
 } from '../api/kv.ts';
@@ -17,6 +15,7 @@ import { formatDuration, formatLocalTime, useNow } from '../components/time.tsx'
 import { buildLink } from '../router.ts';
 import { ConfirmButton } from '../components/confirm-button.tsx';
 import { getEntityPath, PrincipalLink } from '../reports/links.tsx';
+import { SecretDiff } from './secret-diff.tsx';
 
 export interface VersionsProps {
   readonly mount: KvMount;
@@ -137,10 +136,9 @@ interface VersionDiffProps {
   readonly versions: readonly [number, number];
 }
 
-/** Compares two versions field by field. Values are masked by default. */
+/** Compares two versions field by field. */
 function VersionDiff({ mount, name, versions: [older, newer] }: VersionDiffProps): JSX.Element {
   const session = useSession();
-  const [isShown, setShown] = useState(false);
   const [both] = useQuery(`${name} ${older} ${newer}`, async (signal) => {
     const [before, after] = await Promise.all([
       readSecret(session, mount, name, { version: older, signal }),
@@ -150,55 +148,11 @@ function VersionDiff({ mount, name, versions: [older, newer] }: VersionDiffProps
   });
   if (both.kind === 'failed') return <ApiErrorNotice error={both.error} resource="one of these versions" />;
   if (both.kind === 'loading') return <LoadingIndicator resource="both versions" />;
-  const { before, after } = both.value;
-  const keys = [...new Set([...Object.keys(before), ...Object.keys(after)])].sort();
   return (
-    <div class="wide-table">
-      <table class="compared">
-        <caption>
-          <span>
-            Changes from version {older} to {newer}
-          </span>
-          <button type="button" class="quiet" aria-pressed={isShown} onClick={() => setShown(!isShown)}>
-            {isShown ? 'Hide values' : 'Show values'}
-          </button>
-        </caption>
-        <thead>
-          <tr>
-            <th>Field</th>
-            <th>Version {older}</th>
-            <th>Version {newer}</th>
-          </tr>
-        </thead>
-        <tbody>
-          {keys.map((key) => (
-            <tr key={key} class={classifyFieldChange(before, after, key)}>
-              <th scope="row" class="mono">
-                {key}
-              </th>
-              <td>{key in before ? <Cell value={before[key]} isShown={isShown} /> : '–'}</td>
-              <td>
-                {key in after ? <Cell value={after[key]} isShown={isShown} /> : '–'}{' '}
-                <em>{classifyFieldChange(before, after, key)}</em>
-              </td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </div>
+    <SecretDiff
+      {...both.value}
+      title={`Changes from version ${older} to ${newer}`}
+      headings={[`Version ${older}`, `Version ${newer}`]}
+    />
   );
-}
-
-export function classifyFieldChange(
-  before: JsonObject,
-  after: JsonObject,
-  key: string,
-): 'added' | 'removed' | 'changed' | 'same' {
-  if (!(key in before)) return 'added';
-  if (!(key in after)) return 'removed';
-  return JSON.stringify(before[key]) === JSON.stringify(after[key]) ? 'same' : 'changed';
-}
-
-function Cell({ value, isShown }: { readonly value: unknown; readonly isShown: boolean }): JSX.Element {
-  return isShown ? <code class="value">{formatValue(value)}</code> : <span class="dots">•••••</span>;
 }

@@ -38,7 +38,8 @@ const noHistory: SecretHistory = { versions: [], current: 0, customMetadata: {},
 export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
   const { namespace } = useSession();
   const secretLink = buildLink('secrets', [mount.path, ...name.split('/')]);
-  const version = Number(query.get('version') ?? 0) || undefined;
+  // The editor compares with the latest version, which is the one that it replaces.
+  const version = query.has('edit') ? undefined : Number(query.get('version') ?? 0) || undefined;
   const { history, value, refresh, reload } = useSecret(mount, name, version);
   if (history.kind === 'loading' || value.kind === 'loading') return <LoadingIndicator resource="the secret" />;
   if (history.kind === 'failed') return <ApiErrorNotice error={history.error} resource="this secret" />;

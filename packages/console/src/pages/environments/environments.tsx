@@ -2,28 +2,26 @@ import type { JSX } from 'preact';
 import { useSession } from '../../api/session.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { ActionForm, TextField } from '../../components/forms.tsx';
-import { Breadcrumbs, LinkList } from '../../components/navigation.tsx';
-import { ErrorMessage } from '../../components/notices.tsx';
+import { Tabs } from '../../components/navigation.tsx';
+import { ApiErrorNotice, EmptyState, ErrorMessage, LoadingIndicator } from '../../components/notices.tsx';
 import { QueryResult } from '../../components/query-result.tsx';
 import { Disclosure } from '../../forms/generated-form.tsx';
 import { buildLink, type HashRoute, navigate } from '../../router.ts';
-import { findEnvironments } from './find-environments.ts';
+import { environmentsMax, findEnvironments, isComparable, labelGroup } from './find-environments.ts';
 import { KeyGrid } from './key-grid.tsx';
 import { listEnvironment } from './read-keys.ts';
 
-const environmentsMax = 6;
-
-/** Renders `#/environments`, and `#/environments/PATH/PATH…`, which compares the keys below the paths. */
-export function EnvironmentsPage({ parts }: HashRoute): JSX.Element {
+/** Renders `#/environments/PATH/PATH…`, which compares the keys below the paths. Without paths, it finds the environments. */
+export function EnvironmentsPage({ parts, query }: HashRoute): JSX.Element {
   const paths = [...new Set(parts)].filter((path) => path !== '');
-  if (paths.length >= 2 && paths.length <= environmentsMax) return <Comparison key={paths.join()} paths={paths} />;
   return (
     <>
       <h1>Environments</h1>
-      <p>See which keys an environment lacks. The comparison reads no value.</p>
-      <ErrorMessage text={paths.length === 0 ? '' : `Enter 2 to ${environmentsMax} different paths.`} />
-      <PathForm key={paths.join()} paths={paths} />
-      <Suggestions />
+      {paths.length === 0 ? (
+        <FoundEnvironments selected={query.get('group')} />
+      ) : (
+        <Comparison key={paths.join()} paths={paths} />
+      )}
     </>
   );
 }
@@ -55,42 +53,55 @@ function PathForm({ paths }: { readonly paths: readonly string[] }): JSX.Element
   );
 }
 
-function Suggestions(): JSX.Element {
+/** Compares one group of sibling environments, and links to the others. `selected` is a group's first path. */
+function FoundEnvironments({ selected }: { readonly selected: string | null }): JSX.Element {
   const session = useSession();
   const [query] = useQuery('environments', (signal) => findEnvironments(session, signal));
+  if (query.kind === 'loading') return <LoadingIndicator resource="the environments" />;
+  const groups = query.kind === 'loaded' ? query.value : [];
+  const paths = groups.find(([first]) => first === selected) ?? groups[0] ?? [];
+  const link = ([group = '']: readonly string[]): string => buildLink('environments', [], { group });
   return (
-    <section class="suggestions">
-      <h2>Suggestions</h2>
-      <QueryResult query={query} resource="the suggestions">
-        {(groups) =>
-          groups.length === 0 ? (
-            <p class="muted">The first folders that you may list have no names such as staging and production.</p>
-          ) : (
-            <LinkList
-              rows={groups.map((paths) => ({ name: paths.join(', '), href: buildLink('environments', paths) }))}
-            />
-          )
-        }
-      </QueryResult>
-    </section>
+    <>
+      {query.kind === 'failed' ? <ApiErrorNotice error={query.error} resource="the environments" /> : null}
+      {groups.length > 1 ? (
+        <Tabs
+          label="Groups of environments"
+          links={groups.map((group) => ({ name: labelGroup(group), href: link(group) }))}
+          current={link(paths)}
+        />
+      ) : null}
+      {groups.length > 0 ? null : (
+        <EmptyState title="No environments found">
+          <p>
+            Environments are sibling folders or secrets, such as <code>secret/shop/staging</code> and{' '}
+            <code>secret/shop/production</code>. This page shows which keys each one lacks.
+          </p>
+        </EmptyState>
+      )}
+      <Comparison key={paths.join()} paths={paths} />
+    </>
   );
 }
 
 function Comparison({ paths }: { readonly paths: readonly string[] }): JSX.Element {
   const session = useSession();
+  const isValid = isComparable(paths);
   const [query] = useQuery('names', (signal) =>
-    Promise.all(paths.map((path) => listEnvironment(session, path, signal))),
+    Promise.all(isValid ? paths.map((path) => listEnvironment(session, path, signal)) : []),
   );
   return (
     <>
-      <Breadcrumbs links={[{ name: 'Environments', href: buildLink('environments') }]} current="Keys" />
-      <h1>Keys by environment</h1>
       <div class="compared-paths">
-        <Disclosure title={paths.join(', ')} render={() => <PathForm paths={paths} />} />
+        <Disclosure title={paths.join(', ') || 'Enter paths'} render={() => <PathForm paths={paths} />} />
       </div>
-      <QueryResult query={query} resource="the secrets">
-        {(environments) => <KeyGrid environments={environments} />}
-      </QueryResult>
+      {isValid ? (
+        <QueryResult query={query} resource="the secrets">
+          {(environments) => <KeyGrid environments={environments} />}
+        </QueryResult>
+      ) : (
+        <ErrorMessage text={paths.length === 0 ? '' : `Enter 2 to ${environmentsMax} different paths.`} />
+      )}
     </>
   );
 }

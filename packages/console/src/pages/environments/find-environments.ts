@@ -1,15 +1,20 @@
-// Suggests what to compare: sibling namespaces, mounts, folders or secrets with names such as `staging`.
+// Finds what to compare: sibling namespaces, mounts, folders or secrets with names such as `staging`.
 import { asStringArray } from '../../api/fields.ts';
 import { listKvMounts, listSecretFolder } from '../../api/kv.ts';
 import { hasStatus } from '../../api/request.ts';
 import type { Session } from '../../api/session.ts';
 
 /** In the order of a release. */
-const stages = ['dev|development', 'test|testing|qa|uat', 'stg|stage|staging|preprod', 'prd|prod|production'].map(
-  (words) => new RegExp(`(?<![a-z])(${words})(?![a-z])`, 'i'),
-);
+const stages = [
+  'local|dev|development',
+  'sandbox|preview|test|testing|qa|uat',
+  'stg|stage|staging|preprod',
+  'prd|prod|production|live',
+].map((words) => new RegExp(`(?<![a-z])(${words})(?![a-z])`, 'i'));
 /** Limits on the requests that one page view sends. */
 const [foldersMax, namesPerFolderMax, namespaceGroupsMax] = [30, 200, 5];
+
+export const environmentsMax = 6;
 
 /** Returns groups of paths, from a breadth-first search of the first folders. */
 export async function findEnvironments(session: Session, signal: AbortSignal): Promise<readonly (readonly string[])[]> {
@@ -53,6 +58,20 @@ function groupByStage(names: readonly string[]): readonly (readonly string[])[] 
       groups.set(key, [...(groups.get(key) ?? []), name]);
     }
   return [...groups.values()].filter((group) => group.length > 1);
+}
+
+export function isComparable(paths: readonly string[]): boolean {
+  return paths.length >= 2 && paths.length <= environmentsMax;
+}
+
+/** Names a group by the segments that its paths share, such as `secret/shop/*`. */
+export function labelGroup([first = '', second = '']: readonly string[]): string {
+  const others = second.split('/');
+  const maskStage = (name: string): string => stages.reduce((text, stage) => text.replace(stage, '*'), name);
+  return first
+    .split('/')
+    .map((name, at) => (name === others[at] ? name : maskStage(name)))
+    .join('/');
 }
 
 /** Returns each path without the segments that all paths start or end with. */

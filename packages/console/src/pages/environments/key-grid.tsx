@@ -6,6 +6,7 @@ import { formatCount } from '../../components/count.ts';
 import { QueryResult } from '../../components/query-result.tsx';
 import { labelEnvironments } from './find-environments.ts';
 import { type Environment, readEnvironmentKeys, type SecretKeys } from './read-keys.ts';
+import { AddSecretDialog, type MissingFields } from '../services/add-secret.tsx';
 
 /** Each secret costs one request in each environment. */
 const secretsPerPage = 50;
@@ -42,7 +43,8 @@ export function KeyGrid({ environments }: Pick<GridProps, 'environments'>): JSX.
   const all = [...new Set(environments.flatMap(({ names }) => names))].sort();
   const names = all.slice(offset, offset + secretsPerPage);
   const end = offset + names.length;
-  const [query] = useQuery(String(offset), async (signal) => {
+  const [missing, setMissing] = useState<MissingFields>();
+  const [query, refresh] = useQuery(String(offset), async (signal) => {
     const columns = await Promise.all(environments.map((one) => readEnvironmentKeys(session, one, names, signal)));
     return names.map((name, at) =>
       compareSecret(
@@ -74,10 +76,13 @@ export function KeyGrid({ environments }: Pick<GridProps, 'environments'>): JSX.
         {(secrets) => (
           <>
             <Verdict environments={environments} secrets={secrets} isPaged={isPaged} />
-            {secrets.length === 0 ? null : <Table environments={environments} secrets={secrets} />}
+            {secrets.length === 0 ? null : <Table environments={environments} secrets={secrets} onAdd={setMissing} />}
           </>
         )}
       </QueryResult>
+      {missing === undefined ? null : (
+        <AddSecretDialog {...missing} onDone={refresh} onClose={() => setMissing(undefined)} />
+      )}
     </>
   );
 }
@@ -119,7 +124,11 @@ function Verdict({ environments, secrets, isPaged }: GridProps & { readonly isPa
   );
 }
 
-function Table({ environments, secrets }: GridProps): JSX.Element {
+interface AddProps {
+  readonly onAdd: (missing: MissingFields) => void;
+}
+
+function Table({ environments, secrets, onAdd }: GridProps & AddProps): JSX.Element {
   const [isFiltered, setFiltered] = useState(false);
   const isVisible = (state: State): boolean => !isFiltered || state !== 'present';
   const visible = secrets
@@ -142,7 +151,7 @@ function Table({ environments, secrets }: GridProps): JSX.Element {
             </tr>
           </thead>
           {visible.map((secret) => (
-            <SecretRows key={secret.name} {...secret} />
+            <SecretRows key={secret.name} {...secret} onAdd={onAdd} />
           ))}
         </table>
       </div>
@@ -150,7 +159,7 @@ function Table({ environments, secrets }: GridProps): JSX.Element {
   );
 }
 
-function SecretRows({ name, cells, rows }: ComparedSecret): JSX.Element {
+function SecretRows({ name, cells, rows, onAdd }: ComparedSecret & AddProps): JSX.Element {
   return (
     <tbody>
       <tr>
@@ -163,11 +172,22 @@ function SecretRows({ name, cells, rows }: ComparedSecret): JSX.Element {
       {rows.slice(0, visibleKeysPerSecretMax).map(({ key, states }) => (
         <tr key={key}>
           <th scope="row">{key}</th>
-          {states.map((state) => {
+          {states.map((state, at) => {
+            const target = state === 'missing' ? cells[at]?.target : undefined;
             const { style, label } = appearances[state];
             return (
               <td class={style}>
                 {state === 'present' ? <span role="img" aria-label={label} /> : <span>{label}</span>}
+                {target === undefined ? null : (
+                  <button
+                    type="button"
+                    class="quiet"
+                    aria-label={`Add ${key} to ${target.mount.path}/${target.path}`}
+                    onClick={() => onAdd({ ...target, fields: [key] })}
+                  >
+                    Add
+                  </button>
+                )}
               </td>
             );
           })}

@@ -17,7 +17,11 @@ export type SecretKeys = (
   | { readonly kind: 'present'; readonly keys: ReadonlySet<string> }
   | { readonly kind: 'missing' | 'deleted' | 'destroyed' }
   | Unknown
-) & { readonly href?: string };
+) & {
+  readonly href?: string;
+  /** Present if the token may add keys to the secret. */
+  readonly target?: { readonly mount: KvMount; readonly path: string };
+};
 
 /** `base` is relative to the mount, and has no final slash. The mount's path may start with a child namespace. */
 type Location = { readonly kind: 'found'; readonly mount: KvMount; readonly base: string };
@@ -105,12 +109,16 @@ async function readKeys(
   if (path === '') return { kind: 'missing' };
   const rule = buildKvPolicyPath(mount, 'subkeys', name === '' ? base : `${base && `${base}/`}*`);
   const denied: Unknown = { kind: 'denied', reason: `to see all keys without their values, you need read on ${rule}` };
+  const { can } = scopeTo(session, mount).permissions;
   // A request that is certain to be denied would only add to the audit log.
-  if (!scopeTo(session, mount).permissions.can(buildKvPolicyPath(mount, 'subkeys', path), 'read')) return denied;
+  if (!can(buildKvPolicyPath(mount, 'subkeys', path), 'read')) return denied;
   const link = isInNamespace(session, mount) ? { href: buildLink('secrets', [mount.path, ...path.split('/')]) } : {};
+  const dataPath = buildKvPolicyPath(mount, 'data', path);
+  const offer = (capability: 'create' | 'update'): Pick<SecretKeys, 'target'> =>
+    can(dataPath, 'read') && can(dataPath, capability) ? { target: { mount, path } } : {};
   try {
     const { data } = await session.request(buildKvApiPath(mount, 'subkeys', path), { query: { depth: 1 }, signal });
-    return { kind: 'present', keys: new Set(Object.keys(asObject(data['subkeys']))), ...link };
+    return { kind: 'present', keys: new Set(Object.keys(asObject(data['subkeys']))), ...link, ...offer('update') };
   } catch (error) {
     const { status, body, message } = toApiError(error);
     if (status === 403) return denied;
@@ -119,7 +127,7 @@ async function readKeys(
       return { kind: destroyed === true ? 'destroyed' : 'deleted', ...link };
     // The 404 of an unknown mount has a message, and that of a proxy has no list of errors.
     const isMissing = status === 404 && 'errors' in body && asStringArray(body['errors']).length === 0;
-    return isMissing ? { kind: 'missing', ...link } : { kind: 'failed', reason: message };
+    return isMissing ? { kind: 'missing', ...link, ...offer('create') } : { kind: 'failed', reason: message };
   }
 }
 

@@ -26,17 +26,22 @@ export function AddSecretButton(props: AddSecretProps & { readonly exists: boole
       <button type="button" aria-label={`${label}: ${missing.mount}/${missing.path}`} onClick={() => setOpen(true)}>
         {label}
       </button>
-      {isOpen ? (
-        <AddSecretDialog mount={mount} missing={missing} onDone={onDone} onClose={() => setOpen(false)} />
-      ) : null}
+      {isOpen ? <AddSecretDialog {...missing} mount={mount} onDone={onDone} onClose={() => setOpen(false)} /> : null}
     </>
   );
 }
 
-function AddSecretDialog(
-  props: AddSecretProps & { readonly mount: KvMount; readonly onClose: () => void },
+export interface MissingFields {
+  readonly mount: KvMount;
+  readonly path: string;
+  readonly fields: readonly string[];
+}
+
+/** Asks for the values of missing fields, and adds them to the secret. */
+export function AddSecretDialog(
+  props: MissingFields & { readonly onDone: () => void; readonly onClose: () => void },
 ): JSX.Element {
-  const { mount, missing, onDone, onClose } = props;
+  const { mount, onDone, onClose, ...missing } = props;
   const session = useSession();
   const [rows, setRows] = useState(() => secretToRows(Object.fromEntries(missing.fields.map((name) => [name, '']))));
   // The dialog focuses the name of the first field, where a pasted value would be visible.

@@ -15,6 +15,7 @@ import { CheckResult, ResultLabel } from './check.tsx';
 import { ServiceYaml } from './definition.tsx';
 import { DeliveryLines } from './delivery.tsx';
 import { Credentials, Denials, Instances } from './status.tsx';
+import { HaltedRollout } from './halted-rollout.tsx';
 
 const recheckIntervalMs = 5_000;
 
@@ -41,6 +42,7 @@ function ServiceDetails(props: { readonly service: Service; readonly onRefresh: 
     checkedMs: Date.now(),
   }));
   const [status, refreshStatus] = useQuery(name, (signal) => readServiceStatus(request, name, signal));
+  const rollout = status.kind === 'loaded' ? status.value.rollout : undefined;
   const refresh = (): void => (props.onRefresh(), refreshCheck(), refreshStatus());
   // Agents report some seconds after a repair. A failed refresh would close the dialog of a secret that is still missing.
   const [hasRepaired, setRepaired] = useState(false);
@@ -64,6 +66,9 @@ function ServiceDetails(props: { readonly service: Service; readonly onRefresh: 
         </span>
       </header>
       <Summary service={service} />
+      {rollout?.state === 'halted' ? (
+        <HaltedRollout key={rollout.newest.id} name={name} rollout={rollout} onChange={refresh} />
+      ) : null}
       <QueryResult query={check} resource="the check">
         {(value) => <CheckResult check={value} onChange={() => (setRepaired(true), refresh())} />}
       </QueryResult>

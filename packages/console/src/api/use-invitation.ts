@@ -1,0 +1,45 @@
+import { useLayoutEffect, useState } from 'preact/hooks';
+import { buildLink, parseHashRoute } from '../router.ts';
+import { asObject, asString } from './fields.ts';
+import { normalizeNamespace } from './namespace-path.ts';
+
+/** The parts of a user's invitation that the console needs. It ignores the addresses, and contacts only its own origin. */
+export interface Invitation {
+  readonly namespace: string;
+  readonly username: string;
+  readonly secret: string;
+}
+
+/** Moves the invitation of `#/invitation/STRING` from the URL into memory. The returned function discards it. */
+export function useInvitation(): readonly [Invitation | 'malformed' | undefined, () => void] {
+  const [invitation, setInvitation] = useState<Invitation | 'malformed'>();
+  useLayoutEffect(() => {
+    const take = (): void => {
+      const { section, parts } = parseHashRoute(location.hash);
+      if (section !== 'invitation') return;
+      history.replaceState(null, '', buildLink(''));
+      setInvitation(parseInvitation(parts[0] ?? ''));
+    };
+    take();
+    // Opening the link in a tab that already shows the console loads no new page.
+    addEventListener('popstate', take);
+    return () => removeEventListener('popstate', take);
+  }, []);
+  return [invitation, () => setInvitation(undefined)];
+}
+
+function parseInvitation(text: string): Invitation | 'malformed' {
+  const encoded = /^lockstep-user-1\.([\w-]+)$/.exec(text)?.[1] ?? '';
+  try {
+    const {
+      n: namespace,
+      u: username,
+      w: secret,
+    } = asObject(JSON.parse(atob(encoded.replaceAll('-', '+').replaceAll('_', '/'))));
+    // The name becomes a part of request paths, so a forged link must not select another route with it.
+    if (typeof username !== 'string' || !/^[^\s/]+$/.test(username) || typeof secret !== 'string') return 'malformed';
+    return { namespace: normalizeNamespace(asString(namespace)), username, secret };
+  } catch {
+    return 'malformed';
+  }
+}

@@ -1,0 +1,55 @@
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import { asString, isJsonObject, type JsonObject } from '../api/fields.ts';
+import { findPasswordPath, logOut } from '../api/login.ts';
+import { callApi } from '../api/request.ts';
+import { useSession } from '../api/session.ts';
+import { ActionForm, TextField } from '../components/forms.tsx';
+import { NewPasswordFields, readNewPassword } from '../components/new-password.tsx';
+import { LoginCodeForm } from './login-code.tsx';
+
+/** Changes the user's own password. The request is a login, so lockout and MFA apply to it. */
+export function ChangePasswordPage(): JSX.Element {
+  const { self, tokenNamespace: namespace } = useSession();
+  const [requirement, setRequirement] = useState<JsonObject>();
+  const [isChanged, setChanged] = useState(false);
+  const send = async (path: string, body: JsonObject): Promise<void> => {
+    const { auth = {} } = await callApi(path, { namespace, method: 'POST', body });
+    if (isJsonObject(auth['mfa_requirement'])) return setRequirement(auth['mfa_requirement']);
+    // The session keeps its token and leases, so the new token is not needed.
+    await logOut({ credentials: { token: asString(auth['client_token']) }, self: auth }, namespace);
+    setChanged(true);
+  };
+  const renderStep = (path: string | undefined): JSX.Element => {
+    if (path === undefined) return <p>Log in with a userpass user name and password to change that password.</p>;
+    if (isChanged)
+      return (
+        <p class="verdict" role="status">
+          Your password is changed.
+        </p>
+      );
+    if (requirement !== undefined)
+      return (
+        <LoginCodeForm
+          requirement={requirement}
+          onSubmit={(body) => send('sys/mfa/validate', body)}
+          onCancel={() => setRequirement(undefined)}
+        />
+      );
+    return (
+      <ActionForm
+        submitLabel="Change password"
+        onSubmit={(field) => send(path, { password: field('current'), new_password: readNewPassword(field) })}
+      >
+        <TextField name="current" label="Current password" type="password" autocomplete="current-password" required />
+        <NewPasswordFields />
+      </ActionForm>
+    );
+  };
+  return (
+    <>
+      <h1>Change password</h1>
+      <div class="password-form">{renderStep(findPasswordPath(self))}</div>
+    </>
+  );
+}

@@ -1,0 +1,73 @@
+import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
+import type { JsonObject } from '../api/fields.ts';
+import { formatValue } from '../api/kv.ts';
+
+interface SecretDiffProps {
+  readonly title: string;
+  readonly headings: readonly [before: string, after: string];
+  readonly before: JsonObject;
+  readonly after: JsonObject;
+}
+
+/** Shows the fields in which two values of a secret differ. Values are masked until the user reveals them. */
+export function SecretDiff({ title, headings, before, after }: SecretDiffProps): JSX.Element {
+  const [isShown, setShown] = useState(false);
+  const keys = listChangedFields(before, after);
+  if (keys.length === 0) return <p class="muted">{title}: none</p>;
+  const renderValue = (fields: JsonObject, key: string): JSX.Element | string => {
+    if (!Object.hasOwn(fields, key)) return '–';
+    return (
+      <>
+        {isShown ? <code class="value">{formatValue(fields[key])}</code> : <span class="dots">•••••</span>}
+        {fields[key] === '' ? <em>empty</em> : null}
+        {typeof fields[key] === 'string' ? null : <em>JSON</em>}
+      </>
+    );
+  };
+  return (
+    <div class="wide-table">
+      <table class="compared">
+        <caption>
+          <span>{title}</span>
+          <button type="button" class="quiet" aria-pressed={isShown} onClick={() => setShown(!isShown)}>
+            {isShown ? 'Hide values' : 'Show values'}
+          </button>
+        </caption>
+        <thead>
+          <tr>
+            {['Field', ...headings, 'Change'].map((heading) => (
+              <th>{heading}</th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {keys.map((key) => (
+            <tr key={key} class={classifyFieldChange(before, after, key)}>
+              <th scope="row" class="mono">
+                {key}
+              </th>
+              <td>{renderValue(before, key)}</td>
+              <td>{renderValue(after, key)}</td>
+              <td>{classifyFieldChange(before, after, key)}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}
+
+export function listChangedFields(before: JsonObject, after: JsonObject): readonly string[] {
+  return Object.keys({ ...before, ...after }).filter((key) => classifyFieldChange(before, after, key) !== 'same');
+}
+
+export function classifyFieldChange(
+  before: JsonObject,
+  after: JsonObject,
+  key: string,
+): 'added' | 'removed' | 'changed' | 'same' {
+  if (!Object.hasOwn(before, key)) return 'added';
+  if (!Object.hasOwn(after, key)) return 'removed';
+  return JSON.stringify(before[key]) === JSON.stringify(after[key]) ? 'same' : 'changed';
+}
