@@ -85,6 +85,12 @@ KEY="-----BEGIN KEY-----\nYQ==\n-----END KEY-----"\nESCAPED="a\\nb"\nJSON='{"a":
     },
   );
 
+  it('runs after the printed command has removed a reserved name', async () => {
+    const { error } = await lockstep('kv put secret/pruned PORT=1 NODE_OPTIONS=--no-warnings').ended;
+    expect(await lockstep(/kv patch .+/.exec(error)?.[0] ?? '').ended).toMatchObject({ status: 0, error: '' });
+    expect((await run('--env secret/pruned', 'echo $PORT').ended).out).toBe('1\n');
+  });
+
   it.each(['put app a=b', 'get app', 'put app/staging a=b'])('needs a mount, as kv %s explains', async (line) => {
     expect((await lockstep(`kv ${line}`).ended).error).toContain('starts with its mount, as in secret/app');
   });

@@ -83,7 +83,7 @@ function formatMembers(data: JsonObject): string {
   const { voters = 0, quorum, failures_tolerated: tolerated, failures_left: left } = getQuorum(data, 'quorum');
   const unhealthy = listUnhealthyMembers(data).map((reason) => `${reason}.\n`);
   return `${formatFittedTable(headings, rows)}
-${formatValue(voters)} voters, ${formatValue(quorum)} are a quorum: ${formatValue(tolerated)} may fail, ${formatValue(left)} more as things are now.
+${formatValue(voters)} voters, ${formatValue(quorum)} are a quorum. Failure tolerance: ${formatValue(left)} now, and ${formatValue(tolerated)} when all voters are healthy.
 ${unhealthy.join('')}Membership ${formatValue(data['membership_index'])}${data['is_joint'] === true ? ', which is being changed' : ''}, epoch ${formatValue(data['epoch'])}.
 `;
 }

@@ -20,7 +20,7 @@ import {
   toSortedRows,
   formatTable,
 } from '../output.ts';
-import { parseVersionList, parseWholeNumber } from '../option-values.ts';
+import { collectRepeatedOption, parseVersionList, parseWholeNumber } from '../option-values.ts';
 import type { GlobalOptions } from '../settings.ts';
 import { buildKvMetadataCommand } from './kv-metadata.ts';
 import { buildKvRollbackCommand } from './kv-rollback.ts';
@@ -83,14 +83,25 @@ function put(connect: SessionFactory): Command {
     );
 }
 
+type PatchOptions = KvWriteOptions & { readonly removeData?: readonly string[] };
+
 function patch(connect: SessionFactory): Command {
-  return createKvSubcommand('patch', 'merge into the newest version', ['lockstep kv patch secret/app/db password=new'])
-    .argument('<key=value...>', 'fields to set')
+  return createKvSubcommand('patch', 'merge into the newest version', [
+    'lockstep kv patch secret/app/db password=new',
+    'lockstep kv patch --remove-data=LOG_LEVEL secret/app',
+  ])
+    .argument('[key=value...]', 'fields to set')
+    .option('--remove-data <key>', 'a field to remove; repeatable', collectRepeatedOption)
     .option('--cas <version>', 'only if this is the newest version', parseWholeNumber)
     .option('--force', forceHelp)
-    .action(async (path: string, args: string[], options: KvWriteOptions, self: Command) => {
+    .action(async (path: string, args: string[], options: PatchOptions, self: Command) => {
+      const { removeData = [] } = options;
+      if (args.length + removeData.length === 0) throw createLocalError('give a key=value argument, or --remove-data');
       const session = connect(self);
-      const data = await parseKeyValues(args, session.terminal.readStdin, parseSecretFile);
+      const data = {
+        ...(await parseKeyValues(args, session.terminal.readStdin, parseSecretFile)),
+        ...Object.fromEntries(removeData.map((key) => [key, null])),
+      };
       const body = { data, ...formatWriteOptions(options) };
       const location = await resolveKvLocation(session, path, options);
       requireKvV2(location);
@@ -103,10 +114,12 @@ function patch(connect: SessionFactory): Command {
 /** The write succeeds, because a secret need not become variables. */
 function warnOfReservedFields({ terminal }: CommandSession, location: KvLocation, data: JsonObject): void {
   for (const [field, value] of Object.entries(data)) {
-    const name = toVariableName(field, undefined);
+    const [name, key, path] = [toVariableName(field, undefined), formatPrintable(field), location.path('')];
     if (value !== null && isReservedVariable(name))
       terminal.printError(
-        `Warning: ${name} changes how programs run, so lockstep run and services refuse to set it from a whole secret.\nRemove the field, or add this option to lockstep run: --env ${name}=${location.path('')}#${formatPrintable(field)}\n`,
+        `Warning: ${name} changes how programs run, so lockstep run and services refuse to set it from a whole secret.
+To use it, add this option to lockstep run: --env ${name}=${path}#${key}
+To remove it, ${location.hasVersions ? `run: lockstep kv patch --remove-data=${key} ${path}` : 'write the secret without it.'}\n`,
       );
   }
 }

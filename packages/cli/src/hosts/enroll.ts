@@ -43,7 +43,8 @@ export async function enroll(terminal: Terminal, options: EnrollOptions, source 
     const { name, group } = await redeem(client, token.wrappingToken, files);
     terminal.print(
       replaceControlCharacters(`Success! Enrolled ${name} in the group ${group}, and wrote ${options.config}.\n`) +
-        'Start the agent, or restart it: systemctl enable lockstep-agent && systemctl restart lockstep-agent\n',
+        'Start the agent, or restart it: systemctl enable lockstep-agent && systemctl restart lockstep-agent\n' +
+        `Without that unit, run: lockstep agent --config ${options.config}\n`,
     );
   } finally {
     client.close();

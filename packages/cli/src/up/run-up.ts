@@ -101,7 +101,7 @@ async function waitUntilReady({ node, terminal, folder, config }: NodeSession): 
   await waitFor(isReady, Number.POSITIVE_INFINITY);
 }
 
-function formatSummary({ terminal, folder, config }: NodeSession, context: string | undefined): string {
+function formatSummary({ terminal, folder, config, node }: NodeSession, context: string | undefined): string {
   const { api } = config.advertised;
   const listened = config.http.host === '0.0.0.0' ? 'all network interfaces' : config.http.host;
   return `Lockstep is ready at ${api}, ${isLoopbackUrl(api) ? 'for this machine only' : `and listens on ${listened}`}.
@@ -117,12 +117,20 @@ Back up the key once and the snapshots regularly, in two separate places.
 A restore needs both, because snapshots do not contain the key.
 The key is binary. For a password manager, run: base64 ${folder.sealKey}
 
-Next, in another terminal:
-  lockstep kv put secret/app @.env
-  lockstep run --env secret/app -- npm start
-  lockstep snapshot save first.snapshot    # a backup before tomorrow's
+${describeNextSteps(node.peerUrls.length + 1)}
 
 `;
+}
+
+function describeNextSteps(nodeCount: number): string {
+  if (nodeCount === 1)
+    return `For a new application, run in another terminal:
+  lockstep kv put secret/app @.env
+  lockstep run --env secret/app -- npm start
+  lockstep snapshot save first.snapshot    # a backup before tomorrow's`;
+  const advice = nodeCount === 2 ? ' Add a third, because two nodes do not protect against a failure.' : '';
+  return `This is one of ${nodeCount} nodes, which have the same secrets and seal key.${advice}
+To see them, run: lockstep cluster members`;
 }
 
 /** Says whether the user's next command reaches this node, because it might otherwise write to another cluster. */

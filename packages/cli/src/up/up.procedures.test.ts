@@ -163,6 +163,7 @@ test('grows to three nodes under its new address, which serve without the first'
     const { out: input } = await cli('ann', 'up --invite');
     expect(input).not.toContain(readFileSync(getFile('ann', 'seal.key'), 'hex'));
     others.push(await spawnUp(user, `--join --port=${port + 20 + 10 * at}`, { input }).ready());
+    expect(others[at]?.output()).toContain(`one of ${at + 2} nodes`);
     if (at === 0) await spawnUp('late', `--join --port=${port}`, { input }).fails('expired or was used');
   }
   await until(async () => (await cli('ann', 'cluster members')).out.includes('3 voters'), 500);

@@ -3,7 +3,7 @@
 /** EX_DATAERR from sysexits: data on disk is corrupt. The supervisor should not restart the node. */
 export const exitCodeCorrupt = 65;
 /**
- * EX_IOERR from sysexits: a write failed, so the disk's contents are uncertain. The supervisor should restart the node.
+ * EX_IOERR from sysexits: a write failed, so the disk's contents are uncertain. Restart the node once the disk works.
  */
 export const exitCodeDiskFailure = 74;
 /** EX_CONFIG from sysexits: the build is too old or too new for its cluster. Restarting does not help. */
