@@ -277,7 +277,8 @@ describe("a developer with only her team's policy", () => {
     await verdict.getByText('The check found nothing missing').waitFor();
     await waitForRow(getRegion(page, 'Hosts'), /^web-1 delivered/);
     expect(host.read('run/shop-orders/env')).toMatch(/STRIPE_KEY=.?made-up-stripe/);
-    expect(await getRegion(page, 'Credentials').innerText()).toContain('1 token and 0 leases');
+    // A service that has only KV secrets gets no token.
+    expect(await getRegion(page, 'Credentials').innerText()).toContain('0 tokens and 0 leases');
     expect(await copy(page, "the agent's line")).toBe('services: [shop-orders]');
     expect(await page.getByRole('alert').count()).toBe(0);
   });

@@ -79,6 +79,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/rollout-reports',
     'contract/service-place',
     'contract/service-reports',
+    'contract/service-state',
   ],
 
   storage: ['contract', 'core', 'seal'],
@@ -118,6 +119,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'client',
     'contract/cpu-time.fixture',
     'contract/duration',
+    'contract/env-file',
     'contract/rollout-reports',
     'contract/secret',
     'contract/secret-fields',
@@ -152,6 +154,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/cpu-time.fixture',
     'contract/diff-fields',
     'contract/duration',
+    'contract/env-file',
     'contract/errors',
     'contract/fact-version',
     'contract/fields',
@@ -165,10 +168,12 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/optional-package',
     'contract/plugin-file',
     'contract/policy-name',
+    'contract/rollout-changes',
     'contract/rollout-reports',
     'contract/secret',
     'contract/service-place',
     'contract/service-reports',
+    'contract/service-state',
     'contract/standby-rules',
     'contract/text-table',
     'contract/token-settings',
@@ -283,8 +288,8 @@ export const cliFilesAllowedToImportServer: readonly RegExp[] = [
   // The `debug` command imports only the server's tar encoder.
   /^packages\/cli\/src\/commands\/debug\.ts$/,
   /^packages\/cli\/src\/(.*\/)?(server|dev)(-command)?\.ts$/,
-  /^packages\/cli\/src\/commands\/(break-glass|snapshot|cluster-bootstrap|cluster-recover|region-promote|region-failback|time)\.ts$/,
-  /^packages\/cli\/src\/(snapshots|bootstrap)\//,
+  /^packages\/cli\/src\/commands\/(break-glass|snapshot|cluster-bootstrap|cluster-recover|region-promote|region-failback|time|up)\.ts$/,
+  /^packages\/cli\/src\/(snapshots|bootstrap|up)\//,
   // Tests may start a real node.
   /\.test\.ts$/,
 ];

@@ -33,6 +33,11 @@ export const tidyExceptions: readonly TidyException[] = [
   })),
   {
     rule: 'mocks',
+    path: 'packages/agent/src/daemon/host-report.test.ts',
+    because: 'reaches the longest delay of a report without waiting ten seconds',
+  },
+  {
+    rule: 'mocks',
     path: 'packages/client/src/http-batch.test.ts',
     because: 'tells two fixed timers apart without asserting speed',
   },
@@ -233,7 +238,7 @@ export const entryPoints: readonly { readonly path: RegExp; readonly because: st
   },
   { path: /^scripts\/(run|setup)\.mjs$/, because: 'package.json starts it with the system Node' },
   {
-    path: /^scripts\/(test|test-system|fix|generate|release|pack-library|new)\.ts$/,
+    path: /^scripts\/(test|test-system|fix|generate|install|release|pack-library|new)\.ts$/,
     because: 'package.json starts it',
   },
   { path: /^test\/compatibility\/clients\//, because: 'test/compatibility/clients/main.ts starts it' },
