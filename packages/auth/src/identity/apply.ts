@@ -25,6 +25,7 @@ import {
   groupCodec,
   type GroupsChanged,
   type IdentityFact,
+  type MembersChanged,
   membershipsCodec,
   oidcConfigCodec,
   oidcKeyCodec,
@@ -59,9 +60,7 @@ export function applyIdentityFact(state: WritableState, fact: IdentityFact, at: 
     case 'groupRemoved':
       return removeGroup(state, fact.id);
     case 'membersChanged':
-      for (const memberId of fact.removed) changeGroups(state, { memberId, added: [], removed: [fact.groupId] });
-      for (const memberId of fact.added) changeGroups(state, { memberId, added: [fact.groupId], removed: [] });
-      return undefined;
+      return changeMembers(state, fact);
     case 'groupsChanged':
       return changeGroups(state, fact);
     case 'oidcKeyStored':
@@ -73,9 +72,11 @@ export function applyIdentityFact(state: WritableState, fact: IdentityFact, at: 
       state.wake(oidcSigningKeyStorageKey(fact.name), undefined);
       return undefined;
     case 'oidcRoleStored':
-      return state.put(oidcRoleStorageKey(fact.name), oidcRoleCodec.encode(fact));
+      state.put(oidcRoleStorageKey(fact.name), oidcRoleCodec.encode(fact));
+      return undefined;
     case 'oidcRoleDeleted':
-      return state.delete(oidcRoleStorageKey(fact.name));
+      state.delete(oidcRoleStorageKey(fact.name));
+      return undefined;
     case 'oidcConfigStored':
       state.put(oidcConfigStorageKey, oidcConfigCodec.encode(fact));
       return undefined;
@@ -98,6 +99,11 @@ export function applyIdentityFact(state: WritableState, fact: IdentityFact, at: 
     default:
       return isAccessGrantFact(fact) ? applyAccessGrantFact(state, fact, at.timeMs) : applyMfaFact(state, fact);
   }
+}
+
+function changeMembers(state: WritableState, fact: MembersChanged): undefined {
+  for (const memberId of fact.removed) changeGroups(state, { memberId, added: [], removed: [fact.groupId] });
+  for (const memberId of fact.added) changeGroups(state, { memberId, added: [fact.groupId], removed: [] });
 }
 
 function read<T>(
