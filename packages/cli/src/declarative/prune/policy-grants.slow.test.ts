@@ -31,9 +31,9 @@ const getRequiredFields = (path: string): JsonObject =>
 /** Returns the fields with `grantsPolicies` of every write route that the server publishes. */
 async function listGrantingRoutes(): Promise<readonly (readonly [string, readonly string[]])[]> {
   const paths = getNestedObject(Object((await cluster.node.call('GET', 'sys/internal/specs/openapi')).body), 'paths');
-  // A token is a credential with a lifetime, and not configuration.
+  // A token or an invitation is a credential with a lifetime, and not configuration.
   return Object.keys(paths)
-    .filter((template) => !template.startsWith('/auth/token/create'))
+    .filter((template) => !template.startsWith('/auth/token/create') && template !== '/sys/users/{name}/invite')
     .flatMap((template) =>
       ['post', 'patch'].flatMap((method) => {
         const fields = getNestedObject(

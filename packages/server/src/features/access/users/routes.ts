@@ -18,7 +18,12 @@ const name = lowerCaseField({ ...roleNameField, description: 'The username' });
 const inviteFields = {
   name,
   groups: listField({ description: 'Names of the groups that the user joins', default: [], max: invitationGrantsMax }),
-  policies: listField({ description: "Policies of the user's tokens", default: [], max: invitationGrantsMax }),
+  policies: listField({
+    grantsPolicies: 'names',
+    description: "Policies of the user's tokens",
+    default: [],
+    max: invitationGrantsMax,
+  }),
   ttl: durationField({
     description: "Lifetime of the invitation, at most one week. It also ends with the caller's token",
     default: invitationTtlSecondsDefault,
