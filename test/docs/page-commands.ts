@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
+import { addSampleCheck, quote } from './sample-output.ts';
 
 /**
  * Environment for running the commands in the documentation. They use the test's Node executable, and its compile cache
@@ -21,16 +22,25 @@ export const findTool = (path: string): string | undefined =>
 
 /** Joins the `sh` blocks of a Markdown page into one bash script, so that they share variables. */
 export function extractShellScript(page: string): string {
-  const blocks = [...page.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, block = '']) => block);
-  return ['set -euo pipefail', ...blocks.map(addOutputAssertions)].join('\n');
+  const blocks = listBlocks(page).filter(({ language }) => language === 'sh');
+  return ['set -euo pipefail', ...blocks.map(addAssertions)].join('\n');
 }
 
-/** Turns each `# prints: text` annotation into an assertion on the command's output. */
-function addOutputAssertions(block: string): string {
-  return block.replaceAll(/^(.*?\S)\s+# prints: (.*)$/gm, (_line, command: string, text: string) => {
-    const expected = `'${text.replaceAll("'", String.raw`'\''`)}'`;
-    return `printed="$(${command})"; [ "$printed" = ${expected} ] || { echo "printed: $printed, not: "${expected} >&2; exit 1; }`;
-  });
+/** Turns a block's sample output, and each `# prints: TEXT` and `# exits with CODE`, into assertions. */
+function addAssertions({ text, sample }: PageBlock): string {
+  const captureFile = process.env['LOCKSTEP_DOC_OUTPUT'];
+  const isRecorded = sample !== undefined || captureFile !== undefined;
+  const commands = text
+    .replaceAll(/^(.*?\S)\s+# prints: (.*)$/gm, (_line, command: string, printed: string) => {
+      const expected = quote(printed);
+      const check = `printed="$(${command})"; [ "$printed" = ${expected} ] || { echo "printed: $printed, not: "${expected} >&2; exit 1; }`;
+      return isRecorded ? `${check}; echo "$printed"` : check;
+    })
+    .replaceAll(
+      /(?<=\S) +# exits with (\d+)(?:[:,].*)?$/gm,
+      ' && exited=0 || exited=$?; [ $exited = $1 ] || { echo "exited with $exited, not $1" >&2; exit 1; }',
+    );
+  return isRecorded ? addSampleCheck(commands, sample, captureFile) : commands;
 }
 
 /** A fenced block of a page. A first line such as `# orders.yaml` names the file that the block shows. */
@@ -38,19 +48,28 @@ export interface PageBlock {
   readonly language: string;
   readonly text: string;
   readonly file: string | undefined;
+  /** The output that the page shows: the next block, if its language is `text` and no heading precedes it. */
+  readonly sample: string | undefined;
 }
 
+/** Lists the blocks of a page, except those whose language is `text`. */
 export function listBlocks(page: string): readonly PageBlock[] {
-  return [...page.matchAll(/^```(\w+)\n(.*?)^```$/gms)].map(([, language = '', text = '']) => ({
-    language,
-    text,
-    file: /^# (\S*\.\S+)\n/.exec(text)?.[1],
-  }));
+  const parts = [...page.matchAll(/^```(\w+)\n(.*?)^```$|^#+ /gms)];
+  return parts.flatMap(([, language, text = ''], at) => {
+    if (language === undefined || language === 'text') return [];
+    const [, nextLanguage, nextText] = parts[at + 1] ?? [];
+    const sample = nextLanguage === 'text' ? nextText : undefined;
+    return [{ language, text, file: /^# (\S*\.\S+)\n/.exec(text)?.[1], sample }];
+  });
 }
+
+/** Removes the sample output of a page, for a test whose cluster differs from the one that the page describes. */
+export const omitSamples = (page: string): string => page.replaceAll(/^```text\n.*?^```$/gms, '');
 
 /** Returns the script of an `sh` block, or one that writes the file that the block shows. */
-export function getBlockScript({ language, text, file }: PageBlock): string {
-  if (language === 'sh') return `set -euo pipefail\n${addOutputAssertions(text)}`;
+export function getBlockScript(block: PageBlock): string {
+  const { language, text, file } = block;
+  if (language === 'sh') return `set -euo pipefail\n${addAssertions(block)}`;
   return file === undefined ? '' : `mkdir -p ${dirname(file)} && cat > ${file} <<'BLOCK'\n${text}BLOCK`;
 }
 

@@ -166,7 +166,7 @@ test("bundles and checks the tutorial's plugin that uses pg", async () => {
   await server.query('GRANT pg_read_all_data TO lockstep WITH ADMIN OPTION');
   const page = readFileSync(join(repositoryRoot, 'docs/engines/database-plugins.md'), 'utf8');
   const [, commands = '', source = ''] =
-    /## Use a driver.*?```text\n(.*?)```.*?```ts\n(.*?)```/s.exec(page) ?? expect.unreachable();
+    /## Use a driver.*?```shell\n(.*?)```.*?```ts\n(.*?)```/s.exec(page) ?? expect.unreachable();
   const env = { PATH: `${join(folder, 'opt/lockstep/bin')}:${process.env['PATH']}` };
   await bash('lockstep plugin new ledger', folder, env);
   const cwd = join(folder, 'ledger');
