@@ -44,5 +44,6 @@ export const generatorTasks: Tasks = {
     file: 'test/integration/releases/main.ts',
     summary: 'Store the format and the HTTP API of this version, which later builds must keep',
   },
+  'demo-picture': { file: 'scripts/generate-demo-picture.ts', summary: "Update the README's picture of the demo" },
   screenshots: { file: 'test/console/screenshots.ts', summary: 'Update the console screenshots in docs/images' },
 };

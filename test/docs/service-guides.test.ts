@@ -22,10 +22,13 @@ test.each(['vm', 'nginx', 'kubernetes', 'ci'])('%s.md has three steps, and no po
   expect(listBlocks(readGuide(name)).filter(({ text }) => /policy|policies|\brole\b/.test(text))).toEqual([]);
 });
 
-test("the README's quick start runs a service", async () => {
-  const screen = site.readPage('README.md').split('## Why Lockstep')[0] ?? '';
-  expect(screen).toMatch(/lockstep run --service .*# prints/);
-  await site.follow(screen);
+test("the README's service receives a key and a database account", async () => {
+  await site.follow(site.readPage('README.md'));
+  const output = await site.run(`
+    lockstep kv put secret/shop/orders key=example
+    lockstep apply -f orders.yaml
+    lockstep run --service shop-orders -- printenv API_KEY DB_USERNAME`);
+  expect(output).toMatch(/^example\nv-/m);
   await site.run('lockstep service delete shop-orders');
 });
 

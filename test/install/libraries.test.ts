@@ -1,5 +1,6 @@
 // Uses the released client and plugin library in a project outside the repository.
 import { execFile } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
 import { cpSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -80,7 +81,11 @@ beforeAll(async () => {
     ...others,
   ]);
 
-  writeFileSync(join(project, 'readme.ts'), listSnippets('README.md').join(''));
+  const example = listSnippets('README.md')
+    .join('')
+    .replace("'localhost:8202'", 'String(process.env.LOCKSTEP_GRPC_ADDRS)')
+    .replace("'ca.pem'", 'process.env.VAULT_CACERT');
+  writeFileSync(join(project, 'readme.ts'), example);
   writeFileSync(join(project, 'manual.ts'), listSnippets('packages/client/README.md').join(''));
   for (const file of ['program.mts', 'program.cts']) writeFileSync(join(project, file), program);
   cpSync(join(repositoryRoot, 'examples/services'), join(project, 'services'), { recursive: true });
@@ -123,7 +128,8 @@ test.each([
     VAULT_TOKEN: node.rootToken,
   };
   expect(await run(executable, ['--version'])).toBe(`v${version}\n`);
-  expect(await run(executable, ['out/readme.js'], project, env)).toBe('app\n');
+  const certificate = await run(executable, ['out/readme.js'], project, { ...env, LOCKSTEP_TOKEN: node.rootToken });
+  expect(new X509Certificate(certificate).subject).toBe('CN=orders.example.com');
   for (const file of ['out/program.mjs', 'out/program.cjs'])
     expect(await run(executable, [file], project, env)).toBe('new 200 failed-precondition\nfunction function\n');
 });

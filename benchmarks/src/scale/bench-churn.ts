@@ -11,7 +11,7 @@ import { summarizeLoadResult } from '../vault/summary.ts';
 import { readLargestNodeMemory, readNodeDiskMebibytes } from './node-resources.ts';
 
 /** The cluster's state at one time. Memory and disk use are those of the largest node. */
-export interface ChurnSample {
+interface ChurnSample {
   readonly seconds: number;
   readonly tokens: number;
   readonly leases: number;

@@ -5,7 +5,7 @@ import { LoadClientPool } from '../vault/clients.ts';
 import { getDefaultLoad, type Scenario } from '../vault/scenarios.ts';
 import { type LoadSummary, summarizeLoadResult } from '../vault/summary.ts';
 
-export interface DiskLatencyRow {
+interface DiskLatencyRow {
   readonly delay_ms: number;
   readonly pki_issue: LoadSummary;
   readonly kv_write_single: LoadSummary;

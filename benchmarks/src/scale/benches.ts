@@ -3,7 +3,6 @@ import { benchChurn } from './bench-churn.ts';
 import { benchDiskLatency } from './bench-disk-latency.ts';
 import { benchNamespaces } from './bench-namespaces.ts';
 import { benchScale } from './bench-scale.ts';
-import { writeSizingPlots } from './write-plots.ts';
 
 const recordsMax = 100_000_000;
 const secondsMax = 3_600;
@@ -62,12 +61,5 @@ export const scaleBenchmarks: { readonly [name: string]: Benchmark } = {
 `,
     options: ['seconds'],
     run: (args, report) => benchDiskLatency({ seconds: args.count('seconds', 5, secondsMax) }, report),
-  },
-  'sizing-plots': {
-    usage: `  sizing-plots
-              draw the plots in docs/images from the results of churn, scale and disk-latency in benchmarks/results
-`,
-    options: [],
-    run: async () => ({ files: writeSizingPlots() }),
   },
 };

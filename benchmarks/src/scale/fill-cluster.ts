@@ -13,7 +13,7 @@ export interface ClusterContents {
 }
 
 /** The largest memory use of a node after `records` certificates and leases were stored. */
-export interface FillSample {
+interface FillSample {
   readonly records: number;
   readonly anonymous_mib: number;
 }
