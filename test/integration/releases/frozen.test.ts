@@ -10,8 +10,6 @@ import { listSavedSnapshots, readRecording, recordingsFolder } from '../../suppo
 import { describeBuild, findIncompatibleOperations, hashRecording } from './describe-build.fixture.ts';
 
 const releases = readFrozenReleases();
-/** This version's format may still change; see "Exceptions" in docs/operations/releases.md. Delete it here when you freeze it. */
-const unfrozenVersion = '0.1.0-rc.2';
 /** The changes that the second exception in docs/operations/releases.md allows, by release. The changelog lists each. */
 const announcedChanges: { readonly [version: string]: readonly string[] } = {
   '0.1.0-rc.1': [
@@ -38,7 +36,7 @@ beforeAll(async () => {
 });
 
 it('has frozen this version (npm run generate -- freeze)', () => {
-  expect([...releases.map(({ version }) => version), unfrozenVersion]).toContain(build.version);
+  expect(releases.map(({ version }) => version)).toContain(build.version);
 });
 
 it('changes a stored message only in a new fact version (docs/design/change-a-format.md)', () => {
