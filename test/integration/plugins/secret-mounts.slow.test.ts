@@ -209,6 +209,22 @@ describe('leases', () => {
     expect(listUsers('renewed')).toEqual([]);
   });
 
+  it('calls the plugin once for a lease that requests and the scheduler revoke concurrently', async () => {
+    const token = await createToken(node, 'path "acme/creds/*" { capabilities = ["update"] }');
+    const [{ leaseId }] = await Promise.all([issue('raced'), issue('raced', token)]);
+    const [release, before] = [plugin.hold('revoke'), countPoints(plugin, 'revoke')];
+    onTestFinished(release);
+    const revocations = [1, 2].map(() => node.data('PUT', 'sys/leases/revoke', { lease_id: leaseId, sync: true }));
+    await waitForPoint(plugin, 'revoke', before + 1);
+    // The scheduler reaches the token's lease after the first lease.
+    await node.data('POST', 'auth/token/revoke', { token });
+    await waitForPoint(plugin, 'revoke', before + 2);
+    release();
+    await Promise.all(revocations);
+    await expect.poll(() => listUsers('raced')).toEqual([]);
+    expect(countPoints(plugin, 'revoke')).toBe(before + 2);
+  });
+
   it('revokes by prefix, with the token, and at expiry', async () => {
     const token = await createToken(node, 'path "acme/creds/*" { capabilities = ["update"] }');
     await Promise.all([issue('prefix'), issue('prefix'), issue('owned', token), issue('expiring')]);
