@@ -36,6 +36,8 @@ export const upgradeDrainMs = 15_000;
 export const deposedDrainMs = 3_000;
 /** Time after which an instance that was started only for revocations is stopped. */
 export const idleRevocationInstanceMs = 5_000;
+/** Revocations that an instance remembers. Each is needed only until the deletion of its lease is recorded. */
+export const rememberedRevocationsMax = 2_000;
 /** Maximum instances that the leader starts at once on its own, and maximum trial starts. A start hashes a large file. */
 export const concurrentStartsMax = 4;
 /** Maximum trial starts of one tenant. */

@@ -4,6 +4,7 @@ import { computeBackoffMs } from '@lockstep/contract/backoff';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { MountId } from '@lockstep/contract/ids';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
+import { createLruCache } from '@lockstep/net/lru-cache';
 import { untilAborted } from '@lockstep/contract/until-aborted';
 import {
   pluginCallTimeoutMs,
@@ -24,6 +25,7 @@ import {
   idleRevocationInstanceMs,
   leaderRetryDelayMs,
   publicRequestsInFlightMax,
+  rememberedRevocationsMax,
   rollbackIntervalMs,
   upgradeDrainMs,
 } from './limits.ts';
@@ -49,6 +51,7 @@ export interface InstanceStatus {
 
 interface Running extends BackendProcess {
   readonly storage: InstanceStorage;
+  readonly revocations: PluginInstance['revocations'];
   readonly term: number;
   /** The result of `getRevision` with which the instance started. */
   readonly revision: string;
@@ -283,6 +286,7 @@ export class MountSupervisor {
       backend,
       stop,
       storage,
+      revocations: createLruCache(rememberedRevocationsMax),
       term: owner.term,
       revision,
       ...times,

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { generateBatchTokenId } from '@lockstep/auth/token/batch-token';
 import { assert, errorTable, LockstepError } from '@lockstep/contract/errors';
 import { TimeMs } from '@lockstep/contract/ids';
+import type { LruCache } from '@lockstep/net/lru-cache';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import type { Backend, PluginRequest, PluginResponse, PluginResult } from '@lockstep/plugin-host/backend';
 import { pluginCallTimeoutMs } from '@lockstep/plugin-host/limits';
@@ -19,6 +20,8 @@ export interface PluginInstance {
   readonly runtime: Runtime;
   readonly backend: Backend;
   readonly storage: InstanceStorage;
+  /** The revocations that are in flight or have succeeded recently, by lease ID. */
+  readonly revocations: LruCache<Promise<PluginResult>>;
   /** The mount's settings at the start of the request. */
   readonly mount: PluginMount;
 }
@@ -41,6 +44,7 @@ export async function handleOnInstance(
 ): Promise<InstanceAnswer> {
   const { runtime } = instance;
   const { operation, callerTerms } = request;
+  if (operation === 'revoke') return toAnswer(await sendRevocation(instance, request));
   if (request.access === undefined || operation === 'alias-lookahead') return toAnswer(await send(instance, request));
   // The request may have waited in a queue, or for the instance to start.
   if (callerTerms?.hasSpentUse === false)
@@ -110,7 +114,7 @@ function toLease({ runtime, mount: { view } }: PluginInstance, { request, respon
 
 /** Returns true if the credential is revoked, or has a lease whose revocation the leader repeats. */
 async function revokeAtOnce(instance: PluginInstance, lease: Lease, cause: unknown): Promise<boolean> {
-  const isRevoked = await send(instance, buildLeaseRequest('revoke', lease)).then(
+  const isRevoked = await sendRevocation(instance, buildLeaseRequest('revoke', lease)).then(
     ({ kind }) => kind !== 'error',
     () => false,
   );
@@ -122,6 +126,23 @@ async function revokeAtOnce(instance: PluginInstance, lease: Lease, cause: unkno
     () => true,
     () => false,
   );
+}
+
+/**
+ * Revokes a credential once for all callers. Requests and the scheduler can each revoke a lease until its deletion is
+ * recorded. Vault locks the lease instead, so a plugin may fail if the credential is already gone.
+ */
+function sendRevocation(instance: PluginInstance, request: InstanceRequest): Promise<PluginResult> {
+  const { revocations } = instance;
+  assert(request.secret !== undefined, 'a revocation has a lease');
+  const { leaseId } = request.secret;
+  const earlier = revocations.get(leaseId);
+  if (earlier !== undefined) return earlier;
+  const result = send(instance, request).then((one): PluginResult => (one.kind === 'error' ? one : { kind: 'empty' }));
+  revocations.set(leaseId, result);
+  const forget = (): boolean => revocations.delete(leaseId);
+  result.then(({ kind }) => kind === 'error' && forget(), forget);
+  return result;
 }
 
 async function send(instance: PluginInstance, request: InstanceRequest): Promise<PluginResult> {
