@@ -54,16 +54,17 @@ async function useAccount(world: World, random: SeededRandom, records: string[][
     if (response.ok && isDurable(world, { ...response, sentMs })) world.fail(`acme-accepts/${what}`);
   };
   const parse = (response: Response) => JSON.parse(requireOk(response).body.toString());
-  const binding = (await world.write<{ id: string; key: string }>(`${directory}/new-eab`)).data;
-  const register = (signer: typeof key, isBound = true) => {
+  const createBinding = async () => (await world.write<{ id: string; key: string }>(`${directory}/new-eab`)).data;
+  const [valid, deleted] = await Promise.all([createBinding(), createBinding()]);
+  const register = (signer: typeof key, binding: typeof valid, isBound = true) => {
     const [url, jwk, secret] = [`${root}/new-account`, exportJwk(signer), Buffer.from(binding.key, 'base64url')];
     const externalAccountBinding = signJws({ alg: 'HS256', kid: binding.id, url }, jwk, secret);
     return post(url, isBound ? { externalAccountBinding } : {}, signer, { jwk });
   };
-  if (random.chance(0.1))
-    return refuse('binding', await world.remove(`acme/eab/${binding.id}`).then(() => register(key)));
-  const kid: string = getHeader(requireOk(await register(key)), 'Location');
-  refuse('binding', await register(next, random.chance(0.7)));
+  await world.remove(`acme/eab/${deleted.id}`);
+  refuse('binding', await register(key, deleted));
+  const kid: string = getHeader(requireOk(await register(key, valid)), 'Location');
+  refuse('binding', await register(next, valid, random.chance(0.7)));
   if (random.chance(0.1)) return;
   const created = await post(`${root}/new-order`, { identifiers: [{ type: 'dns', value: 'a.test' }] });
   const { authorizations, finalize } = parse(created);
