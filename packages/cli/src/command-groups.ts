@@ -81,7 +81,8 @@ export const commandGroups: readonly CommandGroup[] = [
   {
     names: ['status', 'init', 'unseal', 'seal'],
     section: 'operate',
-    load: async ({ connectToCluster }) => (await import('./commands/seal.ts')).buildSealCommands(connectToCluster),
+    load: async ({ connectToCluster, terminal }) =>
+      (await import('./commands/seal.ts')).buildSealCommands(connectToCluster, terminal),
   },
   {
     names: ['rekey', 'generate-root'],

@@ -10,6 +10,8 @@ export class CliError extends Error {
   readonly status: number | undefined;
   /** The request field that the node rejected, if it named one. */
   readonly field: string | undefined;
+  /** The node's error code, such as `sealed`, or an empty string. */
+  readonly code: string;
   /** The error's subcode, or an empty string. */
   readonly subcode: string;
 
@@ -17,7 +19,12 @@ export class CliError extends Error {
     exitCode: number,
     message: string,
     hint?: string,
-    response?: { readonly status: number; readonly field: string | undefined; readonly subcode?: string },
+    response?: {
+      readonly status: number;
+      readonly field: string | undefined;
+      readonly code?: string;
+      readonly subcode?: string;
+    },
   ) {
     super(message);
     this.name = 'CliError';
@@ -25,6 +32,7 @@ export class CliError extends Error {
     this.hint = hint;
     this.status = response?.status;
     this.field = response?.field;
+    this.code = response?.code ?? '';
     this.subcode = response?.subcode ?? '';
   }
 }

@@ -58,7 +58,7 @@ const commandsWithoutContext = matchCommands(
 const commandsByFixedFormat = {
   table: matchCommands(
     'up|dev|server|run|csi-driver|completion|version|logout|print token|policy fmt|plugin new',
-    'agent( enroll| add-service| validate| revoke)?|config (new|add-.+)|context (set|use|delete)',
+    'agent( enroll| add-service| validate| revoke)?|config (new|add-.+|remove-user)|context (set|use|delete)',
     '(operator raft )?snapshot (backup|test)|user password',
   ),
   json: matchCommands('(config )?schema|audit heads|contain export'),

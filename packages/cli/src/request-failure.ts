@@ -42,7 +42,7 @@ export function buildRequestFailure(
           serviceHint(request, status, subcode) ??
           explainedDenialHint(lines, subcode, settings) ??
           refusalHint({ status, code, subcode }, settings)),
-    { status, subcode, field: field === '' ? undefined : field },
+    { status, code, subcode, field: field === '' ? undefined : field },
   );
 }
 

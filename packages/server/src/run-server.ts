@@ -103,12 +103,16 @@ async function startNode(options: StartOptions): Promise<void> {
   await finishPromotion(config, log.named('raft'), Date.now());
   const initialisesItself = options.initialisesItself ?? (firstStart !== undefined && config.autoJoin !== undefined);
   const { promise: isRestartDue, resolve: restart } = Promise.withResolvers<void>();
-  const node = await openNode({ ...config, initialisesItself }, log, onFatal, { restart });
+  let isPending = firstStart !== undefined;
+  const node = await openNode({ ...config, initialisesItself, isFirstStartPending: () => isPending }, log, onFatal, {
+    restart,
+  });
   // A stop signal arrived during startup.
   if (signal.aborted) return void node.close().then(() => process.exit(0));
   options.onOpened(node);
   isRestartDue.then(() => restartNode(node, options)).catch(exitAfterFailedStart);
   if (firstStart !== undefined) await runFirstStart(node, config, { log, firstStart });
+  isPending = false;
 }
 
 /** Restarts the node in this process, so that a promotion does not depend on a service manager. */

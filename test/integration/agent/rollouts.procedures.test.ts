@@ -289,7 +289,7 @@ it('stops a bad value at one host, and replaces a revoked account on every host 
   await waitForHalt('halt');
   expect(listKeys(machines)).toEqual(['one', 'one', 'one']);
   await expect.poll(listHeldBack, slowly).toEqual([true, true, true]);
-  expect(await runLockstep(node, 'service rollout halt')).toMatchObject({
+  expect(await runLockstep(node, 'service rollout --wait=1h halt')).toMatchObject({
     code: 2,
     out: expect.stringMatching(/sh exited with status 1.*kv rollback --version=1 secret\/shop\/halt/s),
   });

@@ -77,6 +77,7 @@ export class Agent {
   readonly #reports: HostReports | undefined;
   readonly #stopping = new AbortController();
   #reloading: Promise<void> = Promise.resolve();
+  #pendingReloads = 0;
 
   /** Use {@link startAgent}. */
   constructor(context: AgentContext, config: AgentConfig, version: string, release: () => Promise<void>) {
@@ -119,7 +120,12 @@ export class Agent {
       failures,
     }));
     const workloads = [...this.#workloads.values()].map(({ workload }) => readStatus(workload));
-    return { items: [this.#host.status(), ...own], workloads, isLoggedIn: this.#host.isLoggedIn };
+    return {
+      items: [this.#host.status(), ...own],
+      workloads,
+      isLoggedIn: this.#host.isLoggedIn,
+      isReloading: this.#pendingReloads > 0,
+    };
   }
 
   /** Returns the state of each service, for the host's report to the cluster. */
@@ -147,9 +153,11 @@ export class Agent {
    */
   reload(readConfig: () => AgentConfig): Promise<void> {
     const { configuration } = this.#health;
+    this.#pendingReloads++;
     this.#reloading = this.#reloading
       .then(() => this.#apply(readConfig()))
-      .then(() => configuration.succeed(), configuration.fail);
+      .then(() => configuration.succeed(), configuration.fail)
+      .finally(() => this.#pendingReloads--);
     return this.#reloading;
   }
 

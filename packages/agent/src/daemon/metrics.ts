@@ -11,6 +11,8 @@ export interface AgentStatus {
   readonly workloads: readonly (WorkloadStatus & { readonly isDelivered?: boolean })[];
   /** Undefined for the CSI driver, which has no login of its own. */
   readonly isLoggedIn?: boolean;
+  /** True while the agent applies a new configuration, so that `workloads` may describe the old one. */
+  readonly isReloading?: boolean;
 }
 
 /** Serves `/metrics` without TLS or authentication, and returns a function that stops it. */

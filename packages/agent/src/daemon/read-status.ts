@@ -27,6 +27,7 @@ export async function readAgentStatus(
     const workloads = (status?.workloads ?? []).filter(({ name }) => names.length === 0 || names.includes(name));
     const isReady =
       status !== undefined &&
+      status.isReloading !== true &&
       required.every((name) => workloads.some((one) => one.name === name)) &&
       isAgentReady({ ...status, workloads }, { ignoresReload: true });
     if (isReady || performance.now() >= deadlineMs) return status && { ...status, workloads };

@@ -21,6 +21,7 @@ import { addDefaultCommand, command, type CommandSession, type SessionFactory } 
 import { createLocalError, runCheck } from '../failure.ts';
 import { replaceControlCharacters } from '../output.ts';
 import { buildRequestCommands } from '../access/request-commands.ts';
+import { createWaitOption, Wait, type WaitOptions } from '../wait.ts';
 
 interface ReportOptions extends LimitOption {
   readonly since?: string;
@@ -101,14 +102,22 @@ function outdated(connect: SessionFactory): Command {
     'lockstep access outdated --since=30d secret/orders/stripe',
   ])
     .argument('<path>', 'a secret in a KV version 2 mount')
+    .addOption(createWaitOption('every recorded reader has the current version'))
     .addHelpText(
       'after',
       '\nExits with 0 if there are none, 2 if there are some, 3 if the evidence is incomplete, and 1 on an error.',
     )
-    .action(async (path: string, options: ReportOptions, self: Command) => {
+    .action(async (path: string, options: ReportOptions & WaitOptions, self: Command) => {
       const session = connect(self);
       await runCheck(session.exitWith, async () => {
-        const report = await readAccessReport<PathReport>(session, 'path', { path }, options);
+        const report = await new Wait(session.terminal, options).read(
+          session.api,
+          (api) => readAccessReport<PathReport>({ ...session, api }, 'path', { path }, options),
+          ({ current_version: version }) =>
+            version === null || version.not_read_by.total === 0
+              ? undefined
+              : `${version.not_read_by.total} of the readers may lack the current version`,
+        );
         const {
           can: _can,
           did: _did,

@@ -12,7 +12,6 @@ import type { ItemStatus, WorkloadStatus } from '@lockstep/agent/workload/option
 import type { JsonObject } from '@lockstep/client/client';
 import { shuffleAddresses } from '@lockstep/client/addresses';
 import { RequestError } from '@lockstep/client/request-error';
-import { tryParseDuration } from '@lockstep/contract/duration';
 import type { Command } from 'commander';
 import { command } from '../command.ts';
 import type { CommandContext } from '../command-groups.ts';
@@ -24,6 +23,7 @@ import type { Terminal } from '../terminal.ts';
 import { splitAddresses } from '../token-source.ts';
 import { readVersion } from '../version.ts';
 import { formatFittedTable } from '../terminal-width.ts';
+import { parseWaitMs } from '../wait.ts';
 import { formatServiceState } from '@lockstep/contract/service-state';
 
 interface AgentOptions extends GlobalOptions {
@@ -186,11 +186,10 @@ export function buildEnvironment(
 
 async function printStatus(terminal: Terminal, options: AgentOptions, names: readonly string[]): Promise<number> {
   const format = resolveOutputFormat(options, terminal);
-  const waitSeconds = tryParseDuration(options.wait ?? 0) ?? -1;
-  if (waitSeconds < 0) throw createLocalError('--wait must be a duration, such as 60s');
+  const waitMs = parseWaitMs(options.wait);
   const { directory } = readAgentSettings(options.config);
   const required = names.length === 0 ? readServiceNames(options.config) : names;
-  const status = await readAgentStatus(directory, { names, required, waitMs: waitSeconds * 1_000 });
+  const status = await readAgentStatus(directory, { names, required, waitMs });
   if (status === undefined)
     throw createLocalError(
       `no agent is running in ${directory}`,
@@ -204,7 +203,7 @@ async function printStatus(terminal: Terminal, options: AgentOptions, names: rea
     terminal.printError(
       `The agent has not loaded these services of ${options.config}: ${unknown.join(', ')}. To load them, reload the agent.\n`,
     );
-  return isAgentReady(status, { ignoresReload: waitSeconds > 0 }) && unknown.length === 0 ? 0 : remoteErrorExitCode;
+  return isAgentReady(status, { ignoresReload: waitMs > 0 }) && unknown.length === 0 ? 0 : remoteErrorExitCode;
 }
 
 function toJson({ items, workloads }: AgentStatus): JsonObject {

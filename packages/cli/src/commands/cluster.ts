@@ -14,6 +14,7 @@ import { buildRecoverCommand } from './cluster-recover.ts';
 import { listUnhealthyMembers } from '../unhealthy-members.ts';
 import { readFileOrStdin } from '../text-input.ts';
 import { formatFittedTable } from '../terminal-width.ts';
+import { createWaitOption, Wait, type WaitOptions } from '../wait.ts';
 
 /** Builds the `lockstep cluster` command, which manages cluster membership. */
 export function buildClusterCommand(connect: SessionFactory, terminal: Terminal): Command {
@@ -60,11 +61,30 @@ function members(connect: SessionFactory): Command {
   return command('members', 'list the members, their status and the quorum', [
     'lockstep cluster members',
     'lockstep cluster members --format=json',
-  ]).action(async (_options: object, self: Command) => {
-    const { api, format, terminal } = connect(self);
-    const { data = {}, body } = await api.call('read', 'sys/cluster/members');
-    terminal.print(format === 'json' ? formatJson(body) : formatMembers(data));
-  });
+    'lockstep cluster members --wait=2m --voters=3',
+  ])
+    .addOption(createWaitOption('every member is healthy, or --voters is met; exit with 2 otherwise'))
+    .option('--voters <count>', 'exit with 2 unless at least this many voters are healthy', parseWholeNumber)
+    .action(async (options: WaitOptions & { readonly voters?: number }, self: Command) => {
+      const { api, format, terminal, exitWith } = connect(self);
+      const findObstacle = ({ data = {} }: NodeResponse): string | undefined =>
+        findMembershipObstacle(data, options.voters);
+      const response = await new Wait(terminal, options).read(
+        api,
+        (node) => node.call('read', 'sys/cluster/members'),
+        findObstacle,
+      );
+      terminal.print(format === 'json' ? formatJson(response.body) : formatMembers(response.data ?? {}));
+      if ((options.wait ?? options.voters) !== undefined && findObstacle(response) !== undefined) exitWith(2);
+    });
+}
+
+function findMembershipObstacle(data: JsonObject, votersMin: number | undefined): string | undefined {
+  if (data['is_joint'] === true || data['is_change_pending'] === true) return 'the membership is being changed';
+  if (votersMin === undefined) return listUnhealthyMembers(data)[0];
+  const voters = getObjectArrayField(data, 'members').filter(({ role }) => role === 'voter');
+  const healthy = voters.length - listUnhealthyMembers({ members: voters }).length;
+  return healthy >= votersMin ? undefined : `the cluster has ${healthy} of ${votersMin} healthy voters`;
 }
 
 function formatMembers(data: JsonObject): string {
@@ -165,11 +185,14 @@ function join(connect: SessionFactory): Command {
   ])
     .argument('<file>', 'the file with the token; - reads stdin')
     .option('--dry-run', 'only check that the members in the token are reachable and belong to the cluster')
-    .action(async (file: string, options: { readonly dryRun?: boolean }, self: Command) => {
+    .addOption(createWaitOption('the node has started'))
+    .action(async (file: string, options: WaitOptions & { readonly dryRun?: boolean }, self: Command) => {
       const { api, format, terminal } = connect(self);
       const token = (await readFileOrStdin(file, () => terminal.readStdin())).trim();
       if (token === '') throw createLocalError('no token was given');
-      const response = await api.call('write', 'sys/cluster/join', { token, dry_run: options.dryRun === true });
+      const response = await new Wait(terminal, options).write(() =>
+        api.call('write', 'sys/cluster/join', { token, dry_run: options.dryRun === true }),
+      );
       printResponse(terminal, response, { format, done: 'Success! The node is a member.' });
     });
 }

@@ -15,7 +15,7 @@ export function buildOperatorCommand(connect: SessionFactory, terminal: Terminal
   const connectToCluster = connectToRootNamespace(connect);
   const operator = command('operator', 'Vault-compatible names for init, unseal, seal, snapshots and autopilot', []);
   for (const build of [buildSealCommands, buildKeyShareCommands, buildKeyringCommands])
-    for (const cmd of build(connectToCluster)) if (cmd.name() !== 'status') operator.addCommand(cmd);
+    for (const cmd of build(connectToCluster, terminal)) if (cmd.name() !== 'status') operator.addCommand(cmd);
   const raft = command('raft', 'peers, snapshots and autopilot', [
     'lockstep operator raft snapshot save backup.snapshot',
   ])

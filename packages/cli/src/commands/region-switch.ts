@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { JsonObject } from '@lockstep/client/client';
-import { tryParseDuration } from '@lockstep/contract/duration';
 import { getStringArrayField } from '@lockstep/contract/json';
 import type { Command } from 'commander';
 import type { NodeResponse } from '../api.ts';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';
-import { CliConnectionError, CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
+import { CliError, remoteErrorExitCode } from '../failure.ts';
 import { formatJson, formatValue } from '../output.ts';
+import { isUnavailable, parseWaitMs } from '../wait.ts';
 import { describePrimary } from './region-status.ts';
 
 const pollIntervalMs = 200;
@@ -28,9 +28,7 @@ export function buildSwitchCommand(connect: SessionFactory): Command {
     .action(async (region: string, options: SwitchOptions, self: Command) => {
       const session = connect(self);
       const { api, format, terminal } = session;
-      const waitSeconds = tryParseDuration(options.wait) ?? -1;
-      if (waitSeconds < 0) throw createLocalError('--wait must be a duration, such as 60s');
-      const deadlineMs = performance.now() + 1_000 * waitSeconds;
+      const deadlineMs = performance.now() + parseWaitMs(options.wait);
       const isDryRun = options.dryRun === true;
       const response = await api.call('write', 'sys/regions/switch', { region, dry_run: isDryRun });
       const { warning = '' } = response.data ?? {};
@@ -72,10 +70,8 @@ async function waitForSwitch(
   }
 }
 
-/** The node may be restarting, or without a leader for a moment. */
 function ignoreUnavailable(error: unknown): undefined {
-  if (error instanceof CliConnectionError) return undefined;
-  if (error instanceof CliError && (error.status ?? 500) >= 500) return undefined;
+  if (error instanceof CliError && isUnavailable(error)) return undefined;
   throw error;
 }
 

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import type { JsonObject } from '@lockstep/client/client';
 import type { Command } from 'commander';
 import { getObjectField, getStringArrayField, isJsonObject } from '@lockstep/contract/json';
@@ -6,24 +7,33 @@ import { command, type SessionFactory, type CommandSession } from '../command.ts
 import { remoteErrorExitCode, CliConnectionError, CliError, createLocalError } from '../failure.ts';
 import { formatJson, printField, printResponse, type TableRow, formatValue, formatTable } from '../output.ts';
 import { parseWholeNumber } from '../option-values.ts';
+import { resolveClientSettings } from '../settings.ts';
 import { readPgpKeys } from './pgp-key-files.ts';
 import { listUnhealthyMembers } from '../unhealthy-members.ts';
+import type { Terminal } from '../terminal.ts';
 import { formatFittedTable } from '../terminal-width.ts';
 import { isSameAddress } from '../token-source.ts';
+import { createWaitOption, Wait, type WaitOptions } from '../wait.ts';
 
 /** Builds `status`, `init`, `unseal` and `seal`. */
-export function buildSealCommands(connect: SessionFactory): readonly Command[] {
-  return [status(connect), init(connect), unseal(connect), seal(connect)];
+export function buildSealCommands(connect: SessionFactory, terminal: Terminal): readonly Command[] {
+  return [status(connect, terminal), init(connect, terminal), unseal(connect, terminal), seal(connect)];
 }
 
-function status(connect: SessionFactory): Command {
+function status(connect: SessionFactory, terminal: Terminal): Command {
   return command('status', "show the node's seal status and leader; exits with 2 if it is sealed", [
     'lockstep status',
     'lockstep status --format=json',
+    'lockstep status --wait=2m',
   ])
     .option('--field <name>', 'print only this field of the JSON output')
-    .action(async ({ field }: { readonly field?: string }, self: Command) => {
-      const { session, data } = await readSealStatus(connect(self)).catch(rethrowAsLocalFailure);
+    .addOption(createWaitOption('the node serves reads and writes; exit with 2 if it does not'))
+    .action(async (options: WaitOptions & { readonly field?: string }, self: Command) => {
+      const { field } = options;
+      const wait = await waitForCaFile(self, terminal);
+      const first = connect(self);
+      if (options.wait !== undefined) await waitUntilServing(first, wait).catch(rethrowAsLocalFailure);
+      const { session, data } = await readSealStatus(first).catch(rethrowAsLocalFailure);
       const leader = data['sealed'] === false ? await fetchLeader(session) : {};
       const health = await fetchHealth(session, leader);
       if (field !== undefined) printField(session.terminal, { ...data, ...leader, ...health }, field);
@@ -31,6 +41,31 @@ function status(connect: SessionFactory): Command {
       else session.terminal.print(formatTable([...statusRows(data, leader), ...healthRows(health)]));
       if (data['sealed'] !== false) session.exitWith(remoteErrorExitCode);
     });
+}
+
+/** Starts the command's wait. On a new node's machine, the CA file appears only when the node has joined a cluster. */
+async function waitForCaFile(cmd: Command, terminal: Terminal): Promise<Wait> {
+  const wait = new Wait(terminal, cmd.opts());
+  const { caFile } = resolveClientSettings(cmd.optsWithGlobals(), terminal);
+  await wait.until(() => (caFile === undefined || existsSync(caFile) ? undefined : `${caFile} does not exist`));
+  return wait;
+}
+
+async function waitUntilServing({ api, exitWith }: CommandSession, wait: Wait): Promise<void> {
+  const health = await wait.read(api, (node) => node.call('read', 'sys/health', { standbyok: true }), findObstacle);
+  if (findObstacle(health) !== undefined) exitWith(remoteErrorExitCode);
+}
+
+function findObstacle({ status: code, data = {} }: NodeResponse): string | undefined {
+  if (data['membership_status'] === 'waiting') return 'the node has not joined a cluster';
+  if (data['initialized'] === false) return 'the node is not initialized';
+  if (data['sealed'] === true) return 'the node is sealed';
+  if (data['disk'] === 'full' || data['disk'] === 'exhausted') return "the node's disk is full";
+  if (data['ha_connection_healthy'] === false) return 'the node has no leader, or has not caught up with it';
+  if (code !== 200) return `the node's health check has status ${code}`;
+  return data['first_start_pending'] === true
+    ? 'the node has not confirmed that the cluster file is applied'
+    : undefined;
 }
 
 /** Asks the first node, even if it is sealed. If that node cannot be reached, asks another, and returns a session for it. */
@@ -138,7 +173,7 @@ interface InitOptions {
   readonly status?: boolean;
 }
 
-function init(connect: SessionFactory): Command {
+function init(connect: SessionFactory, terminal: Terminal): Command {
   return command('init', 'initialize a new cluster: generate the root key and its shares', [
     'lockstep init',
     'lockstep init --key-shares=1 --key-threshold=1 --format=json > keys.json',
@@ -156,8 +191,10 @@ function init(connect: SessionFactory): Command {
     .option('--recovery-pgp-keys <files>', 'PGP public keys to encrypt the recovery shares')
     .option('--root-token-pgp-key <file>', 'a PGP public key to encrypt the root token')
     .option('--status', 'only check whether the cluster is initialized: exits with 0 if so, with 2 if not')
+    .addOption(createWaitOption('the node can be initialized').conflicts('status'))
     .action(async (options: InitOptions, self: Command) => {
-      const { api, format, terminal, exitWith } = connect(self);
+      const wait = await waitForCaFile(self, terminal);
+      const { api, format, exitWith } = connect(self);
       if (options.status === true) {
         const isInitialized =
           (await api.call('read', 'sys/init').catch(rethrowAsLocalFailure)).data?.['initialized'] === true;
@@ -165,12 +202,19 @@ function init(connect: SessionFactory): Command {
         if (!isInitialized) exitWith(2);
         return;
       }
-      const status = (await api.call('read', 'sys/seal-status').catch(rethrowAsLocalFailure)).data ?? {};
+      // A node that waits to join does not report whether it uses auto-unseal.
+      const { data: status = {} } = await wait
+        .read(
+          api,
+          (node) => node.call('read', 'sys/seal-status'),
+          ({ data = {} }) => ('n' in data ? undefined : 'the node has not joined a cluster'),
+        )
+        .catch(rethrowAsLocalFailure);
       const isAutoUnseal = status['recovery_seal'] === true;
       const shares = isAutoUnseal
         ? { recovery_shares: options.recoveryShares, recovery_threshold: options.recoveryThreshold }
         : { secret_shares: options.keyShares, secret_threshold: options.keyThreshold };
-      const response = await api.call('write', 'sys/init', { ...shares, ...buildPgpFields(options) });
+      const response = await wait.write(() => api.call('write', 'sys/init', { ...shares, ...buildPgpFields(options) }));
       if (format === 'json') terminal.print(formatJson(initJson(response, options)));
       else terminal.print(isAutoUnseal ? formatRecoveryKeys(response, options) : formatUnsealKeys(response, options));
     });
@@ -229,7 +273,7 @@ Next: lockstep unseal, ${keyThreshold} times on each node.
 `;
 }
 
-function unseal(connect: SessionFactory): Command {
+function unseal(connect: SessionFactory, terminal: Terminal): Command {
   return command('unseal', 'submit one key share to unseal the node', [
     'lockstep unseal',
     'lockstep unseal - < share.txt',
@@ -240,12 +284,12 @@ function unseal(connect: SessionFactory): Command {
       'a key share in hex or base64; - reads stdin; omit it to be prompted (arguments stay in the shell history)',
     )
     .option('--reset', 'discard the shares submitted so far')
+    .addOption(createWaitOption('the node accepts key shares'))
     .action(async (input: string | undefined, options: { readonly reset?: boolean }, self: Command) => {
-      const { api, format, terminal } = connect(self);
-      const response =
-        options.reset === true
-          ? await api.call('write', 'sys/unseal', { reset: true })
-          : await api.call('write', 'sys/unseal', { key: await readKeyShare(input, terminal) });
+      const wait = await waitForCaFile(self, terminal);
+      const { api, format } = connect(self);
+      const fields = options.reset === true ? { reset: true } : { key: await readKeyShare(input, terminal) };
+      const response = await wait.write(() => api.call('write', 'sys/unseal', fields));
       if (format === 'json') terminal.print(formatJson(response.body));
       else terminal.print(formatTable(statusRows(isJsonObject(response.data) ? response.data : {}, {})));
     });

@@ -6,6 +6,7 @@ import { addImpactOptions, approveChange, type ImpactOptions } from '../access/a
 import { decodeReport } from '../access/read-report.ts';
 import { printReport } from '../access/report-command.ts';
 import type { ApiClient } from '../api.ts';
+import type { NodeResponse } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { requireConfirmation } from '../confirm.ts';
 import { createLocalError, runCheck } from '../failure.ts';
@@ -18,6 +19,7 @@ import { formatRollout } from '../services/format-rollout.ts';
 import { formatCheck, formatService, formatServiceList, formatStatus } from '../services/format-services.ts';
 import { checkService, getServicePath, listServices, readService } from '../services/requests.ts';
 import type { SuggestOptions } from '../services/suggest.ts';
+import { createWaitOption, Wait, type WaitOptions } from '../wait.ts';
 
 /** Builds the `lockstep service` command. `lockstep apply` declares the services. */
 export function buildServiceCommand(connect: SessionFactory): Command {
@@ -103,20 +105,28 @@ function rollout(connect: SessionFactory): Command {
   return command(
     'rollout',
     "show how far the latest change has spread among a service's hosts, or deliver it at once",
-    ['lockstep service rollout shop-orders', 'lockstep service rollout --now shop-orders'],
+    ['lockstep service rollout --wait=10m shop-orders', 'lockstep service rollout --now shop-orders'],
   )
     .argument('<service>')
     .option('--now', 'reload all hosts at once, without health checks, even if the rollout is halted')
+    .addOption(createWaitOption('the rollout is complete or halted').conflicts('now'))
     .addHelpText(
       'after',
       '\nWithout --now, exits with 0 if no host waits, 2 if the rollout is halted, 3 if it is in progress, and 1 on an error.',
     )
-    .action(async (name: string, { now }: { readonly now?: boolean }, self: Command) => {
+    .action(async (name: string, options: WaitOptions & { readonly now?: boolean }, self: Command) => {
+      const { now } = options;
       const session = connect(self);
       const path = `${getServicePath(name)}/rollout`;
       await runCheck(session.exitWith, async () => {
         const report = decodeReport<RolloutStatus>(
-          await (now === true ? session.api.call('write', path, { now }) : session.api.forLookup().call('read', path)),
+          await (now === true
+            ? session.api.call('write', path, { now })
+            : new Wait(session.terminal, options).read(
+                session.api.forLookup(),
+                (api) => api.call('read', path),
+                describeProgress,
+              )),
         );
         const isSkipped = now === true && report.state !== 'none';
         const done = `Success! All hosts now receive the latest definition and KV secrets of ${name}.\nAfter a change of a database or PKI role, run: lockstep service replace-credentials ${name}\n`;
@@ -125,6 +135,12 @@ function rollout(connect: SessionFactory): Command {
         return !isSkipped && (report.state === 'in-progress' || !report.has_all_hosts) ? 'unknown' : 'none';
       });
     });
+}
+
+function describeProgress(response: NodeResponse): string | undefined {
+  const { state, updated, updating, waiting } = decodeReport<RolloutStatus>(response);
+  const total = updated.length + updating.length + waiting.length;
+  return state === 'in-progress' ? `${updated.length} of ${total} hosts are updated` : undefined;
 }
 
 function replaceCredentials(connect: SessionFactory): Command {

@@ -117,3 +117,27 @@ test('adds to the export of a running cluster only what it lacks', async () => {
   expect(await run('apply --prune')).toMatchObject({ code: 0 });
   expect(await run('drift --prune')).toMatchObject({ code: 0 });
 });
+
+test.each([
+  [' [ann, mia, lee]', ' [ann, lee]'],
+  [' [ann, "mia"] # leads', ' [ann] # leads'],
+  [' [mia]', ' []'],
+  ['\n      - mia # lead\n      - miami', '\n      - miami'],
+  ['\n    - mia', '\n      []'],
+])('remove-user changes the members %j, and no other text', async (before, after) => {
+  const format = (members: string): string => `identity:\n  groups/a:\n    policies:  [mia]\n    members:${members}\n`;
+  await configure(createWithTeam);
+  const original = readAll();
+  await configure('add-user mia');
+  writeFileSync(join(folder, 'a.yaml'), format(before));
+  expect(await configure('remove-user mia')).toMatchObject({ code: 0 });
+  expect(readAll()).toEqual({ ...original, 'a.yaml': format(after) });
+});
+
+test('remove-user changes nothing for an unknown user, or one whose file declares more', async () => {
+  await configure(createWithTeam);
+  writeFileSync(join(folder, 'user-ann.yaml'), '  groups/a: {}\n', { flag: 'a' });
+  const original = readAll();
+  for (const name of ['ann', 'lee']) expect((await configure(`remove-user ${name}`)).err).toContain('declare only');
+  expect(readAll()).toEqual(original);
+});

@@ -12,6 +12,7 @@ import {
   type TeamOptions,
 } from './answers.ts';
 import { ConfigFolder, secretsFolder } from './config-folder.ts';
+import { removeUser } from './remove-user.ts';
 import { buildClusterFiles, buildMountFiles, buildTeamFile, buildUserFiles, type TeamAnswers } from './templates.ts';
 
 interface FolderOption {
@@ -24,7 +25,7 @@ interface NewOptions extends ClusterOptions, TeamOptions, FolderOption {
   readonly team?: string;
 }
 
-/** Builds `lockstep config new`, `add-team` and `add-user`. They write files, and contact no cluster. */
+/** Builds `lockstep config new`, `add-team`, `add-user` and `remove-user`. They write files, and contact no cluster. */
 export function buildStartingFileCommands(terminal: Terminal): readonly Command[] {
   const create = command('new', 'write the starting files of a cluster: its nodes, secrets, mounts and first team', [
     'lockstep config new    # asks on a terminal',
@@ -69,9 +70,22 @@ export function buildStartingFileCommands(terminal: Terminal): readonly Command[
         `Next, add ${name} to the members of a group, and run: lockstep apply -f ${options.folder} && lockstep user invite ${name}\n`,
       );
     });
-  return [addTeamOptions(create), addTeamOptions(team), user].map((cmd) =>
+  const adding = [addTeamOptions(create), addTeamOptions(team), user].map((cmd) =>
     cmd.option('--folder <path>', "the folder of the cluster's files; no file is replaced", '.'),
   );
+  return [...adding, buildRemoveUserCommand(terminal)];
+}
+
+function buildRemoveUserCommand({ print }: Terminal): Command {
+  return command('remove-user', "delete a person's file, and remove the name from the members of every group", [
+    'lockstep config remove-user mia',
+  ])
+    .argument('<name>', 'the login name')
+    .option('--folder <path>', "the folder of the cluster's files", '.')
+    .action((name: string, { folder }: FolderOption) => {
+      removeUser(folder, parseAnswer('user', name), (line) => print(`${line}\n`));
+      print(`Next, run: lockstep user remove ${name}\n`);
+    });
 }
 
 function addTeamOptions(cmd: Command): Command {

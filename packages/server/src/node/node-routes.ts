@@ -98,6 +98,7 @@ async function handleHealth(node: NodeContext, query: HealthQuery): Promise<Node
     build_version: version,
     cluster_name: getClusterName(node),
     cluster_id: node.config.clusterId,
+    ...(node.config.isFirstStartPending?.() === true ? { first_start_pending: true } : {}),
     ...(query.members ? listMemberAddresses(node) : {}),
   };
   return { kind: 'flat', status: getHealthStatusCode(getHealthCondition(node), query), body };

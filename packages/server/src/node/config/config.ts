@@ -108,6 +108,8 @@ export interface NodeConfig {
    * it first and obtain the root token.
    */
   readonly initialisesItself?: boolean;
+  /** Returns true until this process has applied the cluster file, or has seen that the cluster already did. */
+  readonly isFirstStartPending?: () => boolean;
   /** Seals for auto-unseal. Empty if operators unseal the node manually. */
   readonly seals: readonly ConfiguredSeal[];
   readonly audit: readonly AuditDeviceConfig[];

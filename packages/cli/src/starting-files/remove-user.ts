@@ -1,0 +1,64 @@
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { isMap, isScalar, isSeq, type YAMLSeq } from 'yaml';
+import { listClusterFiles } from '../declarative/file-options.ts';
+import { readClusterFileForPlan } from '../declarative/read-file.ts';
+import { parseYamlFile } from '../declarative/strict-yaml.ts';
+import { createLocalError } from '../failure.ts';
+import { readTextFile } from '../text-input.ts';
+import { getErrorCode } from '../user-files.ts';
+
+/**
+ * Deletes the file that `config add-user` wrote, and removes the name from the members of every group in the folder.
+ *
+ * @param report - Receives a line for each changed file.
+ * @throws {CliError} If the user has no file of their own, or a membership needs a manual edit. It can then be repeated.
+ */
+export function removeUser(folder: string, name: string, report: (line: string) => void): void {
+  const files = listClusterFiles({ file: [folder] });
+  const own = join(folder, `user-${name}.yaml`);
+  const declared = readClusterFileForPlan(files, {}).filter(({ place }) => place.startsWith(`${own}:`));
+  if (declared.map(({ path }) => path).join() !== `identity/entity/name/${name}`)
+    throw createLocalError(
+      `${own} must exist, and declare only ${name}`,
+      'Check --folder, or edit the files yourself.',
+    );
+  const edits = files.map((file) => ({ file, text: removeMemberships(file, readTextFile(file), name) }));
+  try {
+    for (const { file, text } of edits) {
+      if (text === readTextFile(file)) continue;
+      writeFileSync(file, text, { flush: true });
+      report(`Removed ${name} from ${file}`);
+    }
+    rmSync(own);
+  } catch (error) {
+    throw createLocalError(`cannot change the files in ${folder}: ${getErrorCode(error)}`);
+  }
+  report(`Deleted ${own}`);
+}
+
+/** Edits the text, because formatting the document again would change other lines. */
+function removeMemberships(file: string, text: string, name: string): string {
+  const { document } = parseYamlFile(file, text);
+  const identity = document.get('identity');
+  for (const { value } of isMap(identity) ? identity.items : []) {
+    const members = isMap(value) ? value.get('members') : undefined;
+    const edited = isSeq(members) ? removeItem(text, members, name) : text;
+    if (edited !== text) return removeMemberships(file, edited, name);
+  }
+  const groups = Object.values<{ readonly members?: readonly string[] } | null>(document.toJS()?.identity ?? {});
+  if (groups.some((group) => group?.members?.includes(name)))
+    throw createLocalError(`${file} lists ${name} through a YAML alias`, 'Remove the name there, and try again.');
+  return text;
+}
+
+function removeItem(text: string, list: YAMLSeq, name: string): string {
+  const [start, end] = list.items.filter(isScalar).find(({ value }) => value === name)?.range ?? [];
+  if (start === undefined) return text;
+  const [before, after] = [text.slice(0, start), text.slice(end)];
+  if (list.flow === true)
+    return /^\s*,/.test(after) ? before + after.replace(/^\s*, */, '') : before.replace(/,\s*$/, '') + after;
+  // A group without a list would keep its members.
+  if (list.items.length === 1) return `${before.replace(/-\s+$/, '')}  []${after}`;
+  return before.replace(/ *-\s+$/, '') + after.replace(/^[^\n]*\n?/, '');
+}
