@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
-import { mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdtempDisposableSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -28,8 +28,6 @@ afterEach(() => node.close());
 /** Returns the stdout and stderr of a guide's commands. `prelude` runs before them. */
 async function runGuide(page: string, prelude = ''): Promise<string> {
   using home = mkdtempDisposableSync(join(tmpdir(), 'lockstep-access-page-'));
-  mkdirSync(join(home.path, 'secrets'));
-  writeFileSync(join(home.path, 'secrets/new-key'), 'new');
   // These machines have AppRoles of their own. test/sequence has invited hosts.
   const commands = extractShellScript(readFileSync(join(repositoryRoot, 'docs/access', page), 'utf8')).replaceAll(
     /^lockstep host .*$/gm,
@@ -118,7 +116,10 @@ test('change-a-policy.md names the denied workloads in the dry run, the plan and
 test('rotate-a-key.md waits until every reader has the new key', async () => {
   // The services restart while the guide waits.
   const read = 'LOCKSTEP_TOKEN=$token lockstep kv get secret/shop/orders > /dev/null';
-  const prelude = `sleep() { for token in $ordersOnWeb1 $ordersOnWeb2; do ${read}; done; command sleep "$1"; }`;
+  const restart = `read -r progress; for token in $ordersOnWeb1 $ordersOnWeb2; do ${read}; done; cat`;
+  const prelude = `lockstep() {
+    if [[ $* == *--wait* ]]; then node "$LOCKSTEP_PROGRAM" "$@" 2>&1 | { ${restart}; }; else node "$LOCKSTEP_PROGRAM" "$@"; fi
+  }`;
   const output = await runGuide('rotate-a-key.md', prelude);
   expect(output).toMatch(/^2 callers may still lack version 2 [^]*^Every recorded reader has read version 2/m);
   expect(output).not.toContain('would be denied');

@@ -122,7 +122,7 @@ test('a new cluster restores the snapshot, grows and stops without false errors'
   // Send health checks throughout the restore. A health check reads the state, and must not report it as corrupt while
   // the nodes switch to the snapshot's encryption keys.
   const stopProbing = cluster.startProbing();
-  const script = `cp ../old/node-1/identity/ca.pem .\n${adaptRestoreCommands(blocks.slice(1).join(''))}`;
+  const script = `lockstep status --wait=2m; cp ../old/node-1/identity/ca.pem .\n${adaptRestoreCommands(blocks.slice(1).join(''))}`;
   const output = await cluster.run(script).finally(stopProbing);
   expect.soft(output).not.toContain('lockstep unseal');
   expect(output).toMatch(/was_waiting +true/);

@@ -46,8 +46,7 @@ test('every command of docs/operations/disk.md does what the page says', async (
   expect(stdout).toContain('"state":"ok"');
   expect(stdout).toContain('lockstep_disk_level 2');
   expect(stdout).toContain('lockstep_state_corrupt 0');
-  // The write may be rejected until the node detects the freed space.
-  if (stderr !== '') expect(stderr).toMatch(/507 \(disk-full\)/);
+  expect(stderr).toMatch(/^(Waiting: the node's disk is full...\n)?$/);
   const response = await node.call('GET', 'secret/data/app/db');
   expect(response.body['data']).toMatchObject({ data: { password: 'second' } });
 });

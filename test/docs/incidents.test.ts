@@ -13,7 +13,6 @@ let root: Session;
 let mia: string;
 /** Gives `access` and `contain` the documented on-call policy, and other commands an administrator's. Neither is root. */
 let selectToken: string;
-let replacements = 0;
 
 async function logIn(path: string, body: { readonly [field: string]: unknown } = { password: 'example' }) {
   return String(await root.as('').writeFor('auth.client_token', `auth/${path}`, body));
@@ -38,7 +37,6 @@ async function runAgent(host: string): Promise<string> {
 
 /** Follows the sections of a guide with this site's secrets. */
 async function follow(name: string, heading: RegExp, edit = (text: string): string => text): Promise<string> {
-  await site.run(`mkdir -p secrets; echo new-${++replacements} > secrets/new-key`);
   const page = site.readSections(`docs/access/${name}.md`, heading).replaceAll('secret/billing/', 'secret/shop/');
   return await site.follow(edit(page), (script) => site.run(`${selectToken}\n${script}`));
 }

@@ -71,7 +71,6 @@ test('every command of docs/operations/membership.md works', async () => {
     .finally(control.close);
   expect(stdout).toContain('Nothing was created. A real run generates different ids.');
   expect(stdout).toContain('The change would succeed. Nothing was changed.');
-  // Either the documented command or autopilot promotes node-2.
   expect(stdout).toMatch(/node-2 +voter/);
   expect(stdout).toContain('Success! node-3 is a learner.');
   expect(stdout).toContain('Success! The node has left: it can be stopped.');

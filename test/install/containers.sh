@@ -25,7 +25,7 @@ kubectl() {
   exec*) sh "containers/$2/exec" "${@:4}" </dev/null ;;
   # The pods have no API server to publish the CA in.
   'get configmap') cat containers/vault-0/data/identity/ca.pem ;;
-  logs*) cat "containers/$2/log" ;;
+  'wait --for=create') ;;
   wait*) for word; do if [[ $word == pod/* ]]; then probe "${word#pod/}" ready && probe "${word#pod/}" live; fi; done ;;
   'delete pod')
     stop "$3"

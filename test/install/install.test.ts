@@ -145,7 +145,7 @@ test('the minimal server has no high or critical advisory', ({ skip }) => {
 });
 
 test.for([
-  { tool: 'helm', script: extractShellScript(read('operations/kubernetes.md')), prints: /first-start-done/ },
+  { tool: 'helm', script: extractShellScript(read('operations/kubernetes.md')), prints: /Sealed +false/ },
   { tool: 'docker-compose', script: readInstallSection('As a container'), prints: /Sealed +false/ },
 ])(
   'the containers that $tool describes form a cluster, as the docs say',

@@ -9,7 +9,7 @@ import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { getTestLogFolder } from '../../scripts/test-suites.ts';
-import { extractShellScript } from '../docs/page-commands.ts';
+import { extractShellScript, omitSamples } from '../docs/page-commands.ts';
 import { sudo } from '../image/image.fixture.ts';
 import { bash } from '../install/release.fixture.ts';
 import { buildGuest, Guest } from './guest.fixture.ts';
@@ -46,11 +46,14 @@ function readSection(page: string, title: string): string {
 
 /** Runs numbered steps of the production guide for a cluster of one node. The guest is also the workstation, with the archive's CLI. */
 function runProductionSteps(...steps: readonly number[]): Promise<string> {
-  const script = extractShellScript(steps.map((step) => readSection('operations/production.md', `${step}.`)).join('\n'))
+  const script = extractShellScript(
+    steps.map((step) => omitSamples(readSection('operations/production.md', `${step}.`))).join('\n'),
+  )
     .replace(/^cd ~\/lockstep-release\nnpm install .*$/m, '')
     .replaceAll(/ node-[23]\.example\.com/g, '')
+    .replace('--wait=5m', '--wait=30m')
     .replaceAll('node-3.', 'node-1.')
-    .replace('" = 3 ]', '" = 1 ]');
+    .replace('--voters=3', '--voters=1');
   return guest.run(`ssh() { env -i -C /root PATH="$PATH" HOME=/root bash -c "umask 022; \${*:2}"; }
     export nodes=node-1.example.com LOCKSTEP_ADDR=${address} LOCKSTEP_CACERT=${caFile}
     [ ! -d lockstep-cluster ] || cd lockstep-cluster

@@ -113,7 +113,7 @@ async function startFirstCluster(site: TestInfrastructure): Promise<string> {
   await startCluster(site, site.machines.slice(0, 3), resources);
   const token = await site.run(
     site.getMachine('node-1'),
-    `{ until ${login}; do sleep 1; done
+    `{ lockstep status --wait=5m; ${login}
     lockstep secrets enable -path=secret kv-v2
     echo 'path "secret/*" { capabilities = ["create", "read", "list"] }' | lockstep policy write load -; } >&2
     lockstep token create -orphan -policy=load -field=token`,
@@ -188,7 +188,7 @@ async function replaceNode(run: Run): Promise<void> {
 async function waitForVoters(site: TestInfrastructure, machine: Machine, count: number): Promise<void> {
   await site.run(
     machine,
-    `until [ "$(lockstep cluster members | grep -cE 'node-. +voter')" = ${count} ]; do sleep 1; done`,
+    `lockstep cluster members --wait=5m --voters=${count}`,
   );
 }
 
@@ -243,6 +243,7 @@ async function verifyAuditLog(site: TestInfrastructure, machine: Machine): Promi
 
 async function restoreOnNewNodes(run: Run): Promise<void> {
   await startCluster(run, run.machines.slice(4, 7), '');
+  await run.run(run.getMachine('node-5'), 'lockstep status --wait=5m');
   // The listeners have their own certificates, so the cluster adopts no CA.
   const script = adaptRestoreCommands(readCodeBlocks('snapshots.md', 'With auto-unseal')[1] ?? '');
   assert.match(await run.run(run.getMachine('node-5'), script), /was_waiting +true/);
