@@ -66,6 +66,11 @@ describe.each([
     expect(check('echo a; echo b >&2; sleep 600 & pid=$!', 'a\nb', { after: 'kill $pid' }).status).toBe(0);
   });
 
+  it('does not wait for a daemon', () => {
+    const { stdout } = check('sleep 60 < /dev/null > /dev/null 2>&1 & echo $!', '…');
+    expect(process.kill(Number.parseInt(String(stdout), 10))).toBe(true);
+  });
+
   it('does not hide a failed command', () => {
     expect(check('echo a; false; true', 'a')).toMatchObject({ status: 1, stderr: 'a\n' });
   });

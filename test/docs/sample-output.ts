@@ -44,12 +44,15 @@ export function addSampleCheck(commands: string, sample: string | undefined, cap
       ? String.raw`${matches} || { printf 'The output:\n%s\ndiffers from the sample:\n%s' "$output" ${quote(sample ?? '')} >&2; exit 1; }`
       : String.raw`local title=output; ${matches} || title=MISMATCH
   printf '=== commands\n%s--- %s\n%s\n' ${quote(commands)} $title "$output" >> ${quote(captureFile)}`;
+  // A direct redirection would leave a second descriptor of the pipe open, which a daemon would inherit.
   return String.raw`${recordOutput}
 output_file=$(mktemp)
+exec 8> >(record_output "$output_file")
 {
 ${commands}
 echo END-OF-BLOCK
-} > >(record_output "$output_file") 2>&1
+} >&8 2>&1 8>&-
+exec 8>&-
 check_output() {
   until [ -e "$1" ]; do sleep 0.01; done
   local newline=$'\n' output=$(cat "$1"; rm "$1")
