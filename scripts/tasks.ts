@@ -15,7 +15,7 @@ export const generatorTasks: Tasks = {
   'api-docs': {
     file: vitest,
     args: ['run', 'test/docs/api-page.integration.test.ts', '--update'],
-    summary: 'Update the API reference, and the public routes in SECURITY.md',
+    summary: 'Update the API reference and the list of public routes',
   },
   'standby-rules': {
     file: vitest,

@@ -43,8 +43,8 @@ it('the API reference and the list of sudo paths are current (npm run generate -
   ).toEqual([]);
 });
 
-it('SECURITY.md lists every route that needs no token (npm run generate -- api-docs)', async () => {
-  const file = join(repositoryRoot, 'SECURITY.md');
+it('the reference lists every route that needs no token (npm run generate -- api-docs)', async () => {
+  const file = join(repositoryRoot, 'docs/reference/public-routes.md');
   const parts = readFileSync(file, 'utf8').split(/^\| mount \| routes \|(?:\n\|.*)*/m);
   expect(parts).toHaveLength(2);
   await expect(parts.join(renderPublicRoutes(features))).toMatchFileSnapshot(file);

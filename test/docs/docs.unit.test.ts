@@ -16,6 +16,7 @@ const read = (path: string): string => readFileSync(join(repositoryRoot, path), 
 const manifest: { readonly scripts: { readonly [name: string]: string } } = JSON.parse(read('package.json'));
 
 const architectureLinesMax = 250;
+const cellWordsMax = 20;
 /** Scripts that npm runs without `npm run`. */
 const npmVerbs = new Set(['test', 'start']);
 
@@ -68,6 +69,11 @@ it('docs/README.md links to every page', () => {
 it('every package has a README', () => {
   const readmes = listFilesByExtension(['package.json'], ['packages']).map((path) => join(dirname(path), 'README.md'));
   expect(readmes.filter((path) => !pathExists(path))).toEqual([]);
+});
+
+it.each(['ARCHITECTURE.md', 'SECURITY.md', 'docs/reference/security.md'])('%s has no paragraph in a table', (page) => {
+  const cells = (read(page).match(/^ *\|.*/gm) ?? []).flatMap((row) => row.split('|'));
+  expect(cells.filter((cell) => cell.trim().split(/\s+/).length > cellWordsMax)).toEqual([]);
 });
 
 describe('ARCHITECTURE.md', () => {

@@ -1,4 +1,4 @@
-// Renders the table of public routes in SECURITY.md from the routes' declarations.
+// Renders the table in docs/reference/public-routes.md from the routes' declarations.
 import type { Route } from '@lockstep/contract/engine';
 import { registeredEngines } from '@lockstep/server/apply/mount-engines';
 import type { RuntimeFeatures } from '@lockstep/server/request/runtime-features';

@@ -10,14 +10,13 @@ const rows = [...read('docs/design/security-review.md').matchAll(/^\| (.+) \| (.
   ([, name = '', tests = '', steps = '']) => ({ name, tests, steps }),
 );
 
-/** Lists the items of the section "Guarantees", each attacker of a table, and the title of each other section. */
+/** Lists the items of the section "Guarantees", each attacker of a threat model, and the title of each other section. */
 function listGuarantees(section: string): readonly string[] {
   const [title = '', ...lines] = section.split('\n');
   const extract = (pattern: RegExp) => lines.flatMap((line) => pattern.exec(line)?.[1] ?? []);
-  if (title === 'Reporting a vulnerability') return [];
+  if (['Reporting a vulnerability', 'Scope'].includes(title)) return [];
   if (title === 'Guarantees') return extract(/^- \**([^*.]+)/);
-  const [header, ...attackers] = extract(/^\| (.+?) \|/);
-  return header === 'attacker' ? attackers : [title];
+  return ['Threat model', 'The agent'].includes(title) ? extract(/^### (.+)/) : [title];
 }
 
 function findStep(file: string): string | undefined {
@@ -26,9 +25,10 @@ function findStep(file: string): string | undefined {
   return Object.keys(systemTests).find((name) => systemTests[name]?.file === file);
 }
 
-test('each guarantee in SECURITY.md has one row', () => {
-  const guarantees = read('SECURITY.md').split('\n## ').slice(1).flatMap(listGuarantees);
-  expect(rows.map(({ name }) => name)).toEqual(guarantees);
+test('each guarantee in SECURITY.md and its reference pages has one row', () => {
+  const sections = ['SECURITY.md', 'docs/reference/security.md'].flatMap((page) => read(page).split('\n## ').slice(1));
+  const guarantees = new Set([...sections.flatMap(listGuarantees), 'Public routes']);
+  expect(rows.map(({ name }) => name)).toEqual([...guarantees]);
 });
 
 test.each(rows)('$name cites existing tests and their steps', ({ tests, steps }) => {

@@ -51,7 +51,7 @@ function run(...args: readonly string[]): void {
 /** Reads the copy's files, without the generated ones, the fact version and the packages' `exports`. */
 function readSources(): ReadonlyMap<string, string> {
   const exclude = (path: string): boolean =>
-    /(^|\/)(node_modules|dist|testdata|lockstep\.lock\.json|reference\/api(\.md)?|SECURITY\.md|contract\/src\/fact-version\.ts)$/.test(
+    /(^|\/)(node_modules|dist|testdata|lockstep\.lock\.json|reference\/api(\.md)?|public-routes\.md|contract\/src\/fact-version\.ts)$/.test(
       path,
     );
   const paths = globSync('**/*.{ts,tsx,mjs,json,yaml,proto,md}', { cwd: copy, exclude }).filter(
