@@ -243,7 +243,7 @@ export const entryPoints: readonly { readonly path: RegExp; readonly because: st
   },
   { path: /^scripts\/(run|setup)\.mjs$/, because: 'package.json starts it with the system Node' },
   {
-    path: /^scripts\/(test|test-system|fix|generate|install|release|pack-library|new)\.ts$/,
+    path: /^scripts\/(test|test-system|fix|generate|generate-demo-picture|install|release|pack-library|new)\.ts$/,
     because: 'package.json starts it',
   },
   { path: /^test\/compatibility\/clients\//, because: 'test/compatibility/clients/main.ts starts it' },

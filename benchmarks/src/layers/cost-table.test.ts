@@ -15,7 +15,7 @@ test('shows the change of each cell that has a positive recorded cost', () => {
 
 test.each([
   ['missing.json', 'ENOENT'],
-  ['workers.json', 'it is not a result of the layers benchmark'],
+  ['against-bao.json', 'it is not a result of the layers benchmark'],
 ])('refuses to compare with %s', (name, reason) => {
   const file = fileURLToPath(new URL(`../../results/${name}`, import.meta.url));
   expect(() => readRecordedCosts(file)).toThrow(reason);
