@@ -31,6 +31,49 @@ jobs:
         run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
 
+  # This job also runs nightly, because an advisory can appear without a commit. It fails if the registry does not answer.
+  audit:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - name: Audit the production dependencies
+        run: npx --yes pnpm@12.21.0 audit --prod
+      - name: Audit the development tools
+        if: ${{ !cancelled() }}
+        run: npx --yes pnpm@12.21.0 audit --dev --audit-level=high
+      - name: Audit the documentation site
+        if: ${{ !cancelled() }}
+        run: npm audit --prefix site --audit-level=high
+
+  containers:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - name: Check that no installed server can take the place of a container
+        run: |
+          if command -v mariadbd || command -v valkey-server || command -v redis-server; then exit 1; fi
+          docker info
+      - name: Test the database engine against MariaDB and Valkey, through testcontainers
+        # Naming the shell enables pipefail.
+        shell: bash
+        run: |
+          git ls-files 'packages/engine-database/*.external.test.ts' | xargs npm run test:system -- external | tee "$RUNNER_TEMP/tests.log"
+          if grep '^skipped  ' "$RUNNER_TEMP/tests.log"; then exit 1; fi
+      - name: Check that the tests pulled both images
+        run: docker images --quiet mariadb | grep . && docker images --quiet valkey/valkey | grep .
+
   long:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     uses: ./.github/workflows/tier.yaml
