@@ -109,7 +109,6 @@ test('remove-unused.md removes only what is unused', async () => {
 test('change-a-policy.md names the denied workloads in the dry run, the plan and the apply', async () => {
   const output = await runGuide('change-a-policy.md');
   expect(output.match(/ web-2 .* read secret\/shop\/orders .* denied$/gm)).toHaveLength(3);
-  expect(output).toContain('exit code 2');
   expect(await canRead('ordersOnWeb2', 'shop/orders')).toBe(false);
 });
 

@@ -4,7 +4,7 @@ import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Session } from '../integration/namespaces/tenants.fixture.ts';
 import { logInOnHost, rule } from '../integration/services/team.fixture.ts';
-import { listBlocks } from './page-commands.ts';
+import { listBlocks, omitSamples } from './page-commands.ts';
 import { ServiceSite } from './service-site.fixture.ts';
 
 const secrets = { DB: 'secret/shop/db' };
@@ -38,7 +38,7 @@ async function runAgent(host: string): Promise<string> {
 /** Follows the sections of a guide with this site's secrets. */
 async function follow(name: string, heading: RegExp, edit = (text: string): string => text): Promise<string> {
   const page = site.readSections(`docs/access/${name}.md`, heading).replaceAll('secret/billing/', 'secret/shop/');
-  return await site.follow(edit(page), (script) => site.run(`${selectToken}\n${script}`));
+  return await site.follow(omitSamples(edit(page)), (script) => site.run(`${selectToken}\n${script}`));
 }
 
 async function readExport(file: string): Promise<ContainmentStatus> {
