@@ -33,8 +33,8 @@ test('every command of docs/engines/database.md does what the page says', async 
   const [postgresql, mariadb, redis] = servers;
   if (postgresql === undefined || mariadb === undefined || redis === undefined)
     return context.skip('MariaDB and Redis are not installed');
-  for (const name of ['reports', 'billing_a', 'billing_b']) await postgresql.createAccount(name);
-  await postgresql.createAccount('shop_owner');
+  for (const name of ['reports', 'billing_a', 'billing_b', 'shop_owner', 'shop_app'])
+    await postgresql.createAccount(name);
   const { certificate, key } = await createTestCa();
   writeFileSync(join(folder, 'clients-ca.pem'), certificate);
   writeFileSync(join(folder, 'clients-ca.key'), key);
@@ -60,6 +60,6 @@ test('every command of docs/engines/database.md does what the page says', async 
   const { stdout } = await execution.catch((error: unknown) => {
     throw new Error(`the page's commands failed: ${JSON.stringify(error, undefined, 2)}`);
   });
-  expect(stdout).toMatch(/^username\s+v-root-reader-/m);
+  expect(stdout).toMatch(/^username\s+v-root-app-/m);
   expect(stdout).toMatch(/^username\s+billing_b$/m);
 });

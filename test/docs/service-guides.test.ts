@@ -42,6 +42,16 @@ test("a member can patch, delete, undelete and list the team's secrets", async (
   expect(output).toMatch(/^old$/m);
 });
 
+test("a member's migration creates a table that outlives its account, and that the application can use but not drop", async () => {
+  const query = (role: string, sql: string): Promise<string> =>
+    site.run(`lockstep run --env PGUSER=database/creds/${role}#username --env PGPASSWORD=database/creds/${role}#password -- \
+      psql -qAt -h 127.0.0.1 -p ${site.postgresql.port} -c '${sql}' postgres`);
+  const account = (await query('shop-migrate', 'CREATE TABLE orders (id serial); SELECT session_user')).trim();
+  await expect.poll(() => site.postgresql.query('SELECT FROM pg_roles WHERE rolname = $1', [account])).toEqual([]);
+  expect(await query('shop', 'INSERT INTO orders DEFAULT VALUES RETURNING id')).toBe('1\n');
+  await expect(query('shop', 'DROP TABLE orders')).rejects.toThrow('must be owner');
+});
+
 test('a member deploys and changes a secret that she cannot read', async () => {
   await site.followAsAdministrator(readSections('deploy-without-reading', /^1\./));
   expect(await site.follow(readSections('deploy-without-reading', /^2\./))).toContain('billing-invoices');

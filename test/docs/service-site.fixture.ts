@@ -46,6 +46,9 @@ export class ServiceSite {
 
   static async start(): Promise<ServiceSite> {
     const [node, postgresql] = await Promise.all([startTestNode({ hasTls: true }), startPostgresql()]);
+    const page = readFileSync(join(repositoryRoot, 'docs/engines/database.md'), 'utf8');
+    // The test server already has the account of the first statement.
+    await postgresql.query(/```sql\n.*?;(.*?)```/s.exec(page)?.[1] ?? '');
     return new ServiceSite(node, postgresql, await reservePorts());
   }
 

@@ -21,7 +21,8 @@ initdb -D . -U postgres --auth-local=trust --auth-host=scram-sha-256 --encoding=
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=db.example.com \
   -addext subjectAltName=DNS:db.example.com -keyout server.key -out server.crt 2>&1
 pg_ctl start -D . -l log -o "-c ssl=on -c fsync=off -k $SITE/database"
-psql -h $SITE/database -U postgres -c "CREATE DATABASE shop" -c "CREATE ROLE lockstep LOGIN CREATEROLE PASSWORD '$DB_PASSWORD'"
+psql -h $SITE/database -U postgres -c "CREATE DATABASE shop" -c "CREATE ROLE lockstep LOGIN CREATEROLE PASSWORD '$DB_PASSWORD'" \
+  -c 'CREATE ROLE shop_owner ADMIN lockstep' -c 'CREATE ROLE shop_app ADMIN lockstep'
 END
 cp database/server.crt ~/db-ca.pem
 

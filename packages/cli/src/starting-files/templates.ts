@@ -99,6 +99,7 @@ export function buildTeamFile({ name, members, places }: TeamAnswers): NewFile {
     path "secret/subkeys/${name}/*"  { capabilities = ["read"] }
     path "secret/undelete/${name}/*" { capabilities = ["update"] }
     path "database/creds/${name}"    { capabilities = ["read"] }
+    path "database/creds/${name}-*"  { capabilities = ["read"] }
     path "pki/issue/${name}"         { capabilities = ["update"] }
     # A CA rotation waits, for a limited time, until the team's services report the new trust bundle.
     path "pki/trust-bundle/report"    { capabilities = ["update", "delete"] }

@@ -16,7 +16,8 @@ const member = `${create} IN ROLE shop_owner`;
 let server: PostgresqlTestServer;
 beforeAll(async () => {
   server = await startPostgresql();
-  await server.query(readRecipe(/```sql\n(.*?)```/s));
+  // The test server already has the account of the first statement.
+  await server.query(/```sql\n.*?;(.*?)```/s.exec(page)?.[1] ?? expect.unreachable());
   await server.query('GRANT CREATE ON DATABASE postgres TO lockstep WITH GRANT OPTION');
 });
 afterAll(() => server.stop());
@@ -62,6 +63,8 @@ test("with the guide's recipe, accounts share the tables that they create, and a
   expect(await query(third, 'DROP TABLE own', 'SELECT id FROM orders')).toEqual([{ id: 1 }, { id: 2 }]);
   const reader = await engine.issue(`${create}; GRANT SELECT ON ALL TABLES IN SCHEMA public TO "{{name}}"`);
   expect(await query(reader, 'SELECT id FROM orders')).toHaveLength(2);
+  const application = await engine.issue(`${create} IN ROLE shop_app`);
+  expect(await query(application, 'INSERT INTO orders DEFAULT VALUES RETURNING id')).toEqual([{ id: 3 }]);
   await engine.revokeAll();
 });
 
