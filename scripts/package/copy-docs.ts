@@ -7,6 +7,7 @@ const included = [
   ':(glob)*.md',
   'docs',
   'deploy',
+  'examples/orders',
   'examples/python',
   'packages/client/README.md',
   'packages/database-plugin/README.md',

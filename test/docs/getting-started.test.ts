@@ -1,21 +1,33 @@
-// Runs the tutorial against this checkout, laid out like a release. test/install uses a real one.
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { execFile } from 'node:child_process';
+import { mkdtempDisposableSync, readdirSync } from 'node:fs';
+import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, test } from 'vitest';
+import { promisify } from 'node:util';
+import { expect, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
-import { docCommandEnv } from './page-commands.ts';
-import { runTutorial } from './tutorial.fixture.ts';
+import { followGuides, readGuides } from './getting-started.fixture.ts';
+import { docCommandEnv, extractShellScript } from './page-commands.ts';
 
-const installation = mkdtempSync(join(tmpdir(), 'lockstep-getting-started-'));
+/** The installation has a new home directory, but reuses the packages that npm and pnpm have downloaded. */
+const packageCaches = {
+  npm_config_userconfig: join(homedir(), '.npmrc'),
+  npm_config_cache: join(homedir(), '.npm'),
+  XDG_CACHE_HOME: join(homedir(), '.cache'),
+  XDG_DATA_HOME: join(homedir(), '.local/share'),
+};
 
-beforeAll(() => {
-  mkdirSync(join(installation, 'bin'), { recursive: true });
-  const program = `'${process.execPath}' '${join(repositoryRoot, 'scripts/bundle/cli.cjs')}'`;
-  const launcher = `#!/bin/sh\nNODE_COMPILE_CACHE='${docCommandEnv.NODE_COMPILE_CACHE}' exec ${program} "$@"\n`;
-  writeFileSync(join(installation, 'bin/lockstep'), launcher, { mode: 0o755 });
-  for (const name of ['docs', 'deploy']) symlinkSync(join(repositoryRoot, name), join(installation, name));
+test('the guides in docs/start work in order, and print their samples', async () => {
+  const pages = readGuides(repositoryRoot);
+  expect(pages).toHaveLength(readdirSync(join(repositoryRoot, 'docs/start')).length);
+  const [installation = '', steps = ''] = pages.join('').split('## 2. Start a node');
+  expect(steps).toContain('## Clean up');
+  using home = mkdtempDisposableSync(join(tmpdir(), 'lockstep-install-user-'));
+  await promisify(execFile)('bash', ['-c', extractShellScript(installation.replaceAll('/home/you', home.path))], {
+    cwd: repositoryRoot,
+    env: { ...packageCaches, ...process.env, HOME: home.path },
+  });
+  // The remaining steps have no network, so the application gets its driver from the checkout.
+  const linkDriver = `mkdir node_modules; ln -s '${repositoryRoot}/node_modules/pg' node_modules`;
+  const path = `${home.path}/.local/bin:${docCommandEnv.PATH}`;
+  await followGuides(repositoryRoot, steps.replace(/^npm install$/m, linkDriver), path);
 });
-afterAll(() => rmSync(installation, { recursive: true }));
-
-test('docs/tutorial.md gives no error, and prints what it says', () => runTutorial(installation));

@@ -51,7 +51,7 @@ test("the server archive's documentation has no dead link", () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'lockstep-links-'));
   copyDocs(folder.path);
   const pages = globSync('**/*.md', { cwd: folder.path });
-  expect(pages).toContain('docs/tutorial.md');
+  expect(pages).toContain('docs/start/first-secret.md');
   expect(listDeadLinks(folder.path, pages)).toEqual([]);
 });
 

@@ -234,6 +234,7 @@ export const entryPoints: readonly { readonly path: RegExp; readonly because: st
   { path: /\.test\.ts$/, because: 'vitest runs it' },
   { path: /\.fixture\.ts$/, because: 'a test starts it as a process' },
   { path: /^packages\/(client|database-plugin)\/src\/index\.ts$/, because: 'other projects import it' },
+  { path: /^examples\/orders\/(server|migrate)\.mjs$/, because: 'a program' },
   { path: /^examples\/services\/(orders|storefront)\.ts$/, because: 'a program' },
   { path: /^test\/server-simulator\/(faults|mutants|workloads)\//, because: 'the simulation loads these folders' },
   { path: /\/main\.tsx?$/, because: 'a program' },

@@ -39,7 +39,7 @@ function quorumFinding(members: JsonObject, isManaged: boolean): HealthFinding {
     return createWarningFinding(
       `the cluster can't tolerate a failure (voters: ${voters}); three voters tolerate one`,
       isManaged
-        ? 'lockstep up --invite   (docs/operations/up.md)'
+        ? 'lockstep up --invite   (docs/start/three-nodes.md)'
         : 'lockstep cluster invite --field=token > join-token   (docs/operations/membership.md)',
     );
   const reasons = listUnhealthyMembers(members)

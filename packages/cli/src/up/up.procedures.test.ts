@@ -19,7 +19,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { gunzipSync } from 'node:zlib';
-import { extractShellScript } from '@lockstep/test/docs/page-commands';
 import { nextBasePort } from '@lockstep/test/support/cluster/ports';
 import { waitTimeoutMs } from '@lockstep/test/support/wait';
 import { afterAll, expect, test, vi } from 'vitest';
@@ -117,8 +116,12 @@ test('completes a first start that was killed at each step, and lets no client i
   expect(statSync(getFile('ann')).mode & 0o777).toBe(0o700);
 });
 
-test("runs the guide's commands", async () => {
-  const script = extractShellScript(readFileSync(join(repository, 'docs/operations/up.md'), 'utf8'));
+test('accepts the files of a team, and saves a snapshot without the seal key', async () => {
+  const script = `set -e
+    lockstep kv put secret/example GREETING=hello
+    lockstep snapshot save today.snapshot
+    lockstep config new --no-cluster --team=shop --members=mia --hosts=web
+    lockstep apply -f .`;
   const alias = `lockstep() { '${process.execPath}' '${program}' "$@"; }`;
   const { stdout, stderr } = await promisify(execFile)('bash', ['-c', `${alias}\n${script}`], {
     cwd: root,
