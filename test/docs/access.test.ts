@@ -13,7 +13,7 @@ import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { waitTimeoutMs } from '../support/wait.ts';
 import { setUpShop, type ShopTokens } from './access.fixture.ts';
-import { docCommandEnv, extractShellScript } from './page-commands.ts';
+import { docCommandEnv, extractShellScript, readGuidePage } from './page-commands.ts';
 
 // Runs the commands of each guide in docs/access on a cluster of its own.
 let node: TestNode;
@@ -29,10 +29,7 @@ afterEach(() => node.close());
 async function runGuide(page: string, prelude = ''): Promise<string> {
   using home = mkdtempDisposableSync(join(tmpdir(), 'lockstep-access-page-'));
   // These machines have AppRoles of their own. test/sequence has invited hosts.
-  const commands = extractShellScript(readFileSync(join(repositoryRoot, 'docs/access', page), 'utf8')).replaceAll(
-    /^lockstep host .*$/gm,
-    '',
-  );
+  const commands = extractShellScript(readGuidePage(`docs/access/${page}`)).replaceAll(/^lockstep host .*$/gm, '');
   const script = `exec 2>&1\nlockstep() { node "$LOCKSTEP_PROGRAM" "$@"; }\n${prelude}\n${commands}`;
   const env = {
     ...docCommandEnv,

@@ -13,7 +13,15 @@ import { reservePorts } from '../support/cluster/ports.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { createTemporaryFolder } from '../support/temporary-folder.ts';
-import { docCommandEnv, findTool, getBlockScript, isForHost, listBlocks, type PageBlock } from './page-commands.ts';
+import {
+  docCommandEnv,
+  findTool,
+  getBlockScript,
+  isForHost,
+  listBlocks,
+  type PageBlock,
+  readGuidePage,
+} from './page-commands.ts';
 
 const agentFile = '/etc/lockstep/agent.yaml';
 
@@ -55,7 +63,7 @@ export class ServiceSite {
   /** Returns a page with this site's addresses in place of its examples. */
   readPage(page: string): string {
     const { port } = this.postgresql;
-    return readFileSync(join(repositoryRoot, page), 'utf8')
+    return readGuidePage(page)
       .replaceAll('db.example.com:5432/shop?sslmode=verify-full', `127.0.0.1:${port}/postgres`)
       .replaceAll(/^.*db-ca\.pem.*\n/gm, '')
       .replaceAll('db.example.com --env PGDATABASE=shop', `127.0.0.1 --env PGPORT=${port} --env PGDATABASE=postgres`)

@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { getTestLogFolder } from '../../scripts/test-suites.ts';
-import { getBlockScript, isForHost, listBlocks } from '../docs/page-commands.ts';
+import { getBlockScript, isForHost, listBlocks, omitSamples } from '../docs/page-commands.ts';
 import { waitTimeoutMs } from '../support/wait.ts';
 import { buildReleases, nextVersion } from './build-releases.ts';
 import { startSite } from './site.ts';
@@ -21,6 +21,8 @@ const bothHosts = ['web-1', 'web-2'];
 const endedAccess: string[] = [];
 /** An agent reconnects with a backoff, and reports once a minute. */
 const slowly = { interval: 1_000, timeout: 3 * waitTimeoutMs };
+/** A section's sample output describes its first use. */
+const followedSections = new Set<string>();
 let site: string;
 let hasFailed = false;
 
@@ -58,7 +60,11 @@ const runOn = (host: string, script: string): Promise<string> =>
 /** Follows the sections of a guide whose headings match, by default its numbered steps. */
 async function follow(page: string, heading = /^\d\./, hosts = bothHosts): Promise<string> {
   const sections = readFileSync(join(repositoryRoot, 'docs', `${page}.md`), 'utf8').split(/^##+ /m);
-  const blocks = sections.filter((section) => heading.test(section)).flatMap(listBlocks);
+  const selected = sections.filter((section) => heading.test(section));
+  const blocks = selected.flatMap((section) =>
+    listBlocks(followedSections.has(section) ? omitSamples(section) : section),
+  );
+  for (const section of selected) followedSections.add(section);
   assert(blocks.length > 0, `${page} has no commands under ${heading}`);
   const outputs: string[] = [];
   for (const block of blocks) {

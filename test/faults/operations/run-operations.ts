@@ -186,10 +186,7 @@ async function replaceNode(run: Run): Promise<void> {
 }
 
 async function waitForVoters(site: TestInfrastructure, machine: Machine, count: number): Promise<void> {
-  await site.run(
-    machine,
-    `lockstep cluster members --wait=5m --voters=${count}`,
-  );
+  await site.run(machine, `lockstep cluster members --wait=5m --voters=${count}`);
 }
 
 async function upgrade(run: Run): Promise<void> {
@@ -200,7 +197,7 @@ async function upgrade(run: Run): Promise<void> {
   await run.run(machine, save);
   for (const one of listRunning(run)) {
     one.installation = run.current;
-    await run.run(one, restart.replaceAll(/(root@)?\$nodes?/g, `${one.name}.example.com`));
+    await run.run(one, restart.replace('|| break', '').replaceAll(/(root@)?\$nodes?/g, `${one.name}.example.com`));
     await run.load.progress();
   }
   for (const one of run.machines) one.installation = run.current;
@@ -245,7 +242,7 @@ async function restoreOnNewNodes(run: Run): Promise<void> {
   await startCluster(run, run.machines.slice(4, 7), '');
   await run.run(run.getMachine('node-5'), 'lockstep status --wait=5m');
   // The listeners have their own certificates, so the cluster adopts no CA.
-  const script = adaptRestoreCommands(readCodeBlocks('snapshots.md', 'With auto-unseal')[1] ?? '');
+  const script = adaptRestoreCommands(readCodeBlocks('snapshots.md', 'With auto-unseal').slice(1, 4).join(''));
   assert.match(await run.run(run.getMachine('node-5'), script), /was_waiting +true/);
 }
 
