@@ -44,6 +44,12 @@ describe.each(pages)('%s', (page) => {
       expect(Object.keys(script === 'generate' ? generatorTasks : systemTests)).toContain(name);
   });
 
+  it('has no command that waits in a loop, runs perl or hides its errors', () => {
+    const commands = text.match(/^ *```(sh|bash|shell|console)\n[^]*?```|^ {4}.*/gm)?.join('\n') ?? '';
+    const pattern = /^ *(until|while) .*\bdo\b|\b(sleep \d|perl )|[2&]> *\/dev\/null|\/dev\/null 2>&1|\|\| *(true\b|:)/;
+    expect(commands.split('\n').filter((line) => pattern.test(line))).toEqual([]);
+  });
+
   it('names only paths that exist', () => {
     expect(extractPaths(text).filter((path) => !pathExists(path))).toEqual([]);
   });
