@@ -129,9 +129,9 @@ async function checkUsers(admin: Client, postgresql: DevPostgresql, users: reado
   return {
     failures,
     rows: [
-      ['PostgreSQL users', `${users.length} given to services, each its own`],
-      ['users whose lease ended', describe(users.length - leased.length, 'every one is gone, and no other')],
-      ['users whose lease lives', describe(leased.length, 'every one logs in')],
+      ['PostgreSQL users', `${users.length} created`],
+      ['users with an ended lease', describe(users.length - leased.length, 'all were dropped')],
+      ['users with a valid lease', describe(leased.length, 'all can log in')],
     ],
   };
 }

@@ -95,6 +95,6 @@ async function runLoad(
       `${Math.round(perSecond)} a second; nodes and clients share ${availableParallelism()} CPUs`,
     ],
     ['leader before and after', `${firstLeader} → ${kills.at(-1)?.leader}${rounds > 1 ? `, ${rounds} kills` : ''}`],
-    ['longest wait, for the new leader', `${(longestGapMs / 1_000).toFixed(1)} s`],
+    ['longest wait for a new leader', `${(longestGapMs / 1_000).toFixed(1)} s`],
   ];
 }
