@@ -10,11 +10,7 @@ const usage = `usage: npm run demo -- [--rounds N] [--sabotage ack-before-quorum
                 run a build of the node that acknowledges before a quorum has the write: the demo must fail
 `;
 
-const nextSteps = `Next, run \`npm start\` for a cluster of your own, and deliver its secrets to a program:
-
-  lockstep run    starts a command with secrets in its environment           docs/delivery/run.md
-  lockstep agent  writes secrets and certificates to files, and renews them  docs/delivery/agent.md
-`;
+const nextSteps = 'Next, follow docs/start/first-secret.md to start a node of your own.\n';
 
 function parseOptions(): DemoOptions {
   const { values } = parseArgs({

@@ -81,7 +81,7 @@ async function runLoad(
 ): Promise<Findings['rows']> {
   report(`issuing ${bulkCount} certificates in bulk`);
   await load.issueInBulk(bulkCount);
-  report(`issuing ${warmUpCount} single certificates, then measuring ${measuredCount}`);
+  report(`issuing ${warmUpCount + measuredCount} single certificates`);
   load.start();
   await load.measure(warmUpCount);
   const { perSecond } = await load.measure(measuredCount);

@@ -47,7 +47,7 @@ test('every command of docs/operations/snapshots.md does what the page says', as
     // The output is safe to print: it can only contain a test token.
     throw new Error(`the page's commands failed: ${JSON.stringify(error, undefined, 2)}`);
   });
-  expect(stdout).toContain('all hold');
+  expect(stdout).toContain('all valid');
   expect(stdout).toMatch(/sealed\s+true/);
   expect(stdout).toContain('Every node is sealed now.');
 });

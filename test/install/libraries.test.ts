@@ -83,8 +83,8 @@ beforeAll(async () => {
 
   const example = listSnippets('README.md')
     .join('')
-    .replace("'localhost:8202'", 'String(process.env.LOCKSTEP_GRPC_ADDRS)')
-    .replace("'ca.pem'", 'process.env.VAULT_CACERT');
+    .replace("'127.0.0.1:8202'", 'String(process.env.LOCKSTEP_GRPC_ADDRS)')
+    .replace("'node-ca.pem'", 'process.env.VAULT_CACERT');
   writeFileSync(join(project, 'readme.ts'), example);
   writeFileSync(join(project, 'manual.ts'), listSnippets('packages/client/README.md').join(''));
   for (const file of ['program.mts', 'program.cts']) writeFileSync(join(project, file), program);
@@ -98,6 +98,7 @@ beforeAll(async () => {
   await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv', options: { version: '2' } } });
   await node.call('POST', 'sys/mounts/pki', { body: { type: 'pki' } });
   await node.call('POST', 'pki/root/generate/internal', { body: { common_name: 'Root', key_type: 'ec' } });
+  await node.call('POST', 'pki/roles/shop', { body: { allow_localhost: true, key_type: 'ec', ttl: '1h' } });
   await node.call('POST', 'pki/roles/web', { body: { allow_any_name: true, key_type: 'ec', ttl: '1h' } });
 });
 afterAll(async () => {
@@ -129,7 +130,7 @@ test.each([
   };
   expect(await run(executable, ['--version'])).toBe(`v${version}\n`);
   const certificate = await run(executable, ['out/readme.js'], project, { ...env, LOCKSTEP_TOKEN: node.rootToken });
-  expect(new X509Certificate(certificate).subject).toBe('CN=orders.example.com');
+  expect(new X509Certificate(certificate).subject).toBe('CN=localhost');
   for (const file of ['out/program.mjs', 'out/program.cjs'])
     expect(await run(executable, [file], project, env)).toBe('new 200 failed-precondition\nfunction function\n');
 });

@@ -21,7 +21,7 @@ export const chartLabels: ReadonlyMap<Scenario, string> = new Map([
   ['pki-issue', 'Issue a certificate'],
   ['kv-read', 'Read a secret'],
   ['kv-write', 'Write a secret'],
-  ['approle-login', 'Log in with AppRole'],
+  ['approle-login', 'Log in as an application'],
   ['database-creds', 'Create a PostgreSQL account'],
   ['tls-connect', 'Read on a new TLS connection'],
   ['kv-read-single', 'Read, with only one client'],

@@ -124,7 +124,7 @@ async function checkBucketBackup(settings: { readonly [name: string]: string }, 
     const [item] = JSON.parse(listed.out);
     expect(item).toMatchObject({ verified: true });
     const inspected = await lockstep(['snapshot', 'inspect', '-path-style', `${bucket}/${item.name}`], environment);
-    expect(inspected.out).toMatch(/checksums +all hold/);
+    expect(inspected.out).toMatch(/checksums +all valid/);
   } finally {
     vi.unstubAllEnvs();
     await server.close();
@@ -274,7 +274,7 @@ describe('save', () => {
     expect(readFileSync(file).equals(sample)).toBe(true);
     expect(statSync(file).mode & 0o777).toBe(0o600);
     expect(out).toMatch(/cluster_id +recorded-v\d+\n/);
-    expect(out).toMatch(/checksums +all hold\n/);
+    expect(out).toMatch(/checksums +all valid\n/);
   });
 });
 
@@ -292,7 +292,7 @@ describe('inspect', () => {
   test('is also available under operator raft snapshot', async () => {
     writeFileSync(file, sample);
     const { code, out } = await lockstep(['operator', 'raft', 'snapshot', 'inspect', file]);
-    expect([code, out]).toEqual([0, expect.stringMatching(/checksums +all hold/)]);
+    expect([code, out]).toEqual([0, expect.stringMatching(/checksums +all valid/)]);
   });
 
   test('needs no node, no key and no token', async () => {

@@ -377,6 +377,6 @@ function snapshotToJson(found: InspectedSnapshot): JsonObject {
 }
 
 function printSnapshot(terminal: Terminal, inspected: JsonObject, format: OutputFormat): void {
-  const rows: readonly TableRow[] = [...Object.entries(inspected), ['checksums', 'all hold']];
+  const rows: readonly TableRow[] = [...Object.entries(inspected), ['checksums', 'all valid']];
   terminal.print(format === 'json' ? formatJson(inspected) : formatTable(rows));
 }

@@ -36,7 +36,7 @@ export async function printInvitation(terminal: Terminal, folder: NodeFolder): P
     );
   if (isLoopbackUrl(context.address))
     terminal.printError(
-      'Only a node on this machine can join. For other machines, first restart lockstep up with --host.\n',
+      'Only a node on this machine can join. For other machines, restart lockstep up with --host before any node joins.\n',
     );
 }
 
