@@ -141,3 +141,15 @@ test('remove-user changes nothing for an unknown user, or one whose file declare
   for (const name of ['ann', 'lee']) expect((await configure(`remove-user ${name}`)).err).toContain('declare only');
   expect(readAll()).toEqual(original);
 });
+
+test.each([
+  'identity: { groups/a: { members: [&lead ann, lee] }, groups/leads: { members: [*lead] } }',
+  'namespaces: { eu: { identity: { groups/a: { members: [../ann] } } } }',
+])('remove-user changes nothing if it cannot remove a membership of %s', async (text) => {
+  await configure(createWithTeam);
+  writeFileSync(join(folder, 'a.yaml'), text);
+  const original = readAll();
+  const { err } = await configure('remove-user ann');
+  expect(readAll()).toEqual(original);
+  expect(err).toMatch(/a\.yaml.* lists ann/);
+});

@@ -1,5 +1,6 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { getStringArrayField } from '@lockstep/contract/json';
 import { isMap, isScalar, isSeq, type YAMLSeq } from 'yaml';
 import { listClusterFiles } from '../declarative/file-options.ts';
 import { readClusterFileForPlan } from '../declarative/read-file.ts';
@@ -7,6 +8,8 @@ import { parseYamlFile } from '../declarative/strict-yaml.ts';
 import { createLocalError } from '../failure.ts';
 import { readTextFile } from '../text-input.ts';
 import { getErrorCode } from '../user-files.ts';
+
+const manualEditHint = 'Remove the name there, and try again.';
 
 /**
  * Deletes the file that `config add-user` wrote, and removes the name from the members of every group in the folder.
@@ -17,12 +20,16 @@ import { getErrorCode } from '../user-files.ts';
 export function removeUser(folder: string, name: string, report: (line: string) => void): void {
   const files = listClusterFiles({ file: [folder] });
   const own = join(folder, `user-${name}.yaml`);
-  const declared = readClusterFileForPlan(files, {}).filter(({ place }) => place.startsWith(`${own}:`));
+  const resources = readClusterFileForPlan(files, {});
+  const declared = resources.filter(({ place }) => place.startsWith(`${own}:`));
   if (declared.map(({ path }) => path).join() !== `identity/entity/name/${name}`)
     throw createLocalError(
       `${own} must exist, and declare only ${name}`,
       'Check --folder, or edit the files yourself.',
     );
+  for (const { namespace = '', data, place } of resources)
+    if (namespace !== '' && getStringArrayField(data, 'members').includes(namespace.replaceAll(/[^/]+/g, '..') + name))
+      throw createLocalError(`${place} lists ${name} in the namespace ${namespace}`, manualEditHint);
   const edits = files.map((file) => ({ file, text: removeMemberships(file, readTextFile(file), name) }));
   try {
     for (const { file, text } of edits) {
@@ -48,12 +55,14 @@ function removeMemberships(file: string, text: string, name: string): string {
   }
   const groups = Object.values<{ readonly members?: readonly string[] } | null>(document.toJS()?.identity ?? {});
   if (groups.some((group) => group?.members?.includes(name)))
-    throw createLocalError(`${file} lists ${name} through a YAML alias`, 'Remove the name there, and try again.');
+    throw createLocalError(`${file} lists ${name} with a YAML anchor or alias`, manualEditHint);
   return text;
 }
 
 function removeItem(text: string, list: YAMLSeq, name: string): string {
-  const [start, end] = list.items.filter(isScalar).find(({ value }) => value === name)?.range ?? [];
+  // An anchor would pass to the next member, who would then join every group that has its alias.
+  const item = list.items.filter(isScalar).find(({ value, anchor }) => value === name && anchor === undefined);
+  const [start, end] = item?.range ?? [];
   if (start === undefined) return text;
   const [before, after] = [text.slice(0, start), text.slice(end)];
   if (list.flow === true)
