@@ -118,6 +118,9 @@ describe('on a host', () => {
   });
 
   test('check and status find the service on its host', async () => {
+    // The changed service only has a warning until its host reports. It can then fail, because it is still starting.
+    const checkNginx = (): Promise<string> => site.run('lockstep service check shop-web');
+    await expect.poll(checkNginx, { interval: 1_000 }).toContain('has all that it needs');
     await expect.poll(() => site.run('lockstep service check'), { interval: 1_000 }).toContain(': 0 failed');
     const output = await site.follow(readSections('diagnose', /^Check/));
     expect(output).toContain('shop-orders has all that it needs.');
