@@ -56,7 +56,7 @@ export function renderChart(data: ChartData): string {
 <text x="824" y="24">Requests a second</text><text x="740" y="44">Lockstep</text><text x="824" y="44">OpenBao</text>
 ${bars.join('\n')}
 <path d="M${toX(1)} 50V${bottom}" stroke="#222" stroke-dasharray="3 3"/><text x="${toX(1)}" y="44" text-anchor="middle">equal</text>
-<text x="16" y="${bottom + 20}" text-anchor="start" font-size="12">Rates are the mean of all rounds. A black line spans the worst and the best round. Orange marks a loss.</text>
+<text x="16" y="${bottom + 20}" text-anchor="start" font-size="12">Rates are the mean of all rounds. A black line spans the worst and the best round. Orange: Lockstep is slower.</text>
 </svg>
 `;
 }
