@@ -136,6 +136,7 @@ const samples: { readonly [name: string]: string } = {
 };
 
 function chooseSample(schema: Fields): unknown {
+  if (Object(schema['items']).type === 'object') return [{}];
   if (Array.isArray(schema['enum'])) return schema['enum'][0];
   return schema['type'] === 'object' ? {} : '1';
 }

@@ -23,7 +23,9 @@ const approvalFields = {
 };
 const endFields = {
   ...idFields,
-  reason: textField({ description: 'An explanation, which the requester sees in end_reason', max: reasonLengthMax }),
+  reason: refuseNull(
+    textField({ description: 'An explanation, which the requester sees in end_reason', max: reasonLengthMax }),
+  ),
 };
 
 type ActionInput = { readonly id: string; readonly ttl?: number | undefined; readonly reason?: string | undefined };

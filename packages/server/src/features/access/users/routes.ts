@@ -4,7 +4,7 @@ import { roleNameField } from '@lockstep/auth/roles/role-name';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
 import { lowerCaseField } from '@lockstep/contract/canonical';
 import { createRouteFactory, type Engine } from '@lockstep/contract/engine';
-import { durationField, listField, textField } from '@lockstep/contract/fields';
+import { durationField, listField, refuseNulls, textField } from '@lockstep/contract/fields';
 import { createPageLimitField, listPageFields } from '@lockstep/contract/list-page';
 import { secretField } from '@lockstep/contract/secret-fields';
 import type { ConsensusNode } from '@lockstep/core/node';
@@ -16,7 +16,7 @@ import { removeUser } from './remove-user.ts';
 
 const route = createRouteFactory<IdentityFact>();
 const name = lowerCaseField({ ...roleNameField, description: 'The username' });
-const inviteFields = {
+const inviteFields = refuseNulls({
   name,
   groups: listField({ description: 'Names of the groups that the user joins', default: [], max: invitationGrantsMax }),
   policies: listField({
@@ -29,7 +29,7 @@ const inviteFields = {
     description: "Lifetime of the invitation, at most one week. It also ends with the caller's token",
     default: invitationTtlSecondsDefault,
   }),
-};
+});
 const acceptFields = {
   name,
   secret: secretField(textField({ description: "The invitation's secret", required: true })),
