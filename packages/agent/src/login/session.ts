@@ -119,7 +119,7 @@ function createTokenAdopter(client: Client): (token: string) => Promise<Outcome>
     if (outcome.kind === 'applied') lookedUp = Secret.fromText(token);
     if (outcome.kind !== 'refused' || outcome.code !== 'denied') return outcome;
     if (lookedUp?.equals(Secret.fromText(token)) === true)
-      return { ...outcome, message: 'the token has expired or was revoked, and so have its leases' };
+      return { ...outcome, message: 'a new token is needed, because this one and its leases have ended' };
     // The token may only lack the `default` policy. The next request shows whether it is valid.
     return { kind: 'applied', data: {}, auth: { client_token: token }, address: '' };
   };

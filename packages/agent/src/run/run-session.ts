@@ -190,7 +190,6 @@ export class RunSession {
     // Values without a lease stay valid, and a later login may succeed.
     if (retried !== undefined && !this.#isTokenInUse(sources)) throw new RequestError(retried);
     this.#tokenState = 'ended';
-    const reason = 'the token has expired or was revoked';
-    return retried === undefined || retried.message.includes(reason) ? reason : `${reason}; ${retried.message}`;
+    return `the token has expired or was revoked${retried === undefined ? '' : `; ${retried.message}`}`;
   }
 }
