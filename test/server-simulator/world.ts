@@ -86,7 +86,7 @@ export class World {
   /** Reports a violation. `name` is `INVARIANT` or `INVARIANT/CASE`, and must not depend on the seed. */
   readonly fail = (name: string, detail = ''): void => void this.events.emit('violation', name, detail);
 
-  /** Sends one request, and returns its response even if that is an error. */
+  /** Sends a request, and returns its response even if that is an error. Retries only under an issuance limit. */
   readonly call = async <Data = unknown>(
     operation: Operation,
     path: string,
@@ -96,9 +96,15 @@ export class World {
     const { running } = this.cluster;
     const machine = running[loop.random.below(running.length)];
     const request = { operation, path, data, machine, namespace: this.namespace, ...options };
-    const response = await sendRequest<Data>(request, this.cluster);
-    this.events.emit('response', request, response);
-    return response;
+    for (let attempt = 1; ; attempt++) {
+      const response = await sendRequest<Data>(request, this.cluster);
+      this.events.emit('response', request, response);
+      // Several skips of time in a row make removals late, which limits new credentials for a few seconds.
+      const isLimited = response.status === 429 && response.body.includes('removal of expired');
+      // A workload's own token can have a use limit, and the workload would not count a retry.
+      if (!isLimited || options.token || attempt === 10) return response;
+      await sleep(1_000);
+    }
   };
 
   // These three throw a `RequestFailure` unless the request succeeds.

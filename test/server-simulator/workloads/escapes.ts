@@ -165,7 +165,8 @@ const copySecret: Escape = async ({ world: { write }, name, suspect }) => {
   const { client_token: token, accessor } = (await write('auth/token/create', { policies: group })).auth;
   await write(`escape-kv/copy/${name}`, { to: `${name}-copy` }, { token });
   suspect.recordUse(`escape-kv/data/${name}`, [name]);
-  return accessor;
+  // A rollback can lose the token, and `force` accepts an unknown name only with its prefix.
+  return `accessor:${accessor}`;
 };
 
 const escapes = [
