@@ -21,7 +21,7 @@ const containHelp = `
 Exits with 0 when the principal is blocked and its stored credentials are revoked.
 Exits with 2 if a revocation or rotation is outstanding, or if a standby region has not confirmed the block.
 
-The block does not stop a login with a listed secret or credential, or through a listed change.
+The block does not stop a login with a listed secret or credential, or one that the thief set up.
 docs/reference/containment.md explains the lists and the other limits.`;
 
 /** Builds the `lockstep contain` command, which ends a principal's access and lists what it has used. */

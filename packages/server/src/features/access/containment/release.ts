@@ -32,7 +32,7 @@ export function release(runtime: Runtime, call: Call, containment: Containment):
     reply: {
       data: { containment: formatContainment(runtime, call, { ...containment, release: released }) },
       warnings: [
-        'A password or an external credential of the principal logs in again, unless it was replaced.',
+        'Any password or external credential of the principal is accepted again, unless you replaced it.',
         ...new Set(others),
       ],
     },

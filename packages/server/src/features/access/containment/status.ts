@@ -145,7 +145,7 @@ export async function readLists(
     valid_elsewhere: await select('valid_elsewhere'),
     review: await select('review'),
     gaps: gaps.length === 0 ? [] : [...gaps, `\`lockstep access ${name}\` shows what the principal could read.`],
-    limits: ['The block does not stop a login with a listed secret or credential, or through a listed change.'],
+    limits: ['The block does not stop a login with a listed secret or credential, or one that the thief set up.'],
   };
 }
 
