@@ -56,6 +56,9 @@ export const staticRoleLoginTestTimeoutMs = 5_000;
  * another rotation finishes during an attempt.
  */
 export const overwrittenPasswordRestoreAttemptsMax = 10;
+
+/** Maximum attempts to set a password that its test login rejects. The number is low because failed logins can lock an account. */
+export const setPasswordAttemptsMax = 3;
 /** Time to wait for a catalog lock while disabling an account. The account's own session may hold that lock. */
 export const disableAccountLockTimeoutMs = 1_000;
 /** Interval between checks that terminated sessions have exited. They usually exit within milliseconds. */

@@ -122,6 +122,29 @@ test.for([
   await engine.request('write', 'config/db');
 });
 
+test.for([
+  ['earlier', 'default', ''],
+  ['earlier', 'custom', alter],
+  ['later', 'default', ''],
+  ['later', 'custom', alter],
+] as const)('succeeds if the %s password is set before the test login, with %s statements', async (row) => {
+  const [other, kind, rotation_statements] = row;
+  const [{ proxy, url }, user] = [await openProxy(), `${other}_${kind}`];
+  const engine = await setUp(user, { connection_url: url });
+  await engine.writeStaticRole(user, { rotation_statements });
+  const before = await engine.readStaticLogin();
+  const rotate = () => engine.request('write', 'rotate-role/fixed');
+  const overwrite = async (piece: Buffer): Promise<Buffer> => {
+    if (other === 'earlier') await server.query(`ALTER ROLE ${user} PASSWORD '${before.password}'`);
+    else await rotate().then(rotate);
+    return piece;
+  };
+  proxy.arm({ at: 1, containing: `user\0${user}`, when: 'request', run: overwrite });
+  expect((await rotate()).warnings).toBeUndefined();
+  expect(proxy.disarm()).toBe(true);
+  expect(await expectWorkingPassword(engine)).not.toEqual(before);
+});
+
 test('rotates a shared administrator only after the other connection has its own account', async () => {
   await server.query(`CREATE ROLE common LOGIN CREATEROLE PASSWORD 'admin-password'`);
   await server.query('CREATE DATABASE mail');

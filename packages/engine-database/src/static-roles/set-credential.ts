@@ -8,7 +8,9 @@ import { isRejectedByDatabase } from '../connections/is-rejection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import { buildCredentialFromSecret } from '../credentials/generate-credential.ts';
 import type { StaticCredential, StaticRole } from '../facts.generated.ts';
-import { testLogin } from './login-check.ts';
+import { setPasswordAttemptsMax } from '../limits.ts';
+import { findStaticRole } from '../roles/find-role.ts';
+import { type LoginResult, testLogin } from './login-check.ts';
 import { changeCredential } from '../connections/change-credential.ts';
 
 /**
@@ -22,18 +24,39 @@ export async function setCredential(call: Call, role: StaticRole, next: StaticCr
   const { credential } = buildCredentialFromSecret(role.credentialType, new Secret(Buffer.from(next.secret)));
   const change = { username: next.username, credential, statements: role.rotationStatements };
   return await withDatabase(call, connection, async (database) => {
-    try {
-      await changeCredential(call, database, change);
-    } catch (error) {
-      if (error instanceof LoginRefused || !isRejectedByDatabase(error) || credential.type !== 'password') throw error;
-      // Check whether the password was set despite the error. The statement that failed may have come after the
-      // password change. Or the server may have rejected the password as reused, because an earlier attempt already set
-      // it.
-      if (!(await isPasswordSet(call, database, next))) throw error;
-      return [`the password was changed, but a rotation statement failed: ${error.message}`];
+    for (let attempt = 1; ; attempt++) {
+      try {
+        await changeCredential(call, database, change);
+      } catch (error) {
+        if (error instanceof LoginRefused || !isRejectedByDatabase(error) || credential.type !== 'password')
+          throw error;
+        // Check whether the password was set despite the error. The statement that failed may have come after the
+        // password change. Or the server may have rejected the password as reused, because an earlier attempt already set
+        // it.
+        if (!(await isPasswordSet(call, database, next))) throw error;
+        return [`the password was changed, but a rotation statement failed: ${error.message}`];
+      }
+      if (credential.type !== 'password') return [];
+      const result = await testLogin(database, next, call.signal);
+      if (result === 'accepted' || isSuperseded(call, role.name, next)) return [];
+      try {
+        return await explainFailedLogin(database, role, { username: next.username, result }, call.signal);
+      } catch (error) {
+        // A slow request of an earlier rotation may have overwritten the password before the test login.
+        if (isSuperseded(call, role.name, next)) return [];
+        const stored = findStaticRole(call.state, role.name);
+        const newest = stored?.next ?? stored?.current;
+        const isNewest = newest?.rotation === next.rotation && newest.sinceMs === next.sinceMs;
+        if (result !== 'rejected' || !isNewest || attempt === setPasswordAttemptsMax) throw error;
+      }
     }
-    return credential.type === 'password' ? await verifyPassword(database, role, next, call.signal) : [];
   });
+}
+
+/** Reports whether another request has finished the credential's rotation, and a later rotation has begun. */
+function isSuperseded(call: Call, name: string, { rotation }: StaticCredential): boolean {
+  const { current, next } = findStaticRole(call.state, name) ?? {};
+  return current !== undefined && current.rotation >= rotation && (next ?? current).rotation > rotation;
 }
 
 /**
@@ -46,15 +69,14 @@ async function isPasswordSet(call: Call, database: Database, credential: StaticC
   return (await testLogin(database, wrong, call.signal)) !== 'accepted';
 }
 
-async function verifyPassword(
+/** Returns a warning if the rotation can finish despite its failed test login, and throws otherwise. */
+async function explainFailedLogin(
   database: Database,
   role: StaticRole,
-  next: StaticCredential,
+  { username, result }: { readonly username: string; readonly result: LoginResult },
   signal: AbortSignal,
 ): Promise<readonly string[]> {
-  const result = await testLogin(database, next, signal);
-  if (result === 'accepted') return [];
-  const message = `the database accepted a new password for "${next.username}", but ${result === 'rejected' ? 'rejects logins with it' : 'a login with it could not be verified'}`;
+  const message = `the database accepted a new password for "${username}", but ${result === 'rejected' ? 'rejects logins with it' : 'a login with it could not be verified'}`;
   // Treat a failed test login as an error if the role has custom statements, which can succeed without setting the
   // password.
   const isInDoubt = role.rotationStatements.length > 0 && result !== 'untestable';
