@@ -100,7 +100,8 @@ export class World {
       const response = await sendRequest<Data>(request, this.cluster);
       this.events.emit('response', request, response);
       // Several skips of time in a row make removals late, which limits new credentials for a few seconds.
-      const isLimited = response.status === 429 && response.body.includes('removal of expired');
+      const isLimited =
+        this.cluster.suspendedMs > 0 && response.status === 429 && response.body.includes('removal of expired');
       // A workload's own token can have a use limit, and the workload would not count a retry.
       if (!isLimited || options.token || attempt === 10) return response;
       await sleep(1_000);

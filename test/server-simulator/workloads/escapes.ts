@@ -165,8 +165,7 @@ const copySecret: Escape = async ({ world: { write }, name, suspect }) => {
   const { client_token: token, accessor } = (await write('auth/token/create', { policies: group })).auth;
   await write(`escape-kv/copy/${name}`, { to: `${name}-copy` }, { token });
   suspect.recordUse(`escape-kv/data/${name}`, [name]);
-  // A rollback can lose the token, and `force` accepts an unknown name only with its prefix.
-  return `accessor:${accessor}`;
+  return accessor;
 };
 
 const escapes = [
@@ -188,7 +187,9 @@ async function respond(theft: Theft, principal: string): Promise<void> {
   const { world, name, suspect } = theft;
   // A rollback can lose an entity or a host.
   if (/^(entity|host):/.test(principal) && !isIntact(theft)) return;
-  const contain = () => suspect.contain('escape', name, { principal, force: true });
+  // A rollback can also lose a token, and `force` accepts an unknown accessor only with its prefix.
+  const prefix = principal.includes(':') || isIntact(theft) ? '' : 'accessor:';
+  const contain = () => suspect.contain('escape', name, { principal: prefix + principal, force: true });
   await expectSuccess(world, 'containment-block/refused', contain);
   for (const use of theft.credentials) if ((await use()).ok) world.fail('containment-block/escape', name);
   await suspect.checkStatus();
