@@ -124,7 +124,6 @@ test.for([
 
 test.for([
   ['earlier', 'default', ''],
-  ['earlier', 'custom', alter],
   ['later', 'default', ''],
   ['later', 'custom', alter],
 ] as const)('succeeds if the %s password is set before the test login, with %s statements', async (row) => {
@@ -143,6 +142,15 @@ test.for([
   expect((await rotate()).warnings).toBeUndefined();
   expect(proxy.disarm()).toBe(true);
   expect(await expectWorkingPassword(engine)).not.toEqual(before);
+});
+
+test('runs custom statements once in a request whose test login is rejected', async () => {
+  const engine = await setUp('counted');
+  await server.query('CREATE SEQUENCE runs MAXVALUE 2 START 2; GRANT ALL ON runs TO PUBLIC');
+  await engine.writeStaticRole('counted');
+  // A second run would exhaust the sequence, and fail with another message.
+  await engine.writeStaticRole('counted', { rotation_statements: `SELECT nextval('runs')` });
+  await expect(engine.request('write', 'rotate-role/fixed')).rejects.toThrow('rejects logins with it');
 });
 
 test('rotates a shared administrator only after the other connection has its own account', async () => {

@@ -13,7 +13,7 @@ import { overwrittenPasswordRestoreAttemptsMax } from '../limits.ts';
 import { requireRotatedHere } from '../rotations/rotation-owner.ts';
 import { findPostponedRotationMs, getNextRotationMs } from '../rotations/rotation-plan.ts';
 import { findStaticRole } from '../roles/find-role.ts';
-import { setCredential } from './set-credential.ts';
+import { findNewestCredential, setCredential } from './set-credential.ts';
 import { testLogin } from './login-check.ts';
 import { staticRoleStorageKey } from '../keys.ts';
 
@@ -148,7 +148,7 @@ async function restoreNewerCredential(call: Call, name: string, written: StaticC
   let { rotation } = written;
   for (let attempt = 0; attempt < overwrittenPasswordRestoreAttemptsMax; attempt++) {
     const role = findStaticRole(call.state, name);
-    const newest = [role?.next, role?.current].find((credential) => credential?.username === written.username);
+    const newest = findNewestCredential(role, written.username);
     if (role === undefined || newest === undefined || newest.rotation === rotation) return;
     await setCredential(call, role, newest);
     rotation = newest.rotation;

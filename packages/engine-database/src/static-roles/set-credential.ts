@@ -42,21 +42,32 @@ export async function setCredential(call: Call, role: StaticRole, next: StaticCr
       try {
         return await explainFailedLogin(database, role, { username: next.username, result }, call.signal);
       } catch (error) {
-        // A slow request of an earlier rotation may have overwritten the password before the test login.
         if (isSuperseded(call, role.name, next)) return [];
-        const stored = findStaticRole(call.state, role.name);
-        const newest = stored?.next ?? stored?.current;
-        const isNewest = newest?.rotation === next.rotation && newest.sinceMs === next.sinceMs;
-        if (result !== 'rejected' || !isNewest || attempt === setPasswordAttemptsMax) throw error;
+        if (result !== 'rejected' || attempt === setPasswordAttemptsMax || !canSetAgain(call, role, next)) throw error;
       }
     }
   });
 }
 
-/** Reports whether another request has finished the credential's rotation, and a later rotation has begun. */
-function isSuperseded(call: Call, name: string, { rotation }: StaticCredential): boolean {
-  const { current, next } = findStaticRole(call.state, name) ?? {};
-  return current !== undefined && current.rotation >= rotation && (next ?? current).rotation > rotation;
+/** Returns the newest stored credential of one of a role's accounts, which may be pending. */
+export function findNewestCredential(role: StaticRole | undefined, username: string): StaticCredential | undefined {
+  return [role?.next, role?.current].find((credential) => credential?.username === username);
+}
+
+/** Reports whether another request has finished the credential's rotation, and its account has a newer credential. */
+function isSuperseded(call: Call, name: string, { rotation, username }: StaticCredential): boolean {
+  const role = findStaticRole(call.state, name);
+  return (role?.current?.rotation ?? 0) >= rotation && (findNewestCredential(role, username)?.rotation ?? 0) > rotation;
+}
+
+/**
+ * Reports whether to repeat a change that a slow request of an earlier rotation may have overwritten. Custom statements
+ * can have other effects. Rejected logins can lock an account, unless a login with its current password follows each one.
+ */
+function canSetAgain(call: Call, role: StaticRole, { username, secret }: StaticCredential): boolean {
+  if (role.rotationStatements.length > 0 || role.current?.username !== username) return false;
+  const newest = findNewestCredential(findStaticRole(call.state, role.name), username);
+  return newest !== undefined && Buffer.compare(newest.secret, secret) === 0;
 }
 
 /**
