@@ -113,6 +113,9 @@ test('a full disk takes a node out only while the others accept writes', async (
   await expect.poll(readAll).toEqual(['200 disk-full', '200 disk-full', '200']);
   for (const node of cluster.nodes) node.freeBytes = 2 ** 40;
   await expect.poll(readAll).toEqual(['200', '200', '200']);
+  // The leader refuses writes until the other nodes have reported their free space.
+  for (const node of cluster.nodes)
+    await expect.poll(() => node.call('POST', 'secret/data/a', { body: { data: {} } })).toMatchObject({ status: 200 });
 });
 
 test('a stop or a removal fails no request of a client that retries, and a node without a quorum drains', async () => {
