@@ -123,6 +123,11 @@ export function yieldToEventLoop(): Promise<void> {
   return current.getStore()?.waitForTurn?.() ?? new Promise((resolve) => setImmediate(resolve));
 }
 
+/** Like {@link yieldToEventLoop} in a request's handler. Other callers, such as background jobs, continue in the same turn. */
+export async function yieldIfInHandler(): Promise<void> {
+  await current.getStore()?.waitForTurn?.();
+}
+
 function openBudget(waitForTurn?: Budget['waitForTurn']): Budget {
   return { step: 0, total: 0, yieldedAtMs: performance.now(), exceeded: undefined, isClosed: false, waitForTurn };
 }

@@ -42,6 +42,9 @@ export const delayedWriteBytesMax: number = 256 * KiB;
 /** Maximum keys per range query: 100,000 (a few megabytes of JSON), plus one to detect truncation. */
 export const keysPerRangeQueryMax = 100_001;
 
+/** A handler yields after a range read that returns more keys than this. A shorter read does not justify the delay. */
+export const keysWithoutYieldMax = 16;
+
 /** Maximum size of a key in the database, with its mount's prefix. See `storageKeyBytesMax`. */
 export const databaseKeyBytesMax: number = 3.5 * KiB;
 

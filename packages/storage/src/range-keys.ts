@@ -1,6 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { KeyRange } from '@lockstep/contract/state';
-import { keysPerRangeQueryMax } from './limits.ts';
+import { yieldIfInHandler } from '@lockstep/contract/work-budget';
+import { keysPerRangeQueryMax, keysWithoutYieldMax } from './limits.ts';
 import type { StateDatabase } from './state-database.ts';
 
 /**
@@ -36,6 +37,8 @@ export async function listKeysInRange(options: {
     // Read more keys than the limit, because each queued deletion may remove one from the result.
     limit: limit + deleted.size,
   });
+  // Many range reads can finish in one turn, and each handler then reads a record for each key.
+  if (Math.min(limit, stored.length + added.length) > keysWithoutYieldMax) await yieldIfInHandler();
   const merged =
     pending.size === 0
       ? stored

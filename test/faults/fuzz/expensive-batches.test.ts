@@ -105,6 +105,15 @@ describe('a node does not stall', () => {
     expect(await sendBesideWriter(cluster, { ...move, timeoutSeconds: 60 })).toContain(200);
   });
 
+  test('on lists that each decode a page of records after a range read', async () => {
+    const meta = Object.fromEntries(times(32, (at) => [`key${at}`, 'value']));
+    const create = { method: 'POST', path: 'team/auth/token/create', body: { policies: ['default'], ttl: '1h', meta } };
+    for (let at = 0; at < 4; at++)
+      expect(new Set(await sendFullBatch(cluster.first, { ...create, timeoutSeconds: 60 }))).toEqual(new Set([200]));
+    const list = { method: 'LIST', path: 'team/sys/leases/lookup', timeoutSeconds: 60 };
+    expect(await sendBesideWriter(cluster, list, stallCpuMsMax)).toContain(200);
+  });
+
   test('on expensive policy checks for a route that the node serves itself', async () => {
     const denied = JSON.stringify(times(5_000, (at) => `*b${at}*`));
     const policy = `path "sys/*" { policy = "sudo" denied_parameters = { a = ${denied} } }`;
