@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { wallStartMs } from '../start-driver.ts';
 import { electionTimeoutMs, getRaftRole, ScenarioHarness } from './scenario-harness.fixture.ts';
 
 describe('reads', () => {
@@ -19,6 +20,23 @@ describe('reads', () => {
       // The read may fail, but if it succeeds it must return the newer value.
       if (result.kind === 'read') expect(result.found).toMatchObject({ value: 'after' });
     }
+    harness.finish();
+  });
+
+  test.each([3, 5])('of %i idle nodes get the current time, although the leader’s clock steps meanwhile', (size) => {
+    using harness = new ScenarioHarness(size);
+    const leader = harness.leader();
+    harness.writeUntilApplied(leader, 'before');
+    harness.advance(30_000);
+    const startMs = wallStartMs + harness.nowMs;
+    const timesMs: number[] = [];
+    for (const node of harness.nodes)
+      node.readIndex((outcome) => timesMs.push(outcome.kind === 'confirmed' ? outcome.timeMs : 0));
+    harness.advanceUntil(() => leader.consensus?.status().raft.readsWaiting !== 0);
+    leader.jumpClock(60_000);
+    harness.advanceUntil(() => timesMs.length === size);
+    // A reading of another voter's clock can be wrong by half of its round trip.
+    for (const timeMs of timesMs) expect(Math.abs(timeMs - startMs)).toBeLessThan(500);
     harness.finish();
   });
 

@@ -15,25 +15,24 @@ interface VoterClocks {
  * Generates timestamps for new log entries on the leader: the median of the voters' clocks (`MemberClockTracker`), plus the
  * state machine's offset. It never returns a time earlier than one that this node has already issued or applied. While the
  * clocks are behind that time, it runs slowly instead of stopping, so that credentials still expire.
+ *
+ * Use it only while `LeaderReadiness.isReady` returns true. At other times, the readings of the clocks can be outdated.
  */
 export class RaftLogTimestampSource {
-  readonly #findClocks: () => VoterClocks | undefined;
+  readonly #clocks: VoterClocks;
   readonly #machine: AppliedTime;
   readonly #clock: Pick<Clock, 'nowMs'>;
   #lastMs = 0;
   #lastReadMs = 0;
-  #stepMs = 0;
 
-  /** @param findClocks - Returns undefined while the leader waits for new readings. */
-  constructor(findClocks: () => VoterClocks | undefined, machine: AppliedTime, clock: Pick<Clock, 'nowMs'>) {
-    this.#findClocks = findClocks;
+  constructor(clocks: VoterClocks, machine: AppliedTime, clock: Pick<Clock, 'nowMs'>) {
+    this.#clocks = clocks;
     this.#machine = machine;
     this.#clock = clock;
   }
 
   now(): TimeMs {
-    const medianMs = this.#findClocks()?.nowMs() ?? 0;
-    const [nowMs, targetMs] = [this.#clock.nowMs(), medianMs + (this.#machine.timeOffsetMs?.() ?? 0)];
+    const [nowMs, targetMs] = [this.#clock.nowMs(), this.#clocks.nowMs() + (this.#machine.timeOffsetMs?.() ?? 0)];
     if (this.#lastMs - targetMs > logTimePauseMsMax) this.#lastMs += (nowMs - this.#lastReadMs) * logTimeSlewRate;
     this.#lastReadMs = nowMs;
     this.#lastMs = Math.max(this.#lastMs, targetMs, this.#machine.lastTimeMs());
@@ -42,9 +41,8 @@ export class RaftLogTimestampSource {
 
   /** Returns the time of a confirmed read. See `Consensus.readIndex`. */
   read(): { readonly timeMs: number; readonly stepMs?: number } {
-    const [timeMs, clocks] = [this.now(), this.#findClocks()];
-    if (clocks !== undefined) this.#stepMs = clocks.steppedNowMs() + (this.#machine.timeOffsetMs?.() ?? 0) - timeMs;
-    return { timeMs, ...buildStepField(this.#stepMs) };
+    const timeMs = this.now();
+    return { timeMs, ...buildStepField(this.#clocks.steppedNowMs() + (this.#machine.timeOffsetMs?.() ?? 0) - timeMs) };
   }
 }
 

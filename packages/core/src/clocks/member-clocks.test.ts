@@ -70,6 +70,23 @@ describe('log time', () => {
     expect(Math.abs(Number(measureLogTimeOffset(nodes)) - year)).toBeLessThanOrEqual(100);
   });
 
+  test.each([
+    ['the leader’s clock', [1]],
+    ['all clocks', [1, 2, 3]],
+  ])('is not earlier than the start of a read, if a step of %s interrupts the read', (_, ids) => {
+    const nodes = startCluster();
+    nodes.get(1).node.propose(Buffer.from('write'), () => undefined);
+    nodes.time.pass(60_000);
+    const startMs = 1_000_000 + nodes.time.nowMs;
+    const outcomes: ReadOutcome[] = [];
+    nodes.get(1).node.readIndex((outcome) => outcomes.push(outcome));
+    nodes.time.pass(1);
+    expect(outcomes).toEqual([]);
+    for (const id of ids) nodes.aheadMs.set(NodeId(id), year);
+    nodes.until(() => outcomes.length > 0);
+    expect(outcomes[0]?.kind === 'confirmed' ? outcomes[0].timeMs : 0).toBeGreaterThanOrEqual(startMs);
+  });
+
   test('does not add the offset of a rewind to readings from before the correction of the clocks', () => {
     const nodes = startCluster({ 1: year, 2: year, 3: year });
     nodes.aheadMs.clear();

@@ -98,7 +98,7 @@ export class Driver {
       membership: () => this.membership.current,
       timings: this.#timings,
       leadership: this.#newLeaderReadiness(),
-      time: this.#newTimestampSource(),
+      time: new RaftLogTimestampSource(this.clocks, machine, clock),
       send: (to: NodeId, message: PeerMessage) => this.#messenger.outbox.add(to, message),
       wake: () => this.loop.wake(),
       acceptsRaftFrom: (peer: NodeId) => !this.#isFenced && this.#disk.isTrusted(peer),
@@ -261,12 +261,6 @@ export class Driver {
   #newLeaderReadiness(): LeaderReadiness {
     const isTimeKnown = (): boolean => this.clocks.isKnown();
     return new LeaderReadiness(this.core, { appliedIndex: () => this.feed.applied, isTimeKnown });
-  }
-
-  #newTimestampSource(): RaftLogTimestampSource {
-    // A read that began before a rewind can end before the new readings arrive. The clocks must not advance its time.
-    const findClocks = () => (this.core.role === 'leader' && !this.clocks.isKnown() ? undefined : this.clocks);
-    return new RaftLogTimestampSource(findClocks, this.#options.machine, this.#options.clock);
   }
 
   #newProblemTracker(): NodeProblemTracker {

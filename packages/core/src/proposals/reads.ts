@@ -61,7 +61,7 @@ export class ReadIndexQueue {
    * come from an earlier connection, which an attacker with the leader's TLS key may have made.
    */
   readonly #leaderTerms = new Map<NodeId, Term>();
-  /** Whether Raft is dropping reads because of a leadership transfer. Reset on each tick. */
+  /** Whether the leader has dropped reads, for example during a leadership transfer. Reset on each tick. */
   #isDeclined = false;
   #isClosed = false;
 
@@ -96,6 +96,8 @@ export class ReadIndexQueue {
 
   /** Completes a batch of reads whose read index a quorum has confirmed. */
   confirmed({ id, index }: ReadIndexResult): void {
+    // A clock step or a rewind during the round has discarded the clock readings, so the batch must wait for new ones.
+    if (!this.#options.leadership.isReady()) return this.dropped(id);
     const round = this.#takeRound(id);
     if (round?.with !== 'core') return;
     const outcome = { kind: 'confirmed', index, ...this.#options.time.read() } as const;
@@ -103,7 +105,7 @@ export class ReadIndexQueue {
     for (const peer of round.peerReads) this.#respond(peer.node, peer.id, outcome);
   }
 
-  /** Requeues a batch of reads whose ReadIndex request Raft dropped. */
+  /** Requeues a batch of reads that this node cannot confirm at the moment. */
   dropped(id: number): void {
     const round = this.#takeRound(id);
     if (round?.with !== 'core') return;
