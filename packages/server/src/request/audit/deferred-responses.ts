@@ -1,6 +1,8 @@
 import type { Reply } from '@lockstep/contract/engine';
 import type { ReadSet } from '@lockstep/contract/read-set';
 import type { RejectedRequest } from '../api-request.ts';
+import { auditLinesWithoutYieldMax } from '../overload/limits.ts';
+import type { TurnScheduler } from '../overload/turn-scheduler.ts';
 import type { RequestAuditWriter } from './request-auditor.ts';
 
 /**
@@ -12,11 +14,13 @@ export class DeferredResponses {
   readonly #byAttempt = new WeakMap<ReadSet, (DeferredResponse & { isCommitted: boolean })[]>();
   readonly #findAttempt: () => ReadSet | undefined;
   readonly #toRefusal: RefusalConverter;
+  readonly #scheduler: TurnScheduler;
 
   /** @param findAttempt - Returns the read set of the running handler. */
-  constructor(findAttempt: () => ReadSet | undefined, toRefusal: RefusalConverter) {
+  constructor(findAttempt: () => ReadSet | undefined, toRefusal: RefusalConverter, scheduler: TurnScheduler) {
     this.#findAttempt = findAttempt;
     this.#toRefusal = toRefusal;
+    this.#scheduler = scheduler;
   }
 
   /** Defers a response line. Outside an attempt, nothing would report the outcome, so the line is written at once. */
@@ -42,6 +46,8 @@ export class DeferredResponses {
     const responses = this.#byAttempt.get(attempt);
     if (responses === undefined) return;
     this.#byAttempt.delete(attempt);
+    // One log entry can end many attempts at once.
+    if (responses.length > auditLinesWithoutYieldMax) await this.#scheduler.waitForTurn('audit');
     const failed = responses.find(({ isCommitted }) => !isCommitted);
     const refusal = failed && this.#toRefusal(error, failed.requestId);
     await Promise.all(
