@@ -119,7 +119,7 @@ const rows: readonly Row[] = [
   { name: 'clock', part: 'faults', tier: 'full', limitMinutes: 30,
     summary: 'Run nodes under random clock steps, restarts and restores',
     suites: { clock: [] } },
-  { name: 'overload', part: 'faults', tier: 'full', limitMinutes: 10,
+  { name: 'overload', part: 'faults', tier: 'full', limitMinutes: 10, isAlone: true,
     summary: 'Offer a node three times its capacity',
     file: 'test/faults/overload/main.ts', options: '--seconds 10', longOptions: '', tools: ['go'] },
   { name: 'failover', part: 'faults', tier: 'full', limitMinutes: 30, privilege: 'root', isAlone: true,
