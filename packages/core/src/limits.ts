@@ -95,6 +95,9 @@ export const clockPollIntervalMs = 1_000;
 /** Maximum round-trip time when polling a peer's clock. Slower responses are discarded as too imprecise. */
 export const clockPollRoundTripMsMax = 2_000;
 
+/** Longest wait for the remaining voters' clocks if those of a quorum disagree. Requests wait too, and a voter may be down. */
+export const voterClockWaitMsMax = 1_000;
+
 /** Age after which a voter's clock reading is excluded from the median. */
 export const voterClockReadingTtlMs = 60_000;
 

@@ -40,6 +40,24 @@ describe('reads', () => {
     harness.finish();
   });
 
+  test('wait for the third clock if the first two disagree', () => {
+    using harness = new ScenarioHarness(3);
+    const leader = harness.leader();
+    const slow = harness.followers()[0] ?? leader;
+    harness.writeUntilApplied(leader, 'before');
+    harness.advance(30_000);
+    const startMs = wallStartMs + harness.nowMs;
+    const timesMs: number[] = [];
+    slow.pause();
+    leader.jumpClock(-50_000);
+    leader.readIndex((outcome) => timesMs.push(outcome.kind === 'confirmed' ? outcome.timeMs : 0));
+    harness.advance(100);
+    slow.resume();
+    harness.advanceUntil(() => timesMs.length > 0);
+    expect(Math.abs((timesMs[0] ?? 0) - startMs)).toBeLessThan(500);
+    harness.finish();
+  });
+
   test('on a follower that installs a newer snapshot complete once with current data', () => {
     using harness = new ScenarioHarness(3, { compaction: { everyEntries: 5_000, tailEntries: 0 } });
     const leader = harness.leader();

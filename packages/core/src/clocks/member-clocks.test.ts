@@ -6,9 +6,9 @@ import { TestNodes } from '../test-nodes.fixture.ts';
 
 const year = 365 * 24 * 3_600_000;
 
-/** Starts three nodes and elects node 1. */
-function startCluster(ahead: Readonly<Record<number, number>> = {}): TestNodes {
-  const nodes = new TestNodes(3);
+/** Starts a cluster and elects node 1. */
+function startCluster(ahead: Readonly<Record<number, number>> = {}, size = 3): TestNodes {
+  const nodes = new TestNodes(size);
   for (const [id, ms] of Object.entries(ahead)) nodes.aheadMs.set(NodeId(Number(id)), ms);
   nodes.get(1).node.campaign();
   nodes.time.pass(500);
@@ -113,6 +113,24 @@ describe('log time', () => {
     const leads = Array.from({ length: 500 }, () => Number(measureLogTimeOffset(nodes)));
     expect(Math.abs(Number(leads[200]) - 3_000)).toBeLessThanOrEqual(200);
     expect(Math.abs(Number(leads.at(-1)))).toBeLessThanOrEqual(100);
+  });
+
+  test.each([
+    { size: 3, ahead: { 3: -900_000 }, slow: [1] },
+    { size: 5, ahead: { 2: year, 3: year }, slow: [4, 5] },
+  ])('ignores a minority of $size clocks that responds to a new leader first', ({ size, ahead, slow }) => {
+    const nodes = startCluster(ahead, size);
+    const ids = nodes.nodes.map(({ id }) => id);
+    for (const id of slow)
+      nodes.start(NodeId(id), ids, { ...nodes.crash(id), schedule: (turn) => void nodes.time.after(20, turn) });
+    nodes.time.pass(5_000);
+    nodes.leader().node.transferLeader(NodeId(1));
+    nodes.time.pass(2_000);
+    nodes.get(1).node.propose(Buffer.from('write'), () => undefined);
+    nodes.time.pass(20_000);
+    nodes.get(1).node.transferLeader(NodeId(2));
+    nodes.until(() => nodes.get(2).node.status().raft.role === 'leader', 1);
+    expect(Math.abs(Number(measureLogTimeOffset(nodes, 2)))).toBeLessThanOrEqual(100);
   });
 
   test('uses the earlier of two clocks', () => {

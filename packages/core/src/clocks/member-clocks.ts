@@ -4,6 +4,7 @@ import {
   clockPollIntervalMs,
   leaderClockSkewMsMax,
   voterClockReadingTtlMs,
+  voterClockWaitMsMax,
   clockPollRoundTripMsMax,
   clockStepMsMin,
 } from '../limits.ts';
@@ -103,13 +104,12 @@ export class MemberClockTracker {
   }
 
   /**
-   * Returns whether the leader has clock readings from a quorum of voters in this term. Until then, the leader must not
-   * timestamp log entries.
+   * Returns whether the leader has enough current readings of the voters' clocks. Until then, the leader must not
+   * timestamp log entries or reads.
    */
   isKnown(): boolean {
     if (this.#hasOutdatedReadings()) return false;
-    const { id } = this.#options;
-    this.#isKnown ||= tallyVotes(this.#voters(), (node) => node === id || this.#readings.has(node)) === 'won';
+    this.#isKnown ||= this.#hasEnoughReadings();
     return this.#isKnown;
   }
 
@@ -163,10 +163,24 @@ export class MemberClockTracker {
    */
   #hasOutdatedReadings(): boolean {
     const { core, machine } = this.#options;
-    const { aheadMs, stepMs } = this.#readOwnClock();
-    const hasStepped =
-      Math.max(Math.abs(aheadMs - this.#own.aheadMs), Math.abs(stepMs - this.#own.stepMs)) > clockStepMsMin;
+    const hasStepped = !this.#agreesWithOwn(this.#readOwnClock());
     return hasStepped || this.#term !== core.term || this.#timeOffsetMs !== machine.timeOffsetMs?.();
+  }
+
+  /** A quorum suffices at once only if it agrees, because a wrong clock can be the median of the first responses. */
+  #hasEnoughReadings(): boolean {
+    const { id, clock } = this.#options;
+    const hasWaited = clock.nowMs() - this.#own.readMs >= voterClockWaitMsMax;
+    const isComplete = hasWaited || this.#otherVoters().every((node) => this.#readings.has(node));
+    const counts = (node: NodeId): boolean => {
+      const reading = node === id ? this.#own : this.#readings.get(node);
+      return reading !== undefined && (isComplete || this.#agreesWithOwn(reading));
+    };
+    return tallyVotes(this.#voters(), counts) === 'won';
+  }
+
+  #agreesWithOwn({ aheadMs, stepMs }: Reading): boolean {
+    return Math.max(Math.abs(aheadMs - this.#own.aheadMs), Math.abs(stepMs - this.#own.stepMs)) <= clockStepMsMin;
   }
 
   #begin(term: Term): void {
