@@ -1,6 +1,6 @@
 import { NodeId } from '@lockstep/contract/ids';
 import { describe, expect, test } from 'vitest';
-import { leaderClockSkewMsMax } from '../limits.ts';
+import { leaderClockSkewMsMax, voterClockReadingTtlMs } from '../limits.ts';
 import type { ReadOutcome } from '../port.ts';
 import { TestNodes } from '../test-nodes.fixture.ts';
 
@@ -131,6 +131,13 @@ describe('log time', () => {
     nodes.get(1).node.transferLeader(NodeId(2));
     nodes.until(() => nodes.get(2).node.status().raft.role === 'leader', 1);
     expect(Math.abs(Number(measureLogTimeOffset(nodes, 2)))).toBeLessThanOrEqual(100);
+  });
+
+  test('ignores two fast clocks of five, even while two other voters are unreachable', () => {
+    const nodes = startCluster({ 2: year, 3: year }, 5);
+    for (const id of [4, 5]) nodes.partitioned.add(NodeId(id));
+    nodes.time.pass(voterClockReadingTtlMs + 5_000);
+    expect(Math.abs(Number(measureLogTimeOffset(nodes, findLeader(nodes))))).toBeLessThanOrEqual(100);
   });
 
   test('uses the earlier of two clocks', () => {

@@ -114,14 +114,16 @@ export class MemberClockTracker {
   }
 
   /**
-   * Returns the median of the voters' clocks, in milliseconds since the Unix epoch. With an even number of clocks, uses
-   * the earlier of the two middle values. Expiring leases late is safer than expiring them early.
+   * Returns the median of the voters' clocks, in milliseconds since the Unix epoch: the latest time that a majority of all
+   * voters has reached. A voter without a reading counts as the earliest clock, because only a rewind undoes a step forward.
    */
   nowMs(): number {
     const nowMs = this.#options.clock.nowMs();
     const ahead = this.#listReadings(nowMs).map(({ aheadMs }) => aheadMs);
-    ahead.sort((a, b) => a - b);
-    return nowMs + (ahead[(ahead.length - 1) >> 1] ?? this.#wallMs() - nowMs);
+    ahead.sort((a, b) => b - a);
+    const { incoming, outgoing } = this.#voters();
+    const voterCount = incoming.length + outgoing.filter((node) => !incoming.includes(node)).length;
+    return nowMs + (ahead[voterCount >> 1] ?? ahead.at(-1) ?? this.#wallMs() - nowMs);
   }
 
   /** Returns the latest time that a majority of the voters' unfiltered clocks has reached, or 0 if no voter delays a step. */
@@ -167,7 +169,7 @@ export class MemberClockTracker {
     return hasStepped || this.#term !== core.term || this.#timeOffsetMs !== machine.timeOffsetMs?.();
   }
 
-  /** A quorum suffices at once only if it agrees, because a wrong clock can be the median of the first responses. */
+  /** A quorum suffices at once only if it agrees. Otherwise one slow clock among the first responses would set the time. */
   #hasEnoughReadings(): boolean {
     const { id, clock } = this.#options;
     const hasWaited = clock.nowMs() - this.#own.readMs >= voterClockWaitMsMax;

@@ -6,7 +6,7 @@ import type { Raft } from '../raft/raft.ts';
  * Tracks whether a new leader is ready to serve writes and reads. The leader must first:
  *
  * - Apply all entries from earlier terms, to get the current encryption keys.
- * - Read the clocks of a quorum, to be able to timestamp entries.
+ * - Read the voters' clocks, to be able to timestamp entries and reads.
  */
 export class LeaderReadiness {
   readonly #core: Raft;
