@@ -463,3 +463,6 @@ export const waitingProposalBytesMax: number = 128 * 1024 * 1024;
 export const waitingProposalOverheadBytes = 4_096;
 /** Maximum addresses in an invitation, which a user copies. */
 export const invitationMembersMax = 16;
+
+/** Deferred response lines that one attempt may write to the audit log without yielding first. They take about a millisecond. */
+export const auditLinesWithoutYieldMax = 32;

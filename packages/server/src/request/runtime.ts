@@ -91,7 +91,11 @@ export interface RuntimeOptions {
  */
 export class Runtime implements Authorizer, EngineRunner {
   readonly audit: RequestAuditor;
-  readonly deferredResponses: DeferredResponses;
+  readonly deferredResponses: DeferredResponses = new DeferredResponses(
+    () => this.#tracking.getStore()?.reads,
+    (error, requestId) => this.toErrorResponse(error, { requestId }),
+    () => this.scheduler.waitForTurn('audit'),
+  );
   readonly loginFailures: RuntimeOptions['loginFailures'];
   readonly serviceDenials: Pick<ServiceDenialLog, 'record' | 'read'>;
   readonly uses: UseRecorder;
@@ -126,11 +130,6 @@ export class Runtime implements Authorizer, EngineRunner {
 
   constructor(options: RuntimeOptions) {
     this.scheduler = options.scheduler;
-    this.deferredResponses = new DeferredResponses(
-      () => this.#tracking.getStore()?.reads,
-      (error, requestId) => this.toErrorResponse(error, { requestId }),
-      options.scheduler,
-    );
     this.conflicts = new ConflictQueues(this, options.replicatedLog.waits);
     this.audit = options.audit;
     this.uses = new UseRecorder(this, options.useQueue ?? new UseQueue());

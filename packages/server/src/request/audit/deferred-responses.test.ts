@@ -1,18 +1,16 @@
 import { ReadSet } from '@lockstep/contract/read-set';
 import { expect, test } from 'vitest';
-import { TurnScheduler } from '../overload/turn-scheduler.ts';
-import { VirtualEventLoop } from '../overload/event-loop.fixture.ts';
 import { DeferredResponses } from './deferred-responses.ts';
 
 test.each([
   { lineCount: 4, linesAtOnce: 80 },
   { lineCount: 769, linesAtOnce: 0 },
 ])('20 attempts with $lineCount lines write $linesAtOnce before their turns', async ({ lineCount, linesAtOnce }) => {
-  const loop = new VirtualEventLoop();
+  const turn = Promise.withResolvers<void>();
   const deferred = new DeferredResponses(
     () => undefined,
     () => ({ kind: 'error', code: 'contended', messages: [] }),
-    new TurnScheduler(loop),
+    () => turn.promise,
   );
   let written = 0;
   const write = async (): Promise<void> => void written++;
@@ -21,7 +19,7 @@ test.each([
   for (const attempt of attempts) for (let line = 0; line < lineCount; line++) await deferred.add(response, attempt);
   const writes = attempts.map((attempt) => deferred.write(attempt));
   expect(written).toBe(linesAtOnce);
-  while (!loop.isIdle) loop.runTurn();
+  turn.resolve();
   await Promise.all(writes);
   expect(written).toBe(20 * lineCount);
 });

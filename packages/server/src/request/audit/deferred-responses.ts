@@ -1,8 +1,7 @@
 import type { Reply } from '@lockstep/contract/engine';
 import type { ReadSet } from '@lockstep/contract/read-set';
+import { auditLinesWithoutYieldMax } from '../../limits.ts';
 import type { RejectedRequest } from '../api-request.ts';
-import { auditLinesWithoutYieldMax } from '../overload/limits.ts';
-import type { TurnScheduler } from '../overload/turn-scheduler.ts';
 import type { RequestAuditWriter } from './request-auditor.ts';
 
 /**
@@ -14,13 +13,13 @@ export class DeferredResponses {
   readonly #byAttempt = new WeakMap<ReadSet, (DeferredResponse & { isCommitted: boolean })[]>();
   readonly #findAttempt: () => ReadSet | undefined;
   readonly #toRefusal: RefusalConverter;
-  readonly #scheduler: TurnScheduler;
+  readonly #waitForTurn: () => Promise<void>;
 
   /** @param findAttempt - Returns the read set of the running handler. */
-  constructor(findAttempt: () => ReadSet | undefined, toRefusal: RefusalConverter, scheduler: TurnScheduler) {
+  constructor(findAttempt: () => ReadSet | undefined, toRefusal: RefusalConverter, waitForTurn: () => Promise<void>) {
     this.#findAttempt = findAttempt;
     this.#toRefusal = toRefusal;
-    this.#scheduler = scheduler;
+    this.#waitForTurn = waitForTurn;
   }
 
   /** Defers a response line. Outside an attempt, nothing would report the outcome, so the line is written at once. */
@@ -47,7 +46,7 @@ export class DeferredResponses {
     if (responses === undefined) return;
     this.#byAttempt.delete(attempt);
     // One log entry can end many attempts at once.
-    if (responses.length > auditLinesWithoutYieldMax) await this.#scheduler.waitForTurn('audit');
+    if (responses.length > auditLinesWithoutYieldMax) await this.#waitForTurn();
     const failed = responses.find(({ isCommitted }) => !isCommitted);
     const refusal = failed && this.#toRefusal(error, failed.requestId);
     await Promise.all(

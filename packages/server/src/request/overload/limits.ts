@@ -53,8 +53,6 @@ export const turnBudgets = {
 export const preemptedHandlersMsMax = 100;
 /** Time for checking tokens and policies in one turn, after which further requests yield before their checks. */
 export const authorizationMsPerTurnMax = 20;
-/** Deferred response lines that one attempt may write to the audit log without yielding first. They take about a millisecond. */
-export const auditLinesWithoutYieldMax = 32;
 /** Handshakes per turn while refusals are waiting. More connections would then only bring more requests to refuse. */
 export const overloadedHandshakeBudget = { ms: 10, tasks: 2 } as const;
 
