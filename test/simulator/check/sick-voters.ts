@@ -13,6 +13,8 @@ interface Observation {
   readonly condition: Condition;
   readonly receivedAtMs: number;
   contactAtMs: number;
+  /** The receiver's count of loop iterations at the receipt. The next iteration processes the report. */
+  readonly turns: number;
   isProcessed: boolean;
 }
 
@@ -51,12 +53,22 @@ export class SickVoterChecker {
       const { report } = message;
       if (last?.report.run === report.run && last.report.sequence >= report.sequence) continue;
       const condition = this.#sent.get(getReportKey(report)) ?? 'unknown';
-      observations?.set(from, { report, condition, receivedAtMs: nowMs, contactAtMs: nowMs, isProcessed: false });
+      const turns = this.#countTurns(id);
+      observations?.set(from, {
+        report,
+        condition,
+        receivedAtMs: nowMs,
+        contactAtMs: nowMs,
+        turns,
+        isProcessed: false,
+      });
     }
   }
 
+  /** Called after each scheduled callback. Those that defer a late tick are not iterations, and process no report. */
   onTurnEnd(id: NodeId): void {
-    for (const observation of this.#observations.get(id)?.values() ?? []) observation.isProcessed = true;
+    for (const observation of this.#observations.get(id)?.values() ?? [])
+      observation.isProcessed ||= this.#countTurns(id) > observation.turns;
   }
 
   checkTransfer(leader: NodeId, to: NodeId): void {
@@ -97,6 +109,10 @@ export class SickVoterChecker {
     const last = this.#observations.get(id)?.get(peer);
     if (last?.isProcessed !== true || scheduler.nowMs - last.receivedAtMs > reportLifetimeMs) return 'unknown';
     return scheduler.nowMs - last.contactAtMs > swarm.electionTicks * swarm.tickMs ? 'unknown' : last.condition;
+  }
+
+  #countTurns(id: NodeId): number {
+    return this.#cluster.nodes[id - 1]?.consensus?.status().turns ?? 0;
   }
 
   #readCondition(id: NodeId): Condition {
