@@ -8,8 +8,9 @@ export type ErrorCode = keyof typeof errorTable;
 
 /**
  * Maps each error code to its gRPC status, HTTP status and CLI exit code. `refused` is true if the request is
- * guaranteed to have had no effect. The exception is a slow request whose credential `finalizeResponse` withholds: a
- * renewal has then extended the token or lease.
+ * guaranteed to have had no effect. There are two exceptions. `finalizeResponse` withholds the credential of a slow
+ * request, although a renewal has extended it. An operation with several steps, such as a rotation in an external
+ * system, keeps its completed steps, and continues when it is repeated.
  */
 export const errorTable = {
   'invalid-input': { grpc: 'INVALID_ARGUMENT', http: 400, exit: 2, refused: true },

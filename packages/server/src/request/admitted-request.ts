@@ -71,4 +71,6 @@ export interface Attempt extends RequestContext {
   readonly getSubject: () => LoginRoleAndUser;
   /** Counts a verified login against the quota of the role that the handler noted. */
   readonly chargeLogin: () => Promise<void>;
+  /** Call it once the request has taken effect, unless a later failure revokes that effect. See `toUnknownOutcome`. */
+  readonly noteApplied: () => void;
 }

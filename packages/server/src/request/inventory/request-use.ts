@@ -40,8 +40,13 @@ export function recordRequestUse(
 
 /** Records the failures that count as uses: a 404, on which a client may depend, and a write that may have been applied. */
 export function recordFailedRequestUse(runtime: UseObserver, admitted: AdmittedRequest, error: unknown): void {
-  if (error instanceof LockstepError && (error.code === 'not-found' || error.code === 'outcome-unknown'))
+  if (!(error instanceof LockstepError) || (error.code !== 'not-found' && error.code !== 'outcome-unknown')) return;
+  try {
     recordRequestUse(runtime, admitted, { isMissing: error.code === 'not-found' });
+  } catch (cause) {
+    // The request's own error must reach the client, even if the node can no longer read its state.
+    if (!(cause instanceof LockstepError)) throw cause;
+  }
 }
 
 /** Records that a login has used its role and its credential. */

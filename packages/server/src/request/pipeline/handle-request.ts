@@ -1,4 +1,4 @@
-import { LockstepError } from '@lockstep/contract/errors';
+import { errorTable, LockstepError } from '@lockstep/contract/errors';
 import type { AdmittedRequest, Attempt, Outcome } from '../admitted-request.ts';
 import { admitPluginRequest, admitRequest } from './3-admit/admit-request.ts';
 import type { ApiResponse, ApiRequest } from '../api-request.ts';
@@ -12,11 +12,17 @@ import { requireWrappable } from '../wrapping/wrapping-token.ts';
 import { finalizeResponse } from './5-respond/finalize-response.ts';
 import { warnOfUnknownFields } from './5-respond/response-format.ts';
 import { admitCombinedRequest, createDeclinedError } from './combined-request.ts';
-import { consumeTokenUseOnFailure, type RequestProgressAtFailure, requireSpendableUse } from './4-commit/token-uses.ts';
+import {
+  consumeTokenUseOnFailure,
+  isClientError,
+  type RequestProgressAtFailure,
+  requireSpendableUse,
+} from './4-commit/token-uses.ts';
 import type { RequestTrace } from '../../telemetry/tracing/request-trace.ts';
 import { getRequestDeadline } from '../../apply/wait.ts';
 import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
 import type { RequestAuditWriter } from '../audit/request-auditor.ts';
+import { isReadOperation } from '@lockstep/contract/operation';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { describeLoginFailure, isLoginRoute } from '../login/login-failures.ts';
 import { type ScopedRequest, getTenantId, getTurnKey, rootScope } from '../scope.ts';
@@ -56,6 +62,8 @@ export async function handleRequest(
   let admitted: AdmittedRequest | undefined;
   let subject: LoginRoleAndUser = {};
   const noteLogin = (noted: LoginRoleAndUser): void => void (subject = { ...subject, ...noted });
+  let isApplied = false;
+  const noteApplied = (): void => void (isApplied = !isReadOperation(received.operation));
   try {
     for (let attempt = 1; ; attempt++) {
       const startMs = performance.now();
@@ -66,7 +74,9 @@ export async function handleRequest(
       const resolution = attempt === 1 ? begun.resolution : resolveRoute(runtime, request);
       progress = { now, deadline, isPublic: resolution.kind === 'route' && resolution.route.isPublic };
       const early =
-        attempt === 1 ? await chargeAndForward(runtime, request, resolution, { now, deadline, audited }) : undefined;
+        attempt === 1
+          ? await chargeAndForward(runtime, request, resolution, { now, deadline, audited, noteApplied })
+          : undefined;
       if (early !== undefined) return early;
       const admission = admitInTurn(runtime, request, resolution, { now, deadline, measured });
       admitted = admission instanceof Promise ? await admission : admission;
@@ -77,9 +87,10 @@ export async function handleRequest(
       requireWrappable(runtime, request, admitted);
       requireSpendableUse(request.path, admitted.token);
       const chargeLogin = (): Promise<void> => chargeRoleQuota(subject.role ?? '');
-      const hooks = { trace, noteLogin, chargeLogin, getSubject: () => subject };
+      const hooks = { trace, noteLogin, noteApplied, chargeLogin, getSubject: () => subject };
       const outcome = await commit(runtime, { request, admitted, deadline, retrier, first, ...hooks });
       if (outcome.kind === 'retry') continue;
+      if (admitted.reads.hasWritten && outcome.leased === undefined) noteApplied();
       const result = { ...outcome, reply: warnOfUnknownFields(outcome.reply, admitted.unknownFields, request.data) };
       const reply = await finalizeResponse(runtime, { request, admitted, deadline, audited, startMs, subject }, result);
       trace?.endStep('respond');
@@ -90,20 +101,52 @@ export async function handleRequest(
     retrier.endTurn();
     const request = begun?.request ?? { ...received, scope: rootScope };
     const audited = begun?.audited ?? runtime.audit.begin(request);
-    const failure = progress === undefined ? error : await consumeTokenUseOnFailure(runtime, request, progress, error);
-    if (admitted !== undefined) recordFailedRequestUse(runtime, admitted, error);
-    const refusal = runtime.toErrorResponse(failure, request);
-    const login = admitted === undefined ? undefined : describeLoginFailure(request, admitted, subject, error);
-    // Fail closed: if the error can't be audited, return only the audit failure.
-    const deferred = admitted && runtime.deferredResponses.write(admitted.reads, error);
-    const response = await Promise.all([deferred, audited.refusal(refusal, login)]).then(
-      () => refusal,
-      (cause: unknown) => runtime.toErrorResponse(cause, request),
-    );
-    // Log the failed login after responding, so that the response time does not reveal whether the role or user exists.
-    if (progress !== undefined) setImmediate(recordFailure, runtime, request, { error, login, nowMs: progress.now });
-    return response;
+    return await respondWithError(runtime, { request, audited, admitted, progress, subject, isApplied }, error);
   }
+}
+
+interface FailedRequest extends Pick<BegunRequest, 'request' | 'audited'> {
+  readonly admitted: AdmittedRequest | undefined;
+  readonly progress: RequestProgressAtFailure | undefined;
+  readonly subject: LoginRoleAndUser;
+  /** True if the request is a write that took effect before it failed. */
+  readonly isApplied: boolean;
+}
+
+/** Counts and audits a failed request, and returns its response. */
+async function respondWithError(
+  runtime: Runtime,
+  { request, audited, admitted, progress, subject, isApplied }: FailedRequest,
+  thrown: unknown,
+): Promise<ApiResponse> {
+  const error = isApplied ? toUnknownOutcome(thrown) : thrown;
+  const failure = progress === undefined ? error : await consumeTokenUseOnFailure(runtime, request, progress, error);
+  if (admitted !== undefined) recordFailedRequestUse(runtime, admitted, error);
+  const refusal = runtime.toErrorResponse(failure, request);
+  const login = admitted === undefined ? undefined : describeLoginFailure(request, admitted, subject, error);
+  const mayBeApplied = isApplied || !errorTable[refusal.code].refused;
+  // Fail closed: if the error can't be audited, return only the audit failure.
+  const deferred = admitted && runtime.deferredResponses.write(admitted.reads, error);
+  const response = await Promise.all([deferred, audited.refusal(refusal, login)]).then(
+    () => refusal,
+    (cause: unknown) => runtime.toErrorResponse(mayBeApplied ? toUnknownOutcome(cause) : cause, request),
+  );
+  // Log the failed login after responding, so that the response time does not reveal whether the role or user exists.
+  if (progress !== undefined) setImmediate(recordFailure, runtime, request, { error, login, nowMs: progress.now });
+  return response;
+}
+
+/**
+ * Converts an error that follows a write, such as `sealed` or `no-leader`. Its code would state that nothing has changed,
+ * and the client would send the write again.
+ */
+function toUnknownOutcome(cause: unknown): unknown {
+  if (!(cause instanceof LockstepError) || !errorTable[cause.code].refused || isClientError(cause)) return cause;
+  return new LockstepError(
+    'outcome-unknown',
+    `this write may have taken effect, but the node could not complete its response (${cause.code}); read before writing again, or repeat it with the same idempotency key`,
+    { cause },
+  );
 }
 
 interface AdmissionTimes {

@@ -10,7 +10,7 @@ import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/record
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { createExternalCallsPausedError } from '../../../apply/external-calls.ts';
 import type { ApiResponse, ApiRequest } from '../../../request/api-request.ts';
-import type { RequestAuditWriter } from '../../../request/audit/request-auditor.ts';
+import type { RuntimeFeatures } from '../../../request/runtime-features.ts';
 import type { Authorizer, MountRouter } from '../../../request/runtime-interfaces.ts';
 import { resolveMount } from '../../../request/resolve-mount.ts';
 import { fetchFromSourceVault, forwardedRequestHeader } from './fetch-from-source-vault.ts';
@@ -47,7 +47,7 @@ const revocationPaths = /^(?:auth\/token|sys|sys\/leases)\/revoke/;
 export async function forwardRequest(
   forwarding: ForwardingLimitersAndCaches,
   request: ScopedRequest,
-  { now, deadline, audited }: { readonly now: TimeMs; readonly deadline: number; readonly audited: RequestAuditWriter },
+  { now, deadline, audited, noteApplied }: Parameters<RuntimeFeatures['forward']>[1],
 ): Promise<ApiResponse | undefined> {
   const { runtime } = forwarding;
   // Only the root namespace is forwarded.
@@ -92,22 +92,26 @@ export async function forwardRequest(
   const isSourceCaller = destination.as === 'caller' && provesTokenValid(request, reply);
   if (isSourceCaller && token !== undefined) forwarding.tokens.markValid(token);
   const status = reply.http?.status ?? 0;
+  if (status < 300) noteApplied();
   if (use !== undefined && (status < 300 || status === 404))
     runtime.uses.record({ ...use, detail: 'forwarded', isMissing: status === 404 });
   // Only the source Vault knows the caller behind one of its tokens.
   if (isSourceCaller) runtime.uses.recordGap(rootScope, 'forwarded', now);
-  // Never pass on a redirect. The client would send its token directly to the source Vault, and the migration would
-  // miss the write.
-  if (status >= 300 && status < 400)
-    throw new LockstepError(
-      'unavailable',
-      'the source Vault returned a redirect; configure its active node in sys/forwarding',
-    );
+  rejectRedirect(status);
   if (status < 300 && revocationPaths.test(request.path)) await cleanUpAfterForwardedRevocation(forwarding, request);
   if (destination.mount !== undefined && changesMount(runtime, request, destination) && isJournaled(status, client))
     await recordForwardedWrite(runtime, destination.mount.path, request.path.slice(destination.mount.path.length));
   await audited.response(reply);
   return { kind: 'reply', reply, requestId: request.requestId };
+}
+
+/** After a redirect, the client would send its token directly to the source Vault, and the migration would miss the write. */
+function rejectRedirect(status: number): void {
+  if (status >= 300 && status < 400)
+    throw new LockstepError(
+      'unavailable',
+      'the source Vault returned a redirect; configure its active node in sys/forwarding',
+    );
 }
 
 /** Records only the mount, because the rest of the path can contain a token or a mistyped password. */

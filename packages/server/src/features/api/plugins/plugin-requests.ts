@@ -59,7 +59,7 @@ export class PluginRequests {
   readonly decideAndCommit = (attempt: Attempt): Promise<Outcome> =>
     attempt.admitted.route.isPublic ? this.#servePublic(attempt) : this.#serveAuthorized(attempt);
 
-  async #serveAuthorized(context: RequestContext): Promise<Outcome> {
+  async #serveAuthorized(context: Attempt): Promise<Outcome> {
     const runtime = this.#runtime;
     const { request, admitted, deadline } = context;
     // The use is spent first, because nothing can undo the plugin's work.
@@ -153,7 +153,8 @@ export class PluginRequests {
     return toReply(context.request, answer, this.#readMount(context));
   }
 
-  #complete(context: RequestContext, answer: InstanceAnswer): Outcome & { readonly kind: 'completed' } {
+  #complete(context: Attempt, answer: InstanceAnswer): Outcome & { readonly kind: 'completed' } {
+    if (answer.kind !== 'response' || answer.leaseId === undefined) context.noteApplied();
     return { kind: 'completed', reply: this.#toReply(context, answer), wrapTtlSeconds: findWrapTtl(answer) };
   }
 

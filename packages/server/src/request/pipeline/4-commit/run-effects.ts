@@ -10,7 +10,7 @@ import type { FactRecord } from '../../../apply/transaction.ts';
 import type { Runtime } from '../../runtime.ts';
 import type { LogWriter } from '../../runtime-interfaces.ts';
 import { revalidateRequest } from '../5-respond/finalize-response.ts';
-import type { RequestContext } from '../../admitted-request.ts';
+import type { Attempt } from '../../admitted-request.ts';
 
 /**
  * Makes the calls to external systems that a handler requested, after its facts are committed. Then checks that the
@@ -19,7 +19,7 @@ import type { RequestContext } from '../../admitted-request.ts';
  */
 export async function runEffects(
   runtime: Runtime,
-  context: RequestContext & { readonly decision: EncodedDecision; readonly lease: Lease | undefined },
+  context: Attempt & { readonly decision: EncodedDecision; readonly lease: Lease | undefined },
 ): Promise<Reply> {
   const { request, admitted, deadline, lease } = context;
   const timeout = AbortSignal.timeout(Math.max(1, Math.ceil(deadline - performance.now())));
@@ -33,6 +33,7 @@ export async function runEffects(
   try {
     const { decision } = context;
     const reply = await runEffectSteps(runtime, { call, reads: admitted.reads, decision, deadline, onLeaseCancelled });
+    if (lease === undefined) context.noteApplied();
     // Revalidate the caller's token only if the reply contains data. A request may legitimately revoke its own token,
     // for example by disabling its auth method.
     const returnsData = lease !== undefined || [reply.data, reply.auth, reply.raw].some((part) => part !== undefined);
