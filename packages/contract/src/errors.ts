@@ -8,9 +8,9 @@ export type ErrorCode = keyof typeof errorTable;
 
 /**
  * Maps each error code to its gRPC status, HTTP status and CLI exit code. `refused` is true if the request is
- * guaranteed to have had no effect. There are two exceptions. `finalizeResponse` withholds the credential of a slow
- * request, although a renewal has extended it. An operation with several steps, such as a rotation in an external
- * system, keeps its completed steps, and continues when it is repeated.
+ * guaranteed to have had no effect. There are two exceptions. A request whose credential is withheld may have created
+ * or renewed its lease. An operation with several steps, such as a rotation in an external system, keeps its
+ * completed steps, and continues when it is repeated.
  */
 export const errorTable = {
   'invalid-input': { grpc: 'INVALID_ARGUMENT', http: 400, exit: 2, refused: true },

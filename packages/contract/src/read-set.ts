@@ -19,7 +19,7 @@ export const keysPerDecisionMax = 10_000;
  */
 export class ReadSet {
   readonly #states = new Map<MountId, TrackedState>();
-  /** True once the reader has proposed a transaction itself. It cannot run again as if it had changed nothing. */
+  /** True once the reader has proposed a transaction, or a plugin has served it. It cannot run again as if it had changed nothing. */
   hasWritten = false;
 
   /** Returns a view of a mount's state that records its reads in this set. */

@@ -114,6 +114,12 @@ test('refuses to store a large response', async () => {
   expect([status, text]).toEqual([413, expect.stringContaining('X-Vault-Wrap-TTL')]);
 });
 
+test('a login that awaits MFA and finds no free slot names the limit', async () => {
+  let response = await beginMfaLogin();
+  for (let count = 1; count < 40 && response.status === 200; count++) response = await beginMfaLogin();
+  expect([response.status, response.text]).toEqual([429, expect.stringContaining('omit X-Vault-Wrap-TTL')]);
+});
+
 test('a flood fills a bounded share, denies nobody else, and leaves nothing after expiry', async () => {
   const countTokens = async () =>
     (getAt(await root.send('LIST', 'auth/token/accessors'), 'data.keys') as string[]).length;

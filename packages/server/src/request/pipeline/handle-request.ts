@@ -63,7 +63,7 @@ export async function handleRequest(
   let subject: LoginRoleAndUser = {};
   const noteLogin = (noted: LoginRoleAndUser): void => void (subject = { ...subject, ...noted });
   let isApplied = false;
-  const noteApplied = (): void => void (isApplied = !isReadOperation(received.operation));
+  const noteApplied = (): void => void (isApplied = true);
   try {
     for (let attempt = 1; ; attempt++) {
       const startMs = performance.now();
@@ -109,17 +109,14 @@ interface FailedRequest extends Pick<BegunRequest, 'request' | 'audited'> {
   readonly admitted: AdmittedRequest | undefined;
   readonly progress: RequestProgressAtFailure | undefined;
   readonly subject: LoginRoleAndUser;
-  /** True if the request is a write that took effect before it failed. */
+  /** True if the request took its whole effect before it failed. */
   readonly isApplied: boolean;
 }
 
 /** Counts and audits a failed request, and returns its response. */
-async function respondWithError(
-  runtime: Runtime,
-  { request, audited, admitted, progress, subject, isApplied }: FailedRequest,
-  thrown: unknown,
-): Promise<ApiResponse> {
-  const error = isApplied ? toUnknownOutcome(thrown) : thrown;
+async function respondWithError(runtime: Runtime, failed: FailedRequest, thrown: unknown): Promise<ApiResponse> {
+  const { request, audited, admitted, progress, subject, isApplied } = failed;
+  const error = toUnknownOutcome(failed, thrown);
   const failure = progress === undefined ? error : await consumeTokenUseOnFailure(runtime, request, progress, error);
   if (admitted !== undefined) recordFailedRequestUse(runtime, admitted, error);
   const refusal = runtime.toErrorResponse(failure, request);
@@ -129,7 +126,8 @@ async function respondWithError(
   const deferred = admitted && runtime.deferredResponses.write(admitted.reads, error);
   const response = await Promise.all([deferred, audited.refusal(refusal, login)]).then(
     () => refusal,
-    (cause: unknown) => runtime.toErrorResponse(mayBeApplied ? toUnknownOutcome(cause) : cause, request),
+    (cause: unknown) =>
+      runtime.toErrorResponse(toUnknownOutcome({ ...failed, isApplied: mayBeApplied }, cause), request),
   );
   // Log the failed login after responding, so that the response time does not reveal whether the role or user exists.
   if (progress !== undefined) setImmediate(recordFailure, runtime, request, { error, login, nowMs: progress.now });
@@ -140,12 +138,17 @@ async function respondWithError(
  * Converts an error that follows a write, such as `sealed` or `no-leader`. Its code would state that nothing has changed,
  * and the client would send the write again.
  */
-function toUnknownOutcome(cause: unknown): unknown {
+function toUnknownOutcome({ request, admitted, isApplied }: FailedRequest, cause: unknown): unknown {
   if (!(cause instanceof LockstepError) || !errorTable[cause.code].refused || isClientError(cause)) return cause;
+  // A sealed node can neither revoke a new lease nor run the remaining steps, so a partial effect stays.
+  const hasEffect = isApplied || (cause.code === 'sealed' && admitted?.reads.hasWritten === true);
+  // The limit on wrapping refuses a public request after its commit only if it is a login that has not yet passed MFA.
+  const isWrappingLimit = cause.code === 'rate-limited' && admitted?.route.isPublic === true;
+  if (!hasEffect || isWrappingLimit || isReadOperation(request.operation)) return cause;
   return new LockstepError(
     'outcome-unknown',
     `this write may have taken effect, but the node could not complete its response (${cause.code}); read before writing again, or repeat it with the same idempotency key`,
-    { cause },
+    { cause, hint: cause.message },
   );
 }
 

@@ -92,7 +92,7 @@ export async function forwardRequest(
   const isSourceCaller = destination.as === 'caller' && provesTokenValid(request, reply);
   if (isSourceCaller && token !== undefined) forwarding.tokens.markValid(token);
   const status = reply.http?.status ?? 0;
-  if (status < 300) noteApplied();
+  if (status < 300 || status >= 500) noteApplied();
   if (use !== undefined && (status < 300 || status === 404))
     runtime.uses.record({ ...use, detail: 'forwarded', isMissing: status === 404 });
   // Only the source Vault knows the caller behind one of its tokens.

@@ -69,6 +69,7 @@ export class PluginRequests {
     if (answer.kind === 'error') throw toLockstepError(answer);
     if (answer.kind === 'response' && answer.auth !== undefined)
       throw new LockstepError('internal', 'the plugin returned a login on a path that requires a token');
+    admitted.reads.hasWritten = true;
     const leaseId = answer.kind === 'response' ? answer.leaseId : undefined;
     if (leaseId === undefined) return this.#complete(context, answer);
     await runtime.confirmRead(deadline).catch(throwUnknownOutcome);
