@@ -183,19 +183,29 @@ export class RequestRetrier {
     const { endpoint, timeoutMs, signal } = attempt;
     const startedMs = performance.now();
     let timer: NodeJS.Timeout | undefined;
+    let abandoned: RequestAttemptResult<Data> | undefined;
+    // A node that resumes would take an abandoned attempt for a retry, and revoke the credential that the real retry has returned.
+    const cancellation = attempt.idempotencyKey === undefined ? undefined : new AbortController();
+    const cancel = (): void => cancellation?.abort();
+    if (cancellation !== undefined) signal?.addEventListener('abort', cancel);
     const result = await new Promise<RequestAttemptResult<Data>>((resolve, reject) => {
-      send(attempt).then(resolve, reject);
+      send(cancellation === undefined ? attempt : { ...attempt, signal: cancellation.signal }).then(resolve, reject);
       const check = async (): Promise<void> => {
         // A subscription can end at any time, and checking for that costs no request.
         timer = setTimeout(
           () => void check(),
           this.#pool.isKnownHealthy(endpoint) ? probeIntervalMsMin : silenceMsMax,
         ).unref();
-        if ((await this.#pool.checkSilence(endpoint)) && (mayAbandon || options.mayAbandon === true))
-          resolve({ kind: 'unknown', message: `no response from ${endpoint.address.text}, whose health check fails` });
+        if (!(await this.#pool.checkSilence(endpoint)) || !(mayAbandon || options.mayAbandon === true)) return;
+        abandoned = { kind: 'unknown', message: `no response from ${endpoint.address.text}, whose health check fails` };
+        resolve(abandoned);
       };
       if (timeoutMs > silenceMsMax) timer = setTimeout(() => void check(), silenceMsMax).unref();
-    }).finally(() => clearTimeout(timer));
+    }).finally(() => {
+      clearTimeout(timer);
+      signal?.removeEventListener('abort', cancel);
+    });
+    if (result === abandoned) cancel();
     const isLate = performance.now() - startedMs > timeoutMs / 2;
     if (isLate && isTimeout(result) && this.#pool.isKnownHealthy(endpoint)) return result;
     const isHurried = timeoutMs < attemptTimeoutMsMin && isLate;
