@@ -46,6 +46,7 @@ export interface RequestAttemptParams {
   readonly namespace: string;
   readonly idempotencyKey: string | undefined;
   readonly wrapSeconds: number | undefined;
+  /** Cancels this attempt. It may stop following the caller's signal once the attempt has a result. */
   readonly signal: AbortSignal | undefined;
   readonly epochs: EpochTracker;
   /** The number of calls in a combined certificate request. */
@@ -185,9 +186,11 @@ export class RequestRetrier {
     let timer: NodeJS.Timeout | undefined;
     let abandoned: RequestAttemptResult<Data> | undefined;
     // A node that resumes would take an abandoned attempt for a retry, and revoke the credential that the real retry has returned.
-    const cancellation = attempt.idempotencyKey === undefined ? undefined : new AbortController();
+    // Reads are cancelled too, because a batch stays open until all of its calls have ended.
+    const canAbandon = timeoutMs > silenceMsMax && (mayAbandon || options.mayAbandon === true);
+    const cancellation = canAbandon ? new AbortController() : undefined;
     const cancel = (): void => cancellation?.abort();
-    if (cancellation !== undefined) signal?.addEventListener('abort', cancel);
+    if (canAbandon) signal?.addEventListener('abort', cancel);
     const result = await new Promise<RequestAttemptResult<Data>>((resolve, reject) => {
       send(cancellation === undefined ? attempt : { ...attempt, signal: cancellation.signal }).then(resolve, reject);
       const check = async (): Promise<void> => {
@@ -196,7 +199,7 @@ export class RequestRetrier {
           () => void check(),
           this.#pool.isKnownHealthy(endpoint) ? probeIntervalMsMin : silenceMsMax,
         ).unref();
-        if (!(await this.#pool.checkSilence(endpoint)) || !(mayAbandon || options.mayAbandon === true)) return;
+        if (!(await this.#pool.checkSilence(endpoint)) || !canAbandon) return;
         abandoned = { kind: 'unknown', message: `no response from ${endpoint.address.text}, whose health check fails` };
         resolve(abandoned);
       };

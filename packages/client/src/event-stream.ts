@@ -74,7 +74,10 @@ async function subscribe(
 ): Promise<Outcome<OpenStream>> {
   const attempts: Promise<RequestAttemptResult<OpenStream>>[] = [];
   const outcome = await retrier.run('read', options, (attempt) => {
-    const opening = useNode(attempt, (node) => openStream(node, method, message, attempt));
+    // The stream outlives its attempt, so it needs the caller's signal.
+    const opening = useNode(attempt, (node) =>
+      openStream(node, method, message, { ...attempt, signal: options.signal }),
+    );
     attempts.push(opening);
     return opening;
   });

@@ -4,11 +4,14 @@ import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { openFailoverClient, openNodeClient, transports } from '../../support/pki-cluster.ts';
 import { requireStringField } from '../../support/require-string-field.ts';
 
-async function createToken(client: Client, idempotencyKey: string): Promise<string> {
-  const outcome = await client.request('write', 'auth/token/create', {}, { idempotencyKey });
+async function createToken(client: Client, name: string): Promise<{ name: string; token: string; address: string }> {
+  const outcome = await client.request('write', 'auth/token/create', {}, { idempotencyKey: name });
   if (outcome.kind !== 'applied') throw new Error(outcome.message);
-  return requireStringField(outcome.auth ?? {}, 'client_token');
+  return { name, token: requireStringField(outcome.auth ?? {}, 'client_token'), address: outcome.address };
 }
+
+/** The client sends one call by itself, and concurrent calls in a batch. */
+const callGroups = [['alone'], ['first', 'second'], ['with-read', 'read']];
 
 test('an attempt that waited at a paused node does not revoke the token of its retry', async () => {
   await using cluster = await TestCluster.start({ nodes: 3, hasTls: true });
@@ -16,30 +19,29 @@ test('an attempt that waited at a paused node does not revoke the token of its r
   const paused = cluster.nodes.find((node) => node !== leader) ?? leader;
   using stack = new DisposableStack();
   const keep = (client: Client): Client => stack.adopt(client, () => client.close());
-  // The client sends one call by itself, and two concurrent calls in a batch.
-  const cases = transports.flatMap((transport) =>
-    [['alone'], ['batch-1', 'batch-2']].map((names) => ({
-      client: keep(openFailoverClient(cluster, [paused, leader], transport, { deadlineMs: 120_000 })),
-      names: names.map((name) => `${transport}-${name}`),
-    })),
+  const calls = transports.flatMap((transport) =>
+    callGroups.flatMap((names) => {
+      const client = keep(openFailoverClient(cluster, [paused, leader], transport, { deadlineMs: 120_000 }));
+      return names.map((name) => async (round: string) => {
+        if (name !== 'read') return [await createToken(client, `${round}-${transport}-${name}`)];
+        await client.request('read', 'auth/token/lookup-self');
+        return [];
+      });
+    }),
   );
-  const createAll = (round: string): Promise<(readonly [string, string])[]> =>
-    Promise.all(
-      cases.flatMap(({ client, names }) =>
-        names.map(async (name) => [name, await createToken(client, `${round}-${name}`)] as const),
-      ),
-    );
-  await createAll('connect');
+  const callAll = async (round: string) => (await Promise.all(calls.map((call) => call(round)))).flat();
+  for (const { address } of await callAll('connect')) expect([paused.grpc, paused.http]).toContain(address);
 
   paused.process.pause();
-  const tokens = await createAll('paused').finally(() => paused.process.resume());
+  const tokens = await callAll('paused').finally(() => paused.process.resume());
   // These retries take the same steps as the earlier attempts, and start after them.
   const resumed = keep(openNodeClient(cluster, paused, 'http'));
   for (let count = 0; count < 5; count++) await createToken(resumed, 'resumed');
 
-  const revoked: string[] = [];
-  for (const [name, token] of tokens)
-    if ((await resumed.request('read', 'auth/token/lookup-self', undefined, { token })).kind !== 'applied')
-      revoked.push(name);
-  expect(revoked).toEqual([]);
+  const failures: string[] = [];
+  for (const { name, token } of tokens) {
+    const outcome = await resumed.request('read', 'auth/token/lookup-self', undefined, { token });
+    if (outcome.kind !== 'applied') failures.push(`${name}: ${outcome.message}`);
+  }
+  expect(failures).toEqual([]);
 });
