@@ -248,8 +248,11 @@ describe('a node with two request workers', () => {
         (await cluster.nodes[1]!.call('POST', 'secret/data/counter', { body: { data: { value: 'while sealed' } } }))
           .status === 200,
     );
+    // A sealed node drains its connections, and a new connection may reach either worker.
+    await waitUntil(() => [first, second].every((agent) => Object.keys(agent.freeSockets).length === 0));
     await succeed(first, 'POST sys/unseal', {});
     await node.waitUntilReady();
+    await connectToBothWorkers();
     expect(await readOnBoth('counter')).toEqual(['while sealed', 'while sealed']);
     await expectTwoWorkers();
   });
