@@ -5,7 +5,7 @@ import { LockstepError } from './errors.ts';
  * it only after every member runs this build and an operator runs `lockstep upgrade finish`.
  * See docs/design/change-a-format.md for when to raise it.
  */
-export const newestFactVersion = 13;
+export const newestFactVersion = 14;
 
 /** The oldest fact version that this build reads. A node refuses a data directory, a state or a saved snapshot below it. */
 export const oldestFactVersion = 12;
