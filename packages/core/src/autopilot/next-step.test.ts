@@ -33,6 +33,7 @@ interface MemberSpec {
   readonly disk?: MemberStatusReport['disk'];
   readonly hasNoReport?: boolean;
   readonly isBehindLog?: boolean;
+  readonly hasProvenKeys?: boolean;
 }
 
 interface ClusterSpec {
@@ -69,6 +70,7 @@ function buildView({ voters, learners = [], outgoing = [], seen = {}, ...more }:
       match: LogIndex(lastIndex - (seen[node]?.lag ?? 0)),
       silentMs: node === 1 ? 0 : 'silentMs' in (seen[node] ?? {}) ? seen[node]?.silentMs : 50,
       isBehindLog: seen[node]?.isBehindLog ?? false,
+      hasProvenKeys: seen[node]?.hasProvenKeys ?? true,
       problems: listSpaceProblems(seen[node]?.disk ?? 'ok'),
     })),
   };
@@ -118,6 +120,7 @@ describe('plans no step', () => {
       'for a learner beyond the general promotion lag limit',
       planStep({ ...four, seen: { 4: { lag: 1_001 } } }, { lagEntriesMax: 5_000 }),
     ],
+    ["for a learner without the cluster's keys", planStep({ ...four, seen: { 4: { hasProvenKeys: false } } })],
     ['for a learner that is being sent a snapshot', planStep({ ...four, seen: { 4: { isBehindLog: true } } })],
     ['for a learner in another term', planStep({ ...four, seen: { 4: { term: 2 } } })],
     ['for a learner whose disk is full', planStep({ ...four, seen: { 4: { disk: 'full' } } })],

@@ -222,7 +222,7 @@ export class Driver {
     return new PeerMessenger({
       ...this.#options,
       core: () => this.core,
-      members: () => this.membership.current.memberList?.members ?? [],
+      membership: () => this.membership.current,
       peers: () => this.#peers,
       receivers: () => this.#receivers,
       reports: () => this.#disk,

@@ -2,7 +2,7 @@ import type { NodeId } from '@lockstep/contract/ids';
 import type { NodeOptions } from '../node-options.ts';
 import type { PeerMessage, PeerTransport } from '../peers/peers.ts';
 import type { Raft } from '../raft/raft.ts';
-import type { Member, Message } from '../raft/types.ts';
+import type { Membership, Message } from '../raft/types.ts';
 import { type PeerStatusLookup, EncryptedPeerChannel } from '../proposals/encrypted-channel.ts';
 import type { DiskRollbackClaimVerdict } from '../disk/quarantine.ts';
 import { dispatchPeerMessage, type PeerMessageHandlers } from './dispatch.ts';
@@ -10,12 +10,12 @@ import { ForgedMessageCounter } from './forgery-counter.ts';
 import { computeHighestAcceptedRaftTerm, findProtocolViolation } from './validate-raft-message.ts';
 import { PeerInbox } from './inbox.ts';
 import { PeerOutbox } from './outbox.ts';
-import { checkUnauthenticatedLeaderMessage } from './unproven-leader.ts';
+import { checkUnauthenticatedLeaderMessage, checkUnprovenLearnerMessage } from './unproven-leader.ts';
 
 export interface PeerMessengerOptions extends Pick<NodeOptions, 'id' | 'machine' | 'clock' | 'log' | 'stored'> {
   readonly core: () => Raft;
   /** Returns the current members. */
-  readonly members: () => readonly Member[];
+  readonly membership: () => Membership;
   readonly peers: () => PeerTransport;
   readonly receivers: () => PeerMessageHandlers;
   readonly reports: () => PeerStatusLookup;
@@ -111,10 +111,13 @@ export class PeerMessenger {
     const { id: to, core, machine } = this.#options;
     const reason = findProtocolViolation({ from, to, message }, core(), this.#termLimit);
     if (reason !== undefined || machine.memberSealer() === undefined || this.hasProvenKeys(from)) return reason;
+    const membership = this.#options.membership();
+    const learnerViolation = checkUnprovenLearnerMessage(message, membership);
+    if (learnerViolation !== undefined) return learnerViolation;
     return checkUnauthenticatedLeaderMessage({ from, message }, core(), {
       isBootstrapEntry: (data) => machine.isBootstrapEntry(data),
       isAuthentic: (entry) => machine.isAuthentic(entry),
-      members: this.#options.members(),
+      members: membership.memberList?.members ?? [],
     });
   }
 }

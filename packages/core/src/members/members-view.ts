@@ -32,6 +32,11 @@ export interface MemberHealth {
   readonly isBehindLog: boolean;
   /** The leader does not send these. The node that receives a view adds them from the reports that it has. */
   readonly problems?: readonly NodeProblem[];
+  /**
+   * Whether the member has proven the cluster's keys to the node that holds this view, on its current connection. A
+   * sealed node has no proof from any member. Like `problems`, this is not sent.
+   */
+  readonly hasProvenKeys?: boolean;
 }
 
 /** The committed entries that a member is not known to have on its disk. */

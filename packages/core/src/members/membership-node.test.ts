@@ -95,6 +95,23 @@ describe('refuses a membership change', () => {
     expect(runMembershipChange(nodes, leader, { steps: [buildPromoteStep(2)] })).toMatchObject({ kind: 'changed' });
   });
 
+  test("that promotes a learner before it has proven the cluster's keys", () => {
+    const nodes = startTestCluster(1);
+    const leader = nodes.leader();
+    const learner = nodes.join(NodeId(2), { incarnation: getTestIncarnation(2) });
+    learner.machine.isSealed = true;
+    runMembershipChange(nodes, leader, { steps: [buildAddLearnerStep(2)], members: [buildMember(2)] });
+    waitForCatchUp(nodes, 2);
+    nodes.time.pass(5_000);
+    expect(runMembershipChange(nodes, leader, { steps: [buildPromoteStep(2)] })).toMatchObject({
+      reason: 'not-caught-up',
+      text: expect.stringContaining("node 2 has not proven the cluster's keys"),
+    });
+    learner.machine.isSealed = false;
+    nodes.time.pass(5_000);
+    expect(runMembershipChange(nodes, leader, { steps: [buildPromoteStep(2)] })).toMatchObject({ kind: 'changed' });
+  });
+
   test('that removes the last voter', () => {
     const nodes = startTestCluster(1);
     expect(runMembershipChange(nodes, nodes.get(1), { steps: [buildRemoveStep(1)] })).toMatchObject({

@@ -68,6 +68,7 @@ function buildView(spec: ClusterSpec): LeaderClusterView {
       match: LogIndex(lastIndex - (behind[node] ?? 0)),
       silentMs: node === 1 ? 0 : silent(node),
       isBehindLog: snapshotting.includes(node),
+      hasProvenKeys: true,
       problems: spec.full?.includes(node) === true ? ['disk-full'] : [],
     })),
   };

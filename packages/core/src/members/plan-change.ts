@@ -310,11 +310,15 @@ export function findPromotionProblem(
 ): string | undefined {
   const problem = findMemberProblem(view, node, 'store', rules.silentMsMax);
   if (problem !== undefined) return problem;
+  const health = findMemberHealth(view, node);
   // In a short log, the lag does not reveal a learner that still waits for its first snapshot.
-  if (findMemberHealth(view, node)?.match === 0) return 'has not acknowledged a snapshot or an entry yet';
+  if (health?.match === 0) return 'has not acknowledged a snapshot or an entry yet';
   const lag = getReplicationLag(view, node);
-  if (lag <= rules.lagEntriesMax) return undefined;
-  return `is ${lag} entries behind, at most ${rules.lagEntriesMax} are allowed`;
+  if (lag > rules.lagEntriesMax) return `is ${lag} entries behind, at most ${rules.lagEntriesMax} are allowed`;
+  // Otherwise a join token alone would get its holder a vote, and with it the power to stop the cluster.
+  if (health?.hasProvenKeys !== true && !view.membership.voters.includes(node))
+    return "has not proven the cluster's keys: unseal it, or remove it if you do not know it";
+  return undefined;
 }
 
 function checkVoterCount(

@@ -72,9 +72,19 @@ export class NodeProblemTracker {
     });
   }
 
-  /** Returns the view with each member's problems, as this node knows them. */
+  /** Returns the view with each member's problems and key proof, as this node knows them. */
   annotate(view: LeaderClusterView): LeaderClusterView {
-    return { ...view, health: view.health.map((health) => ({ ...health, problems: this.list(health.node) })) };
+    const health = view.health.map((member) => ({
+      ...member,
+      problems: this.list(member.node),
+      hasProvenKeys: this.#hasProvenKeys(member.node),
+    }));
+    return { ...view, health };
+  }
+
+  #hasProvenKeys(node: NodeId): boolean {
+    const { id, machine, keyProofs } = this.#options;
+    return machine.encoder() !== undefined && (node === id || keyProofs.hasProvenKeys(node));
   }
 
   /**

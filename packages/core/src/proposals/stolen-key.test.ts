@@ -1,6 +1,7 @@
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 import { expect, test } from 'vitest';
 import { statusReportIntervalMs } from '../limits.ts';
+import { buildAddLearnerStep, runMembershipChange } from '../members/test-members.fixture.ts';
 import type { LeaderRequest } from '../peers/leader-messages.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import { encodeMembershipChange } from '../raft/membership-codec.ts';
@@ -12,7 +13,7 @@ import { type TestNode, TestNodes } from '../test-nodes.fixture.ts';
 const [attacker, member] = [NodeId(3), NodeId(2)];
 
 /** Stops node 3 and connects an attacker with its identity. */
-function impersonateMember({ afterMs = 0 } = {}): {
+function impersonateMember({ afterMs = 0, isLearner = false } = {}): {
   readonly nodes: TestNodes;
   readonly leader: TestNode;
   readonly received: PeerMessage[];
@@ -21,6 +22,7 @@ function impersonateMember({ afterMs = 0 } = {}): {
   const nodes = new TestNodes(3);
   nodes.get(1).node.campaign();
   nodes.until(() => nodes.get(1).machine.applied.length > 0);
+  if (isLearner) runMembershipChange(nodes, nodes.get(1), { steps: [buildAddLearnerStep(attacker)] });
   nodes.time.pass(afterMs);
   nodes.crash(attacker);
   const received: PeerMessage[] = [];
@@ -175,4 +177,16 @@ test.each(forged)('an unsealed node rejects %s from a leader with a stolen TLS k
   });
   nodes.time.pass(100);
   expect(leader.node.status().raft.lastIndex).toBe(entry.index);
+});
+
+test.each([
+  { type: 'vote', lastIndex: LogIndex(1_000), lastTerm: Term(8), transfer: true },
+  { type: 'heartbeat', commit: LogIndex(0), readPosition: 0 },
+] as const)('a learner without the cluster keys cannot take over with a $type', (body) => {
+  const { nodes, leader, send } = impersonateMember({ afterMs: 3 * statusReportIntervalMs, isLearner: true });
+  const { term } = leader.node.status().raft;
+  send({ kind: 'raft', message: { ...body, from: attacker, to: NodeId(1), term: Term(9) } });
+  nodes.time.pass(100);
+  expect(leader.node.status().raft).toMatchObject({ role: 'leader', term });
+  expect(leader.events).toContainEqual(expect.stringContaining('protocol-violation'));
 });
