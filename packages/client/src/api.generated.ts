@@ -2753,6 +2753,10 @@ export interface Member {
   readonly unhealthy_reason: string;
   /** Empty if the member has no region. */
   readonly region: string;
+  /**
+   * Whether the member has proven the cluster's keys to the responding node. Send no token to a member that has not.
+   */
+  readonly keys_proven: boolean;
 }
 
 export interface ClusterChangeMemberRequest {

@@ -1,9 +1,6 @@
-import { randomBytes } from 'node:crypto';
-import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { isObject } from '@lockstep/contract/fields';
 import { type AdminResponse, type AdminRequest, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
-import { generateNodeKey, createNodeCsr } from '@lockstep/server/features/cluster/members/cluster-ca';
-import { decodeJoinToken, deriveJoinKey, computeJoinProof } from '@lockstep/server/features/cluster/members/join-token';
+import { buildAdmitRequest, generateJoiningNode } from '../../support/joining-node.fixture.ts';
 
 type Admin = Pick<AdminRequest, 'address' | 'caFile' | 'token' | 'headers'>;
 
@@ -48,23 +45,7 @@ export async function trySingleUseCredentials(
 
 /** Uses an invitation to add a learner to the cluster. No process is started for that learner. */
 export async function joinWithInvitation(admin: Admin, invitation: string, id: number): Promise<AdminResponse> {
-  const { inviteId, secret, clusterId } = decodeJoinToken(invitation);
-  const node = { node: id, incarnation: id, name: `node-${id}` };
-  const key = await generateNodeKey((size) => randomBytes(size));
-  const csr = createNodeCsr({ spki: key.publicKey.spki, pkcs8: key.pkcs8 }, node.name);
-  const addresses = { peerAddress: `127.0.0.${id}:1`, apiAddress: 'https://127.0.0.1:2', grpcAddress: '127.0.0.1:3' };
-  return await post(admin, 'sys/cluster/admit', {
-    ...node,
-    invite: inviteId,
-    csr: csr.toString('base64'),
-    proof: computeJoinProof(deriveJoinKey(secret), clusterId, { ...node, ...addresses, inviteId, csr }).toString(
-      'base64',
-    ),
-    peer_address: addresses.peerAddress,
-    api_address: addresses.apiAddress,
-    grpc_address: addresses.grpcAddress,
-    fact_version: newestFactVersion,
-  });
+  return await post(admin, 'sys/cluster/admit', buildAdmitRequest(invitation, await generateJoiningNode(id)));
 }
 
 async function post(admin: Admin, path: string, body: NonNullable<AdminRequest['body']>): Promise<AdminResponse> {

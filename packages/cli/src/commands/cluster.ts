@@ -130,7 +130,10 @@ function invite(connect: SessionFactory): Command {
     'lockstep cluster invite --ttl=15m --note="node-4, rack 2"',
     'lockstep cluster invite --dry-run',
   ])
-    .option('--ttl <duration>', 'how long the token is valid (default: an hour; maximum: a week)')
+    .option(
+      '--ttl <duration>',
+      'how long the token is valid (default: an hour; maximum: a week); it ends with your own token',
+    )
     .option('--note <text>', 'a human-readable description')
     .option('--non-voter', 'the node stays a learner')
     .option('--field <name>', 'print only this field (token, …)')
@@ -161,8 +164,9 @@ function invites(connect: SessionFactory): Command {
     const info = getObjectField(response.data ?? {}, 'key_info') ?? {};
     const rows = Object.entries(info).map(([id, value]) => {
       const invitation = isJsonObject(value) ? value : {};
+      const end = invitation['ended'] === true ? 'ended' : formatValue(invitation['expires_at']);
       const use = invitation['used_by'] === '' ? 'nobody' : formatValue(invitation['used_by']);
-      return [id, formatValue(invitation['expires_at']), use, formatValue(invitation['note'])];
+      return [id, end, use, formatValue(invitation['note'])];
     });
     terminal.print(formatFittedTable(['Id', 'Ends', 'Used by', 'Note'], rows));
   });

@@ -77,6 +77,8 @@ export interface SupportBundle {
  * Collects the support bundle through `api`. A node that the cluster cannot report on is asked directly. Failed requests
  * are recorded instead of thrown, so a sealed or partitioned node still yields a partial bundle.
  *
+ * A member receives a token only if it has proven the cluster's keys, or if the operator has named its address.
+ *
  * @param options.addresses - Additional nodes to query. Without a quorum, the member list is unavailable.
  */
 export async function collectSupportBundle(
@@ -102,16 +104,18 @@ export async function collectSupportBundle(
   const others = [...(nodes.some(hasResponded) ? [] : [api.address]), ...options.addresses];
   for (const address of others.map((item) => item.replace(/\/$/, '')))
     if (!nodes.some((node) => node.address === address)) addNode(address);
-  const { metricsToken } = options;
+  const named = [api.address, ...options.addresses].map((address) => address.replace(/\/$/, ''));
+  const connect = (address: string, source: Source): ApiClient => {
+    const isProven = listed.some((member) => member['api_address'] === address && member['keys_proven'] === true);
+    if (!isProven && !named.includes(address)) return api.at(address).withToken(undefined);
+    const node = isProven ? api.atMember(address) : api.at(address);
+    const { metricsToken } = options;
+    return source === metricsSource && metricsToken !== undefined ? node.withToken(metricsToken) : node;
+  };
   const remaining = nodes.filter((node) => !hasResponded(node));
   await Promise.all(
     remaining.flatMap(({ address, folder }) =>
-      nodeSources.map((source) => {
-        const usesMetricsToken = source === metricsSource && metricsToken !== undefined;
-        const at = listed.some((member) => member['api_address'] === address) ? api.atMember : api.at;
-        const connect = (): ApiClient => (usesMetricsToken ? at(address).withToken(metricsToken) : at(address));
-        return collect(contents, connect, folder, source);
-      }),
+      nodeSources.map((source) => collect(contents, () => connect(address, source), folder, source)),
     ),
   );
   return { ...contents, nodes: nodes.map((node) => ({ ...node, responded: hasResponded(node) })) };

@@ -146,7 +146,7 @@ function diagnoseFailedMember(node: JsonObject): HealthFinding {
     case 'sealed':
       return createProblemFinding(
         `${name} is sealed, or still starting or joining`,
-        `lockstep unseal --address=${address}   (with auto-unseal, restart the node, and look for unseal-failed in its log)`,
+        `if this is your node: lockstep unseal --address=${address}   (with auto-unseal, restart the node, and look for unseal-failed in its log)`,
       );
     case 'outdated':
       return createWarningFinding(unchecked, `upgrade it, or run lockstep doctor --address=${address}`);

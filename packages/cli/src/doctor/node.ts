@@ -46,7 +46,7 @@ export function diagnoseNode(node: NodeProbeResult, now: Date): readonly HealthF
     found.push(
       createProblemFinding(
         `${name} is sealed`,
-        `lockstep unseal --address=${address}   (with auto-unseal, restart the node, and look for unseal-failed in its log)`,
+        `if this is your node: lockstep unseal --address=${address}   (with auto-unseal, restart the node, and look for unseal-failed in its log)`,
       ),
     );
   else if (health['ha_connection_healthy'] === false)
@@ -161,7 +161,8 @@ export async function probeNode(
   { name, address: given }: { readonly name: string; readonly address?: string },
 ): Promise<NodeProbeResult> {
   const address = given ?? (await api.selectAddress());
-  const node = given === undefined ? api : api.at(given);
+  // The probe needs no token, and the address may be that of a member that has not proven the cluster's keys.
+  const node = given === undefined ? api : api.at(given).withToken(undefined);
   const from = Date.now();
   const [{ health, failure }, presented] = await Promise.all([
     fetchHealth(node.withTimeout(Math.min(api.timeoutMs, healthTimeoutMs))),

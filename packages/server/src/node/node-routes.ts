@@ -6,6 +6,7 @@ import { requestLeadershipTransfer } from '../features/cluster/members/leader-re
 import { getDrMode } from '../features/cluster/regions/vault-replication.ts';
 import type { ApiRequest } from '../request/api-request.ts';
 import { createNodeRouteFactory, type NodeRoute, findNodeRoute, type NodeReply } from '../request/node-route.ts';
+import { findProvenLeader } from '../request/proven-members.ts';
 import { formatMetricsJson } from '../telemetry/metrics/metrics-json.ts';
 import { vaultApiVersion, version } from '../version.ts';
 import { clusterDiagnosticRoutes } from './cluster-diagnostic-routes.ts';
@@ -122,8 +123,8 @@ async function handleStepDown({ consensus }: NodeContext): Promise<NodeReply> {
 }
 
 function getLeaderStatus(node: NodeContext): JsonObject {
-  const { raft, appliedIndex, members } = node.consensus.status();
-  const member = members.find((candidate) => candidate.node === raft.leader);
+  const { raft, appliedIndex } = node.consensus.status();
+  const member = findProvenLeader(node.consensus);
   return {
     ha_enabled: true,
     is_self: raft.role === 'leader',

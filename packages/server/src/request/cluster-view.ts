@@ -29,7 +29,7 @@ export function createClusterView(
     Pick<StateReader, 'rollback' | 'time' | 'factVersion'> &
     Pick<EngineRunner, 'createInternalCall' | 'features'>,
   { scope, mount: mountId, signal }: { readonly scope: Scope; readonly mount: MountId; readonly signal: AbortSignal },
-  log: Pick<ReplicatedLog, 'listMembers'>,
+  log: Pick<ReplicatedLog, 'listMembers' | 'listVoterIds'>,
   now: TimeMs,
 ): ClusterView {
   const findTimerDelay = (key: string): string | undefined =>
@@ -39,10 +39,10 @@ export function createClusterView(
     address: () => {
       const stable = readClusterAddress(runtime.state(clusterMounts.system));
       if (stable !== '') return stable;
-      // Use the member with the lowest id, so that all nodes report the same address. Otherwise tokens signed by one
-      // node would fail verification on another.
-      const [first] = [...log.listMembers()].sort((a, b) => a.node - b.node);
-      return first?.apiAddress ?? '';
+      // Use the voter with the lowest id, so that all nodes report the same address. Otherwise tokens signed by one
+      // node would fail verification on another. A learner may not have proven the cluster's keys.
+      const lowestId = Math.min(...log.listVoterIds());
+      return log.listMembers().find(({ node }) => node === lowestId)?.apiAddress ?? '';
     },
     rollback: () => runtime.rollback,
     time: () => {

@@ -1,4 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
+import type { NodeId } from '@lockstep/contract/ids';
 import type { RequestRefusalReason } from '@lockstep/core/peers/peers';
 import type { Consensus, NodeStatus, ProposeOutcome } from '@lockstep/core/port';
 import type { Member } from '@lockstep/core/raft/types';
@@ -31,6 +32,7 @@ type WriteMetrics = Pick<Metrics, 'recordCommit' | 'recordConflict'>;
 export interface ReplicatedLog {
   readonly waits: DeadlineTracker;
   readonly listMembers: () => readonly Member[];
+  readonly listVoterIds: () => readonly NodeId[];
   readonly confirmRead: (deadline: number) => Promise<ReadTime>;
   readonly record: (transaction: Uint8Array, deadline: number, requestOptions: RecordOptions) => Promise<WriteOutcome>;
   readonly waitForStandby: (timeoutMs: number) => Promise<readonly string[]>;
@@ -48,6 +50,7 @@ export function createReplicatedLog(
     waits: pendingWrites.waits,
     waitForStandby: (timeoutMs) => standby.wait(timeoutMs),
     listMembers: () => consensus.status().members,
+    listVoterIds: () => consensus.status().membership.voters,
     confirmRead: (deadline) =>
       pendingWrites.waits.until<ReadTime>(
         deadline,

@@ -1,5 +1,6 @@
 import type { AuditLineFormat } from '@lockstep/audit/line-format';
 import type { AuditLineType } from '@lockstep/audit/trail';
+import type { NodeId } from '@lockstep/contract/ids';
 import type { Member } from '@lockstep/core/raft/types';
 import type { MessagePort } from 'node:worker_threads';
 import type { WriteOutcome } from '../../apply/pending-writes.ts';
@@ -33,6 +34,7 @@ export class MainThreadClient implements ReplicatedLog {
     isReady: false,
     isDraining: false,
     members: [],
+    voterIds: [],
     epoch: 0,
     membersIndex: 0,
   };
@@ -69,6 +71,10 @@ export class MainThreadClient implements ReplicatedLog {
 
   listMembers(): readonly Member[] {
     return this.status.members;
+  }
+
+  listVoterIds(): readonly NodeId[] {
+    return this.status.voterIds;
   }
 
   confirmRead(deadline: number): Promise<ReadTime> {

@@ -1,7 +1,7 @@
 // The calls between the main thread and a request worker. Deadlines and trace times use the main thread's clock.
 import type { AuditLineFormat } from '@lockstep/audit/line-format';
 import type { AuditLineType } from '@lockstep/audit/trail';
-import type { MountId, NamespaceId, TimeMs } from '@lockstep/contract/ids';
+import type { MountId, NamespaceId, NodeId, TimeMs } from '@lockstep/contract/ids';
 import type { NodeEnvironment } from '@lockstep/contract/node-environment';
 import type { Member } from '@lockstep/core/raft/types';
 import type { PackedEntryWrites, ReplicaPosition } from '@lockstep/storage/replica-link';
@@ -42,6 +42,7 @@ export interface NodeStatus {
   /** Whether clients should leave the node. */
   readonly isDraining: boolean;
   readonly members: readonly Member[];
+  readonly voterIds: readonly NodeId[];
   readonly epoch: number;
   readonly membersIndex: number;
 }

@@ -168,6 +168,7 @@ class RequestWorkers {
       isReady,
       isDraining: !isReady && hooks.isDraining(),
       members: node.consensus.status().members,
+      voterIds: node.consensus.status().membership.voters,
       epoch: hooks.epoch(),
       membersIndex: hooks.membersIndex(),
     };

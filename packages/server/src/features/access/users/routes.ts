@@ -8,7 +8,7 @@ import { durationField, listField, refuseNulls, textField } from '@lockstep/cont
 import { createPageLimitField, listPageFields } from '@lockstep/contract/list-page';
 import { secretField } from '@lockstep/contract/secret-fields';
 import type { ConsensusNode } from '@lockstep/core/node';
-import { listInvitationMembers } from '../../../request/invitation-members.ts';
+import { listInvitationMembers } from '../../../request/proven-members.ts';
 import type { Runtime } from '../../../request/runtime.ts';
 import { acceptInvitation, inviteUser, listInvitations } from './invitations.ts';
 import { invitationGrantsMax, invitationsPerPageMax, invitationTtlSecondsDefault } from './limits.ts';
@@ -38,9 +38,6 @@ const acceptFields = {
 
 /** Returns the routes. They use the identity store's state. */
 export function createUserRoutes(runtime: Runtime, consensus: Pick<ConsensusNode, 'status' | 'problems'>): Engine {
-  // A join token alone must not get its holder the user's password.
-  const listMembers = () =>
-    listInvitationMembers(consensus.status().membership, (node) => consensus.problems.hasEverProvenKeys(node));
   return defineRoutes<IdentityFact>({
     kind: 'users',
     description: 'invitation and removal of users',
@@ -61,7 +58,7 @@ export function createUserRoutes(runtime: Runtime, consensus: Pick<ConsensusNode
         summary: 'Invite a new user. The caller must be allowed to write the user, its entity and its groups',
         fields: inviteFields,
         rejectsUnknownFields: true,
-        handle: (call, fields) => inviteUser(runtime, call, fields, listMembers()),
+        handle: (call, fields) => inviteUser(runtime, call, fields, listInvitationMembers(consensus)),
       }),
       route.reviewed({
         operation: 'write',

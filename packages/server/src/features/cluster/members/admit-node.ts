@@ -3,18 +3,19 @@ import type { Call, Decision, Expectation } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { NodeId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
-import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
 import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
 import type { Consensus } from '@lockstep/core/port';
-import { listMemberIds } from '@lockstep/core/raft/membership';
 import { findMemberById } from '@lockstep/core/raft/member-list';
-import type { Member } from '@lockstep/core/raft/types';
+import type { Member, Membership } from '@lockstep/core/raft/types';
 import { readClusterCa, readInvite } from '@lockstep/engine-system/cluster-state';
 import { inviteStorageKey } from '@lockstep/engine-system/keys';
 import type { StoredInvite, SystemFact } from '@lockstep/engine-system/facts.generated';
 import { encodePem } from '@lockstep/x509/pem';
 import { verifyCsrDer } from '@lockstep/x509/verify-csr';
 import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
+import { requestDeadlineMs } from '../../../limits.ts';
+import type { Runtime } from '../../../request/runtime.ts';
+import type { TokenVerifier } from '../../../request/runtime-interfaces.ts';
 import {
   findPredecessor,
   formatAutoJoinNote,
@@ -25,12 +26,14 @@ import { fetchMembers, requestMembershipChange } from './leader-requests.ts';
 import { issueNodeCertificate } from './cluster-ca.ts';
 import type { JoinRateLimiter } from './join-rate-limiter.ts';
 import { listAdvertisedHosts } from './hosts.ts';
+import { findInviteEnd, getInviteExpiryMs } from './invite-validity.ts';
 import { type JoiningNodeIdentity, computeJoinProof } from './join-token.ts';
 import { nodeNameLengthMax } from './limits.ts';
 
 export interface AdmitNodeDependencies extends ReplacementDependencies {
   readonly failedJoins: JoinRateLimiter;
   readonly clusterId: string;
+  readonly runtime: TokenVerifier & Pick<Runtime, 'confirmRead'>;
   /** Commits facts and resolves once this node has applied them. Rejects, changing nothing, if a precondition fails. */
   readonly record: (facts: readonly SystemFact[], expects: readonly Expectation[]) => Promise<void>;
 }
@@ -54,7 +57,8 @@ export interface AdmitNodeRequestFields {
  * Adds a joining node as a Raft learner. The node authenticates with the secret of its join token, not with an API
  * token.
  *
- * The join token is first bound to the node's id and public key, so that only this node can retry with it.
+ * The join token is first bound to the node's id and public key, so that only this node can retry with it. A retry needs
+ * a valid join token too, and obtains a certificate only for the names in the node's member record.
  */
 export async function admitNode(
   call: Call,
@@ -68,6 +72,9 @@ export async function admitNode(
     deps.failedJoins.recordFailure(call.from?.address ?? '', call.now);
     throw invalidInvitationError();
   }
+  const end = findInviteEnd(deps.runtime, call, found);
+  if (end !== undefined) throw endedInvitationError(end);
+  requireExpiryOutsideStep(call, getInviteExpiryMs(found));
   if (fields.fact_version < call.factVersion)
     throw new LockstepError(
       'failed-precondition',
@@ -83,9 +90,15 @@ export async function admitNode(
     nowMs: call.now,
     random: call.random,
   });
-  const pin = computeKeyPin(certificate);
-  await consumeInvitation(call, deps, { invite: found, node: claim.node, pin });
-  await addLearner(call, deps, found, buildMember(claim, pin));
+  const member = buildMember(claim, computeKeyPin(certificate));
+  const { membership } = await fetchMembers(deps.consensus);
+  const existing = findMemberById(membership, member.node);
+  if (existing !== undefined) requireSameMember(existing, member);
+  await consumeInvitation(call, deps, found, member);
+  if (existing === undefined) {
+    await addLearner(call, deps, { invite: found, member, membership });
+    await removeIfInvitationEnded(call, deps, found.id, member);
+  }
   return {
     reply: {
       data: {
@@ -115,16 +128,32 @@ function invalidInvitationError(): LockstepError {
   return new LockstepError('denied', 'the invitation is not known, or the proof does not belong to it');
 }
 
+function endedInvitationError(reason: string): LockstepError {
+  return new LockstepError('denied', `${reason}; create a new one with lockstep cluster invite`);
+}
+
+/** Throws `failed-precondition` unless a member repeats its request, as it does if it has not received the response. */
+function requireSameMember(existing: Member, claimed: Member): void {
+  const refuse = (difference: string): LockstepError =>
+    new LockstepError(
+      'failed-precondition',
+      `node ${existing.node} is a member already, with another ${difference}; remove it, and join with an empty data directory`,
+    );
+  if (existing.pin !== claimed.pin || existing.incarnation !== claimed.incarnation) throw refuse('key or disk');
+  const names = ['name', 'peerAddress', 'apiAddress', 'grpcAddress'] as const;
+  if (names.some((field) => existing[field] !== claimed[field])) throw refuse('name or address');
+}
+
 async function consumeInvitation(
   call: Call,
   deps: AdmitNodeDependencies,
-  { invite, node, pin }: { readonly invite: StoredInvite; readonly node: number; readonly pin: string },
+  invite: StoredInvite,
+  { node, pin }: Member,
 ): Promise<void> {
   if (invite.use !== undefined) {
     if (invite.use.node === node && invite.use.pin === pin) return;
     throw new LockstepError('denied', 'the invitation was used by another node: each is for one');
   }
-  requireCurrentInvitation(call, invite);
   const key = inviteStorageKey(invite.id);
   await deps.record(
     [{ type: 'inviteUsed', id: invite.id, node, pin }],
@@ -132,40 +161,43 @@ async function consumeInvitation(
   );
 }
 
-function requireCurrentInvitation(call: Call, invite: StoredInvite): void {
-  if (invite.expiresMs <= call.now)
-    throw new LockstepError('denied', `the invitation expired at ${new Date(invite.expiresMs).toISOString()}`);
-  requireExpiryOutsideStep(call, invite.expiresMs);
-  if (wasWrittenBeforeRollback(call, inviteStorageKey(invite.id)))
-    throw new LockstepError('denied', 'the invitation predates a restore or recovery: create a new one');
-}
-
+/** Adds the learner. With an invitation of auto-join, it may replace the member that has the same address. */
 async function addLearner(
   call: Call,
   deps: AdmitNodeDependencies,
-  invite: StoredInvite,
-  member: Member,
+  options: { readonly invite: StoredInvite; readonly member: Member; readonly membership: Membership },
 ): Promise<void> {
-  const { consensus } = deps;
-  const { membership } = await fetchMembers(consensus);
-  const existing = findMemberById(membership, member.node);
-  if (existing !== undefined && listMemberIds(membership).includes(member.node)) {
-    // The node is already a member. It is retrying because it did not receive the first response.
-    if (existing.pin === member.pin && existing.incarnation === member.incarnation) return;
-    throw new LockstepError('failed-precondition', `node ${member.node} is a member already, with another key or disk`);
-  }
+  const { invite, member, membership } = options;
   const old = findPredecessor(membership, member.node, member.apiAddress);
   if (old === undefined || invite.note !== formatAutoJoinNote(member.apiAddress)) {
-    await requestMembershipChange(consensus, {
+    await requestMembershipChange(deps.consensus, {
       steps: [{ kind: 'add-learner', node: member.node }],
       members: [member],
     });
     return;
   }
-  // A node may repeat its request with a used invitation at any time, but must not keep the right to remove a member.
-  requireCurrentInvitation(call, invite);
   await replaceMember(call, deps, old, member);
   await deps.record([{ type: 'memberIntentSet', node: old.node, isVoter: false, isRemoved: true }], []);
+}
+
+/**
+ * Checks the invitation again, because a membership change is not a transaction, and so cannot expect that the
+ * invitation is still valid. If it has ended meanwhile, removes the new member and throws `denied`.
+ */
+async function removeIfInvitationEnded(
+  { state, cluster }: Call,
+  deps: AdmitNodeDependencies,
+  inviteId: string,
+  { node }: Member,
+): Promise<void> {
+  const now = await deps.runtime.confirmRead(performance.now() + requestDeadlineMs);
+  const invite = readInvite(state, inviteId);
+  const end =
+    invite === undefined ? 'the invitation was revoked' : findInviteEnd(deps.runtime, { state, cluster, now }, invite);
+  if (end === undefined) return;
+  await requestMembershipChange(deps.consensus, { steps: [{ kind: 'remove', node }], members: [] });
+  await deps.record([{ type: 'memberIntentSet', node, isVoter: false, isRemoved: true }], []);
+  throw endedInvitationError(end);
 }
 
 /** Lists the other members for a joining node. The node uses this list until it receives its first Raft snapshot. */

@@ -32,6 +32,7 @@ export const clusterFeature: Feature<{ readonly carryover: Carryover }, Dependen
     const mount = clusterMounts.system;
     const engine = memberRoutes({
       ...config,
+      runtime,
       consensus,
       readBootstrapCa,
       memberSealer: machine.memberSealer,

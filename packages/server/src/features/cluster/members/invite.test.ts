@@ -4,6 +4,7 @@ import { selectInvitesToPrune } from './invite.ts';
 import { storedInvitesMax } from './limits.ts';
 
 const nowMs = 1_000;
+const isUsable = ({ use, expiresMs }: StoredInvite): boolean => use === undefined && expiresMs > nowMs;
 
 function createInvite(id: number, options: { readonly isUsed?: boolean; readonly expiresMs: number }): StoredInvite {
   const use = options.isUsed === true ? { node: 7, pin: 'ab' } : undefined;
@@ -16,9 +17,9 @@ test('prunes the oldest used or expired invitation to make room for a new one', 
     createInvite(index, { expiresMs: nowMs - index }),
   );
   const open = createInvite(1_000, { expiresMs: nowMs + 1 });
-  expect(selectInvitesToPrune([open, ...expired], nowMs)).toEqual([]);
+  expect(selectInvitesToPrune([open, ...expired], isUsable)).toEqual([]);
   expect(
-    selectInvitesToPrune([open, ...expired, createInvite(2_000, { isUsed: true, expiresMs: nowMs + 9 })], nowMs),
+    selectInvitesToPrune([open, ...expired, createInvite(2_000, { isUsed: true, expiresMs: nowMs + 9 })], isUsable),
   ).toEqual([String(storedInvitesMax - 3)]);
 });
 
@@ -26,5 +27,5 @@ test('never prunes an invitation that is still usable', () => {
   const open = Array.from({ length: storedInvitesMax + 3 }, (_, index) =>
     createInvite(index, { expiresMs: nowMs + 1 }),
   );
-  expect(selectInvitesToPrune(open, nowMs)).toEqual([]);
+  expect(selectInvitesToPrune(open, isUsable)).toEqual([]);
 });

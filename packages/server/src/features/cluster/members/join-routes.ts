@@ -8,9 +8,11 @@ import {
   textField,
   refuseNulls,
 } from '@lockstep/contract/fields';
+import type { ConsensusNode } from '@lockstep/core/node-options';
 import type { StateMachine } from '@lockstep/core/port';
 import { readInvite } from '@lockstep/engine-system/cluster-state';
 import type { ClusterCa, SystemFact } from '@lockstep/engine-system/facts.generated';
+import { listProvenMembers } from '../../../request/proven-members.ts';
 import { deriveRejoinKeys } from './auto-join/rejoin-keys.ts';
 import { admitNode, type AdmitNodeDependencies } from './admit-node.ts';
 import { fetchMembers } from './leader-requests.ts';
@@ -19,10 +21,11 @@ import type { MembershipChangeDependencies } from './change-members.ts';
 import { JoinRateLimiter } from './join-rate-limiter.ts';
 import { handleAutoJoinRequest, autoJoinRequestField } from './auto-join/handle-auto-join.ts';
 import type { AutoJoinConfig } from './auto-join/protocol.ts';
-import { createInvitation, type InviteDependencies, buildInviteReply, readInvites } from './invite.ts';
+import { createInvitation, type InviteDependencies, listInvitations } from './invite.ts';
 import { defaultInviteTtlSeconds, inviteTtlSecondsMax } from './limits.ts';
 
 export interface JoinRouteDependencies extends Omit<AdmitNodeDependencies, 'failedJoins' | 'rules'> {
+  readonly consensus: ConsensusNode;
   readonly rules: () => MembershipChangeDependencies['rules'];
   /** Returns the CA that this node created at bootstrap, while its key is still on the local disk. */
   readonly readBootstrapCa: () => ClusterCa | undefined;
@@ -40,7 +43,9 @@ export function joinRoutes(options: JoinRouteDependencies): readonly Route<Syste
 async function loadInviteDependencies(options: JoinRouteDependencies): Promise<InviteDependencies> {
   return {
     clusterId: options.clusterId,
+    runtime: options.runtime,
     view: await fetchMembers(options.consensus),
+    provenMembers: listProvenMembers(options.consensus),
     rules: options.rules(),
     loadOrGenerateCa: async ({ random, now: nowMs }) =>
       options.readBootstrapCa() ?? (await generateClusterCa({ clusterId: options.clusterId, random, nowMs })),
@@ -54,7 +59,7 @@ function inviteRoutes(options: JoinRouteDependencies): readonly Route<SystemFact
       path: 'cluster/invite',
       issues: 'join-token',
       rejectsUnknownFields: true,
-      summary: 'Create a single-use join token, which is returned only once',
+      summary: "Create a single-use join token, which is returned only once and ends with the caller's token",
       needsSudo: true,
       fields: refuseNulls({
         ttl: durationField({
@@ -80,11 +85,7 @@ function inviteRoutes(options: JoinRouteDependencies): readonly Route<SystemFact
       summary: 'List used and unused invitations',
       needsSudo: true,
       fields: {},
-      handle: async (call) => {
-        const invites = await readInvites(call);
-        const info = Object.fromEntries(invites.map((invitation) => [invitation.id, buildInviteReply(invitation)]));
-        return { reply: { data: { keys: invites.map(({ id }) => id), key_info: info } } };
-      },
+      handle: (call) => listInvitations(call, options.runtime),
     }),
     route.reviewed({
       operation: 'delete',

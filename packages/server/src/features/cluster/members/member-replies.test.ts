@@ -40,6 +40,7 @@ test.each<[string, Partial<MemberHealth>, number, SnapshotSpaceShortage?]>([
   const reply = buildMembersReply(view, {
     rules: getDefaultMembershipChangeRules(defaultRaftTimings),
     isIntendedVoter: () => true,
+    provenMembers: [],
     reports: new Map([[NodeId(spaceShortage === 'sending' ? 1 : 3), { spaceShortage }]]),
   });
   expect(reply).toMatchObject({

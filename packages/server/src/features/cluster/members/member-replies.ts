@@ -26,6 +26,8 @@ export interface MembersReplyOptions {
   readonly isIntendedVoter: (node: NodeId) => boolean | undefined;
   /** The members' latest status reports to this node. */
   readonly reports: ReadonlyMap<NodeId, Pick<NodeStatusReport, 'spaceShortage'>>;
+  /** The members that have proven the cluster's keys to this node. */
+  readonly provenMembers: readonly { readonly node: NodeId }[];
 }
 
 /** Builds the response of `sys/cluster/members`: the members, their health and the quorum. */
@@ -81,6 +83,7 @@ function buildMemberReply(view: LeaderClusterView, node: NodeId, context: Member
     peer_address: record?.peerAddress ?? '',
     api_address: record?.apiAddress ?? '',
     grpc_address: record?.grpcAddress ?? '',
+    keys_proven: context.provenMembers.some((member) => member.node === node),
     match_index: health?.match ?? 0,
     entries_behind: lag,
     last_contact_ms: silentMs ?? null,

@@ -4,14 +4,15 @@ import { type Engine, type Route, createRouteFactory } from '@lockstep/contract/
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, integerField, textField, refuseNull, refuseNulls } from '@lockstep/contract/fields';
 import type { NodeId } from '@lockstep/contract/ids';
+import type { JsonObject } from '@lockstep/contract/json';
 import { getDefaultMembershipChangeRules } from '@lockstep/core/members/plan-change';
-import type { Consensus } from '@lockstep/core/port';
 import type { MembershipStep } from '@lockstep/core/raft/types';
 import { defaultRaftTimings, type RaftTimings } from '@lockstep/core/clocks/timings';
 import type { ReadableState } from '@lockstep/contract/state';
 import { readAutopilotSettings, readDesiredMemberRole } from '@lockstep/engine-system/cluster-state';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
+import { listProvenMembers } from '../../../request/proven-members.ts';
 import { fetchMembers } from './leader-requests.ts';
 import { fetchAutopilotState, buildAutopilotReply } from './autopilot-state.ts';
 import { type MembershipChangeDependencies, changeNodeMembership, transferLeadership } from './change-members.ts';
@@ -24,7 +25,6 @@ import { buildHaStatusReply, buildRaftConfigurationReply } from './vault-raft.ts
 import { defineRoutes } from '@lockstep/contract/built-in-route';
 
 export interface MemberRouteDependencies extends Omit<JoinRouteDependencies, 'rules'> {
-  readonly consensus: Consensus;
   /** Id of the local node. */
   readonly id: NodeId;
   /** Undefined means the default timings. */
@@ -113,15 +113,9 @@ function clusterRoutes(options: MemberRouteDependencies): readonly Route<SystemF
       isPriority: true,
       summary: 'List the members, their health and the quorum',
       fields: {},
-      handle: async ({ state }) => {
-        const isIntendedVoter = (member: NodeId): boolean | undefined => readDesiredMemberRole(state, member)?.isVoter;
-        const { rules } = buildChangeDependencies(options);
-        const view = await fetchMembers(options.consensus);
-        const data = buildMembersReply(view, { rules, isIntendedVoter, reports: options.consensus.status().reports });
-        return { reply: { data: { ...data, recoveries: buildRecoveryHistoryReply(state) } } };
-      },
+      handle: async ({ state }) => ({ reply: { data: await readMembers(options, state) } }),
     }),
-    changeRoute('cluster/promote', 'add-voter', 'Promote a caught-up learner to voter'),
+    changeRoute('cluster/promote', 'add-voter', 'Promote an unsealed, caught-up learner to voter'),
     changeRoute('cluster/demote', 'add-learner', 'Demote a voter to learner'),
     changeRoute('cluster/remove', 'remove', 'Remove a member permanently; its id cannot be reused'),
     route.reviewed({
@@ -150,6 +144,17 @@ function clusterRoutes(options: MemberRouteDependencies): readonly Route<SystemF
         }),
     }),
   ];
+}
+
+async function readMembers(options: MemberRouteDependencies, state: ReadableState): Promise<JsonObject> {
+  const { consensus } = options;
+  const members = buildMembersReply(await fetchMembers(consensus), {
+    rules: buildChangeDependencies(options).rules,
+    isIntendedVoter: (member) => readDesiredMemberRole(state, member)?.isVoter,
+    reports: consensus.status().reports,
+    provenMembers: listProvenMembers(consensus),
+  });
+  return { ...members, recoveries: buildRecoveryHistoryReply(state) };
 }
 
 function upgradeRoutes({ consensus }: MemberRouteDependencies): readonly Route<SystemFact>[] {

@@ -1,5 +1,5 @@
 import type { LogIndex, NodeId } from '@lockstep/contract/ids';
-import type { ConsensusNode, NodeStatusWithMetrics } from '@lockstep/core/node';
+import type { ConsensusNode } from '@lockstep/core/node';
 import type { SnapshotDownloader, SnapshotSource } from '@lockstep/core/peers/snapshot-transfer';
 import { logTaskFailure, type Logger } from '../../../telemetry/log.ts';
 import type { NodeStateMachine } from '../../../apply/state-machine.ts';
@@ -13,6 +13,7 @@ import type { SealController } from '../../../apply/seal-controller.ts';
 import type { DiskBudget } from '@lockstep/storage/disk-budget';
 import type { StateDb } from '@lockstep/storage/state-db';
 import { requestDeadlineMs } from '../../../limits.ts';
+import { findProvenLeader } from '../../../request/proven-members.ts';
 import type { PendingRestore } from '../../../apply/control-entry.ts';
 import type { LogWriter } from '../../../request/runtime-interfaces.ts';
 import type { Carryover } from '../../../request/record-rules.ts';
@@ -91,12 +92,6 @@ function listOtherMembers(consensus: ConsensusNode): readonly NodeId[] {
   return raft.leader === 0 || raft.leader === id ? others : [raft.leader, ...others];
 }
 
-/** Returns the leader's API address, or undefined if there is no leader or its address is unknown. */
-function findLeaderAddress({ raft, members }: NodeStatusWithMetrics): string | undefined {
-  const address = members.find(({ node }) => node === raft.leader)?.apiAddress;
-  return address === '' ? undefined : address;
-}
-
 export interface SnapshotDependencies extends RestoreInstallerAndFileStore {
   readonly config: {
     readonly clusterId: string;
@@ -137,7 +132,7 @@ export function createSnapshotServices(
     ...deps,
     carryovers,
     clusterId: config.clusterId,
-    leaderAddress: () => findLeaderAddress(consensus.status()),
+    leaderAddress: () => findProvenLeader(consensus)?.apiAddress || undefined,
     readTime: async () => ({
       nowMs: await runtime.confirmRead(performance.now() + requestDeadlineMs),
       ...runtime.time,

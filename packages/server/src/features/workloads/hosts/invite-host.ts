@@ -11,14 +11,12 @@ import { assert, LockstepError } from '@lockstep/contract/errors';
 import type { HostCredentials, HostInvitation } from '@lockstep/contract/service-reports';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { generateUuid } from '@lockstep/contract/uuid';
-import type { Membership } from '@lockstep/core/raft/types';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { appRoleMount, getHostGroupRoleName } from '@lockstep/service/names';
 import type { Runtime } from '../../../request/runtime.ts';
 import { requireRoomForWrapping } from '../../../request/namespace-quotas.ts';
 import { getCallScope } from '../../../request/scope.ts';
 import { buildWrappingToken } from '../../../request/wrapping/wrapping-token.ts';
-import { listInvitationMembers } from '../../../request/invitation-members.ts';
 import { requireRoomToRetire, requireUncontained } from '../../access/containment/retire.ts';
 import type { GroupRequests } from './group-requests.ts';
 import { enrollmentGraceMs, invitationTtlSeconds } from './limits.ts';
@@ -28,7 +26,7 @@ import { describeIssuedSecretId } from './secret-ids.ts';
 
 export interface InviteOptions extends Pick<StoredHost, 'group' | 'name'> {
   readonly requests: GroupRequests;
-  readonly membership: Membership;
+  readonly members: HostInvitation['members'];
 }
 
 /** Creates a host with its entity and secret ID, and wraps the secret ID. It replaces an invitation that is still pending. */
@@ -68,7 +66,7 @@ export async function inviteHost(
     group,
     wrapping_token: wrapping.wrapped.token,
     expire_time: new Date(expiresMs).toISOString(),
-    members: listInvitationMembers(options.membership),
+    members: options.members,
   };
   return {
     facts: [...replaced.facts, ...identityFacts, { type: 'hostStored', ...entry, ...secretId, ...times }],

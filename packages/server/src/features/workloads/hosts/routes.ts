@@ -5,9 +5,10 @@ import { type Call, createRouteFactory, type Engine, type Route } from '@lockste
 import { assert, fieldError } from '@lockstep/contract/errors';
 import { integerField, textField } from '@lockstep/contract/fields';
 import type { HostIdentity } from '@lockstep/contract/service-reports';
-import type { Consensus } from '@lockstep/core/port';
+import type { ConsensusNode } from '@lockstep/core/node-options';
 import { nameLengthMax } from '@lockstep/service/limits';
 import { requireName } from '@lockstep/service/names';
+import { listInvitationMembers } from '../../../request/proven-members.ts';
 import type { Runtime } from '../../../request/runtime.ts';
 import type { OpenGroup } from './group-requests.ts';
 import { reportFields, requireCallingHost, storeReport } from './host-reports.ts';
@@ -18,7 +19,7 @@ import { expireInvitation, releaseEmptyGroup, removeHost } from './remove-host.t
 import { defineRoutes } from '@lockstep/contract/built-in-route';
 
 export interface HostRouteDependencies {
-  readonly consensus: Pick<Consensus, 'status'>;
+  readonly consensus: Pick<ConsensusNode, 'status' | 'problems'>;
   readonly openGroup: OpenGroup;
 }
 
@@ -68,8 +69,8 @@ export function createHostRoutes(runtime: Runtime, deps: HostRouteDependencies):
         fields: hostFields,
         handle: async (call, fields) => {
           const [group, name] = [requireName('group', fields.group), requireHostName(fields.name)];
-          const { membership } = deps.consensus.status();
-          return await inviteHost(runtime, call, { group, name, membership, requests: deps.openGroup(call, group) });
+          const members = listInvitationMembers(deps.consensus);
+          return await inviteHost(runtime, call, { group, name, members, requests: deps.openGroup(call, group) });
         },
       }),
       route.reviewed({

@@ -79,7 +79,7 @@ export async function handleAutoJoinRequest(
   };
   const { pin, facts } = await buildInviteFacts(call, deps, {
     invitation,
-    invites: await readInvitesAndCheckLimit(call),
+    invites: await readInvitesAndCheckLimit(call, deps.runtime),
   });
   return { facts, reply: buildReply(pin, invitation.expiresMs) };
 }

@@ -1,0 +1,46 @@
+<<<<<<< Updated upstream
+import type { NodeId } from '@lockstep/contract/ids';
+import type { HostInvitation } from '@lockstep/contract/service-reports';
+import type { Membership } from '@lockstep/core/raft/types';
+import { invitationMembersMax } from '../limits.ts';
+
+/** Returns the addresses for the invitation of a host or user. Those of the primary region come first. */
+export function listInvitationMembers(
+  { memberList }: Membership,
+  isListed: (node: NodeId) => boolean = () => true,
+): HostInvitation['members'] {
+  const isStandby = (region: string): number => Number(region !== (memberList?.primaryRegion ?? region));
+  return (memberList?.members ?? [])
+    .filter(({ node, apiAddress }) => apiAddress !== '' && isListed(node))
+=======
+// A join token alone gets its holder a membership, and a certificate for any address. A node therefore directs clients
+// only to the members that have proven the cluster's keys to it. See "Joining the cluster" in SECURITY.md.
+import type { HostInvitation } from '@lockstep/contract/service-reports';
+import type { ConsensusNode } from '@lockstep/core/node-options';
+import type { Member } from '@lockstep/core/raft/types';
+import { invitationMembersMax } from '../limits.ts';
+
+type MemberSource = Pick<ConsensusNode, 'status' | 'problems'>;
+
+/** Returns this node, and the members that have proven the cluster's keys since it started. */
+export function listProvenMembers(consensus: MemberSource): readonly Member[] {
+  return consensus.status().members.filter(({ node }) => consensus.problems.hasEverProvenKeys(node));
+}
+
+/** Returns the leader, or undefined if there is none or it has not proven the cluster's keys. */
+export function findProvenLeader(consensus: MemberSource): Member | undefined {
+  const { leader } = consensus.status().raft;
+  return listProvenMembers(consensus).find(({ node }) => node === leader);
+}
+
+/** Returns the addresses for the invitation of a host or user. Those of the primary region come first. */
+export function listInvitationMembers(consensus: MemberSource): HostInvitation['members'] {
+  const { memberList } = consensus.status().membership;
+  const isStandby = (region: string): number => Number(region !== (memberList?.primaryRegion ?? region));
+  return listProvenMembers(consensus)
+    .filter(({ apiAddress }) => apiAddress !== '')
+>>>>>>> Stashed changes
+    .map(({ apiAddress: address, region = '' }) => ({ address, region }))
+    .sort((a, b) => isStandby(a.region) - isStandby(b.region))
+    .slice(0, invitationMembersMax);
+}
