@@ -129,14 +129,14 @@ export class SimulatedCluster {
     for (const machine of this.machines) [machine.syncMs, machine.offloadMs] = [delays.syncMs, delays.offloadMs];
   }
 
-  /** Adds a machine that is configured like the first, but belongs to no cluster. */
-  addEmptyMachine(): Machine {
+  /** Adds a machine that is configured like the first, but belongs to no cluster. `settings` replace top-level keys. */
+  addEmptyMachine(settings: object = {}): Machine {
     const [name, port] = [`node-${this.#machineCount + 1}`, 25_000 + 10 * this.#machineCount];
     const [model, file] = [join(this.folder.path, 'node-1/config.json'), join(this.folder.path, name, 'config.json')];
     const { cluster_id: _id, members: _members, ...common } = JSON.parse(readFileSync(model, 'utf8'));
     const [http, grpc, peer] = [0, 1, 2].map((offset) => ({ address: `127.0.0.1:${port + offset}` }));
     mkdirSync(dirname(file));
-    writeFileSync(file, JSON.stringify({ ...common, node: { name }, http, grpc, peer }));
+    writeFileSync(file, JSON.stringify({ ...common, node: { name }, http, grpc, peer, ...settings }));
     const startConfig = readStartConfig(file);
     // The join replaces this provisional configuration.
     const { dataDirectory } = startConfig.config;

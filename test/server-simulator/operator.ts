@@ -44,7 +44,7 @@ export async function invite({ write }: World): Promise<string> {
   return (await write<{ token: string }>('sys/cluster/invite', { ttl: '24h' }, inRoot)).data.token;
 }
 
-export async function removeMember({ call }: World, { name }: Machine): Promise<void> {
+export async function removeMember({ call }: World, { name }: Pick<Machine, 'name'>): Promise<void> {
   const response = await call('write', 'sys/cluster/remove', { node: name }, inRoot);
   if (response.code !== 'not-found') requireOk(response, `the removal of ${name}`);
 }
