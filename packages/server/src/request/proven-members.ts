@@ -1,18 +1,3 @@
-<<<<<<< Updated upstream
-import type { NodeId } from '@lockstep/contract/ids';
-import type { HostInvitation } from '@lockstep/contract/service-reports';
-import type { Membership } from '@lockstep/core/raft/types';
-import { invitationMembersMax } from '../limits.ts';
-
-/** Returns the addresses for the invitation of a host or user. Those of the primary region come first. */
-export function listInvitationMembers(
-  { memberList }: Membership,
-  isListed: (node: NodeId) => boolean = () => true,
-): HostInvitation['members'] {
-  const isStandby = (region: string): number => Number(region !== (memberList?.primaryRegion ?? region));
-  return (memberList?.members ?? [])
-    .filter(({ node, apiAddress }) => apiAddress !== '' && isListed(node))
-=======
 // A join token alone gets its holder a membership, and a certificate for any address. A node therefore directs clients
 // only to the members that have proven the cluster's keys to it. See "Joining the cluster" in SECURITY.md.
 import type { HostInvitation } from '@lockstep/contract/service-reports';
@@ -39,7 +24,6 @@ export function listInvitationMembers(consensus: MemberSource): HostInvitation['
   const isStandby = (region: string): number => Number(region !== (memberList?.primaryRegion ?? region));
   return listProvenMembers(consensus)
     .filter(({ apiAddress }) => apiAddress !== '')
->>>>>>> Stashed changes
     .map(({ apiAddress: address, region = '' }) => ({ address, region }))
     .sort((a, b) => isStandby(a.region) - isStandby(b.region))
     .slice(0, invitationMembersMax);
