@@ -49,7 +49,7 @@ export function parseStoredNote(stored: string): { readonly note: string; readon
 }
 
 /** Returns when an invitation expires. One without an author lasts no longer than auto-join needs. */
-export function getInviteExpiryMs({ note, createdMs, expiresMs }: Omit<StoredInvite, 'key' | 'use'>): number {
+export function getInviteExpiryMs({ note, createdMs, expiresMs }: StoredInvite): number {
   const hasAuthor = parseStoredNote(note).authorTokenId !== undefined;
   return hasAuthor ? expiresMs : Math.min(expiresMs, createdMs + autoJoinInviteTtlMs);
 }

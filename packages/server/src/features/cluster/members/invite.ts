@@ -12,13 +12,7 @@ import { readClusterCa, readInvite } from '@lockstep/engine-system/cluster-state
 import { inviteStorageKey, invitePrefix } from '@lockstep/engine-system/keys';
 import type { ClusterCa, StoredInvite, SystemFact } from '@lockstep/engine-system/facts.generated';
 import type { TokenVerifier } from '../../../request/runtime-interfaces.ts';
-import {
-  findInviteEnd,
-  formatStoredNote,
-  getInviteExpiryMs,
-  parseStoredNote,
-  requireInviteAuthor,
-} from './invite-validity.ts';
+import { findInviteEnd, formatStoredNote, parseStoredNote, requireInviteAuthor } from './invite-validity.ts';
 import { encodeJoinToken, deriveJoinKey } from './join-token.ts';
 import { storedInvitesMax, unusedInvitesMax, joinTokenAddressesMax, joinSecretBytes } from './limits.ts';
 import { buildMembershipChangeReply } from './member-replies.ts';
@@ -165,7 +159,7 @@ function buildInviteReply(invite: Omit<StoredInvite, 'key'>): JsonObject {
     note: parseStoredNote(invite.note).note,
     non_voter: !invite.isVoter,
     created_at: new Date(invite.createdMs).toISOString(),
-    expires_at: new Date(getInviteExpiryMs(invite)).toISOString(),
+    expires_at: new Date(invite.expiresMs).toISOString(),
     used_by: invite.use === undefined ? '' : String(invite.use.node),
   };
 }
