@@ -1,6 +1,6 @@
 'use strict';
 const { accessSync, constants, existsSync, mkdirSync, readFileSync } = require('node:fs');
-const { join } = require('node:path');
+const { dirname, join } = require('node:path');
 const { acquireBundle, bundlesFolder, root } = require('./checkout-bundles.cjs');
 
 /** If the sources change during this many builds in a row, the program runs from the sources. */
@@ -28,8 +28,9 @@ function ensureBundle() {
 }
 
 function runBuilder() {
-  if (!existsSync(bundlesFolder)) mkdirSync(bundlesFolder, { recursive: true });
-  accessSync(bundlesFolder, constants.W_OK);
+  // On a read-only file system, a recursive `mkdirSync` reports ENOENT instead of EROFS.
+  accessSync(findExistingFolder(bundlesFolder), constants.W_OK);
+  mkdirSync(bundlesFolder, { recursive: true });
   if (require('node:tty').isatty(2)) process.stderr.write('lockstep: bundling the changed sources …\n');
   const options = { cwd: root, env: {}, stdio: ['ignore', 'ignore', 'inherit'] };
   const { status } = require('node:child_process').spawnSync(
@@ -38,6 +39,11 @@ function runBuilder() {
     options,
   );
   if (status !== 0) process.exit(1);
+}
+
+/** Returns `folder` if it exists, and otherwise its nearest ancestor that does. */
+function findExistingFolder(folder) {
+  return existsSync(folder) ? folder : findExistingFolder(dirname(folder));
 }
 
 /** Lists the options that make Node.js run other code first, each with its value. */
