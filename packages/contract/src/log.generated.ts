@@ -51,12 +51,15 @@ export interface IdempotencyRequest {
   /** Version of the idempotency record that this request replaces, or 0 for the first request. */
   readonly supersedesVersion: number;
   readonly isFromResult: boolean;
+  /** The request's `X-Lockstep-Attempt`. Absent if it had none, and before fact version 14. */
+  readonly attemptNumber: number | undefined;
 }
 export const idempotencyRequestCodec: wire.MessageCodec<IdempotencyRequest> = wire.message({
   key: wire.text(1),
   reply: wire.optionalText(2),
   supersedesVersion: wire.uint(3),
   isFromResult: wire.bool(4),
+  attemptNumber: wire.optionalUint(5),
 });
 
 export interface TransactionAuthor {
@@ -483,12 +486,15 @@ export interface IdempotencyRecord {
    */
   readonly reply: string | undefined;
   readonly isFromResult: boolean;
+  /** See `IdempotencyRequest.attempt_number`. */
+  readonly attemptNumber: number | undefined;
 }
 export const idempotencyRecordCodec: wire.MessageCodec<IdempotencyRecord> = wire.message({
   atMs: wire.uint(1),
   results: wire.text(2),
   reply: wire.optionalText(3),
   isFromResult: wire.bool(4),
+  attemptNumber: wire.optionalUint(5),
 });
 
 /** History of forced recoveries, oldest first. Stored in the system mount. */
