@@ -79,6 +79,7 @@ func call[In, Out any](rpc func(context.Context, In, ...grpc.CallOption) (Out, e
 		headers.Set("authorization", "Bearer "+auth.ClientToken)
 	}
 	for attempt := 1; ; attempt++ {
+		headers.Set("x-lockstep-attempt", fmt.Sprint(attempt))
 		ctx, cancel := context.WithTimeout(metadata.NewOutgoingContext(context.Background(), headers), 5*time.Second)
 		response, err := rpc(ctx, request)
 		cancel()

@@ -63,8 +63,9 @@ def call(rpc, request, auth):
     if auth:
         metadata.append(("authorization", f"Bearer {auth.client_token}"))
     for attempt in range(1, 6):
+        number = ("x-lockstep-attempt", str(attempt))
         try:
-            return rpc(request, timeout=5, metadata=metadata)
+            return rpc(request, timeout=5, metadata=[*metadata, number])
         except grpc.RpcError as error:
             print("failed:", error.code().name, error.details())
             if attempt == 5 or error.code().name not in RETRYABLE:

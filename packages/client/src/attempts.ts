@@ -45,6 +45,8 @@ export interface RequestAttemptParams {
   /** Empty for the root namespace. */
   readonly namespace: string;
   readonly idempotencyKey: string | undefined;
+  /** Greater than the number of each earlier attempt with the same key. It is sent only with a key. */
+  readonly attemptNumber: number;
   readonly wrapSeconds: number | undefined;
   /** Cancels this attempt. It may stop following the caller's signal once the attempt has a result. */
   readonly signal: AbortSignal | undefined;
@@ -149,7 +151,18 @@ export class RequestRetrier {
       const isRepeatable = isRead || idempotencyKey !== undefined;
       const mayMove = isRepeatable && configured.length > 1 && !this.#pool.isKnownHealthy(endpoint);
       const timeoutMs = mayMove ? limitAttemptTimeout(remainingMs) : remainingMs;
-      const attempt = { endpoint, timeoutMs, token, namespace, idempotencyKey, wrapSeconds, signal, epochs };
+      const attemptNumber = generateAttemptNumber();
+      const attempt = {
+        endpoint,
+        timeoutMs,
+        token,
+        namespace,
+        idempotencyKey,
+        attemptNumber,
+        wrapSeconds,
+        signal,
+        epochs,
+      };
       last = await (isPinned
         ? send(attempt)
         : this.#sendAndJudge(send, attempt, isRepeatable && count + 1 < attemptsMax, requestOptions));
@@ -183,38 +196,44 @@ export class RequestRetrier {
   ): Promise<RequestAttemptResult<Data>> {
     const { endpoint, timeoutMs, signal } = attempt;
     const startedMs = performance.now();
-    let timer: NodeJS.Timeout | undefined;
-    let abandoned: RequestAttemptResult<Data> | undefined;
-    // A node that resumes would take an abandoned attempt for a retry, and revoke the credential that the real retry has returned.
-    // Reads are cancelled too, because a batch stays open until all of its calls have ended.
-    const canAbandon = timeoutMs > silenceMsMax && (mayAbandon || options.mayAbandon === true);
-    const cancellation = canAbandon ? new AbortController() : undefined;
-    const cancel = (): void => cancellation?.abort();
-    if (canAbandon) signal?.addEventListener('abort', cancel);
-    const result = await new Promise<RequestAttemptResult<Data>>((resolve, reject) => {
-      send(cancellation === undefined ? attempt : { ...attempt, signal: cancellation.signal }).then(resolve, reject);
-      const check = async (): Promise<void> => {
-        // A subscription can end at any time, and checking for that costs no request.
-        timer = setTimeout(
-          () => void check(),
-          this.#pool.isKnownHealthy(endpoint) ? probeIntervalMsMin : silenceMsMax,
-        ).unref();
-        if (!(await this.#pool.checkSilence(endpoint)) || !canAbandon) return;
-        abandoned = { kind: 'unknown', message: `no response from ${endpoint.address.text}, whose health check fails` };
-        resolve(abandoned);
-      };
-      if (timeoutMs > silenceMsMax) timer = setTimeout(() => void check(), silenceMsMax).unref();
-    }).finally(() => {
-      clearTimeout(timer);
-      signal?.removeEventListener('abort', cancel);
-    });
-    if (result === abandoned) cancel();
+    const result = await (timeoutMs > silenceMsMax
+      ? this.#sendAndWatch(send, attempt, mayAbandon || options.mayAbandon === true)
+      : send(attempt));
     const isLate = performance.now() - startedMs > timeoutMs / 2;
     if (isLate && isTimeout(result) && this.#pool.isKnownHealthy(endpoint)) return result;
     const isHurried = timeoutMs < attemptTimeoutMsMin && isLate;
     if (result.kind !== 'applied' && (isHurried || signal?.aborted === true)) this.#pool.recordGiveUp(endpoint);
     else this.#pool.record(endpoint, isFinalOverload(result, options) ? { kind: 'applied' } : result);
     return result;
+  }
+
+  /** Checks the endpoint while its response is late. If `mayAbandon`, it cancels the attempt once the endpoint has failed. */
+  #sendAndWatch<Data>(
+    send: RequestAttemptSender<Data>,
+    attempt: RequestAttemptParams,
+    mayAbandon: boolean,
+  ): Promise<RequestAttemptResult<Data>> {
+    const { endpoint, signal } = attempt;
+    // A node that resumes skips a cancelled attempt. It cannot yet compare the attempts' numbers during an upgrade from 0.1.0-rc.2.
+    const cancellation = new AbortController();
+    const cancel = (): void => cancellation.abort();
+    signal?.addEventListener('abort', cancel);
+    let timer: NodeJS.Timeout | undefined;
+    return new Promise<RequestAttemptResult<Data>>((resolve, reject) => {
+      send({ ...attempt, signal: cancellation.signal }).then(resolve, reject);
+      const check = async (): Promise<void> => {
+        // A subscription can end at any time, and checking for that costs no request.
+        const delayMs = this.#pool.isKnownHealthy(endpoint) ? probeIntervalMsMin : silenceMsMax;
+        timer = setTimeout(() => void check(), delayMs).unref();
+        if (!(await this.#pool.checkSilence(endpoint)) || !mayAbandon) return;
+        resolve({ kind: 'unknown', message: `no response from ${endpoint.address.text}, whose health check fails` });
+        cancel();
+      };
+      timer = setTimeout(() => void check(), silenceMsMax).unref();
+    }).finally(() => {
+      clearTimeout(timer);
+      signal?.removeEventListener('abort', cancel);
+    });
   }
 
   /** Returns whether the budget allows a retry. Only overload is charged, so that failover from a broken node always works. */
@@ -234,6 +253,14 @@ export class RequestRetrier {
     if (requestOptions.idempotencyKey !== undefined) return requestOptions.idempotencyKey;
     return (requestOptions.idempotencyKeys ?? this.#options.idempotencyKeys) === 'none' ? undefined : randomUUID();
   }
+}
+
+/**
+ * Returns the microseconds since the Unix epoch, on a clock that never goes back within this process. A count would start again
+ * when the caller repeats its idempotency key in another call, client or process.
+ */
+function generateAttemptNumber(): number {
+  return Math.floor((performance.timeOrigin + performance.now()) * 1_000);
 }
 
 /**

@@ -68,7 +68,10 @@ export function buildMetadata(attemptContext: RequestAttemptParams): Metadata {
   const metadata = new Metadata();
   if (attemptContext.token !== undefined) metadata.set('authorization', `Bearer ${attemptContext.token.trim()}`);
   if (attemptContext.namespace !== '') metadata.set('x-vault-namespace', attemptContext.namespace);
-  if (attemptContext.idempotencyKey !== undefined) metadata.set('idempotency-key', attemptContext.idempotencyKey);
+  if (attemptContext.idempotencyKey !== undefined) {
+    metadata.set('idempotency-key', attemptContext.idempotencyKey);
+    metadata.set('x-lockstep-attempt', String(attemptContext.attemptNumber));
+  }
   if (attemptContext.wrapSeconds !== undefined) metadata.set('x-vault-wrap-ttl', `${attemptContext.wrapSeconds}s`);
   if (attemptContext.epochs.text !== '') metadata.set(epochHeader, attemptContext.epochs.text);
   return metadata;

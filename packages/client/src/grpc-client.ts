@@ -197,7 +197,13 @@ class GrpcTransport {
 
   /** Uses `SysService.Call`, because grpc.health.v1 names neither the cluster nor its members. */
   async #readHealth(endpoint: Endpoint, query: JsonObject): Promise<HealthResponse | undefined> {
-    const anonymous = { token: undefined, namespace: '', idempotencyKey: undefined, wrapSeconds: undefined };
+    const anonymous = {
+      token: undefined,
+      namespace: '',
+      idempotencyKey: undefined,
+      attemptNumber: 1,
+      wrapSeconds: undefined,
+    };
     const { signal } = this.#closing;
     const attempt = { ...anonymous, endpoint, timeoutMs: probeTimeoutMs, signal, epochs: this.#pool.epochs };
     const message = buildCallRequest('read', 'sys/health', query);

@@ -256,7 +256,10 @@ export function buildAttemptHeaders(attemptContext: RequestAttemptParams): { [na
   };
   if (attemptContext.token !== undefined) headers['X-Vault-Token'] = attemptContext.token.trim();
   if (attemptContext.namespace !== '') headers['X-Vault-Namespace'] = attemptContext.namespace;
-  if (attemptContext.idempotencyKey !== undefined) headers['Idempotency-Key'] = attemptContext.idempotencyKey;
+  if (attemptContext.idempotencyKey !== undefined) {
+    headers['Idempotency-Key'] = attemptContext.idempotencyKey;
+    headers['X-Lockstep-Attempt'] = String(attemptContext.attemptNumber);
+  }
   if (attemptContext.wrapSeconds !== undefined) headers['X-Vault-Wrap-TTL'] = `${attemptContext.wrapSeconds}s`;
   if (attemptContext.epochs.text !== '') headers[epochHeader] = attemptContext.epochs.text;
   return headers;

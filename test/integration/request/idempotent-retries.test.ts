@@ -20,6 +20,7 @@ const body = { common_name: 'a.example.com' };
 
 async function issue(
   key: string,
+  attempt?: number | string,
 ): Promise<{ readonly status: number; readonly serial: string; readonly text: string }> {
   const {
     status,
@@ -27,7 +28,7 @@ async function issue(
     text,
   } = await node.call('POST', 'pki/issue/web', {
     body,
-    headers: { 'Idempotency-Key': key },
+    headers: { 'Idempotency-Key': key, ...(attempt !== undefined && { 'X-Lockstep-Attempt': String(attempt) }) },
   });
   const { serial_number: serial } = (response['data'] ?? {}) as { readonly [name: string]: string };
   return { status, serial: serial ?? '', text };
@@ -61,6 +62,47 @@ test('of two concurrent requests with the same key, one succeeds and the other m
     contended += refused.length;
   }
   expect(contended).toBeGreaterThan(0);
+});
+
+test.each([1, 2])('attempt %d does not replace the certificate of attempt 2', async (attempt) => {
+  const held = await issue(`late-${attempt}`, 2);
+  const late = await issue(`late-${attempt}`, attempt);
+  expect([late.status, late.text]).toEqual([503, expect.stringContaining('attempt 2')]);
+  expect(await isLive(held.serial)).toBe(true);
+});
+
+test.each([
+  [1, 2],
+  [Number.MAX_SAFE_INTEGER - 1, Number.MAX_SAFE_INTEGER],
+  [undefined, 1],
+  [2, undefined],
+])('after attempt %s, attempt %s replaces the certificate', async (earlier, later) => {
+  const first = await issue(`next-${earlier}`, earlier);
+  const second = await issue(`next-${earlier}`, later);
+  expect([await isLive(first.serial), await isLive(second.serial)]).toEqual([false, true]);
+});
+
+test('of concurrent attempts, the one with the highest number keeps its certificate', async () => {
+  const [, last] = await Promise.all([1, 3, 2].map((attempt) => issue('race', attempt)));
+  expect(last?.status).toBe(200);
+  expect(await isLive(last?.serial ?? '')).toBe(true);
+});
+
+test('a late attempt of a write that issues nothing gets the stored reply', async () => {
+  const send = (attempt: string) =>
+    node.call('POST', 'identity/entity', {
+      body: {},
+      headers: { 'Idempotency-Key': 'a', 'X-Lockstep-Attempt': attempt },
+    });
+  const first = await send('2');
+  expect(await send('1')).toMatchObject({ status: 200, body: { data: first.body['data'] } });
+});
+
+test.each(['0', '-1', '1.5', 'one', String(2 ** 53)])('rejects the attempt number %s', async (attempt) => {
+  expect(await issue('malformed', attempt)).toMatchObject({
+    status: 400,
+    text: expect.stringContaining('x-lockstep-attempt'),
+  });
 });
 
 test('a retry whose client has disconnected changes nothing', async () => {

@@ -31,6 +31,7 @@ export const mutants: readonly MutantRow[] = [
   ['combined-ignores-constraints', 'combined-requests', 'combined/allowed', ['/require-allowed.ts', " || items !== undefined", '']],
   ['combined-charged-once', 'combined-requests', 'combined/allowed', ['/rate-limiter.ts', 'window.used += itemCount', 'window.used += 1']],
   ['combined-retry-keeps-certificates', 'combined-requests', 'combined/retry', ['/combined-request.ts', 'call: shared', 'call: { ...shared, supersedes: undefined }']],
+  ['late-attempt-accepted', 'combined-requests', 'combined/late-attempt', ['/4-commit/idempotency.ts', 'attemptNumber > appliedNumber', 'true']],
   ['certificate-not-stored', 'pki', 'lost-write/certificate', ['/issue-certificate.ts', 'isStored: !role.no_store', 'isStored: role.generate_lease']],
   ['acme-nonce-reusable', 'acme', 'acme-accepts/nonce', ['/acme/nonces.ts', 'call.state.get(key) !== undefined', 'false']],
   ['ssh-password-reusable', 'one-time-passwords', 'used-twice/ssh', ['/engine-ssh/src/apply.ts', 'state.delete(otpStorageKey(fact.hash));', '']],

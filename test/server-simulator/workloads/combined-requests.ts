@@ -1,9 +1,10 @@
 // Invariants: a combined request obtains what its items would obtain singly, and spends as much. A declined one spends nothing.
-// A retry revokes every certificate of the earlier attempt.
+// A retry revokes every certificate of the earlier attempt, and a late attempt revokes none of the retry's.
 import { X509Certificate } from 'node:crypto';
 import type { RequestOptions, Response } from '../client.ts';
-import { createModelPool } from '../model-pool.ts';
+import { createModelPool, type ModelStep } from '../model-pool.ts';
 import { enableCa } from '../service-client.ts';
+import { sleep } from '../platform/virtual-time.ts';
 import type { Workload } from '../workload.ts';
 import { inRoot, minuteMs, requireOk, type World } from '../world.ts';
 
@@ -68,10 +69,27 @@ export const workload: Workload = {
             expect(stored.data.revocation_time > 0 === (attempt === 0), 'combined/retry', attempt);
           }
       }),
+      lateAttempt: onMount(({ mount }, step) => raceAttempts(world, mount, step)),
     };
     return Promise.resolve({ operations });
   },
 };
+
+/** Sends three numbered attempts that arrive in any order, at any nodes. The client holds the certificates of the last one. */
+async function raceAttempts(world: World, mount: string, { random, id, expect }: ModelStep): Promise<void> {
+  const items = names.map((common_name) => ({ common_name }));
+  const send = async (attempt: number): Promise<Response<{ results: Result[] }>> => {
+    await sleep(random.pick([0, 1, 10, 500]));
+    const headerValues = (name: string): string[] => (name === 'x-lockstep-attempt' ? [`${attempt}`] : []);
+    const options = { items, idempotencyKey: `${id}`, headerValues };
+    return await world.call('write', `${mount}/issue/web`, { requests: items }, options);
+  };
+  const [last] = await Promise.all([send(3), send(2), send(1)]);
+  for (const serial of requireOk(last).data.results.flatMap((one) => one.serial_number ?? [])) {
+    const stored = await world.read<{ revocation_time: number }>(`${mount}/cert/${serial}`);
+    expect(stored.data.revocation_time === 0, 'combined/late-attempt', serial);
+  }
+}
 
 /** Requests a certificate for each name as the client does: together, and singly if the node declines. */
 async function issueAll({ call }: World, mount: string, options: RequestOptions): Promise<readonly Result[]> {

@@ -10,7 +10,6 @@ const applied = (data: JsonObject): Outcome => ({ kind: 'applied', data, address
 function open(respond: (names: readonly string[]) => Outcome) {
   const sent: string[] = [];
   const timeouts: (number | undefined)[] = [];
-  const signals: (AbortSignal | undefined)[] = [];
   const timers = new Map<() => void, number>();
   const schedule = (ms: number, work: () => void) => (timers.set(work, ms), () => void timers.delete(work));
   /** Runs three rounds of the timers that are shorter than `delayMsMax`. */
@@ -24,7 +23,6 @@ function open(respond: (names: readonly string[]) => Outcome) {
     {
       request: async (_operation, path, { services } = {}, options) => {
         timeouts.push(options?.deadlineMs);
-        signals.push(options?.signal);
         const names = Array.isArray(services) ? services.map(({ name }) => name) : [];
         sent.push(names.join() || path);
         return respond(names);
@@ -33,7 +31,7 @@ function open(respond: (names: readonly string[]) => Outcome) {
     { schedule },
   );
   onTestFinished(() => client.stop());
-  return { client, sent, timeouts, signals, runTimers };
+  return { client, sent, timeouts, runTimers };
 }
 
 test('a service that is always deferred does not keep the first place', async () => {
@@ -86,13 +84,6 @@ test("a running host obeys a quota's Retry-After, and then has the long timeout 
   await runTimers(61_000);
   for (let count = 0; count < 8; count++) await poll();
   expect(timeouts.slice(2)).toEqual([...Array(8).fill(55_000), undefined]);
-});
-
-test('cancels a request for which it has stopped waiting', async () => {
-  const { client, signals, runTimers } = open(() => ({ kind: 'unknown', message: '' }));
-  void client.request({ name: 'orders' }, signal);
-  await runTimers(20);
-  expect(signals.map((one) => one?.aborted)).toEqual([true]);
 });
 
 test('a large report fails without the services', async () => {

@@ -135,16 +135,13 @@ export class DeliveryClient {
     for (const first of services.slice(0, 1)) if (this.#services.delete(first)) this.#services.add(first);
     const retriesOverload = (this.#failures + 1) % failuresPerFailover === 0;
     const mayWait = services.length > 0 && (!running || this.#successesSinceOverload < queuedDeliveriesPerOverload);
-    const abandoned = new AbortController();
     const outcome = await this.#host.request('write', deliveryPath, data, {
-      signal: AbortSignal.any([signal, abandoned.signal]),
+      signal,
       idempotencyKeys: 'none',
       retriesOverload,
       mayAbandon: true,
       ...(mayWait && { deadlineMs: queuedDeliveryTimeoutMs }),
     });
-    // The node that the host has left would otherwise keep the request in its queue, and run it.
-    if (outcome.kind === 'unknown') setImmediate(() => abandoned.abort());
     if (outcome.kind !== 'applied') return this.#fail(outcome);
     const host = decodeResponse(outcome.data, services.length);
     if (host === undefined)

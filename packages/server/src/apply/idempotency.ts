@@ -15,6 +15,8 @@ export interface IdempotentOutcome {
   /** The original response as JSON. Undefined if the response contained a secret, or can be rebuilt from `results`. */
   readonly reply: string | undefined;
   readonly isFromResult: boolean;
+  /** The number that the client gave the applied attempt, if any. */
+  readonly attemptNumber: number | undefined;
 }
 
 /**
@@ -60,7 +62,8 @@ export function readIdempotencyRecord(
   const results: FactApplyResult[] = JSON.parse(stored.results).map(
     (result: FactApplyResult | null) => result ?? undefined,
   );
-  return { version, outcome: { results, reply: stored.reply, isFromResult: stored.isFromResult } };
+  const { reply, isFromResult, attemptNumber } = stored;
+  return { version, outcome: { results, reply, isFromResult, attemptNumber } };
 }
 
 /** Stores an idempotency record during apply. Returns false if another request with the same key was applied first. */
@@ -78,6 +81,7 @@ export function writeIdempotencyRecord(
     results: JSON.stringify(results.map((result) => result ?? null)),
     reply: record.reply,
     isFromResult: record.isFromResult,
+    attemptNumber: record.attemptNumber,
   });
   internal.put(record.key, value);
   internal.put(idempotencyExpiryStorageKey(atMs + idempotencyTtlMs, record.key), new Uint8Array(0));

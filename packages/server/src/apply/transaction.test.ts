@@ -11,7 +11,7 @@ const transaction: Transaction = {
     { kind: 'token-alive', tokenId: 'abc' },
   ],
   facts: [{ mount, factVersion: 1, fact: Buffer.from([1, 2, 3]) }],
-  idempotency: { key: 'once/x', reply: '{"data":{}}', isFromResult: false, supersedesVersion: 9 },
+  idempotency: { key: 'once/x', reply: '{"data":{}}', isFromResult: false, attemptNumber: 2, supersedesVersion: 9 },
   restoredIndex: 2 ** 41,
   decidedMs: 2 ** 42,
 };

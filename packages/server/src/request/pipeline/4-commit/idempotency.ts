@@ -19,6 +19,9 @@ import { idempotencyReplyBytesMax, clientDisconnectCheckDelayMs } from '../../..
 import { internalMountId, clusterMounts } from '@lockstep/storage/mounts';
 import { createClientDisconnectedError } from '../../../offload/client-disconnected.ts';
 
+/** The first fact version whose idempotency records have the attempt's number. */
+const attemptNumberFactVersion = 14;
+
 /** Rebuilds the original reply for an idempotent retry. The handler must not run again: the state has changed. */
 export async function replayReply(runtime: StandbyWaiter, outcome: IdempotentOutcome, nowMs: number): Promise<Reply> {
   if (outcome.reply !== undefined) {
@@ -40,6 +43,8 @@ export interface IdempotencyRecord {
   readonly key: string;
   readonly version: number;
   readonly outcome: IdempotentOutcome | undefined;
+  /** The number that the client gave this attempt, if any. `outcome` has that of the applied attempt. */
+  readonly attemptNumber: number | undefined;
 }
 
 export function findIdempotencyRecord(
@@ -60,7 +65,18 @@ export function findIdempotencyRecord(
       ...listOtherInputs(request, admitted).map((bytes) => Buffer.from(bytes).toString('base64')),
     ].join('\n'),
   });
-  return { key, ...readIdempotencyRecord(runtime.state(internalMountId), key, admitted.call.now) };
+  const attemptNumber = parseAttemptNumber(request);
+  return { key, attemptNumber, ...readIdempotencyRecord(runtime.state(internalMountId), key, admitted.call.now) };
+}
+
+function parseAttemptNumber(request: ApiRequest): number | undefined {
+  const text = request.headerValues?.('x-lockstep-attempt')[0];
+  if (text === undefined) return undefined;
+  if (/^[1-9]\d*$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
+  throw new LockstepError(
+    'invalid-input',
+    `header x-lockstep-attempt must be an integer from 1 to ${Number.MAX_SAFE_INTEGER}`,
+  );
 }
 
 /** Returns a request's raw body, and the client certificate and bearer token if the route may identify the client by them. */
@@ -73,11 +89,29 @@ function listOtherInputs(request: ApiRequest, { route, caller }: AdmittedRequest
 }
 
 /**
- * Checks that a retry may replace a previously issued credential. The client must still be connected, and the retry
- * must have started after the credential was issued. This stops an abandoned request from revoking a credential that is
- * in use.
+ * Checks that a request may replace the credential of the applied attempt. A late attempt must not, because the client may be
+ * using that credential. The numbers of the two attempts decide which one is newer. The decision still holds at apply, because
+ * the transaction expects the same version of the record.
+ *
+ * @param firstVersion - The version of the record when the request arrived.
  */
-export async function requireLiveRetry(request: ApiRequest, isConcurrent: boolean): Promise<void> {
+export async function requireNewerAttempt(
+  request: ApiRequest,
+  { attemptNumber, outcome, version }: IdempotencyRecord,
+  firstVersion: number | undefined,
+): Promise<void> {
+  const appliedNumber = outcome?.attemptNumber;
+  if (attemptNumber === undefined || appliedNumber === undefined)
+    return await requireLiveRetry(request, version !== firstVersion);
+  if (attemptNumber > appliedNumber) return;
+  throw new LockstepError(
+    'contended',
+    `attempt ${appliedNumber} with this idempotency key was already applied; nothing was changed by this one, retry with a higher x-lockstep-attempt to replace that result`,
+  );
+}
+
+/** Without numbers, an attempt counts as newer if it arrived after the credential was issued, and its client is still connected. */
+async function requireLiveRetry(request: ApiRequest, isConcurrent: boolean): Promise<void> {
   if (isConcurrent)
     throw new LockstepError(
       'contended',
@@ -131,5 +165,6 @@ export function buildIdempotencyWrite(
     reply,
     isFromResult: typeof decision.reply === 'function',
     supersedesVersion: idempotency.version,
+    attemptNumber: admitted.call.factVersion >= attemptNumberFactVersion ? idempotency.attemptNumber : undefined,
   };
 }
