@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { transientErrorCodes } from '@lockstep/client/attempts';
+import { isNodeFault, transientErrorCodes } from '@lockstep/client/attempts';
 import type { JsonObject, Operation } from '@lockstep/client/client';
 import { buildListQuery, buildRequestTarget, parseResponse as parseAttempt } from '@lockstep/client/http-client';
 import type { HttpRequest, HttpRequestResult } from '@lockstep/client/http-exchange';
@@ -181,8 +181,9 @@ async function sendWithFailover(
     const isApplied = result.kind === 'response' && result.status < 400;
     const attempt = isApplied ? ({ kind: 'applied' } as const) : parseAttempt(result, node, path);
     record(attempt);
-    if (attempt.kind !== 'not-sent' && !(attempt.kind === 'refused' && transientErrorCodes.has(attempt.code)))
-      return last;
+    const isTransient =
+      attempt.kind === 'not-sent' || (attempt.kind === 'refused' && transientErrorCodes.has(attempt.code));
+    if (!isTransient && !(request.method === 'GET' && isNodeFault(attempt))) return last;
     connection = await nodes.select(path, settings);
     if (tried.has(connection.node)) return last;
   }

@@ -38,6 +38,11 @@ test('repeats a refused write on another node, but not one with an unknown outco
   expect((await run('write a b=c', 200, 'outcome-unknown')).writes).toHaveLength(1);
 });
 
+test('repeats a read on another node after an internal error, but not a write', async () => {
+  expect(await run('read a', 200, 'internal')).toMatchObject({ code: 0 });
+  expect(await run('write a b=c', 200, 'internal')).toMatchObject({ code: 2, writes: ['first'] });
+});
+
 test('stops waiting for a node that becomes unhealthy during a write, and does not repeat the write', async () => {
   const err = expect.stringContaining('health check fails');
   expect(await run('write a b=c', 200, 'hung')).toMatchObject({ code: 2, writes: ['first'], err });

@@ -69,9 +69,16 @@ describe('does not retry', () => {
     expect(indexes).toEqual([0, 0, 0]);
   });
 
-  test('an internal server error', async () => {
-    expect((await run('write', [broken])).outcome).toEqual({ kind: 'unknown', message: 'broken' });
-    expect((await run('read', [broken])).outcome).toEqual({ kind: 'refused', code: 'internal', message: 'broken' });
+  test.each(['each-write', 'none'] as const)('a write after an internal error, with the keys %s', async (keys) => {
+    const { outcome, addresses } = await run('write', [broken, applied], { idempotencyKeys: keys });
+    expect([outcome, addresses]).toEqual([{ kind: 'unknown', message: 'broken' }, '0']);
+  });
+
+  test('a read at a node that has answered it with an internal error', async () => {
+    const failure = { kind: 'refused', code: 'internal', message: 'broken' };
+    expect(await run('read', [broken])).toMatchObject({ outcome: failure, addresses: '012' });
+    expect(await run('read', [broken, unreached])).toMatchObject({ outcome: failure, addresses: '012' });
+    expect(await run('read', [broken], { addresses: [a] })).toMatchObject({ outcome: failure, addresses: '0' });
   });
 });
 
@@ -97,6 +104,14 @@ describe('retries', () => {
     },
   );
 
+  test.each<[Operation, RequestAttemptResult<string>]>([
+    ['read', broken],
+    ['read', refused('corrupt')],
+    ['write', refused('disk-full')],
+  ])('a %s at another node after %j', async (operation, fault) => {
+    expect(await run(operation, [fault, applied])).toMatchObject({ outcome: applied, addresses: '01' });
+  });
+
   test("a node's timeout, three times and only while a second remains", async () => {
     expect((await run('write', [refused('deadline-exceeded')])).addresses).toBe('0120');
     expect((await run('write', [refused('deadline-exceeded')], { deadlineMs: 900 })).addresses).toBe('0');
@@ -111,6 +126,18 @@ describe('retries', () => {
     expect(outcome.kind).toBe('applied');
     expect(sent[0]?.idempotencyKey).toMatch(/^[0-9a-f-]{36}$/);
     expect(sent[1]?.idempotencyKey).toBe(sent[0]?.idempotencyKey);
+  });
+
+  test('with rising numbers, also if the caller repeats its key with another client', async () => {
+    const numbers: number[] = [];
+    const send = async ({ attemptNumber }: RequestAttemptParams): Promise<RequestAttemptResult<string>> => {
+      numbers.push(attemptNumber);
+      return lost;
+    };
+    for (const _ of [1, 2])
+      await createRetrier({ addresses: [a, b], attemptsMax: 2 }).run('write', { idempotencyKey: 'k' }, send);
+    expect(new Set(numbers).size).toBe(4);
+    expect(numbers).toEqual(numbers.toSorted((left, right) => left - right));
   });
 
   test('a read whose response was lost, without an idempotency key', async () => {
@@ -198,9 +225,14 @@ test.each([
   expect([getIndex({ endpoint: await pool.select() }), Math.sign(probes)]).toEqual([expected, expected]);
 });
 
-test('a write without a key stops waiting for a frozen node, if its caller allows that', async () => {
+test('a write without a key is cancelled at a frozen node, if its caller allows that', async () => {
   const retrier = createRetrier({ addresses: [a, b], idempotencyKeys: 'none' }, (index) => index === 0);
-  const outcome = await retrier.run('write', { mayAbandon: true }, () => new Promise<never>(() => undefined));
+  let signal: AbortSignal | undefined;
+  const outcome = await retrier.run('write', { mayAbandon: true }, (attempt) => {
+    signal = attempt.signal;
+    return new Promise<never>(() => undefined);
+  });
+  expect(signal?.aborted).toBe(true);
   expect(outcome).toEqual({ kind: 'unknown', message: expect.stringContaining('health check fails') });
 });
 

@@ -9,7 +9,7 @@ import type {
   RefusedOutcome,
   RequestOptions,
 } from './client.ts';
-import type { EndpointPool } from './endpoints/endpoint-pool.ts';
+import type { EndpointPool, JudgedResult } from './endpoints/endpoint-pool.ts';
 import type { Endpoint } from './endpoints/endpoint.ts';
 import { probeIntervalMsMin, silenceMsMax } from './endpoints/limits.ts';
 import type { EpochTracker } from './epoch-tracker.ts';
@@ -69,6 +69,16 @@ export const transientErrorCodes: ReadonlySet<ErrorCode> = new Set([
 
 const readOperations: ReadonlySet<Operation> = new Set(['read', 'list', 'scan']);
 
+/** Reports whether an attempt failed with an error that is likely to recur at its node, but that other nodes may not have. */
+export function isNodeFault({ code }: JudgedResult): boolean {
+  return code === 'internal' || code === 'corrupt' || code === 'disk-full';
+}
+
+const expiredResult: RequestAttemptResult<never> = {
+  kind: 'not-sent',
+  message: 'the deadline passed before anything was sent',
+};
+
 export const cancelledOutcome: RefusedOutcome = {
   kind: 'refused',
   code: 'cancelled',
@@ -123,9 +133,9 @@ export class RequestRetrier {
   ): Promise<Outcome<Data>> {
     // A read with an idempotency key may create a lease, so it is retried and reported like a write.
     const isRead = readOperations.has(operation) && requestOptions.idempotencyKey === undefined;
-    const { token = this.#options.token, namespace = this.#options.namespace ?? '' } = requestOptions;
-    const { wrapSeconds, signal } = requestOptions;
-    const { configured, epochs } = this.#pool;
+    const common = this.#getCommonParams(requestOptions);
+    const { token, namespace, signal } = common;
+    const { configured } = this.#pool;
     const isPinned = isAboutNode && (!isRead || configured.length === 1);
     const isCancelled = (): boolean => signal?.aborted === true;
     let idempotencyKey = isRead ? undefined : this.#getIdempotencyKey(requestOptions);
@@ -134,12 +144,10 @@ export class RequestRetrier {
     const attemptsMax = this.#options.attemptsMax ?? defaultRequestAttemptsMax;
     const deadline =
       performance.now() + (requestOptions.deadlineMs ?? this.#options.deadlineMs ?? requestDeadlineMsDefault);
-    let last: RequestAttemptResult<Data> = {
-      kind: 'not-sent',
-      message: 'the deadline passed before anything was sent',
-    };
+    let last: RequestAttemptResult<Data> = expiredResult;
     let unknownMessage: string | undefined;
     let retryAfterMs = 0;
+    let faults: Map<Endpoint, RequestAttemptResult<Data>> | undefined;
     for (let count = 0; count < attemptsMax; count++) {
       if (count > 0 && count % configured.length === 0) {
         if (!(await backOff(count / configured.length, retryAfterMs, deadline, signal))) break;
@@ -147,22 +155,13 @@ export class RequestRetrier {
       }
       const endpoint = isPinned ? configured[0] : await this.#pool.select((deadline - performance.now()) / 2, signal);
       const remainingMs = deadline - performance.now();
-      if (remainingMs <= 0 || isCancelled()) break;
+      // The pool returns to a node with a fault only if it has no better one.
+      last = faults?.get(endpoint) ?? last;
+      if (faults?.has(endpoint) === true || remainingMs <= 0 || isCancelled()) break;
       const isRepeatable = isRead || idempotencyKey !== undefined;
       const mayMove = isRepeatable && configured.length > 1 && !this.#pool.isKnownHealthy(endpoint);
       const timeoutMs = mayMove ? limitAttemptTimeout(remainingMs) : remainingMs;
-      const attemptNumber = generateAttemptNumber();
-      const attempt = {
-        endpoint,
-        timeoutMs,
-        token,
-        namespace,
-        idempotencyKey,
-        attemptNumber,
-        wrapSeconds,
-        signal,
-        epochs,
-      };
+      const attempt = { ...common, endpoint, timeoutMs, idempotencyKey, attemptNumber: generateAttemptNumber() };
       last = await (isPinned
         ? send(attempt)
         : this.#sendAndJudge(send, attempt, isRepeatable && count + 1 < attemptsMax, requestOptions));
@@ -174,9 +173,10 @@ export class RequestRetrier {
         idempotencyKey = undefined;
         continue;
       }
-      if (last.kind === 'unknown') {
+      const isSafeToRepeat = isRead || (isRepeatable && last.kind === 'refused');
+      if (isSafeToRepeat && isNodeFault(last)) faults = new Map(faults).set(endpoint, last);
+      else if (last.kind === 'unknown') {
         unknownMessage = last.message;
-        // Do not retry internal errors, which are likely to recur.
         if (!isRepeatable || last.code === 'internal') break;
       } else if (last.kind === 'refused' && !shouldRetry(last.code, isRepeatable, count, deadline)) break;
       // Other refusals, such as `no-leader`, do not come from load, and usually end sooner than their `Retry-After`.
@@ -247,6 +247,15 @@ export class RequestRetrier {
   #recordSuccess<Data>(outcome: AppliedOutcome<Data>): AppliedOutcome<Data> {
     this.#retryBudget = Math.min(retryBudgetMax, this.#retryBudget + retriesPerSuccess);
     return outcome;
+  }
+
+  /** Returns the parameters that all attempts of a request share. */
+  #getCommonParams(
+    requestOptions: RequestOptions,
+  ): Pick<RequestAttemptParams, 'token' | 'namespace' | 'wrapSeconds' | 'signal' | 'epochs'> {
+    const { token = this.#options.token, namespace = this.#options.namespace ?? '' } = requestOptions;
+    const { wrapSeconds, signal } = requestOptions;
+    return { token, namespace, wrapSeconds, signal, epochs: this.#pool.epochs };
   }
 
   #getIdempotencyKey(requestOptions: RequestOptions): string | undefined {
