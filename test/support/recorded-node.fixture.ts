@@ -58,6 +58,7 @@ export interface RecordedRequest {
   readonly data?: { readonly [name: string]: unknown };
   readonly token?: string;
   readonly idempotencyKey?: string;
+  readonly headerValues?: (name: string) => readonly string[];
   readonly wrapTtl?: string;
   readonly consoleMode?: 'login';
   /** Aborts when the client disconnects. */
@@ -344,6 +345,7 @@ function buildApiRequest(request: RecordedRequest): ApiRequest {
     namespace: undefined,
     idempotencyKey: request.idempotencyKey,
     ...(request.consoleMode && { consoleMode: request.consoleMode }),
+    ...(request.headerValues && { headerValues: request.headerValues }),
     wrapTtl: request.wrapTtl,
     deadlineMs: scenarioStepTimeoutMs,
     signal: request.signal ?? new AbortController().signal,

@@ -105,6 +105,25 @@ describe.each(names)('recording %s', (name) => {
   });
 });
 
+it('stores the number of an attempt only after the upgrade from fact version 13', async () => {
+  const folder = join(recordingsFolder, 'v13');
+  const node = await play(folder, newFolder(), 'the first entry');
+  const { rootToken: token } = readRecording(folder);
+  const createToken = (attempt: string): Promise<unknown> =>
+    node.send({
+      operation: 'write',
+      path: 'auth/token/create',
+      token,
+      idempotencyKey: 'key',
+      headerValues: (name) => (name === 'x-lockstep-attempt' ? [attempt] : []),
+    });
+  await createToken('2');
+  await createToken('1');
+  await node.send({ operation: 'write', path: 'sys/cluster/upgrade', token });
+  await createToken('2');
+  await expect(createToken('1')).rejects.toThrow('attempt 2');
+});
+
 describe('the set of recordings', () => {
   const builtInKinds = [
     'sys',
