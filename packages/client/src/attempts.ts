@@ -197,10 +197,10 @@ export class RequestRetrier {
     const { endpoint, timeoutMs, signal } = attempt;
     const startedMs = performance.now();
     const result = await (timeoutMs > silenceMsMax
-      ? this.#sendAndWatch(send, attempt, mayAbandon || options.mayAbandon === true)
+      ? this.#sendAndWatch(send, attempt, mayAbandon || options.mayAbandon === true, options)
       : send(attempt));
     const isLate = performance.now() - startedMs > timeoutMs / 2;
-    if (isLate && isTimeout(result) && this.#pool.isKnownHealthy(endpoint)) return result;
+    if (isLate && isTimeout(result) && this.#isBusy(attempt, result, options)) return result;
     const isHurried = timeoutMs < attemptTimeoutMsMin && isLate;
     if (result.kind !== 'applied' && (isHurried || signal?.aborted === true)) this.#pool.recordGiveUp(endpoint);
     else this.#pool.record(endpoint, isFinalOverload(result, options) ? { kind: 'applied' } : result);
@@ -212,28 +212,47 @@ export class RequestRetrier {
     send: RequestAttemptSender<Data>,
     attempt: RequestAttemptParams,
     mayAbandon: boolean,
+    { emptyQueueTimeoutMs = Infinity }: RequestOptions,
   ): Promise<RequestAttemptResult<Data>> {
     const { endpoint, signal } = attempt;
-    // A node that resumes skips a cancelled attempt. It cannot yet compare the attempts' numbers during an upgrade from 0.1.0-rc.2.
+    const startedMs = performance.now();
+    // A cancelled attempt leaves the node's queue. Before fact version 14, nothing else stops it from replacing its retry's credential.
     const cancellation = new AbortController();
     const cancel = (): void => cancellation.abort();
-    signal?.addEventListener('abort', cancel);
+    if (mayAbandon) signal?.addEventListener('abort', cancel);
     let timer: NodeJS.Timeout | undefined;
     return new Promise<RequestAttemptResult<Data>>((resolve, reject) => {
-      send({ ...attempt, signal: cancellation.signal }).then(resolve, reject);
+      send(mayAbandon ? { ...attempt, signal: cancellation.signal } : attempt).then(resolve, reject);
+      const abandon = (reason: string): void => {
+        if (!mayAbandon) return;
+        resolve({ kind: 'unknown', message: `no response from ${endpoint.address.text}, ${reason}` });
+        cancel();
+      };
       const check = async (): Promise<void> => {
         // A subscription can end at any time, and checking for that costs no request.
         const delayMs = this.#pool.isKnownHealthy(endpoint) ? probeIntervalMsMin : silenceMsMax;
         timer = setTimeout(() => void check(), delayMs).unref();
-        if (!(await this.#pool.checkSilence(endpoint)) || !mayAbandon) return;
-        resolve({ kind: 'unknown', message: `no response from ${endpoint.address.text}, whose health check fails` });
-        cancel();
+        const emptyMs = Math.min(performance.now() - startedMs, this.#pool.measureEmptyQueueMs(endpoint));
+        if (emptyMs >= emptyQueueTimeoutMs) abandon('although no delivery waits in its queue');
+        else if (await this.#pool.checkSilence(endpoint)) abandon('whose health check fails');
       };
       timer = setTimeout(() => void check(), silenceMsMax).unref();
     }).finally(() => {
       clearTimeout(timer);
       signal?.removeEventListener('abort', cancel);
     });
+  }
+
+  /** Reports whether a timeout means only that the endpoint is busy, so that the client should stay there. */
+  #isBusy(
+    { endpoint, timeoutMs }: RequestAttemptParams,
+    { code }: JudgedResult,
+    { emptyQueueTimeoutMs }: RequestOptions,
+  ): boolean {
+    if (!this.#pool.isKnownHealthy(endpoint)) return false;
+    if (emptyQueueTimeoutMs === undefined || code !== undefined) return true;
+    // A delivery got no response, although a busy node sheds one well before a long timeout.
+    return timeoutMs <= requestDeadlineMsDefault && this.#pool.measureEmptyQueueMs(endpoint) < emptyQueueTimeoutMs;
   }
 
   /** Returns whether the budget allows a retry. Only overload is charged, so that failover from a broken node always works. */

@@ -133,6 +133,11 @@ export interface RequestOptions extends CallOptions {
   readonly retriesOverload?: boolean;
   /** If true, a write without an idempotency key stops waiting for a silent node that fails its health check, and is `unknown`. */
   readonly mayAbandon?: boolean;
+  /**
+   * For the agent's deliveries, with `mayAbandon`. If the node has reported an empty delivery queue for this long during an attempt, the response
+   * counts as lost, and the client leaves the node.
+   */
+  readonly emptyQueueTimeoutMs?: number;
 }
 
 /**

@@ -2,39 +2,62 @@
 import { PollSchedule } from '@lockstep/agent/changes/poll-schedule';
 import { DeliveryClient } from '@lockstep/agent/service/delivery-client';
 import type { Requester } from '@lockstep/agent/workload/options';
+import { type RequestAttemptResult, type RequestAttemptSender, RequestRetrier } from '@lockstep/client/attempts';
+import type { JsonObject } from '@lockstep/client/client';
+import { EndpointPool } from '@lockstep/client/endpoints/endpoint-pool';
 import { DeliveryQueue } from '@lockstep/server/request/overload/delivery-queue';
 import { expect, onTestFinished, test, vi } from 'vitest';
 
 const { signal } = new AbortController();
 const elapse = (ms: number): Promise<void> => new Promise((resolve) => void setTimeout(resolve, ms));
 
+type Serve = (path: string, data: JsonObject, deadlineMs: number) => Promise<RequestAttemptResult<JsonObject>>;
+
+/** Returns a host's client. Its subscription reports the state of the queue with each heartbeat. */
+function connect(queue: DeliveryQueue, serve: Serve): Requester {
+  const options = { addresses: ['127.0.0.1'], attemptsMax: 1 };
+  const pool = new EndpointPool(options, 'http', async () => ({ status: 200, body: {} }));
+  const retrier = new RequestRetrier(options, pool);
+  setInterval(() => pool.recordHeartbeat(pool.configured[0], true, queue.isEmpty), 3_000);
+  return {
+    request: (operation, path, data = {}, requestOptions = {}) =>
+      retrier.run(operation, requestOptions, ({ timeoutMs }) => serve(path, data, timeoutMs)),
+  };
+}
+
 /** The node has one thread. A start takes 500 ms of it, and a poll 100 ms, so the polls of 330 hosts take two thirds. */
 function createFleet() {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const queue = new DeliveryQueue();
-  const seen = { started: 0, startRequests: 0, polls: 0, pollRequests: 0, errors: 0, pollGapMsMax: 0 };
+  const seen = { started: 0, startRequests: 0, polls: 0, pollRequests: 0, errors: 0, warnings: 0, pollGapMsMax: 0 };
   let freeAtMs = 0;
-  const connect = (hostId: string): Requester => ({
-    request: async (_operation, path, data = {}, { deadlineMs = 10_000 } = {}) => {
-      const isPoll = JSON.stringify(data).includes('held');
-      seen[isPoll ? 'pollRequests' : 'startRequests'] += 1;
-      const unset = { token: undefined, namespace: undefined, idempotencyKey: undefined, wrapTtl: undefined };
-      const origin = { remoteAddress: '127.0.0.1', transport: 'http', requestId: hostId } as const;
-      const request = { ...unset, ...origin, operation: 'write', path, data, deadlineMs, signal } as const;
-      const response = await queue.run(request, { shareKeys: [], hostId }, async () => {
-        freeAtMs = Math.max(freeAtMs, performance.now()) + (isPoll ? 100 : 500);
-        await elapse(freeAtMs - performance.now());
-        return { kind: 'reply', reply: {}, requestId: hostId };
-      });
-      if (response.kind !== 'shed') return { kind: 'applied', data: { services: [{ absent: true }] }, address: '' };
-      const retryAfterMs = 1_000 * response.retryAfterSeconds;
-      return { kind: 'refused', code: 'unavailable', subcode: 'overloaded', message: '', retryAfterMs };
-    },
-  });
+  const serve = async (
+    hostId: string,
+    path: string,
+    data: JsonObject,
+    deadlineMs: number,
+  ): Promise<RequestAttemptResult<JsonObject>> => {
+    const isPoll = JSON.stringify(data).includes('held');
+    seen[isPoll ? 'pollRequests' : 'startRequests'] += 1;
+    const unset = { token: undefined, namespace: undefined, idempotencyKey: undefined, wrapTtl: undefined };
+    const origin = { remoteAddress: '127.0.0.1', transport: 'http', requestId: hostId } as const;
+    const request = { ...unset, ...origin, operation: 'write', path, data, deadlineMs, signal } as const;
+    const response = await queue.run(request, { shareKeys: [], hostId }, async () => {
+      freeAtMs = Math.max(freeAtMs, performance.now()) + (isPoll ? 100 : 500);
+      await elapse(freeAtMs - performance.now());
+      return { kind: 'reply', reply: {}, requestId: hostId };
+    });
+    if (response.kind !== 'shed') return { kind: 'applied', data: { services: [{ absent: true }] }, address: '' };
+    const retryAfterMs = 1_000 * response.retryAfterSeconds;
+    return { kind: 'refused', code: 'unavailable', subcode: 'overloaded', message: '', retryAfterMs };
+  };
   const startHost = async (hostId: string) => {
     const schedule = new PollSchedule(60_000);
-    const client = new DeliveryClient(connect(hostId), { onFirstResponse: () => schedule.noteStart() });
+    const client = new DeliveryClient(
+      connect(queue, (...request) => serve(hostId, ...request)),
+      { log: () => (seen.warnings += 1), onFirstResponse: () => schedule.noteStart() },
+    );
     const deliver = (held?: string): Promise<unknown> =>
       client.request({ name: 'orders', held }, signal).catch(() => (seen.errors++, deliver(held)));
     const poll = async (): Promise<void> => {
@@ -60,6 +83,7 @@ test('running hosts poll on time, with about one request, while the rest of the 
   startHosts(330);
   await vi.advanceTimersByTimeAsync(400_000);
   expect(seen.started).toBe(330);
+  expect(seen.warnings, 'deliveries that were given up while they waited').toBe(0);
   expect(seen.startRequests / seen.started).toBeLessThan(2.2);
   expect(seen.pollRequests / seen.polls).toBeLessThan(1.1);
   expect(seen.pollGapMsMax).toBeLessThan(75_000);
@@ -71,4 +95,39 @@ test('a host that has begun receives a further service before the hosts that wai
   startHosts(80);
   await vi.advanceTimersByTimeAsync(60_000);
   expect(await finished).toBeLessThan(10);
+});
+
+test.each([
+  { host: 'new', isQueueEmpty: true, seconds: 11 },
+  { host: 'running', isQueueEmpty: true, seconds: 8 },
+  { host: 'new', isQueueEmpty: false, seconds: 55 },
+])('a $host host leaves a node that loses its response after $seconds s', async ({ host, isQueueEmpty, seconds }) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const options = { addresses: ['127.0.0.1', '127.0.0.2'] };
+  const pool = new EndpointPool(options, 'http', async () => ({ status: 200, body: {} }));
+  const [lossy] = pool.configured;
+  const recordHeartbeat = (): void => pool.recordHeartbeat(lossy, true, isQueueEmpty);
+  pool.record(lossy, { kind: 'applied' });
+  pool.recordHeartbeat(lossy, true, host === 'running');
+  setInterval(recordHeartbeat, 3_000);
+  const send: RequestAttemptSender<JsonObject> = async ({ endpoint, timeoutMs }) => {
+    if (endpoint !== lossy) return { kind: 'applied', data: { services: [{ absent: true }] }, address: '' };
+    await elapse(timeoutMs);
+    return { kind: 'unknown', message: 'no response' };
+  };
+  const retrier = new RequestRetrier(options, pool);
+  const logged: string[] = [];
+  const client = new DeliveryClient(
+    { request: (operation, _path, _data, requestOptions = {}) => retrier.run(operation, requestOptions, send) },
+    { log: (_level, message) => logged.push(message) },
+  );
+  const delivery = client.request({ name: 'orders', held: host === 'running' ? 'tag' : undefined }, signal);
+  await vi.advanceTimersByTimeAsync(1_000 * (seconds - 1));
+  expect(logged).toEqual([]);
+  await vi.advanceTimersByTimeAsync(3_000);
+  expect(logged).toEqual([expect.stringContaining('repeating a delivery: no response')]);
+  expect(await pool.select()).not.toBe(lossy);
+  await vi.advanceTimersByTimeAsync(10_000);
+  await delivery;
 });

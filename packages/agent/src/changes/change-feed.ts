@@ -129,14 +129,14 @@ class ChangeFeed {
     let removeSubscription: (() => void) | undefined;
     const onMembersChange = (): void => members.noteChange();
     const moved = new AbortController();
-    const onPong = (): void => {
-      endpoints.recordHeartbeat(endpoint, true);
+    const onPong = (isQueueEmpty: boolean): void => {
+      endpoints.recordHeartbeat(endpoint, true, isQueueEmpty);
       if (endpoints.needsHeartbeatElsewhere(endpoint)) moved.abort();
     };
     const onOpen = (): void => {
       this.isConnected = true;
       endpoints.record(endpoint, { kind: 'applied' });
-      onPong();
+      onPong(false);
       removeSubscription = members.addSubscription();
       this.#logChange('subscribed to changes');
     };

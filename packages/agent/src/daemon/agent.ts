@@ -84,7 +84,10 @@ export class Agent {
     this.#context = context;
     this.#config = config;
     this.#host = new HostLogin(context, config);
-    this.#deliveries = new DeliveryClient(this.#host.session, { onFirstResponse: () => context.schedule.noteStart() });
+    this.#deliveries = new DeliveryClient(this.#host.session, {
+      log: context.log,
+      onFirstResponse: () => context.schedule.noteStart(),
+    });
     this.#health = {
       configuration: createLoggedHealth(context.log, { item: 'configuration' }),
       revocation: createLoggedHealth(context.log, { item: 'revocation' }),

@@ -13,10 +13,12 @@ import {
   type ServiceResult,
   servicesPerDeliveryMax,
 } from '@lockstep/contract/host-delivery';
+import type { Log } from '../workload/item-health.ts';
 import type { Requester } from '../workload/options.ts';
 import {
   carriedReportLengthMax,
   deliveryCollectionMs,
+  emptyQueueTimeoutMs,
   failuresPerFailover,
   queuedDeliveriesPerOverload,
   queuedDeliveryTimeoutMs,
@@ -37,6 +39,7 @@ export const toRequestError = ({ code, subcode, message }: DeliveryError): Reque
   new RequestError({ kind: 'refused', code, message, ...(subcode === 'policy' && { subcode }) });
 
 interface DeliveryClientOptions {
+  readonly log?: Log;
   readonly onFirstResponse?: () => void;
   readonly schedule?: ScheduleTimer;
 }
@@ -55,6 +58,7 @@ export class DeliveryClient {
   /** Whether the cluster has answered a request of this process. */
   hasResponse = false;
   readonly #host: Requester;
+  readonly #log: Log | undefined;
   readonly #onFirstResponse: (() => void) | undefined;
   readonly #services = new Set<Call<RequestedService, ServiceResponse>>();
   readonly #reports = new Set<Call<JsonObject, DeliveryResponse>>();
@@ -66,8 +70,9 @@ export class DeliveryClient {
   /** Whether the next request waits after a failure other than an overload. */
   #isBackingOff = false;
 
-  constructor(host: Requester, { onFirstResponse, schedule }: DeliveryClientOptions = {}) {
+  constructor(host: Requester, { log, onFirstResponse, schedule }: DeliveryClientOptions = {}) {
     this.#host = host;
+    this.#log = log;
     this.#onFirstResponse = onFirstResponse;
     // The callers report the failures.
     const task = { action: 'deliver', onError: () => undefined, run: (signal: AbortSignal) => this.#run(signal) };
@@ -140,6 +145,8 @@ export class DeliveryClient {
       idempotencyKeys: 'none',
       retriesOverload,
       mayAbandon: true,
+      // After a failure, the next request gets its whole timeout, which a large response on a slow link needs.
+      emptyQueueTimeoutMs: this.#failures % 2 === 0 ? emptyQueueTimeoutMs : Infinity,
       ...(mayWait && { deadlineMs: queuedDeliveryTimeoutMs }),
     });
     if (outcome.kind !== 'applied') return this.#fail(outcome);
@@ -166,9 +173,10 @@ export class DeliveryClient {
       ? 'services need an enrolled host, so run lockstep agent enroll, and nodes of this version: '
       : '';
     const error = new DeliveryRequestError({ ...outcome, message: hint + outcome.message });
-    // The session has not retried these failures, so the first one is not reported.
+    // The session has not retried these failures, so the first one does not reach the callers.
     if (++this.#failures > 1 || !(isOverload || outcome.kind === 'unknown' || outcome.code === 'deadline-exceeded'))
       for (const { reject } of [...this.#services, ...this.#reports]) reject(error);
+    else if (!isOverload) this.#log?.('warn', `repeating a delivery: ${outcome.message}`);
     this.#isBackingOff = !isOverload;
     if (isOverload) this.#successesSinceOverload = 0;
     if (!isOverload || outcome.retryAfterMs === undefined) throw error;

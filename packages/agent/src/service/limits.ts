@@ -29,7 +29,12 @@ export const retryAfterMsMax = 180_000;
  * which many load balancers end a request. The host still leaves a node whose health check fails.
  */
 export const queuedDeliveryTimeoutMs = 55_000;
-/** Successful deliveries that have that timeout after an overload. A fleet's start lasts several polls, and each would otherwise be shed first. */
+/**
+ * Timeout of a delivery while its node reports an empty queue. It lies between the six seconds after which a delivery's slow write
+ * fails, and the usual timeout of ten.
+ */
+export const emptyQueueTimeoutMs = 8_000;
+/** Successful deliveries that have `queuedDeliveryTimeoutMs` after an overload. A fleet's start lasts several polls, and each would otherwise be shed first. */
 export const queuedDeliveriesPerOverload = 8;
 /** `Retry-After` has whole seconds, so the hosts that get the same value spread over one second. */
 export const retryAfterJitterMs = 1_000;

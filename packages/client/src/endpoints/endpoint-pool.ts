@@ -111,9 +111,20 @@ export class EndpointPool {
     this.#leave(endpoint, verdict === 'suspect' ? this.#check(endpoint) : undefined);
   }
 
-  /** Notes that a subscription at the endpoint has opened or answered a ping, or else that it has ended. */
-  recordHeartbeat(endpoint: Endpoint, isOpen: boolean): void {
+  /**
+   * Notes that a subscription at the endpoint has opened or answered a ping, or else that it has ended.
+   *
+   * @param isQueueEmpty - True if the node reports that no delivery waits for its turn.
+   */
+  recordHeartbeat(endpoint: Endpoint, isOpen: boolean, isQueueEmpty = false): void {
+    endpoint.queueEmptySinceMs = isQueueEmpty ? this.#now() - this.measureEmptyQueueMs(endpoint) : undefined;
     endpoint.heartbeatAtMs = isOpen ? this.#now() : -Infinity;
+  }
+
+  /** Returns for how long the endpoint's heartbeats have reported an empty delivery queue, without a gap. */
+  measureEmptyQueueMs(endpoint: Endpoint): number {
+    const sinceMs = endpoint.queueEmptySinceMs;
+    return sinceMs !== undefined && this.#hasHeartbeat(endpoint) ? this.#now() - sinceMs : 0;
   }
 
   /**

@@ -19,6 +19,8 @@ export interface Endpoint {
   respondedAtMs: number;
   /** When an open subscription last answered a ping. */
   heartbeatAtMs: number;
+  /** Since when each of those answers has reported an empty delivery queue. */
+  queueEmptySinceMs?: number | undefined;
   droppedAtMs: number;
   /** When a failover last stopped waiting for a probe of this endpoint, unless it has responded since. */
   timedOutAtMs: number | undefined;

@@ -47,6 +47,11 @@ export class DeliveryQueue {
     this.#clock = clock;
   }
 
+  /** Whether no delivery waits for its turn. Each delivery that the node has received then ends within `deliveryRunMs`. */
+  get isEmpty(): boolean {
+    return [...this.#tenants.values()].every((queue) => queue.isEmpty);
+  }
+
   /**
    * Passes a delivery to `handle`, or refuses it if it waits too long. A host has few places, so that it cannot fill the queue.
    * Any other client takes no place, because the route refuses it at little cost.
@@ -106,6 +111,10 @@ class TenantQueue {
 
   constructor(clock: QueueClock) {
     this.#clock = clock;
+  }
+
+  get isEmpty(): boolean {
+    return this.#waiting.size === 0;
   }
 
   /** Resolves to true if the caller has a slot. It must then call `runInSlot`. */
