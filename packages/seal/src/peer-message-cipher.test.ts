@@ -42,6 +42,12 @@ test('another member decrypts a message only with the same location and keys', a
   expect(to?.open(place, foreignSealer.seal(place, message))).toBeUndefined();
 });
 
+test('a message of a restored copy does not decrypt in the original cluster, so its key proof cannot be relayed', async () => {
+  const [original, clone] = (await createMembers('c2')).barriers;
+  const proof = getSealer(clone).seal(place, new Uint8Array(0), 'first');
+  expect(getSealer(original).open(place, proof)).toBeUndefined();
+});
+
 test('uses the previous key version for one more batch after rotation, so lagging members can decrypt', async () => {
   const { barriers } = await createMembers();
   const [ahead, behind] = barriers;

@@ -1,8 +1,9 @@
 // The first rule of "Joining the cluster" in SECURITY.md.
 import { X509Certificate } from 'node:crypto';
 import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
+import { readInvite } from '@lockstep/engine-system/cluster-state';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
-import { decodeJoinToken, deriveJoinKey } from '@lockstep/server/features/cluster/members/join-token';
+import { decodeJoinToken, deriveJoinKey, encodeJoinToken } from '@lockstep/server/features/cluster/members/join-token';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
@@ -119,6 +120,38 @@ describe('a join token ends with its author', () => {
     expect(await listLearners()).toEqual([]);
   });
 
+  test('also for a retry that overtakes the second check', async () => {
+    const author = await logInAdministrator();
+    const joinToken = await invite(author.token);
+    const joining = await generateNode();
+    const { consensus } = node.server.context;
+    const { changeMembership, members } = consensus;
+    onTestFinished(() => void Object.assign(consensus, { changeMembership, members }));
+    const adding = Promise.withResolvers<Parameters<typeof changeMembership>>();
+    const listing = Promise.withResolvers<Parameters<typeof members>>();
+    Object.assign(consensus, {
+      changeMembership: (...args: Parameters<typeof changeMembership>) => adding.resolve(args),
+    });
+    const first = admit(joinToken, joining);
+    const [change, resumeFirst] = await adding.promise;
+    // The retry passes the first check, and then waits for the leader's list of members.
+    Object.assign(consensus, { members: (...args: Parameters<typeof members>) => listing.resolve(args) });
+    const retry = admit(joinToken, joining);
+    const [resumeRetry] = await listing.promise;
+    Object.assign(consensus, { changeMembership, members });
+
+    await revoke(author);
+    const outcome = await new Promise<Parameters<typeof resumeFirst>[0]>((resolve) =>
+      changeMembership(change, resolve),
+    );
+    members(resumeRetry);
+    const retried = await retry;
+    resumeFirst(outcome);
+
+    expectDenied(await first, 'the invitation has ended with its author');
+    expect(retried.status).toBe(403);
+  });
+
   test('and expires no later than her token', async () => {
     const author = await logInAdministrator();
     const { body } = await node.call('POST', 'sys/cluster/invite', { token: author.token, body: { ttl: '24h' } });
@@ -211,4 +244,17 @@ test('a join token of 0.1.0-rc.2, which has no author, works for ten minutes', a
   expect((await admit(early, await generateNode())).status).toBe(200);
   node.advance(11 * minuteMs);
   expectDenied(await admit(late, await generateNode()), 'the invitation expired at');
+});
+
+test('a join token of 0.1.0-rc.2 cannot name an author in its note', async () => {
+  const joinToken = await invite(node.rootToken, { ttl: '24h' });
+  const { inviteId: id, secret, expiresMs } = decodeJoinToken(joinToken);
+  // A node of 0.1.0-rc.2 lists the stored note of any invitation, and stores any note that its caller sends.
+  const { note, createdMs } = readInvite(node.runtime.state(clusterMounts.system), id) ?? expect.unreachable();
+  const forged = { id: 'f'.repeat(16), key: deriveJoinKey(secret), note, isVoter: true, createdMs, expiresMs };
+  const fact = systemFacts.encode({ type: 'inviteCreated', ...forged });
+  await node.runtime.recordFacts({ facts: [{ mount: clusterMounts.system, factVersion: 13, fact }], expects: [] });
+  node.advance(11 * minuteMs);
+  const forgedToken = encodeJoinToken({ ...decodeJoinToken(joinToken), inviteId: forged.id });
+  expect((await admit(forgedToken, await generateNode())).status).toBe(403);
 });
