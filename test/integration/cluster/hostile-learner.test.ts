@@ -60,3 +60,16 @@ test('an unproven learner cannot depose the leader, which must be able to remove
 
   expect(readStatus(leader).raft).toMatchObject({ role: 'leader', term });
 });
+
+test('an unproven learner cannot put a voter into quarantine', async () => {
+  await using cluster = await TestCluster.start({ hasTls: true, isInProcess: true });
+  await using learner = await HostileLearner.join(cluster, 99);
+  const voter = cluster.first;
+
+  await waitUntil(() => {
+    learner.send(NodeId(voter.id), { kind: 'rolled-back', from: learner.id, term: 1, floor: 1_000_000 });
+    return readStatus(voter).reports.has(learner.id);
+  }, 'the delivery of the claim');
+
+  expect(voter.server.context.consensus.problems.listOwn()).not.toContain('fenced');
+});
