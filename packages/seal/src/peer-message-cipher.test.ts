@@ -84,3 +84,11 @@ test('a MAC survives key rotation, and depends on the message, the keys and the 
   expect(mac(original)).not.toEqual(mac(ahead));
   expect(mac(clone)).not.toEqual(mac(original));
 });
+
+test('only a restored cluster has a legacy cipher, which is that of the original', async () => {
+  const [original, clone] = (await createMembers('c2')).barriers;
+  expect(getSealer(original).legacy).toBeUndefined();
+  expect(getSealer(clone).open(place, getSealer(original).seal(place, message))).toBeUndefined();
+  expect(getSealer(clone).legacy?.open(place, getSealer(original).seal(place, message))).toEqual(message);
+  expect(getSealer(clone).open(place, getSealer(clone).seal(place, message))).toEqual(message);
+});

@@ -5,13 +5,23 @@ import { peerMessagesPerDerivedKeyMax } from './limits.ts';
 import type { Keyring } from './keyring.ts';
 import type { RecordSealer } from './record-sealer.ts';
 
+/** The first fact version at which every member binds its messages to its own cluster ID. */
+const boundMessagesFactVersion = 14;
+
 interface Batch {
   readonly sealer: RecordBatchEncryptor;
   sealed: number;
 }
 
-/** Encrypts messages between unsealed cluster members. For speed, it reuses each derived key for many messages. */
+/**
+ * Encrypts messages between unsealed cluster members. For speed, it reuses each derived key for many messages.
+ *
+ * A cluster that was restored from another's snapshot has the same keys. It adds its own ID to the associated data, so
+ * that nobody can relay a message, and with it a proof of the keys, from one cluster to the other.
+ */
 export class PeerMessageCipher {
+  /** In a restored cluster, the cipher of 0.1.0-rc.2, which does not add the cluster's ID. */
+  readonly legacy: (Pick<PeerMessageCipher, 'seal' | 'open'> & { readonly replacedInVersion: number }) | undefined;
   readonly #records: RecordSealer;
   readonly #clusterId: string;
   #keyring: Keyring;
@@ -25,6 +35,12 @@ export class PeerMessageCipher {
     this.#records = records;
     this.#keyring = keyring;
     this.#clusterId = clusterId;
+    if (keyring.clusterId !== clusterId)
+      this.legacy = {
+        replacedInVersion: boundMessagesFactVersion,
+        seal: (associatedData, plaintext, keyVersion) => this.#seal(associatedData, plaintext, keyVersion),
+        open: (associatedData, sealed) => this.#open(associatedData, sealed),
+      };
   }
 
   /**
@@ -41,6 +57,10 @@ export class PeerMessageCipher {
    * node has. That key is never rotated, so use it only for messages without secrets.
    */
   seal(associatedData: Uint8Array, plaintext: Uint8Array, keyVersion?: 'first'): Uint8Array {
+    return this.#seal(this.#bindToCluster(associatedData), plaintext, keyVersion);
+  }
+
+  #seal(associatedData: Uint8Array, plaintext: Uint8Array, keyVersion: 'first' | undefined): Uint8Array {
     if (keyVersion === 'first') return this.#records.startBatch(1).seal(associatedData, plaintext);
     const batch = this.#currentBatch();
     batch.sealed++;
@@ -52,6 +72,10 @@ export class PeerMessageCipher {
    * match.
    */
   open(associatedData: Uint8Array, sealed: Uint8Array): Uint8Array | undefined {
+    return this.#open(this.#bindToCluster(associatedData), sealed);
+  }
+
+  #open(associatedData: Uint8Array, sealed: Uint8Array): Uint8Array | undefined {
     try {
       return this.#records.open(associatedData, sealed);
     } catch (error) {
@@ -68,6 +92,11 @@ export class PeerMessageCipher {
     this.#currentBatch().sealed = 0;
     this.#keyring = keyring;
     this.#records.setKeyring(keyring);
+  }
+
+  #bindToCluster(associatedData: Uint8Array): Uint8Array {
+    if (this.#keyring.clusterId === this.#clusterId) return associatedData;
+    return Buffer.concat([associatedData, Buffer.from(this.#clusterId)]);
   }
 
   #currentBatch(): Batch {

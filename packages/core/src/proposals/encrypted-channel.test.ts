@@ -32,7 +32,7 @@ function createEndpoint(id: NodeId, runs: ReadonlyMap<NodeId, number>): Endpoint
     id,
     machine,
     forgeries: new ForgedMessageCounter({ clock, log: (event) => logged.push(event) }),
-    reports: () => ({ getRunId: (node) => runs.get(node), isTrusted: () => true }),
+    reports: () => ({ getRunId: (node) => runs.get(node), isTrusted: () => true, getReport: () => undefined }),
     send: (_to, messages) => sent.push(...messages),
     deliverLocally: (_from, message) => received.push(message),
     onRequestWhileSealed: (peer) => transferTargets.push(peer),
@@ -136,4 +136,15 @@ test.each([
   if (isReconnected) messages.disconnected(leader);
   machine.isSealed = false;
   expect(messages.hasProvenKeys(leader)).toBe(expected);
+});
+
+test.each([
+  [13, 'accepts'],
+  [14, 'rejects'],
+])('at fact version %i, a restored cluster %s a message in the cipher of an older build', (factVersion, outcome) => {
+  const { messages, machine } = createEndpoint(leader, runs);
+  const older = machine.memberSealer() ?? expect.unreachable();
+  const current = { ...older, open: () => undefined, legacy: { ...older, replacedInVersion: 14 } };
+  Object.assign(machine, { memberSealer: () => current, neededVersion: () => factVersion });
+  expect(messages.receive(requester, sealRequest())).toEqual(outcome === 'accepts' ? request : undefined);
 });

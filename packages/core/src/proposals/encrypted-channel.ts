@@ -1,10 +1,12 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
 import type { ForgedMessageCounter } from '../driver/forgery-counter.ts';
+import type { MemberStatusReport } from '../members/member-reports.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { LeaderResponse } from '../peers/leader-messages.ts';
 import { decodeMessages, encodeMessages } from '../peers/peer-codec.ts';
 import type { PeerMessage, EncryptablePeerMessage } from '../peers/peers.ts';
+import type { PeerMessageCipher } from '../port.ts';
 
 type Sealed = Extract<PeerMessage, { kind: 'sealed' }>;
 
@@ -20,6 +22,8 @@ export interface EncryptedPeerChannelOptions extends Pick<NodeOptions, 'id' | 'm
 
 /** Information derived from the nodes' status reports. */
 export interface PeerStatusLookup {
+  /** Returns a node's latest report, or undefined if it is missing, stale or untrusted. */
+  readonly getReport: (node: NodeId) => MemberStatusReport | undefined;
   /** Returns the random id of a node's current process, or undefined before its first report. */
   readonly getRunId: (node: NodeId) => number | undefined;
   /** Returns false if the node's disk was rolled back to an older copy, or its software is too old for the cluster. */
@@ -87,12 +91,12 @@ export class EncryptedPeerChannel {
   }
 
   #greet(to: NodeId, toRun: number): readonly PeerMessage[] {
-    const { id: from, machine } = this.#options;
+    const { id: from } = this.#options;
     const sequence = ++this.#sequence;
     const associatedData = this.#buildAssociatedData({ from, to, sequence }, toRun);
     // Encrypt with the oldest cluster key. A lagging follower may lack the newer keys, and accepts them from the leader
     // only after it has verified this message.
-    const sealed = associatedData && machine.memberSealer()?.seal(associatedData, new Uint8Array(0), 'first');
+    const sealed = associatedData && this.#selectCipher(to)?.seal(associatedData, new Uint8Array(0), 'first');
     return sealed === undefined ? [] : [{ kind: 'sealed', from, sequence, about: 'key-proof', id: 0, sealed }];
   }
 
@@ -144,12 +148,12 @@ export class EncryptedPeerChannel {
    * message is sent unencrypted.
    */
   #seal(to: NodeId, message: EncryptablePeerMessage): readonly PeerMessage[] {
-    const { id: from, machine, deliverLocally } = this.#options;
+    const { id: from, deliverLocally } = this.#options;
     const { kind: about } = message;
     const id = 'id' in message ? message.id : 0;
     const sequence = ++this.#sequence;
     const associatedData = this.#buildAssociatedData({ from, to, sequence }, this.#options.reports().getRunId(to));
-    const sealed = associatedData && machine.memberSealer()?.seal(associatedData, encodeMessages([message]));
+    const sealed = associatedData && this.#selectCipher(to)?.seal(associatedData, encodeMessages([message]));
     const proven = sealed === undefined ? [] : [{ kind: 'sealed', from, sequence, about, id, sealed } as const];
     // Send a disk rollback notice both encrypted and unencrypted, because a sealed recipient cannot decrypt it.
     if (about === 'rolled-back') return [...proven, message];
@@ -173,7 +177,8 @@ export class EncryptedPeerChannel {
     }
     const decryptFor = (toRun: number | undefined): Uint8Array | undefined => {
       const associatedData = this.#buildAssociatedData({ from, to, sequence }, toRun);
-      return associatedData && sealer.open(associatedData, sealed);
+      if (associatedData === undefined) return undefined;
+      return sealer.open(associatedData, sealed) ?? this.#findLegacyCipher()?.open(associatedData, sealed);
     };
     const greeting = about === 'key-proof' ? decryptFor(0) : undefined;
     const plaintext = greeting ?? decryptFor(reports.getRunId(to));
@@ -190,6 +195,21 @@ export class EncryptedPeerChannel {
     this.#provenPeers.add(from);
     if (about === 'key-proof' && greeting === undefined) this.#vouched.add(from);
     return message;
+  }
+
+  /** Returns the cipher that node `to` can decrypt, or undefined while this node is sealed. */
+  #selectCipher(to: NodeId): Pick<PeerMessageCipher, 'seal'> | undefined {
+    const legacy = this.#findLegacyCipher();
+    const supportedVersion = legacy && this.#options.reports().getReport(to)?.build.supportedVersion;
+    const needsLegacy = legacy !== undefined && (supportedVersion ?? 0) < legacy.replacedInVersion;
+    return needsLegacy ? legacy : this.#options.machine.memberSealer();
+  }
+
+  /** Returns the cipher of older builds, for as long as the cluster may have members that run one. */
+  #findLegacyCipher(): PeerMessageCipher['legacy'] {
+    const { machine } = this.#options;
+    const legacy = machine.memberSealer()?.legacy;
+    return legacy !== undefined && (machine.neededVersion?.() ?? 0) < legacy.replacedInVersion ? legacy : undefined;
   }
 
   #refuse(from: NodeId, about: Sealed['about'], id: number): undefined {
