@@ -221,6 +221,7 @@ export class DiskHealthMonitor {
       checkpoint: node.machine.checkpoint?.(),
       region: node.region,
       problems: this.#options.problems.listOwn(),
+      voters: this.#options.memberships.current.voters,
     };
   }
 }

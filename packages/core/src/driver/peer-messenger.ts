@@ -10,11 +10,11 @@ import { ForgedMessageCounter } from './forgery-counter.ts';
 import { computeHighestAcceptedRaftTerm, findProtocolViolation } from './validate-raft-message.ts';
 import { PeerInbox } from './inbox.ts';
 import { PeerOutbox } from './outbox.ts';
-import { checkUnauthenticatedLeaderMessage, checkUnprovenLearnerMessage } from './unproven-leader.ts';
+import { checkUnauthenticatedLeaderMessage } from './unproven-leader.ts';
+import { isAllowedFromUnprovenLearner, mayBeVoter } from './unproven-learner.ts';
 
 export interface PeerMessengerOptions extends Pick<NodeOptions, 'id' | 'machine' | 'clock' | 'log' | 'stored'> {
   readonly core: () => Raft;
-  /** Returns the current members. */
   readonly membership: () => Membership;
   readonly peers: () => PeerTransport;
   readonly receivers: () => PeerMessageHandlers;
@@ -102,22 +102,36 @@ export class PeerMessenger {
   #handleMessage(from: NodeId, message: PeerMessage): void {
     const opened = this.#sealed.receive(from, message);
     if (opened === undefined) return;
+    if (this.#isUnprovenLearner(from) && !isAllowedFromUnprovenLearner(opened, this.#options.core().term))
+      return this.#dropFromUnprovenLearner(from, opened);
     const reason = opened.kind === 'raft' ? this.#findViolation(from, opened.message) : undefined;
     if (reason === undefined) dispatchPeerMessage(this.#options.receivers(), from, opened);
     else this.forgeries.record('protocol-violation', from, reason);
+  }
+
+  #isUnprovenLearner(node: NodeId): boolean {
+    if (node === this.#options.id || this.hasProvenKeys(node)) return false;
+    const { membership, reports } = this.#options;
+    return !mayBeVoter(node, membership(), (voter) => reports().getReport(voter));
+  }
+
+  /** Counts only an attempt to lead as a forgery. An honest learner that is sealed sends some of the other messages. */
+  #dropFromUnprovenLearner(from: NodeId, message: PeerMessage): void {
+    if (message.kind !== 'raft' || message.message.type.endsWith('-reply')) return;
+    // A sealed node that lags cannot tell an attacker from a newly promoted leader.
+    if (this.#options.machine.memberSealer() === undefined) return;
+    const reason = `node ${from} is a learner without the cluster keys, but sent a message of type ${message.message.type}`;
+    this.forgeries.record('protocol-violation', from, reason);
   }
 
   #findViolation(from: NodeId, message: Message): string | undefined {
     const { id: to, core, machine } = this.#options;
     const reason = findProtocolViolation({ from, to, message }, core(), this.#termLimit);
     if (reason !== undefined || machine.memberSealer() === undefined || this.hasProvenKeys(from)) return reason;
-    const membership = this.#options.membership();
-    const learnerViolation = checkUnprovenLearnerMessage(message, membership);
-    if (learnerViolation !== undefined) return learnerViolation;
     return checkUnauthenticatedLeaderMessage({ from, message }, core(), {
       isBootstrapEntry: (data) => machine.isBootstrapEntry(data),
       isAuthentic: (entry) => machine.isAuthentic(entry),
-      members: membership.memberList?.members ?? [],
+      members: this.#options.membership().memberList?.members ?? [],
     });
   }
 }

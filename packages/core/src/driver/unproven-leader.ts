@@ -3,7 +3,7 @@ import type { StateMachine } from '../port.ts';
 import { decodeMembershipChange } from '../raft/membership-codec.ts';
 import type { Raft } from '../raft/raft.ts';
 import { decodeMemberListUpdate } from '../raft/member-list-codec.ts';
-import type { Entry, Member, Membership, Message } from '../raft/types.ts';
+import type { Entry, Member, Message } from '../raft/types.ts';
 
 /**
  * Checks a message from a leader that has not proven possession of the cluster's encryption keys. Returns the reason to
@@ -28,18 +28,6 @@ export function checkUnauthenticatedLeaderMessage(
   if (message.type !== 'append') return undefined;
   const unknown = message.entries.find((entry) => !core.hasEntry(entry) && !isHarmless(entry, known));
   return unknown === undefined ? undefined : `its entry ${unknown.index} is of type ${unknown.type}${hint}`;
-}
-
-/**
- * Checks a message from a peer that has not proven the cluster's keys. Returns the reason to reject it if the peer is a
- * learner that acts as a candidate or leader.
- *
- * Raft itself accepts such a message, because the learner's promotion may not have reached this node. A promoted node
- * has the keys, however, and proves them once it is unsealed.
- */
-export function checkUnprovenLearnerMessage({ from, type }: Message, { learners }: Membership): string | undefined {
-  if (type.endsWith('-reply') || !learners.includes(from)) return undefined;
-  return `node ${from} is a learner that has not proven the cluster keys, but sent a message of type ${type}`;
 }
 
 function isHarmless(entry: Entry, known: Parameters<typeof checkUnauthenticatedLeaderMessage>[2]): boolean {

@@ -529,3 +529,22 @@ describe('the outcome of a change', () => {
     expect(getNodeMembership(leader).voters).toEqual([1, 2, 3, 4].filter((id) => id !== removed));
   });
 });
+
+test("a sealed voter that has missed a learner's promotion follows it as the leader", () => {
+  const nodes = startTestCluster(3);
+  const promoted = joinAsLearner(nodes, 4);
+  const leader = nodes.leader();
+  const { node: lagging } = nodes.nodes.find((one) => one !== leader && one !== promoted) ?? expect.unreachable();
+  const { id } = lagging.status();
+  nodes.until(() => lagging.status().membership.learners.length === 1);
+  nodes.time.pass(1_000);
+  const { image, machine } = nodes.crash(id);
+  expect(runMembershipChange(nodes, leader, { steps: [buildPromoteStep(4)] })).toMatchObject({ kind: 'changed' });
+  waitForCatchUp(nodes, 4);
+  expect(runLeaderTransfer(nodes, leader, 4)).toMatchObject({ kind: 'transferred' });
+
+  machine.isSealed = true;
+  const restarted = nodes.start(id, [1, 2, 3].map(NodeId), { image, machine, incarnation: getTestIncarnation(id) });
+  nodes.until(() => restarted.node.status().membership.voters.length === 4);
+  expect(restarted.node.status().raft.leader).toBe(4);
+});

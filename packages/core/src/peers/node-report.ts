@@ -1,6 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
+import type { NodeId } from '@lockstep/contract/ids';
 import type { NodeProblem } from '../members/node-problems.ts';
-import { regionNameBytesMax } from '../raft/limits.ts';
+import { clusterMembersMax, regionNameBytesMax } from '../raft/limits.ts';
 import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
 import { versionStringBytesMax, stateDigestBytesMax } from './limits.ts';
@@ -50,12 +51,14 @@ export interface NodeStatusReport {
   /** The region in the node's configuration. */
   readonly region?: string | undefined;
   readonly problems: readonly NodeProblem[];
+  /** The voters in the membership that the node has applied. 0.1.0-rc.2 does not send them. */
+  readonly voters?: readonly NodeId[] | undefined;
   /** Latest digest of the node's state, with its log index. Undefined if the node is sealed or has none yet. */
   readonly checkpoint: StateDigestAtIndex | undefined;
 }
 
 // report := run:u53 sequence:u53 term:u53 lastIndex:u53 floor:u53 disk:u8 freeBytes:u53 stopBytes:u53 build:bytes checkpoint
-// build := supportedVersion:u53 program:str (spaceShortage:u8 (region:str isSealed:u8 problems:u53?)?)?, followed by fields that later builds may add
+// build := supportedVersion:u53 program:str (spaceShortage:u8 (region:str isSealed:u8 (problems:u53 voters:nodes?)?)?)?, followed by fields that later builds may add
 // An empty region means none. Builds without `problems` ignore it, because it is not a valid name.
 // checkpoint := 0 | 1 index:u53 digest:bytes
 const levels = ['ok', 'low', 'full', 'exhausted'] as const satisfies readonly FreeSpaceLevel[];
@@ -137,7 +140,7 @@ function encodeBuild(report: NodeStatusReport): Uint8Array {
   return writer.bytes();
 }
 
-function writeBuild(writer: FrameWriter, { build, spaceShortage, region, problems }: NodeStatusReport): void {
+function writeBuild(writer: FrameWriter, { build, spaceShortage, region, problems, voters }: NodeStatusReport): void {
   const { supportedVersion, program } = build;
   writer.u53('version', supportedVersion);
   writer.text('program', program, versionStringBytesMax);
@@ -146,12 +149,15 @@ function writeBuild(writer: FrameWriter, { build, spaceShortage, region, problem
   writer.flag(problems.includes('sealed'));
   const bits = problemBits.reduce((sum, problem, at) => (problems.includes(problem) ? sum | (1 << at) : sum), 0);
   writer.u53('problems', bits);
+  if (voters === undefined) return;
+  writer.u16(voters.length);
+  for (const voter of voters) writer.u53('voter', voter);
 }
 
 function decodeBuild(
   bytes: Uint8Array,
   disk: FreeSpaceLevel,
-): Pick<NodeStatusReport, 'build' | 'spaceShortage' | 'region' | 'problems'> {
+): Pick<NodeStatusReport, 'build' | 'spaceShortage' | 'region' | 'problems' | 'voters'> {
   const reader = new FrameReader(bytes);
   const hasMore = (): boolean => reader.offset < bytes.length;
   const build = { supportedVersion: reader.u53('version'), program: reader.text('program', versionStringBytesMax) };
@@ -161,5 +167,7 @@ function decodeBuild(
   const common = { build, ...(spaceShortage !== undefined && { spaceShortage }), ...(region !== '' && { region }) };
   if (!hasMore()) return { ...common, problems: [...listSpaceProblems(disk), ...sealProblems] };
   const bits = reader.u53('problems');
-  return { ...common, problems: problemBits.filter((_, at) => (bits & (1 << at)) !== 0) };
+  const problems = problemBits.filter((_, at) => (bits & (1 << at)) !== 0);
+  if (!hasMore()) return { ...common, problems };
+  return { ...common, problems, voters: reader.nodes('voters', clusterMembersMax) };
 }
