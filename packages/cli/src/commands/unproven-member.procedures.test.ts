@@ -72,7 +72,7 @@ describe('a member that has only a join token', () => {
   }
 
   test('is in no invitation', async () => {
-    await first.data('POST', 'sys/auth/userpass', { type: 'userpass' });
+    for (const type of ['userpass', 'approle']) await first.data('POST', `sys/auth/${type}`, { type });
     expect(decodeJoinToken(await invite()).addresses).toEqual([first.http]);
     for (const path of ['sys/users/ann/invite', 'sys/hosts/groups/web/invite']) {
       const { members } = await first.data('POST', path, path.includes('hosts') ? { name: 'web-1' } : {});

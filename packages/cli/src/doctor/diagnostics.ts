@@ -149,7 +149,10 @@ function diagnoseFailedMember(node: JsonObject): HealthFinding {
         `if this is your node: lockstep unseal --address=${address}   (with auto-unseal, restart the node, and look for unseal-failed in its log)`,
       );
     case 'outdated':
-      return createWarningFinding(unchecked, `upgrade it, or run lockstep doctor --address=${address}`);
+      return createWarningFinding(
+        unchecked,
+        `if this is your node: upgrade it, or run lockstep doctor --address=${address}`,
+      );
     default:
       return createProblemFinding(unchecked, inspect);
   }

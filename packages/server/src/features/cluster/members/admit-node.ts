@@ -95,9 +95,11 @@ export async function admitNode(
   const existing = findMemberById(membership, member.node);
   if (existing !== undefined) requireSameMember(existing, member);
   await consumeInvitation(call, deps, found, member);
-  if (existing === undefined) {
-    await addLearner(call, deps, { invite: found, member, membership });
-    await removeIfInvitationEnded(call, deps, found.id, member);
+  if (existing === undefined) await addLearner(call, deps, { invite: found, member, membership });
+  const laterEnd = await checkInvitationAgain(call, deps, found.id);
+  if (laterEnd !== undefined) {
+    if (existing === undefined) await removeLearner(deps, member);
+    throw endedInvitationError(laterEnd);
   }
   return {
     reply: {
@@ -181,23 +183,22 @@ async function addLearner(
 }
 
 /**
- * Checks the invitation again, because a membership change is not a transaction, and so cannot expect that the
- * invitation is still valid. If it has ended meanwhile, removes the new member and throws `denied`.
+ * Returns why an invitation has ended by now, if it has. A membership change is not a transaction, and so cannot expect
+ * that the invitation is still valid.
  */
-async function removeIfInvitationEnded(
+async function checkInvitationAgain(
   { state, cluster }: Call,
-  deps: AdmitNodeDependencies,
+  { runtime }: AdmitNodeDependencies,
   inviteId: string,
-  { node }: Member,
-): Promise<void> {
-  const now = await deps.runtime.confirmRead(performance.now() + requestDeadlineMs);
+): Promise<string | undefined> {
+  const now = await runtime.confirmRead(performance.now() + requestDeadlineMs);
   const invite = readInvite(state, inviteId);
-  const end =
-    invite === undefined ? 'the invitation was revoked' : findInviteEnd(deps.runtime, { state, cluster, now }, invite);
-  if (end === undefined) return;
-  await requestMembershipChange(deps.consensus, { steps: [{ kind: 'remove', node }], members: [] });
-  await deps.record([{ type: 'memberIntentSet', node, isVoter: false, isRemoved: true }], []);
-  throw endedInvitationError(end);
+  return invite === undefined ? 'the invitation was revoked' : findInviteEnd(runtime, { state, cluster, now }, invite);
+}
+
+async function removeLearner({ consensus, record }: AdmitNodeDependencies, { node }: Member): Promise<void> {
+  await requestMembershipChange(consensus, { steps: [{ kind: 'remove', node }], members: [] });
+  await record([{ type: 'memberIntentSet', node, isVoter: false, isRemoved: true }], []);
 }
 
 /** Lists the other members for a joining node. The node uses this list until it receives its first Raft snapshot. */

@@ -11,12 +11,6 @@ import type { TokenVerifier } from '../../../request/runtime-interfaces.ts';
 import { rootScope } from '../../../request/scope.ts';
 import { autoJoinInviteTtlMs } from './limits.ts';
 
-/**
- * Separates the operator's note from the ID of the author's token. The ID is stored in the note, and not in a field of
- * its own, because nodes of 0.1.0-rc.2 must be able to apply an invitation until the upgrade is finished.
- */
-const authorSeparator = '\nauthor: ';
-
 /** The token that creates an invitation. */
 export interface InviteAuthor {
   readonly tokenId: string;
@@ -36,22 +30,34 @@ export function requireInviteAuthor(runtime: TokenVerifier, call: Call): InviteA
   return { tokenId: token.id, expiresMs: Math.min(...lineage.map(({ expiresMs }) => expiresMs || Infinity)) };
 }
 
-/** Returns the value of `StoredInvite.note` for an operator's invitation. */
-export function formatStoredNote(note: string, author: InviteAuthor): string {
-  return note + authorSeparator + author.tokenId;
+/**
+ * Returns the value of `StoredInvite.note` for an operator's invitation, which ends in the ID of the author's token. That
+ * ID has no field of its own, because nodes of 0.1.0-rc.2 must be able to apply an invitation until the upgrade is finished.
+ */
+export function formatStoredNote(inviteId: string, note: string, author: InviteAuthor): string {
+  return note + formatAuthorLabel(inviteId) + author.tokenId;
 }
 
 /** Reverses `formatStoredNote`. The invitations of auto-join and of 0.1.0-rc.2 have no author. */
-export function parseStoredNote(stored: string): { readonly note: string; readonly authorTokenId?: string } {
-  const at = stored.lastIndexOf(authorSeparator);
-  if (at === -1) return { note: stored };
-  return { note: stored.slice(0, at), authorTokenId: stored.slice(at + authorSeparator.length) };
+export function parseStoredNote(invite: Pick<StoredInvite, 'id' | 'note'>): {
+  readonly note: string;
+  readonly authorTokenId?: string;
+} {
+  const label = formatAuthorLabel(invite.id);
+  const at = invite.note.lastIndexOf(label);
+  if (at === -1) return { note: invite.note };
+  return { note: invite.note.slice(0, at), authorTokenId: invite.note.slice(at + label.length) };
+}
+
+/** 0.1.0-rc.2 stores any note. Its caller cannot forge this label, because the invitation's ID is random. */
+function formatAuthorLabel(inviteId: string): string {
+  return `\nauthor of ${inviteId}: `;
 }
 
 /** Returns when an invitation expires. One without an author lasts no longer than auto-join needs. */
-export function getInviteExpiryMs({ note, createdMs, expiresMs }: StoredInvite): number {
-  const hasAuthor = parseStoredNote(note).authorTokenId !== undefined;
-  return hasAuthor ? expiresMs : Math.min(expiresMs, createdMs + autoJoinInviteTtlMs);
+export function getInviteExpiryMs(invite: StoredInvite): number {
+  if (parseStoredNote(invite).authorTokenId !== undefined) return invite.expiresMs;
+  return Math.min(invite.expiresMs, invite.createdMs + autoJoinInviteTtlMs);
 }
 
 /** Returns why an invitation no longer admits a node at `call.now`, or undefined if it is valid. */
@@ -64,7 +70,7 @@ export function findInviteEnd(
   if (expiresMs <= call.now) return `the invitation expired at ${new Date(expiresMs).toISOString()}`;
   if (wasWrittenBeforeRollback(call, inviteStorageKey(invite.id)))
     return 'the invitation predates a restore or recovery';
-  const { authorTokenId } = parseStoredNote(invite.note);
+  const { authorTokenId } = parseStoredNote(invite);
   if (authorTokenId !== undefined && !mayStillInvite(runtime, authorTokenId, call.now))
     return "the invitation has ended with its author's token or permission";
   return undefined;

@@ -51,10 +51,11 @@ export async function createInvitation(
   const expiresMs = Math.min(wantedMs, author.expiresMs);
   requireExpiryOutsideStep(call, expiresMs);
   const secret = new Secret(Buffer.from(call.random(joinSecretBytes)));
+  const id = call.random(8).toString('hex');
   const invitation = {
-    id: call.random(8).toString('hex'),
+    id,
     key: deriveJoinKey(secret),
-    note: formatStoredNote(fields.note, author),
+    note: formatStoredNote(id, fields.note, author),
     isVoter: !fields.non_voter,
     createdMs: call.now,
     expiresMs,
@@ -156,7 +157,7 @@ export async function listInvitations(call: Call, runtime: TokenVerifier): Promi
 function buildInviteReply(invite: Omit<StoredInvite, 'key'>): JsonObject {
   return {
     id: invite.id,
-    note: parseStoredNote(invite.note).note,
+    note: parseStoredNote(invite).note,
     non_voter: !invite.isVoter,
     created_at: new Date(invite.createdMs).toISOString(),
     expires_at: new Date(invite.expiresMs).toISOString(),
