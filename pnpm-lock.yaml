@@ -973,6 +973,9 @@ importers:
       '@lockstep/core':
         specifier: workspace:*
         version: link:../core
+      '@lockstep/net':
+        specifier: workspace:*
+        version: link:../net
       '@lockstep/seal':
         specifier: workspace:*
         version: link:../seal

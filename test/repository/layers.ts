@@ -82,7 +82,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/service-state',
   ],
 
-  storage: ['contract', 'core', 'seal'],
+  storage: ['contract', 'core', 'net/concurrency-limiter', 'seal'],
 
   // Service definitions. The agent uses the same parser, so the server accepts only what an agent can deliver.
   service: ['contract', 'policy', 'yaml'],

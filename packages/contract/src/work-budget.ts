@@ -14,6 +14,14 @@ export const cpuNanosecondsPerRequestMax = 5_000_000_000;
 /** How long `mapYielding` runs before it yields. */
 const yieldAfterMs = 5;
 
+/** A client's place among those that share a thread. */
+export interface ClientTurns {
+  /** Work with the same key shares one turn. */
+  readonly key: string;
+  /** Resolves when the client's work may continue after it has yielded. */
+  readonly wait: () => Promise<void>;
+}
+
 interface Budget {
   step: number;
   total: number;
@@ -24,7 +32,7 @@ interface Budget {
    * charged to its budget.
    */
   isClosed: boolean;
-  readonly waitForTurn: (() => Promise<void>) | undefined;
+  readonly turns: ClientTurns | undefined;
 }
 
 const current = new AsyncLocalStorage<Budget | undefined>();
@@ -32,12 +40,12 @@ const current = new AsyncLocalStorage<Budget | undefined>();
 /**
  * Runs `work` with a fresh CPU budget.
  *
- * @param waitForTurn - Resolves when `work` may continue after it has yielded. By default, that is in the next event loop turn.
+ * @param turns - By default, those of the enclosing budget. Without any, `work` continues in the next event loop turn.
  * @throws {LockstepError} `invalid-input` if the budget was exceeded. This is thrown even if `work` caught the original
  * error, so that an interrupted security check cannot appear to succeed.
  */
-export async function withWorkBudget<T>(work: () => T | Promise<T>, waitForTurn?: () => Promise<void>): Promise<T> {
-  const budget = openBudget(waitForTurn ?? current.getStore()?.waitForTurn);
+export async function withWorkBudget<T>(work: () => T | Promise<T>, turns?: ClientTurns): Promise<T> {
+  const budget = openBudget(turns ?? current.getStore()?.turns);
   try {
     return await current.run(budget, work);
   } finally {
@@ -120,16 +128,21 @@ export async function yieldIfTimeSliceElapsed(pacer: { yieldedAtMs: number }): P
 
 /** Yields to the event loop. Handlers use it instead of `setImmediate`, after which all of them would continue in one turn. */
 export function yieldToEventLoop(): Promise<void> {
-  return current.getStore()?.waitForTurn?.() ?? new Promise((resolve) => setImmediate(resolve));
+  return current.getStore()?.turns?.wait() ?? new Promise((resolve) => setImmediate(resolve));
 }
 
 /** Like {@link yieldToEventLoop} in a request's handler. Other callers, such as background jobs, continue in the same turn. */
 export async function yieldIfInHandler(): Promise<void> {
-  await current.getStore()?.waitForTurn?.();
+  await current.getStore()?.turns?.wait();
 }
 
-function openBudget(waitForTurn?: Budget['waitForTurn']): Budget {
-  return { step: 0, total: 0, yieldedAtMs: performance.now(), exceeded: undefined, isClosed: false, waitForTurn };
+/** Returns the key under which the running handler's client takes turns, or undefined outside a handler. */
+export function getCurrentTurnKey(): string | undefined {
+  return current.getStore()?.turns?.key;
+}
+
+function openBudget(turns?: ClientTurns): Budget {
+  return { step: 0, total: 0, yieldedAtMs: performance.now(), exceeded: undefined, isClosed: false, turns };
 }
 
 function closeBudget(budget: Budget): void {

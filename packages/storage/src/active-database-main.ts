@@ -1,12 +1,13 @@
 // Entry point of the thread of an `ActiveDatabase`.
 import { assert } from '@lockstep/contract/errors';
-import type { KeyRange } from '@lockstep/contract/state';
-import { StateDatabase } from './state-database.ts';
+import { type ListRequest, StateDatabase } from './state-database.ts';
 import { serveCalls } from './storage-thread.ts';
 
 export type ActiveDatabaseCalls = {
   readonly open: (path: string) => Promise<void>;
-  readonly listKeys: (range: KeyRange) => Promise<readonly string[]>;
+  readonly listKeys: (range: ListRequest) => Promise<readonly string[]>;
+  /** Returns once each earlier list has its snapshot. A list takes that as soon as its call starts. */
+  readonly awaitSnapshots: (nothing: undefined) => Promise<void>;
   readonly close: (nothing: undefined) => Promise<void>;
   readonly destroy: (nothing: undefined) => Promise<void>;
 };
@@ -21,6 +22,7 @@ function createCalls(): ActiveDatabaseCalls {
       assert(database !== undefined, 'a database is opened before it is read');
       return database.listKeys(range);
     },
+    awaitSnapshots: async () => undefined,
     close: async () => database?.close(),
     destroy: async () => database?.destroy(),
   };

@@ -2,9 +2,8 @@ import { constants } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isMissingFileError, LockstepError } from '@lockstep/contract/errors';
-import type { KeyRange } from '@lockstep/contract/state';
 import type { ActiveDatabaseCalls } from './active-database-main.ts';
-import { type EncodedWriteBatch, StateDatabase } from './state-database.ts';
+import { type EncodedWriteBatch, type ListRequest, StateDatabase } from './state-database.ts';
 import { batchMarkerStorageKey, batchMarkerStorageKeyPrefix } from './state-key.ts';
 import { StorageThread } from './storage-thread.ts';
 
@@ -50,7 +49,7 @@ export class ActiveDatabase {
   }
 
   /** Lists keys in byte order. The result may reflect a write that is in flight, but none that starts later. */
-  listKeys(range: KeyRange): Promise<readonly string[]> {
+  listKeys(range: ListRequest): Promise<readonly string[]> {
     const list = this.#thread.call('listKeys', range).finally(() => this.#lists.delete(list));
     this.#lists.add(list);
     return list;
@@ -58,7 +57,8 @@ export class ActiveDatabase {
 
   /** Applies a batch atomically. It is not durable until `sync`. Wait for one write before starting the next. */
   async write(writes: EncodedWriteBatch): Promise<void> {
-    await Promise.allSettled(this.#lists);
+    // Earlier lists must not see this batch, but it need not wait for their results.
+    if (this.#lists.size > 0) await this.#thread.call('awaitSnapshots', undefined);
     // A node that cannot list keys must stop, and a failed write stops it.
     this.#thread.throwIfStopped();
     await this.#handle.write(this.#addBatchMarker(writes));

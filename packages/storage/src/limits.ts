@@ -24,6 +24,12 @@ export const bytesPerUnitOfWork: number = 1 * KiB;
 /** Work between two points at which a loop over an entry's keys can pause. It takes a few milliseconds at most. */
 export const workBetweenYieldsMin = 128;
 
+/**
+ * Maximum size of the earlier values that one log entry keeps in memory. Of further ones, it keeps only the hashes, because
+ * one deletion can replace a gigabyte. Ordinary entries stay far below it.
+ */
+export const retainedValueBytesMax: number = 8 * MiB;
+
 /** Estimated memory overhead of a cached value, for its map entry and array header. */
 export const cacheEntryOverheadBytes = 256;
 
@@ -44,6 +50,12 @@ export const keysPerRangeQueryMax = 100_001;
 
 /** A handler yields after a range read that returns more keys than this. A shorter read does not justify the delay. */
 export const keysWithoutYieldMax = 16;
+
+/** Maximum lists that wait for their turn on one thread. It is twice the requests that a thread runs at a time. */
+export const waitingListsMax = 4_096;
+
+/** Longest wait of a list for one turn. It bounds the work for clients that have left, and the age of the lists' snapshots. */
+export const listTurnTimeoutMs = 10_000;
 
 /** Maximum size of a key in the database, with its mount's prefix. See `storageKeyBytesMax`. */
 export const databaseKeyBytesMax: number = 3.5 * KiB;

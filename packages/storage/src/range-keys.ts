@@ -1,12 +1,12 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { KeyRange } from '@lockstep/contract/state';
-import { yieldIfInHandler } from '@lockstep/contract/work-budget';
+import { getCurrentTurnKey, yieldIfInHandler } from '@lockstep/contract/work-budget';
 import { keysPerRangeQueryMax, keysWithoutYieldMax } from './limits.ts';
 import type { StateDatabase } from './state-database.ts';
 
 /**
  * Lists a mount's keys in byte order as of the call, merging the database with queued writes. Throws `invalid-input` if the
- * limit exceeds `keysPerRangeQueryMax`.
+ * limit exceeds `keysPerRangeQueryMax`, or `unavailable` if too many lists are waiting.
  */
 export async function listKeysInRange(options: {
   readonly database: Pick<StateDatabase, 'listKeys'>;
@@ -36,6 +36,8 @@ export async function listKeysInRange(options: {
     from: start.toString(),
     // Read more keys than the limit, because each queued deletion may remove one from the result.
     limit: limit + deleted.size,
+    // Outside a handler, each mount has a turn.
+    turnKey: getCurrentTurnKey() ?? prefix,
   });
   // Many range reads can finish in one turn, and each handler then reads a record for each key.
   if (Math.min(limit, stored.length + added.length) > keysWithoutYieldMax) await yieldIfInHandler();

@@ -10,11 +10,17 @@ import {
   databaseWriteBufferBytes,
   rangeEndBytesMax,
 } from './limits.ts';
+import { ListScheduler } from './list-scheduler.ts';
 
 /** Writes to store. Each key includes its mount prefix, and each value is encoded. An undefined value is a deletion. */
 export type EncodedWriteBatch = ReadonlyMap<string, Uint8Array | undefined>;
 
 export type StoredRecord = readonly [key: string, value: Uint8Array];
+
+export interface ListRequest extends KeyRange {
+  /** Identifies the client. Lists with different keys take turns. */
+  readonly turnKey?: string;
+}
 
 /**
  * - `read-write`: writes go through the write-ahead log.
@@ -33,6 +39,7 @@ export type DatabaseMode = 'read-write' | 'bulk-load' | 'read-only';
 export class StateDatabase implements AsyncDisposable {
   readonly #rocks: RocksDatabase;
   readonly #snapshots = new Set<DatabaseSnapshot>();
+  readonly #scheduler = new ListScheduler();
 
   /** Opens or creates a database. For the first handle, this blocks the thread while RocksDB recovers its files. */
   constructor(path: string, mode: DatabaseMode = 'read-write') {
@@ -54,13 +61,13 @@ export class StateDatabase implements AsyncDisposable {
 
   /** Returns the current contents, which later writes do not change. The caller must close the snapshot. */
   snapshot(): DatabaseSnapshot {
-    const snapshot = new DatabaseSnapshot(this.#rocks, () => this.#snapshots.delete(snapshot));
+    const snapshot = new DatabaseSnapshot(this.#rocks, this.#scheduler, () => this.#snapshots.delete(snapshot));
     this.#snapshots.add(snapshot);
     return snapshot;
   }
 
   /** Lists keys as of the call. See `DatabaseSnapshot.listKeys`. */
-  async listKeys(range: KeyRange): Promise<readonly string[]> {
+  async listKeys(range: ListRequest): Promise<readonly string[]> {
     await using snapshot = this.snapshot();
     return await snapshot.listKeys(range);
   }
@@ -116,13 +123,15 @@ export class StateDatabase implements AsyncDisposable {
 export class DatabaseSnapshot implements AsyncDisposable {
   /** The binding offers snapshots only through transactions. This one never writes. */
   readonly #transaction: Transaction;
+  readonly #scheduler: ListScheduler;
   readonly #onClosed: () => void;
   readonly #lists = new Set<Promise<unknown>>();
   #closing: Promise<void> | undefined;
 
   /** Use `StateDatabase.snapshot`. */
-  constructor(rocks: RocksDatabase, onClosed: () => void) {
+  constructor(rocks: RocksDatabase, scheduler: ListScheduler, onClosed: () => void) {
     this.#transaction = callBinding(() => new Transaction(rocks.store));
+    this.#scheduler = scheduler;
     this.#onClosed = onClosed;
     // The first read takes the snapshot. This key sorts before all others, so the read touches no file.
     this.get('\0');
@@ -132,8 +141,11 @@ export class DatabaseSnapshot implements AsyncDisposable {
     return getValue(this.#transaction, key);
   }
 
-  /** Lists keys in byte order. A long list yields to the event loop, except while RocksDB skips deleted keys. */
-  listKeys(range: KeyRange): Promise<readonly string[]> {
+  /**
+   * Lists keys in byte order. Lists take turns and yield to the event loop, except while RocksDB skips consecutive deleted
+   * keys. Also throws the errors of `ListScheduler.run`.
+   */
+  listKeys(range: ListRequest): Promise<readonly string[]> {
     const list = this.#listKeys(range).finally(() => this.#lists.delete(list));
     this.#lists.add(list);
     return list;
@@ -171,21 +183,27 @@ export class DatabaseSnapshot implements AsyncDisposable {
     return this.close();
   }
 
-  async #listKeys({ prefix, from = prefix, limit }: KeyRange): Promise<readonly string[]> {
+  async #listKeys(range: ListRequest): Promise<readonly string[]> {
     const keys: string[] = [];
-    const slice = new TimeSlice();
-    try {
-      const range = { ...getBounds(prefix, from), limit, values: false, fillCache: true };
-      const found: Iterable<{ readonly key: string }> = this.#transaction.getRange(range);
-      for (const { key } of found) {
-        if (!key.startsWith(prefix)) break;
-        keys.push(key);
-        if (slice.isOver) await slice.yield();
-      }
-    } catch (error) {
-      throw translateError(error);
+    for (;;) {
+      const isComplete = await this.#scheduler.run(range.turnKey, () => callBinding(() => this.#addKeys(range, keys)));
+      if (isComplete) return keys;
     }
-    return keys;
+  }
+
+  /** Continues the list in `keys` for one time slice. Returns whether it is complete. */
+  #addKeys({ prefix, from = prefix, limit }: KeyRange, keys: string[]): boolean {
+    const slice = new TimeSlice();
+    const last = keys.at(-1);
+    const bounds = getBounds(prefix, last === undefined ? from : `${last}\0`);
+    const range = { ...bounds, limit: limit - keys.length, values: false, fillCache: true };
+    const found: Iterable<{ readonly key: string }> = this.#transaction.getRange(range);
+    for (const { key } of found) {
+      if (!key.startsWith(prefix)) break;
+      keys.push(key);
+      if (slice.isOver) return keys.length === limit;
+    }
+    return true;
   }
 }
 
