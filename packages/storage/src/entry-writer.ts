@@ -3,7 +3,7 @@ import type { MountId } from '@lockstep/contract/ids';
 import type { WritableState } from '@lockstep/contract/state';
 import { bytesPerUnitOfWork, stateValueBytesMax, workBetweenYieldsMin } from './limits.ts';
 import { validateStateKey, mountPrefix } from './state-key.ts';
-import type { VersionedValue } from './stored-value.ts';
+import { type PreviousRecord, type PreviousState, PreviousValues } from './previous-values.ts';
 import { internalMountId } from './mounts.ts';
 import { setMountCondition } from './condition-index.ts';
 import { setJobRunTime } from './schedule-index.ts';
@@ -21,7 +21,9 @@ interface UndoRecord {
 export interface KeyChange {
   readonly mount: MountId;
   readonly key: string;
-  readonly before: Uint8Array | undefined;
+  readonly beforeBytes: number | undefined;
+  /** Can load the value from disk, so prefer `beforeBytes`. */
+  readonly readBefore: () => Uint8Array | undefined;
   readonly after: Uint8Array | undefined;
 }
 
@@ -37,9 +39,7 @@ interface BufferedWrite {
 export class LogEntryWriteBuffer {
   /** Version assigned to every value that this entry writes. */
   readonly #version: number;
-  readonly #load: (fullKey: string) => VersionedValue | undefined;
-  /** Cache of the values as they were before this entry. */
-  readonly #loaded = new Map<string, VersionedValue | undefined>();
+  readonly #previous: PreviousValues;
   readonly #writes = new Map<string, BufferedWrite>();
   readonly #mounts = new Map<string, WritableState>();
   readonly #prefixes = new Map<MountId, string>();
@@ -48,9 +48,9 @@ export class LogEntryWriteBuffer {
   #work = 0;
   #workAtYield = 0;
 
-  constructor(version: number, load: (fullKey: string) => VersionedValue | undefined) {
+  constructor(version: number, state: PreviousState) {
     this.#version = version;
-    this.#load = load;
+    this.#previous = new PreviousValues(state, (value) => this.countWork(value));
   }
 
   /**
@@ -73,7 +73,7 @@ export class LogEntryWriteBuffer {
     return true;
   }
 
-  /** Loads the values that the open transaction replaces. A deletion can replace a gigabyte. */
+  /** Loads the values that the open transaction replaces, one at a time. A deletion can replace a gigabyte. */
   *loadReplacedValues(): Generator<void, void> {
     for (let at = this.#savepoint ?? 0; at < this.#undo.length; at++) {
       const fullKey = this.#undo[at]?.fullKey;
@@ -132,7 +132,13 @@ export class LogEntryWriteBuffer {
     for (const { mount, key, fullKey, before } of this.#undo.slice(this.#savepoint)) {
       if (!isSelected(mount, key) || changes?.has(fullKey) === true) continue;
       changes ??= new Map();
-      changes.set(fullKey, { mount, key, before: (before ?? this.before(fullKey))?.value, after: this.#read(fullKey) });
+      changes.set(fullKey, {
+        mount,
+        key,
+        beforeBytes: before === undefined ? this.#previous.readBytes(fullKey) : before.value?.length,
+        readBefore: () => (before === undefined ? this.#previous.readValue(fullKey) : before.value),
+        after: this.#read(fullKey),
+      });
     }
     return changes === undefined ? [] : [...changes.values()];
   }
@@ -145,13 +151,9 @@ export class LogEntryWriteBuffer {
     return this.before(fullKey)?.version ?? 0;
   }
 
-  /** Returns the value that a key had before this entry. */
-  before(fullKey: string): VersionedValue | undefined {
-    if (this.#loaded.has(fullKey)) return this.#loaded.get(fullKey);
-    const cell = this.#load(fullKey);
-    this.#loaded.set(fullKey, cell);
-    this.countWork(cell?.value);
-    return cell;
+  /** Returns the record that a key had before this entry. */
+  before(fullKey: string): PreviousRecord | undefined {
+    return this.#previous.find(fullKey);
   }
 
   /**
@@ -165,7 +167,7 @@ export class LogEntryWriteBuffer {
   /** Lists the keys that this entry found absent and did not write, with their prefixes. */
   listAbsentKeys(): readonly string[] {
     const absent: string[] = [];
-    for (const [fullKey, cell] of this.#loaded)
+    for (const [fullKey, cell] of this.#previous.records)
       if (cell === undefined && !this.#writes.has(fullKey)) absent.push(fullKey);
     return absent;
   }
@@ -181,7 +183,7 @@ export class LogEntryWriteBuffer {
   #read(fullKey: string): Uint8Array | undefined {
     this.#work++;
     const written = this.#writes.get(fullKey);
-    return written === undefined ? this.before(fullKey)?.value : written.value;
+    return written === undefined ? this.#previous.readValue(fullKey) : written.value;
   }
 
   #put(mount: MountId, prefix: string, key: string, value: Uint8Array): void {

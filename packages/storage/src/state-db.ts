@@ -2,7 +2,7 @@ import type { KeyObject } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, type MountId } from '@lockstep/contract/ids';
-import type { KeyRange, ReadableState } from '@lockstep/contract/state';
+import { emptyValue, type KeyRange, type ReadableState } from '@lockstep/contract/state';
 import type { SnapshotSpaceShortage } from '@lockstep/core/peers/node-report';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
@@ -211,12 +211,19 @@ export class StateDb {
   /** Returns a buffer for the writes of the next entry. They have no effect without `storeEntry`. Throws like `applyEntry`. */
   beginEntry(index: LogIndex): LogEntryWriteBuffer {
     this.#requireWritable(index);
-    return new LogEntryWriteBuffer(this.#getVersion(index), (fullKey) => this.#loadForApply(fullKey));
+    return new LogEntryWriteBuffer(this.#getVersion(index), {
+      load: (fullKey, cache) => this.#loadForApply(fullKey, cache),
+      hash: (fullKey, cell) => this.integrity.hashRecord(this.#requireWritable(index).hashKey, fullKey, cell),
+    });
   }
 
   /** Returns a buffer whose writes are never stored. Its reads fail like those of a request, and do not stop the node. */
   beginDryRun(): LogEntryWriteBuffer {
-    return new LogEntryWriteBuffer(this.#getVersion(this.#applied + 1), (fullKey) => this.#values.load(fullKey));
+    return new LogEntryWriteBuffer(this.#getVersion(this.#applied + 1), {
+      load: (fullKey, cache) => this.#values.load(fullKey, cache),
+      // Only a stored entry changes the digest.
+      hash: () => emptyValue,
+    });
   }
 
   /**
@@ -400,9 +407,9 @@ export class StateDb {
    * Loads a value while a log entry is applied. An I/O error stops the node. Corruption does not, because the node can
    * recover from a peer's snapshot.
    */
-  #loadForApply(fullKey: string): VersionedValue | undefined {
+  #loadForApply(fullKey: string, cache: 'add' | 'bypass'): VersionedValue | undefined {
     try {
-      return this.#values.load(fullKey);
+      return this.#values.load(fullKey, cache);
     } catch (error) {
       if (this.integrity.corruption === undefined) this.#queue.fail(error);
       throw error;

@@ -4,6 +4,17 @@ import { digestBytes, StateRecordHasher, xorDigest } from './state-record-hasher
 import { recentStateDigestsMax } from './limits.ts';
 import type { VersionedValue } from './stored-value.ts';
 
+/** A record's part of the state digest, from `hashRecord`. */
+export interface HashedRecord {
+  readonly hash: Uint8Array;
+}
+
+/** The record of a key before and after a write. */
+export interface RecordChange {
+  readonly before: VersionedValue | HashedRecord | undefined;
+  readonly after: VersionedValue | undefined;
+}
+
 /**
  * Maintains the digest of the whole state incrementally: each write removes the old record's hash and adds the new one.
  * If the initial digest is unknown, as after a restore, changes accumulate until a scan supplies it.
@@ -47,14 +58,19 @@ export class StateHash {
    * Hashes one write of the next entry. `key` is the cluster's secret hashing key, and `fullKey` is the storage
    * key.
    */
-  recordChange(
-    key: KeyObject,
-    fullKey: string,
-    change: { before: VersionedValue | undefined; after: VersionedValue | undefined },
-  ): void {
+  recordChange(key: KeyObject, fullKey: string, { before, after }: RecordChange): void {
     const hasher = this.#getHasher(key);
-    if (change.before !== undefined) hasher.toggle(this.#changes, fullKey, change.before);
-    if (change.after !== undefined) hasher.toggle(this.#changes, fullKey, change.after);
+    if (after !== undefined) hasher.toggle(this.#changes, fullKey, after);
+    if (before === undefined) return;
+    if ('hash' in before) xorDigest(this.#changes, before.hash);
+    else hasher.toggle(this.#changes, fullKey, before);
+  }
+
+  /** Returns a record's part of the digest, without changing the digest. */
+  hashRecord(key: KeyObject, fullKey: string, cell: VersionedValue): Uint8Array {
+    const hash = new Uint8Array(digestBytes);
+    this.#getHasher(key).toggle(hash, fullKey, cell);
+    return hash;
   }
 
   #getHasher(key: KeyObject): StateRecordHasher {

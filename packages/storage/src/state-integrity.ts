@@ -4,7 +4,7 @@ import type { StateDigestAtIndex } from '@lockstep/core/peers/node-report';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
 import { CorruptionMarker } from './corruption-marker.ts';
 import type { DigestKeys } from './digest-verifier.ts';
-import { StateHash } from './state-hash.ts';
+import { type RecordChange, StateHash } from './state-hash.ts';
 import type { StateMetadata } from './state-metadata.ts';
 import type { StateView } from './state-view.ts';
 import type { VersionedValue } from './stored-value.ts';
@@ -60,12 +60,13 @@ export class StateIntegrityTracker {
   }
 
   /** Hashes one write. The digest includes it only after `finishEntry`. */
-  recordChange(
-    key: KeyObject,
-    fullKey: string,
-    change: { before: VersionedValue | undefined; after: VersionedValue | undefined },
-  ): void {
+  recordChange(key: KeyObject, fullKey: string, change: RecordChange): void {
     this.#hash.recordChange(key, fullKey, change);
+  }
+
+  /** Hashes a record, so that its value is not needed for a later `recordChange`. */
+  hashRecord(key: KeyObject, fullKey: string, cell: VersionedValue): Uint8Array {
+    return this.#hash.hashRecord(key, fullKey, cell);
   }
 
   /** Forgets the writes of an entry that was not finished. */

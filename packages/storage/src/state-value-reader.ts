@@ -32,15 +32,15 @@ export class StateValueReader {
    * missing keys.
    */
   read(fullKey: string): VersionedValue | undefined {
-    return this.#load(fullKey, true);
+    return this.#load(fullKey, 'add-even-if-absent');
   }
 
   /**
    * Returns a decrypted value. Throws `sealed` on a sealed node. If decryption fails, reports corruption and throws
    * `unavailable`.
    */
-  load(fullKey: string): VersionedValue | undefined {
-    return this.#load(fullKey, false);
+  load(fullKey: string, cache: 'add' | 'bypass'): VersionedValue | undefined {
+    return this.#load(fullKey, cache);
   }
 
   /** Caches that a key has no value. */
@@ -60,14 +60,15 @@ export class StateValueReader {
     this.#cache.clear();
   }
 
-  #load(fullKey: string, cachesMiss: boolean): VersionedValue | undefined {
+  #load(fullKey: string, cache: 'add' | 'add-even-if-absent' | 'bypass'): VersionedValue | undefined {
     const sealer = this.#options.values();
     if (sealer === undefined) throw new LockstepError('sealed', 'this node is sealed');
     const cached = this.#cache.get(fullKey);
     if (cached !== undefined) return cached === absentValueMarker ? undefined : cached;
     if (!fullKey.isWellFormed()) return undefined;
     const cell = this.#open(sealer, fullKey);
-    if (cell !== undefined || cachesMiss) this.#cache.add(fullKey, cell ?? absentValueMarker);
+    if (cache === 'bypass') return cell;
+    if (cell !== undefined || cache === 'add-even-if-absent') this.#cache.add(fullKey, cell ?? absentValueMarker);
     return cell;
   }
 

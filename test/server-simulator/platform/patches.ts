@@ -35,6 +35,12 @@ patchSources([
   },
   // The first scrub starts early, so that it meets restores, seals and key rotations.
   { module: '/storage/src/limits.ts', from: 'scrubInitialDelayMs = 600_000', to: 'scrubInitialDelayMs = 10_000' },
+  // Ordinary entries keep only the hashes of some replaced values. The scrub and the comparison of digests check those.
+  {
+    module: '/storage/src/limits.ts',
+    from: 'retainedValueBytesMax: number = 8 * MiB',
+    to: 'retainedValueBytesMax = 2048',
+  },
   // Rewraps take seconds, so that they meet faults.
   { module: '/server/src/limits.ts', from: 'rewrapCheckIntervalMs = 60_000', to: 'rewrapCheckIntervalMs = 500' },
   // These metrics start real timers, which would outlive a crashed node.

@@ -1,8 +1,8 @@
 import { LogIndex, TimeMs } from '@lockstep/contract/ids';
-import { LogEntryWriteBuffer } from '@lockstep/storage/entry-writer';
 import { internalMountId } from '@lockstep/storage/mounts';
 import { getJobRunTime, setJobRunTime } from '@lockstep/storage/schedule-index';
 import { expect, test } from 'vitest';
+import { createEmptyStateWriter } from './empty-state.fixture.ts';
 import { applyTransaction } from './apply-transaction.ts';
 import { runUntil } from './work.ts';
 import { applyTimeFact, listTimeGaps, sumTimeGaps } from './cluster-time.ts';
@@ -10,7 +10,7 @@ import { applyTimeFact, listTimeGaps, sumTimeGaps } from './cluster-time.ts';
 const [minute, hour, year] = [60_000, 3_600_000, 365 * 86_400_000];
 
 class Timeline {
-  readonly writer = new LogEntryWriteBuffer(1, () => undefined);
+  readonly writer = createEmptyStateWriter(1);
   readonly state = this.writer.mount(internalMountId);
   timeMs = Date.UTC(2026, 0, 1);
   timeOffsetMs = 0;

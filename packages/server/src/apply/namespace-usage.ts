@@ -74,10 +74,10 @@ function isCounted(mount: string, key: string): boolean {
 function sumByNamespace(changes: readonly KeyChange[]): ReadonlyMap<string, Delta> {
   const deltas = new Map<string, Delta>();
   for (const change of changes) {
-    const { mount, key, before, after } = change;
-    const added = Number(after !== undefined) - Number(before !== undefined);
+    const { mount, key, beforeBytes, readBefore, after } = change;
+    const added = Number(after !== undefined) - Number(beforeBytes !== undefined);
     if (mount === clusterMounts.namespace) {
-      const record = added === 0 ? undefined : (after ?? before);
+      const record = added === 0 ? undefined : (after ?? readBefore());
       const parent = record === undefined ? undefined : namespaceCodec.decode(record).ancestorIds.at(-1);
       if (parent !== undefined) getDelta(deltas, parent).namespaces += added;
       continue;
@@ -90,10 +90,10 @@ function sumByNamespace(changes: readonly KeyChange[]): ReadonlyMap<string, Delt
     if (mount === clusterMounts.token && !key.startsWith(rolePrefix(owner))) continue;
     const isUnauthenticated = unauthenticatedKeyPattern.test(key);
     delta[isUnauthenticated ? 'unauthenticatedStorageBytes' : 'storageBytes'] +=
-      added * Buffer.byteLength(key) + (after?.length ?? 0) - (before?.length ?? 0);
+      added * Buffer.byteLength(key) + (after?.length ?? 0) - (beforeBytes ?? 0);
     if (localId === rootNamespaceMounts.lease && key.startsWith(leasePrefix)) delta.leases += added;
     if (localId === rootNamespaceMounts.system && key === mountsKey)
-      delta.mounts += countMounts(after) - countMounts(before);
+      delta.mounts += countMounts(after) - countMounts(readBefore());
   }
   return deltas;
 }

@@ -5,10 +5,11 @@ import { mountDefaults } from '@lockstep/engine-system/facts';
 import { policyFacts } from '@lockstep/policy/facts.generated';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import { expect, test } from 'vitest';
+import { createEmptyStateWriter } from './empty-state.fixture.ts';
 import { describeStartFailure } from '../node/start-failure.ts';
 import { exitCodeOutdatedBuild } from '../node/exit-codes.ts';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
-import { LogEntryWriteBuffer } from '@lockstep/storage/entry-writer';
+import type { LogEntryWriteBuffer } from '@lockstep/storage/entry-writer';
 import { applyTransaction, type TransactionResult } from './apply-transaction.ts';
 import { OutdatedBuildError } from './outdated-build.ts';
 import { OutdatedDataError } from './outdated-data.ts';
@@ -69,13 +70,13 @@ test.each<readonly [string, readonly FactRecord[], RegExp]>([
     /uses fact version/,
   ],
 ])('a fact %s stops the node', (_, facts, reason) => {
-  const writer = new LogEntryWriteBuffer(7, () => undefined);
+  const writer = createEmptyStateWriter(7);
   expect(() => apply(writer, facts)).toThrow(OutdatedBuildError);
-  expect(() => apply(new LogEntryWriteBuffer(7, () => undefined), facts)).toThrow(reason);
+  expect(() => apply(createEmptyStateWriter(7), facts)).toThrow(reason);
 });
 
 test('a fact for a removed mount is a conflict', () => {
-  expect(apply(new LogEntryWriteBuffer(7, () => undefined), [record(MountId('gone'), policy)])).toEqual({
+  expect(apply(createEmptyStateWriter(7), [record(MountId('gone'), policy)])).toEqual({
     kind: 'conflict',
     expect: { kind: 'mount-gone', mount: 'gone' },
   });
@@ -88,13 +89,13 @@ test('an outdated node exits with a dedicated code and upgrade instructions', ()
 });
 
 test('a mount stays usable after a fact fails to apply', () => {
-  const writer = new LogEntryWriteBuffer(7, () => undefined);
+  const writer = createEmptyStateWriter(7);
   expect(apply(writer, [record(rootNamespaceMounts.policy, policy.subarray(0, -1))]).kind).toBe('failed');
   expect(writer.writes().size).toBe(0);
   expect(apply(writer, [record(rootNamespaceMounts.policy, policy)]).kind).toBe('applied');
 });
 
 test.each([1, oldestFactVersion - 1])('a fact of version %i stops the node', (version) => {
-  const writer = new LogEntryWriteBuffer(7, () => undefined);
+  const writer = createEmptyStateWriter(7);
   expect(() => apply(writer, [record(rootNamespaceMounts.policy, policy, version)])).toThrow(OutdatedDataError);
 });

@@ -69,9 +69,11 @@ function isRecorded(mount: MountId, key: string): boolean {
   return key === deletionQueueKey || (hasHistory(mount) && prefixes.some((prefix) => key.startsWith(prefix)));
 }
 
-function describeChange({ mount, key, before, after }: KeyChange): readonly Change[] {
+function describeChange({ mount, key, readBefore, after }: KeyChange): readonly Change[] {
   const kind = kinds.find((one) => key.startsWith(one.prefix) && getSiblingMounts(mount)[one.mount] === mount);
-  if (kind === undefined || isEqual(before, after)) return [];
+  if (kind === undefined) return [];
+  const before = readBefore();
+  if (isEqual(before, after)) return [];
   const path = kind.folder + key.slice(kind.prefix.length);
   if (after === undefined) return [{ path, isDeletion: true }];
   if (kind.prefix !== servicePrefix) return [{ path, content: after }];
@@ -97,7 +99,7 @@ function listIdentityChanges(
   return [...Map.groupBy(own, ({ key }) => key.split('/')[1] ?? '')].flatMap(([id, keys]) => {
     const record = keys.find(({ key }) => key === groupStorageKey(id));
     const after = decodeGroup(writer.mount(mount).get(groupStorageKey(id)));
-    const group = { id, keys, after, before: record === undefined ? after : decodeGroup(record.before) };
+    const group = { id, keys, after, before: record === undefined ? after : decodeGroup(record.readBefore()) };
     return [...describeGroupChange(group), ...describeRuleChange(writer, mount, group)];
   });
 }
@@ -106,9 +108,9 @@ function listIdentityChanges(
 function describeGroupChange({ before, after, keys }: GroupChange): readonly Change[] {
   // Logins change the members of an external group, and would displace its versions.
   const members = after?.isExternal === false ? keys.filter(({ key }) => key.startsWith(membersPrefix)) : [];
-  const select = (present: 'before' | 'after', absent: 'before' | 'after'): readonly string[] =>
-    members.filter((one) => one[present] && !one[absent]).map(({ key }) => key.slice(key.lastIndexOf('/') + 1));
-  const [addedMembers, removedMembers] = [select('after', 'before'), select('before', 'after')];
+  const getMemberId = ({ key }: KeyChange): string => key.slice(key.lastIndexOf('/') + 1);
+  const addedMembers = members.filter((one) => one.beforeBytes === undefined && one.after).map(getMemberId);
+  const removedMembers = members.filter((one) => one.beforeBytes !== undefined && !one.after).map(getMemberId);
   // Deleting an entity changes the members of up to a thousand groups, so their settings are not copied.
   const [old, content] = before === after ? [] : [before, after].map((group) => group && groupCodec.encode(group));
   if (isEqual(old, content) && addedMembers.length + removedMembers.length === 0) return [];
@@ -122,11 +124,12 @@ function describeRuleChange(
   { id, before, after, keys }: GroupChange,
 ): readonly Change[] {
   const [state, written] = [writer.mount(mount), keys.find(({ key }) => key === accessRulePrefix + id)];
-  if (isEqual(written?.before, written?.after) && before?.name.toLowerCase() === after?.name.toLowerCase()) return [];
+  if (isEqual(written?.readBefore(), written?.after) && before?.name.toLowerCase() === after?.name.toLowerCase())
+    return [];
   const stored = state.get(accessRulePrefix + id);
   const listPaths = (group: Group | undefined): readonly string[] =>
     group === undefined ? [] : [`sys/access-rules/${group.name.toLowerCase()}`];
-  const oldPaths = listPaths((written === undefined ? stored : written.before) && before);
+  const oldPaths = listPaths((written === undefined ? stored : written.readBefore()) && before);
   if (stored === undefined) return listPathChanges(oldPaths, [], {});
   const rule = accessRuleCodec.decode(stored);
   const listNames = (entries: readonly AccessRuleEntry[]): readonly string[] =>

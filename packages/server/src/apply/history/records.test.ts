@@ -1,13 +1,13 @@
-import { LogEntryWriteBuffer } from '@lockstep/storage/entry-writer';
 import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { getJobRunTime } from '@lockstep/storage/schedule-index';
 import { expect, test } from 'vitest';
+import { createEmptyStateWriter } from '../empty-state.fixture.ts';
 import { appendVersion, deletionQueueKey, readVersionIndex, trimDeletions } from './records.ts';
 
 const dayMs = 86_400_000;
 
 test('expires deleted objects after 90 days of stable time, and then leaves no key', () => {
-  const [writer, mount] = [new LogEntryWriteBuffer(1, () => undefined), rootNamespaceMounts.history];
+  const [writer, mount] = [createEmptyStateWriter(1), rootNamespaceMounts.history];
   const state = writer.mount(mount);
   const change = { actor: '', entityId: '', content: undefined, addedMembers: [], removedMembers: [] };
   for (const day of [10, 20])
