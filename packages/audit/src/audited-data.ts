@@ -6,6 +6,7 @@ import { replaceTokensWithHmacs } from './fingerprint-tokens.ts';
 import type { AuditHasher } from './audit-hasher.ts';
 import {
   auditDataDepthMax,
+  auditedDataCharsMax,
   cachedHmacsPerAuditLineMax,
   hashedValuesPerLineMax,
   unauthenticatedAuditFieldLengthMax,
@@ -28,7 +29,8 @@ const secretText = /PRIVATE KEY|^MI(?:.{4}IBAz|.{6}AQMw)|:[^\s:@/]+@|password=/i
 /**
  * Serializes `data` as JSON, replacing every string and byte array with its fingerprint (HMAC). Property names and
  * booleans are unchanged. After `hashedValuesPerLineMax` values, each remaining array or object becomes a single
- * fingerprint of its JSON.
+ * fingerprint of its JSON. After `auditedDataCharsMax` characters, an object's remaining fields become one field,
+ * `fingerprint`.
  *
  * @param nonHmac - Fields whose values are not hashed. As in Vault, a name matches at any depth.
  * @param numbers - Vault hashes the numbers of a request, but not those of a response. A number that is the value of a
@@ -42,6 +44,19 @@ export function serializeWithHashedValues(
   numbers: 'hashed' | 'plain' = 'plain',
 ): string {
   return new DataWriter(fingerprints, nonHmac, numbers).write(data, 0, 'hashed');
+}
+
+/**
+ * Like {@link serializeWithHashedValues}, for an authenticated request. The fields that its route declares are always
+ * logged, so that a client cannot displace them with others.
+ */
+export function serializeRequestData(
+  fingerprints: AuditHasher,
+  data: JsonObject,
+  nonHmac: UnhashedAuditFields | undefined,
+  declaredFields: Fields | undefined,
+): string {
+  return new DataWriter(fingerprints, nonHmac, 'hashed', declaredFields).write(data, 0, 'hashed');
 }
 
 /**
@@ -101,12 +116,24 @@ class DataWriter {
   readonly #fingerprints: AuditHasher;
   readonly #nonHmac: UnhashedAuditFields | undefined;
   readonly #numbers: 'hashed' | 'plain';
+  readonly #declaredFields: Fields | undefined;
   #values = 0;
+  #chars = 0;
 
-  constructor(fingerprints: AuditHasher, nonHmac: UnhashedAuditFields | undefined, numbers: 'hashed' | 'plain') {
+  constructor(
+    fingerprints: AuditHasher,
+    nonHmac: UnhashedAuditFields | undefined,
+    numbers: 'hashed' | 'plain',
+    declaredFields?: Fields,
+  ) {
+    this.#declaredFields = declaredFields;
     this.#numbers = numbers;
     this.#nonHmac = nonHmac;
     this.#fingerprints = fingerprints;
+  }
+
+  get #isFull(): boolean {
+    return this.#values >= hashedValuesPerLineMax || this.#chars >= auditedDataCharsMax;
   }
 
   /** Serializes one value. Values of unexpected types are never written in plain text. */
@@ -116,8 +143,7 @@ class DataWriter {
     switch (typeof value) {
       case 'string':
         if (exposure !== 'plain') return this.#quote(this.#hashText(value));
-        this.#values++;
-        return JSON.stringify(redactText(this.#fingerprints, value));
+        return this.#plainText(value, depth);
       case 'boolean':
         return value ? 'true' : 'false';
       case 'number':
@@ -131,6 +157,15 @@ class DataWriter {
     }
   }
 
+  /** Hashes a text that does not fit. Other fields cannot use up the space of a top-level one. */
+  #plainText(text: string, depth: number): string {
+    const usedChars = depth === 1 ? 0 : this.#chars;
+    if (usedChars + text.length > auditedDataCharsMax) return this.#quote(this.#hashText(text));
+    this.#values++;
+    this.#chars += text.length;
+    return JSON.stringify(redactText(this.#fingerprints, text));
+  }
+
   #number(text: string, exposure: Exposure): string {
     return this.#numbers === 'plain' || exposure === 'plain' ? text : this.#quote(this.#hashText(text));
   }
@@ -139,7 +174,7 @@ class DataWriter {
     if (depth >= auditDataDepthMax)
       throw new LockstepError('too-large', `audit: data is nested deeper than ${auditDataDepthMax} levels`);
     if (value instanceof Uint8Array) return this.#quote(this.#fingerprints.hashBytes(value));
-    if (this.#values >= hashedValuesPerLineMax) return this.#fingerprintWhole(value);
+    if (this.#isFull) return this.#fingerprintWhole(value);
     return Array.isArray(value) ? this.#array(value, depth, exposure) : this.#object(value, depth, exposure);
   }
 
@@ -150,7 +185,7 @@ class DataWriter {
     }
     const parts: string[] = [];
     for (const [index, item] of items.entries()) {
-      if (this.#values >= hashedValuesPerLineMax) {
+      if (this.#isFull) {
         parts.push(this.#fingerprintWhole(items.slice(index)));
         break;
       }
@@ -170,13 +205,26 @@ class DataWriter {
 
   #object(value: object, depth: number, outer: Exposure): string {
     let json = '';
+    let omitted: unknown[] | undefined;
     for (const [name, member] of Object.entries(value)) {
       if (member === undefined) continue;
       const exposure = outer === 'secret' ? outer : getExposure(this.#nonHmac, name);
+      if (this.#chars + name.length > auditedDataCharsMax && !(depth === 0 && this.#isExpected(name, exposure))) {
+        omitted ??= [];
+        omitted.push(name, member);
+        continue;
+      }
+      this.#chars += name.length;
       const logged = this.#convertSecretToText(name, member);
       json += `${json === '' ? '{' : ','}${JSON.stringify(name)}:${this.write(logged, depth + 1, exposure)}`;
     }
+    if (omitted !== undefined) json += `${json === '' ? '{' : ','}"fingerprint":${this.#fingerprintWhole(omitted)}`;
     return json === '' ? '{}' : `${json}}`;
+  }
+
+  /** Reports whether the route or the mount names a top-level field. */
+  #isExpected(name: string, exposure: Exposure): boolean {
+    return exposure === 'plain' || Object.hasOwn(this.#declaredFields ?? {}, name);
   }
 
   /** Returns a secret that is not a string as text, so that it is hashed. Returns other values unchanged. */
@@ -201,6 +249,7 @@ class DataWriter {
   /** Puts an HMAC string in quotes. It never needs JSON escaping. */
   #quote(fingerprint: string): string {
     this.#values++;
+    this.#chars += fingerprint.length;
     return `"${fingerprint}"`;
   }
 }

@@ -326,3 +326,38 @@ describe('fingerprints', () => {
       for (const value of [...values, long]) expect(subject.hashText(value)).toBe(hmac(value));
   });
 });
+
+describe('what an authenticated client adds to a line', () => {
+  const long = 'x'.repeat(1_000_000);
+  const many = Array.from({ length: 30_000 }, (_, at) => `name-${at}`);
+  const manyFields = Object.fromEntries(many.map((name) => [name, 'value']));
+  const nonHmac = { engine: {}, keys: ['common_name'] };
+  const succeeded = { kind: 'succeeded', data: undefined, auth: undefined } as const;
+  const sendHeader = (values: readonly string[]) => ({ headers: [{ name: 'user-agent', values, isHashed: false }] });
+  const cases: readonly (readonly [string, number, Partial<AuditedRequest>, AuditedResponse?])[] = [
+    ['a long header', 2_000, sendHeader([long])],
+    ['a repeated header', 2_000, sendHeader(many)],
+    ['a long path', 6_000, { path: long }],
+    ['a long field name', 2_000, { data: { [long]: 1 } }],
+    ['many fields', 300_000, { data: manyFields }],
+    ['a long plain field', 2_000, { data: { common_name: long }, nonHmac }],
+    ['nested plain fields', 300_000, { data: { a: many.map(() => ({ common_name: long.slice(-999) })) }, nonHmac }],
+    ['a long error', 6_000, {}, { kind: 'refused', error: long }],
+    ['a long warning', 6_000, {}, { ...succeeded, warnings: [long] }],
+    ['many warnings', 3_000, {}, { ...succeeded, warnings: many }],
+    ['many stored fields', 300_000, {}, { ...succeeded, data: manyFields }],
+  ];
+
+  it.for(cases)('is bounded for %s', ([, lengthMax, fields, response]) => {
+    expect(JSON.stringify(format(fields, caller, response)).length).toBeLessThan(lengthMax);
+  });
+
+  it('cannot displace the fields that the route or the mount names', () => {
+    const data = { ...manyFields, ttl: '1h', common_name: 'a.example.com' };
+    const declaredFields = { ttl: textField({ description: 'TTL', default: '' }) };
+    expect(format({ data, nonHmac, declaredFields }, caller).request.data).toMatchObject({
+      ttl: hmac('1h'),
+      common_name: 'a.example.com',
+    });
+  });
+});

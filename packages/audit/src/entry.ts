@@ -12,11 +12,22 @@ import {
   formatCallerAuth,
   formatIssuedAuth,
 } from './audited-auth.ts';
-import { serializeTopLevelFields, serializeWithHashedValues, type UnhashedAuditFields } from './audited-data.ts';
+import {
+  serializeRequestData,
+  serializeTopLevelFields,
+  serializeWithHashedValues,
+  type UnhashedAuditFields,
+} from './audited-data.ts';
 import { serializeDeliveries } from './audited-deliveries.ts';
 import type { AuditHasher } from './audit-hasher.ts';
 import { replaceTokensWithHmacs } from './fingerprint-tokens.ts';
-import { unauthenticatedAuditFieldLengthMax } from './limits.ts';
+import {
+  auditedHeaderLengthMax,
+  auditedHeaderValuesMax,
+  auditedTextLengthMax,
+  auditedWarningsMax,
+  unauthenticatedAuditFieldLengthMax,
+} from './limits.ts';
 import { type AuditLineFormat, defaultLineFormat } from './line-format.ts';
 
 // Formats audit entries in Vault's layout. test/compatibility/audit-format compares them with Vault's.
@@ -26,8 +37,8 @@ import { type AuditLineFormat, defaultLineFormat } from './line-format.ts';
 // - Logged as is: operations, paths, IDs, policies, display names, token metadata, addresses, field names, booleans,
 // warnings and error messages.
 //
-// The entries of an unauthenticated client have a bounded size, to stop such clients from filling the log. No entry has
-// the length of a hashed value.
+// Everything that a client chooses has a bounded size. The bounds are much lower for an unauthenticated client, to stop
+// such clients from filling the log. No entry has the length of a hashed value.
 
 export interface AuditedRequest {
   readonly id: string;
@@ -159,7 +170,7 @@ export class AuditEntryFormatter {
     if (deliveries !== undefined) members += `"deliveries":${serializeDeliveries(fingerprints, deliveries)},`;
     // A warning can quote the names of unknown fields, so only a client that has proven its identity gets them logged.
     if (warnings.length > 0 && (!this.#isUnauthenticated || auth !== undefined))
-      members += `"warnings":${JSON.stringify(warnings.map((text) => this.#sanitize(text)))},`;
+      members += `"warnings":${JSON.stringify(this.#formatList(warnings, auditedWarningsMax, (text) => this.#sanitize(text)))},`;
     if (wrapped !== undefined) {
       const info = formatWrapInfo(fingerprints, { ...wrapped, path: this.#sanitize(wrapped.path) }, this.#form);
       members += `"wrap_info":${JSON.stringify(info)},`;
@@ -215,7 +226,7 @@ export class AuditEntryFormatter {
     });
     const json = this.#isUnauthenticated
       ? serializeTopLevelFields(this.#fingerprints, data, request.nonHmac, request.declaredFields ?? {})
-      : serializeWithHashedValues(this.#fingerprints, data, request.nonHmac, 'hashed');
+      : serializeRequestData(this.#fingerprints, data, request.nonHmac, request.declaredFields);
     this.#requestHead = `"request":{${this.#mount}${head.slice(1, -1)}`;
     return `${this.#requestHead}${json === '{}' ? '' : `,"data":${json}`}}`;
   }
@@ -240,16 +251,26 @@ export class AuditEntryFormatter {
     return Object.fromEntries(
       headers.map(({ name, values, isHashed }) => [
         name,
-        values.map((value) => (isHashed ? this.#fingerprints.hashText(value) : this.#sanitize(value))),
+        this.#formatList(values, auditedHeaderValuesMax, (value) =>
+          isHashed ? this.#fingerprints.hashText(value) : this.#sanitize(value, auditedHeaderLengthMax),
+        ),
       ]),
     );
   }
 
-  /** Replaces tokens in a text with their HMACs. Truncates the text if the client is unauthenticated. */
-  #sanitize(text: string): string {
+  /** Formats the first `countMax` texts, and adds one HMAC of any others. */
+  #formatList(texts: readonly string[], countMax: number, format: (text: string) => string): readonly string[] {
+    if (texts.length <= countMax) return texts.map(format);
+    const others = this.#fingerprints.hashTextUncached(JSON.stringify(texts.slice(countMax)));
+    return [...texts.slice(0, countMax).map(format), others];
+  }
+
+  /** Replaces tokens in a text with their HMACs. Truncates a long text, and then adds the HMAC of all of it. */
+  #sanitize(text: string, authenticatedLengthMax = auditedTextLengthMax): string {
+    const lengthMax = this.#isUnauthenticated ? unauthenticatedAuditFieldLengthMax : authenticatedLengthMax;
     const sanitized = replaceTokensWithHmacs(this.#fingerprints, text);
-    if (!this.#isUnauthenticated || sanitized.length <= unauthenticatedAuditFieldLengthMax) return sanitized;
-    return `${sanitized.slice(0, unauthenticatedAuditFieldLengthMax)}… (${this.#fingerprints.hashTextUncached(text)})`;
+    if (sanitized.length <= lengthMax) return sanitized;
+    return `${sanitized.slice(0, lengthMax)}… (${this.#fingerprints.hashTextUncached(text)})`;
   }
 }
 

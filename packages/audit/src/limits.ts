@@ -10,6 +10,26 @@ export const auditDataDepthMax = 72;
  */
 export const hashedValuesPerLineMax = 2000;
 
+/**
+ * Characters of names, HMACs and plain text in the data of a request or response, after which further fields share one
+ * HMAC. It fits `hashedValuesPerLineMax` values with names of ordinary length.
+ */
+export const auditedDataCharsMax: number = 256 * KiB;
+
+/** Maximum logged characters of an authenticated request's path, error or warning. It fits every valid path. */
+export const auditedTextLengthMax: number = 4 * KiB;
+/** Maximum logged characters of a header value. It fits the User-Agent of any real client. */
+export const auditedHeaderLengthMax = 512;
+/** Maximum logged values of one header. Further ones share one HMAC. */
+export const auditedHeaderValuesMax = 8;
+/** Maximum logged warnings. Further ones share one HMAC. A combined request has fewer items. */
+export const auditedWarningsMax = 64;
+
+/** The lengths to which the texts of a shortened line are truncated, until it fits. The last one fits an HMAC. */
+export const shortenedTextLengths: readonly number[] = [auditedTextLengthMax, 512, 128];
+/** Size of the entry that replaces one that a server has refused. The server's limit is unknown, but rarely lower. */
+export const refusedEntryReplacementBytesMax: number = 16 * KiB;
+
 /** Maximum characters for the HMACs of single fields in the line of a delivery, so that the line usually fits a datagram. */
 export const deliveredFieldCharsMax: number = 16 * KiB;
 /** The HMACs of more fields than this exceed that limit. */
@@ -56,6 +76,11 @@ export const fileDeviceQueueCharsMax: number = 64 * MiB;
 
 /** Timeout for writing one audit line. It is well below the 30 s client timeout. */
 export const deviceWriteDeadlineMs = 5_000;
+
+/** Number of lines whose median wait a node reports. One stalled request does not change it, and three slow ones do. */
+export const recentLatencySamples = 9;
+/** Time without a line after which a node no longer reports that wait. */
+export const recentLatencyAgeMsMax: number = 15 * 60_000;
 
 /** Maximum characters per write call, so that a backlog is not copied into one buffer. */
 export const fileWriteBatchCharsMax: number = 4 * MiB;
@@ -128,6 +153,8 @@ export const socketBatchLinesMax = 1_000;
 export const httpDeviceConcurrentRequestsMax = 16;
 /** Maximum line size in a datagram. UDP over IPv4 carries 65,507 bytes, including the syslog header. */
 export const datagramLineBytesMax = 65_000;
+/** Maximum size of the header that `logger` puts before a line. It splits a message that exceeds the size of both. */
+export const syslogHeaderBytesMax = 507;
 /** Maximum audit devices per cluster. Every line is written to all of them. */
 export const devicesMax = 16;
 /** Maximum length of a line prefix. Fits any log collector tag, such as `@cee: `. */

@@ -33,6 +33,7 @@ export interface PendingLine {
  */
 export class QueuedWriter implements AuditDeviceWriter {
   readonly kind: string;
+  readonly lineBytesMax: number | undefined;
   readonly #options: QueuedWriterOptions;
   readonly #nowMs: () => number;
   #waiting: PendingLine[] = [];
@@ -44,6 +45,7 @@ export class QueuedWriter implements AuditDeviceWriter {
 
   constructor(options: QueuedWriterOptions) {
     this.kind = options.kind;
+    this.lineBytesMax = options.lineBytesMax;
     this.#options = options;
     this.#nowMs = options.nowMs ?? (() => performance.now());
   }
@@ -95,7 +97,7 @@ export class QueuedWriter implements AuditDeviceWriter {
       try {
         await this.#options.send(
           batch.map(({ text }) => text),
-          (at, cause) => batch[at]?.reject(this.#createWriteError(cause)),
+          (at, cause) => batch[at]?.reject(this.#createWriteError('invalid-input', cause)),
         );
       } catch (cause) {
         this.#fail([...batch, ...this.#waiting.splice(0)], cause);
@@ -111,15 +113,15 @@ export class QueuedWriter implements AuditDeviceWriter {
 
   #fail(lines: readonly PendingLine[], cause: unknown): void {
     this.#backoffUntilMs = this.#nowMs() + failedDeviceBackoffMs;
-    const error = this.#createWriteError(cause);
+    const error = this.#createWriteError('unavailable', cause);
     for (const { text, reject } of lines) {
       this.#waitingChars -= text.length;
       reject(error);
     }
   }
 
-  #createWriteError(cause: unknown): LockstepError {
+  #createWriteError(code: 'unavailable' | 'invalid-input', cause: unknown): LockstepError {
     const reason = cause instanceof Error ? explainUntrustedCertificate(cause.message, 'ca_cert') : 'unknown error';
-    return new LockstepError('unavailable', `cannot write to ${this.#options.label}: ${reason}`, { cause });
+    return new LockstepError(code, `cannot write to ${this.#options.label}: ${reason}`, { cause });
   }
 }

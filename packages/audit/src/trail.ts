@@ -1,7 +1,13 @@
 import { hash } from 'node:crypto';
 import type { AuditDeviceWriter } from '@lockstep/contract/audit-device-writer';
 import { LockstepError } from '@lockstep/contract/errors';
-import { auditLineCharsMax, deviceWriteDeadlineMs, pendingAuditLinesMax } from './limits.ts';
+import {
+  auditLineCharsMax,
+  deviceWriteDeadlineMs,
+  pendingAuditLinesMax,
+  refusedEntryReplacementBytesMax,
+} from './limits.ts';
+import { shortenEntry } from './shorten-entry.ts';
 
 // line := [prefix]{"time":…,"type":…,<the entry's members>,
 //   "chain":{"run":…,"sequence":…,["lost":[[from,to],…],]"previous":…}}
@@ -40,6 +46,8 @@ type LostRange = readonly [from: number, to: number];
 
 interface PendingLine {
   readonly type: AuditLineType;
+  /** The entry to shorten if the device refuses this line. Undefined if the line already replaces a refused one. */
+  readonly original: string | undefined;
   readonly sequence: number;
   readonly hash: string;
   readonly timeMs: number;
@@ -49,7 +57,7 @@ interface PendingLine {
    */
   readonly lost: readonly LostRange[];
   readonly deadlineMs: number;
-  readonly resolve: () => void;
+  readonly resolve: (replacement?: Promise<void>) => void;
   readonly reject: (error: LockstepError) => void;
 }
 
@@ -86,7 +94,8 @@ export class AuditTrail {
   }
 
   /**
-   * Appends an audit line and resolves when the device accepts it. Lines are written in call order.
+   * Appends an audit line and resolves when the device accepts it. Lines are written in call order. A device that cannot
+   * take the line gets a shortened one.
    *
    * @param members - JSON content, without the outer braces.
    * @throws {LockstepError} `unavailable` if writing a request line fails or times out. The request has not run yet.
@@ -94,30 +103,7 @@ export class AuditTrail {
    * applied.
    */
   record(type: AuditLineType, members: string): Promise<void> {
-    if (this.#isClosed || this.#waiting.size >= pendingAuditLinesMax)
-      return Promise.reject(
-        createAuditError(
-          type,
-          this.#isClosed ? 'the audit log is closed' : `${pendingAuditLinesMax} lines are waiting`,
-        ),
-      );
-    const wallMs = this.#options.wallMs();
-    const sequence = this.#sequence + 1;
-    const lost = this.#lost.length === 0 ? '' : `"lost":${JSON.stringify(this.#lost)},`;
-    const chain = `{"run":${this.#runJson},"sequence":${sequence},${lost}"previous":"${this.#previous}"}`;
-    const line = `{"time":"${this.#formatTime(wallMs)}","type":"${type}",${members},"chain":${chain}}\n`;
-    if (line.length > auditLineCharsMax) return Promise.reject(createTooLargeError(type));
-    this.#sequence = sequence;
-    this.#previous = hash('sha256', line, 'base64url');
-    return new Promise((resolve, reject) => {
-      const deadlineMs = wallMs + deviceWriteDeadlineMs;
-      const lineHash = this.#previous;
-      const waiting = { type, sequence, hash: lineHash, timeMs: wallMs, lost: this.#lost, deadlineMs, resolve, reject };
-      this.#lost = [];
-      this.#waiting.add(waiting);
-      this.#armTimer();
-      this.#write(line, waiting);
-    });
+    return this.#append(type, members, members);
   }
 
   /** Flushes accepted lines to stable storage, if the device supports it. */
@@ -140,6 +126,53 @@ export class AuditTrail {
     }
   }
 
+  #append(type: AuditLineType, members: string, original: string | undefined): Promise<void> {
+    if (this.#isClosed || this.#waiting.size >= pendingAuditLinesMax)
+      return Promise.reject(
+        createAuditError(
+          type,
+          this.#isClosed ? 'the audit log is closed' : `${pendingAuditLinesMax} lines are waiting`,
+        ),
+      );
+    const wallMs = this.#options.wallMs();
+    const sequence = this.#sequence + 1;
+    const lost = this.#lost.length === 0 ? '' : `"lost":${JSON.stringify(this.#lost)},`;
+    const chain = `{"run":${this.#runJson},"sequence":${sequence},${lost}"previous":"${this.#previous}"}`;
+    const start = `{"time":"${this.#formatTime(wallMs)}","type":"${type}",`;
+    const end = `,"chain":${chain}}\n`;
+    const line = start + this.#fitToDevice(members, start, end) + end;
+    if (line.length > auditLineCharsMax) return Promise.reject(createTooLargeError(type));
+    this.#sequence = sequence;
+    this.#previous = hash('sha256', line, 'base64url');
+    return new Promise((resolve, reject) => {
+      const deadlineMs = wallMs + deviceWriteDeadlineMs;
+      const lineHash = this.#previous;
+      const waiting = {
+        type,
+        original,
+        sequence,
+        hash: lineHash,
+        timeMs: wallMs,
+        lost: this.#lost,
+        deadlineMs,
+        resolve,
+        reject,
+      };
+      this.#lost = [];
+      this.#waiting.add(waiting);
+      this.#armTimer();
+      this.#write(line, waiting);
+    });
+  }
+
+  /** Returns `members`, shortened if they and the line's other parts exceed the device's limit. */
+  #fitToDevice(members: string, start: string, end: string): string {
+    const { writer, prefix = '' } = this.#options;
+    if (writer.lineBytesMax === undefined) return members;
+    const bytesMax = writer.lineBytesMax - prefix.length - start.length - end.length;
+    return Buffer.byteLength(members) <= bytesMax ? members : shortenEntry(members, bytesMax);
+  }
+
   #formatTime(ms: number): string {
     if (ms !== this.#time.ms) this.#time = { ms, text: new Date(ms).toISOString() };
     return this.#time.text;
@@ -156,19 +189,33 @@ export class AuditTrail {
           this.#head = { run: this.#options.run, sequence, hash: lineHash, timeMs };
         if (this.#waiting.delete(waiting)) waiting.resolve();
       },
-      (error: unknown) => this.#fail(waiting, 'the device did not accept the line', error),
+      (error: unknown) => this.#onWriteError(waiting, error),
     );
+  }
+
+  #onWriteError(waiting: PendingLine, error: unknown): void {
+    const { type, original } = waiting;
+    const isRefused = error instanceof LockstepError && error.code === 'invalid-input';
+    if (!isRefused || original === undefined) return this.#fail(waiting, 'the device did not accept the line', error);
+    if (!this.#waiting.delete(waiting)) return;
+    // Later lines already have this line's hash, so its replacement is a new line.
+    this.#declareLost(waiting);
+    waiting.resolve(this.#append(type, shortenEntry(original, refusedEntryReplacementBytesMax), undefined));
   }
 
   #fail(waiting: PendingLine, reason: string, cause?: unknown): void {
     if (!this.#waiting.delete(waiting)) return;
     this.#options.onFailure?.(cause ?? new LockstepError('unavailable', reason));
+    this.#declareLost(waiting);
+    waiting.reject(createAuditError(waiting.type, reason, cause));
+  }
+
+  #declareLost(waiting: PendingLine): void {
     this.#lost.push(...waiting.lost);
     const last = this.#lost.at(-1);
     if (last !== undefined && last[1] + 1 === waiting.sequence)
       this.#lost[this.#lost.length - 1] = [last[0], waiting.sequence];
     else this.#lost.push([waiting.sequence, waiting.sequence]);
-    waiting.reject(createAuditError(waiting.type, reason, cause));
   }
 
   /** Starts the shared timer that fails pending lines past their deadline. */

@@ -1,7 +1,7 @@
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import type { Readable, Writable } from 'node:stream';
-import { datagramLineBytesMax } from '../limits.ts';
+import { datagramLineBytesMax, syslogHeaderBytesMax } from '../limits.ts';
 
 type Logger = ChildProcessByStdio<Writable, null, Readable>;
 
@@ -26,7 +26,7 @@ export function createLocalSyslogSender(
       '--tag',
       options.tag,
       '--size',
-      `${datagramLineBytesMax}`,
+      `${datagramLineBytesMax + syslogHeaderBytesMax}`,
       '--socket-errors=on',
       ...socketArgs,
     ];
