@@ -101,6 +101,22 @@ tests:
         eval_time: 7m
         exp_samples:
           - { labels: '{alertname="LockstepOverloaded", instance="a"}', value: 1 }
+  - name: slow audit writes raise an alert; a busy node, an idle one and a single stall do not
+    interval: 1m
+    input_series:
+      - { series: 'lockstep_audit_writes_total{instance="slow"}', values: 0+10x12 }
+      - { series: 'lockstep_audit_write_seconds_total{instance="slow"}', values: 0+8x12 }
+      - { series: 'lockstep_audit_writes_total{instance="busy"}', values: 0+100000x12 }
+      - { series: 'lockstep_audit_write_seconds_total{instance="busy"}', values: 0+500x12 }
+      - { series: 'lockstep_audit_writes_total{instance="idle"}', values: 2+0x12 }
+      - { series: 'lockstep_audit_write_seconds_total{instance="idle"}', values: 1+0x12 }
+      - { series: 'lockstep_audit_writes_total{instance="stalled"}', values: 0 2+0x11 }
+      - { series: 'lockstep_audit_write_seconds_total{instance="stalled"}', values: 0 4+0x11 }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (count_over_time(ALERTS{alertstate="firing"}[12m]))
+        eval_time: 12m
+        exp_samples:
+          - { labels: '{alertname="LockstepAuditSlow", instance="slow"}', value: 1 }
   - name: a limit that is set and removed repeatedly raises an alert; a brief one does not
     interval: 30s
     input_series:

@@ -89,6 +89,13 @@ groups:
         annotations:
           summary: 'an audit device of {{ $labels.instance }} fails'
           description: 'Requests are refused if all devices fail. Check disk space and file permissions.'
+      - alert: LockstepAuditSlow
+        expr: rate(lockstep_audit_write_seconds_total[5m]) / rate(lockstep_audit_writes_total[5m]) > 0.25
+        for: 6m
+        labels: { severity: page }
+        annotations:
+          summary: 'audit writes on {{ $labels.instance }} take {{ $value | humanizeDuration }}'
+          description: 'Each request waits for two of them. See "Slow devices" in docs/operations/audit.md.'
       - alert: LockstepAuditDiskSpaceLow
         expr: lockstep_audit_disk_free_bytes < lockstep_audit_disk_warn_bytes
         for: 5m

@@ -1,6 +1,7 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { AuditLineFormat } from './line-format.ts';
 import type { AuditLineType, AuditTrail, AuditChainHead } from './trail.ts';
+import { AuditWriteLatency } from './write-latency.ts';
 
 /** An audit log destination and its line format. */
 export interface AuditDevice {
@@ -20,6 +21,7 @@ export interface AuditProgress {
 
 /** Sends each audit line to every device. Fails closed: at least one device must accept the line. */
 export class AuditBroker {
+  readonly latency: AuditWriteLatency = new AuditWriteLatency();
   #devices: readonly AuditDevice[];
   readonly #failures = { request: 0, response: 0 };
   readonly #progress = { acceptedCount: 0, hasUnacceptedLine: false };
@@ -60,14 +62,10 @@ export class AuditBroker {
   async record(type: AuditLineType, formatMembers: (form: AuditLineFormat) => string): Promise<void> {
     const first = this.#devices[0];
     if (first === undefined) throw new Error('invariant broken: no audit device');
-    if (this.#devices.length === 1) return await this.#recordOn(first, type, formatMembers(first.form));
-    const lines = this.#devices.map((device) => ({ device, members: formatMembers(device.form) }));
-    const recorded = lines.map(({ device, members }) => this.#recordOn(device, type, members));
-    try {
-      await Promise.any(recorded);
-    } catch (error) {
-      throw error instanceof AggregateError ? error.errors[0] : error;
-    }
+    const submittedMs = performance.now();
+    if (this.#devices.length === 1) await this.#recordOn(first, type, formatMembers(first.form));
+    else await this.#recordOnAll(type, formatMembers);
+    this.latency.record(submittedMs, performance.now());
   }
 
   /**
@@ -86,6 +84,16 @@ export class AuditBroker {
 
   async close(): Promise<void> {
     await settleAll(this.#devices.map(({ trail }) => trail.close()));
+  }
+
+  async #recordOnAll(type: AuditLineType, formatMembers: (form: AuditLineFormat) => string): Promise<void> {
+    const lines = this.#devices.map((device) => ({ device, members: formatMembers(device.form) }));
+    const recorded = lines.map(({ device, members }) => this.#recordOn(device, type, members));
+    try {
+      await Promise.any(recorded);
+    } catch (error) {
+      throw error instanceof AggregateError ? error.errors[0] : error;
+    }
   }
 
   async #recordOn({ trail }: AuditDevice, type: AuditLineType, members: string): Promise<void> {

@@ -36,6 +36,8 @@ test.each([
   [{ seals: { seals: [{ name: 'aws', on_this_node: false }] } }, /^warning: node-1 can't use the seal aws/],
   [{ audit_devices: { 'file/': {} } }, /^warning: only one audit device on node-1/],
   [{ failing_jobs: [{ job: 'the cleanup', error: 'too large' }] }, /^problem: the cleanup keeps failing.*too large$/],
+  [{ audit_write_ms: 800.4 }, /^warning: node-1: its audit writes take 800 ms/],
+  [{ audit_write_ms: 20 }, /^$/],
   [{ seconds_since_shedding: 0 }, /^warning: node-1 was overloaded/],
   [{ seconds_since_shedding: 900 }, /^$/],
   [{ last_snapshot: null }, /^warning: no snapshot was ever saved from the current nodes$/],

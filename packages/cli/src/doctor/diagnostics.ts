@@ -14,6 +14,8 @@ import { diagnoseClusterTime } from './time.ts';
 
 /** Load shedding is reported for this long after it has ended. */
 const sheddingNoticeSeconds = 15 * 60;
+/** The threshold of the alert `LockstepAuditSlow`. A healthy device takes a few milliseconds. */
+const auditWriteMsMax = 250;
 
 /**
  * Derives findings from a response of `sys/diagnostics`. They do not depend on the node that served the request.
@@ -25,6 +27,7 @@ export function diagnoseMembers(diagnostics: JsonObject, now: Date, isManaged = 
   return [
     ...nodes.flatMap((node) => diagnoseMember(node, now)),
     ...nodes.flatMap(diagnoseJobs),
+    ...nodes.flatMap(diagnoseAuditLatency),
     ...failed.flatMap((node) => [diagnoseFailedMember(node), ...diagnoseDisks(formatValue(node['name']), node)]),
     ...describeWorkingSeals(nodes, failed.length === 0),
     ...diagnoseSealKeys(nodes, failed),
@@ -134,6 +137,16 @@ function diagnoseJobs(node: JsonObject): readonly HealthFinding[] {
       'see "Failing background jobs" in docs/operations/monitoring.md',
     ),
   );
+}
+
+function diagnoseAuditLatency({ name, audit_write_ms: writeMs }: JsonObject): readonly HealthFinding[] {
+  if (typeof writeMs !== 'number' || writeMs <= auditWriteMsMax) return [];
+  return [
+    createWarningFinding(
+      `${formatValue(name)}: its audit writes take ${Math.round(writeMs)} ms, and each request waits for two`,
+      'check the disk or server of its audit devices; see "Slow devices" in docs/operations/audit.md',
+    ),
+  ];
 }
 
 function diagnoseFailedMember(node: JsonObject): HealthFinding {

@@ -1,3 +1,4 @@
+import type { AuditWriteLatency } from '@lockstep/audit/write-latency';
 import { LockstepError } from '@lockstep/contract/errors';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';
@@ -23,6 +24,7 @@ interface MeasuredComponents {
   readonly autopilot: AuditedAutopilotHost;
   readonly audit: RequestAuditor;
   readonly auditFiles: AuditFileStatus;
+  readonly auditLatency: AuditWriteLatency;
   readonly offload: WorkerPool;
 }
 
@@ -49,6 +51,7 @@ export function createMetricsSource(options: MeasuredComponents): MetricsSource 
     auditQueue: () => audit.waitingCount,
     auditLines: () => audit.lineCounts,
     auditDeviceFailures: () => audit.deviceFailures,
+    auditLatency: () => options.auditLatency,
     auditFilesDeleted: options.auditFiles.deletedCount,
     auditSpace: () => options.auditFiles.monitor.space,
     offloadQueue: () => offload.waitingCount,

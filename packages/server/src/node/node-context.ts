@@ -1,3 +1,4 @@
+import type { AuditWriteLatency } from '@lockstep/audit/write-latency';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { LogIndex, NamespaceId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -39,6 +40,7 @@ export interface NodeContext {
   /** Returns the reason why this node's state is corrupt, or undefined if it is intact. */
   readonly stateCorruption: () => string | undefined;
   readonly isAuditDiskLow: () => boolean;
+  readonly auditLatency: AuditWriteLatency;
   /** Syncs the state to disk and compacts the log up to the synced index. */
   readonly compact: () => Promise<LogIndex>;
   /** The open `sys/monitor` streams. */

@@ -60,6 +60,7 @@ async function readStatus(
     seals: await readOwnRoute(node, 'sys/seals'),
     ...(await sealTest([])),
     audit_devices: listAuditDevices(node),
+    audit_write_ms: node.auditLatency.getRecentMs(performance.now()) ?? null,
     certificates: [...node.certificates].map(({ status: { transport, notBeforeMs, expiresMs, reloadError = '' } }) => ({
       transport,
       not_before: new Date(notBeforeMs).toISOString(),

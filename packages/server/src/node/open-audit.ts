@@ -1,6 +1,7 @@
 import { realpath } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { AuditProgress } from '@lockstep/audit/audit-broker';
+import type { AuditWriteLatency } from '@lockstep/audit/write-latency';
 import type { ConsensusNode } from '@lockstep/core/node';
 import { readAuditChainHeads, readAuditDevices, readAuditedHeaders } from '@lockstep/engine-system/audit/records';
 import type { NodeConfig } from './config/config.ts';
@@ -32,6 +33,7 @@ export interface AuditSubsystem {
   readonly auditFiles: AuditFileStatus;
   readonly audit: RequestAuditor;
   readonly auditProgress: AuditProgress;
+  readonly auditLatency: AuditWriteLatency;
   readonly auditDevices: NodeComponents['auditDevices'];
 }
 
@@ -71,6 +73,7 @@ export async function openAudit(options: {
   return {
     audit,
     auditProgress: devices.progress,
+    auditLatency: devices.latency,
     auditFiles: { monitor, deletedCount: () => devices.deletedFileCount },
     auditDevices: { configured: config.audit, devices, fingerprint, search },
   };

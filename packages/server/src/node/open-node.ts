@@ -325,7 +325,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
   const { config, state, pendingWrites, sealController, consensus, log, wallMs, metrics, opened } = dependencies;
   const offload = opened.adopt(new WorkerPool(), (pool) => pool.close());
   const auditOptions = { ...dependencies, offload, log: log.named('audit') };
-  const { audit, auditFiles, auditDevices, auditProgress } = await openAudit(auditOptions);
+  const { audit, auditFiles, auditDevices, auditProgress, auditLatency } = await openAudit(auditOptions);
   const resourceCache = new MountResourceCache((error) => log.error('close-failed', toErrorLogFields(error)));
   opened.defer(() => resourceCache.close());
   const runtime: Runtime = new Runtime({
@@ -356,7 +356,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
   });
   const hooks = features.createHooks(nodeRoutes);
   dependencies.autopilot.connect(runtime);
-  metrics.watch(createMetricsSource({ ...dependencies, audit, auditFiles, offload }));
+  metrics.watch(createMetricsSource({ ...dependencies, audit, auditFiles, auditLatency, offload }));
   const node: NodeContext = {
     ...dependencies,
     runtime,
@@ -366,6 +366,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     traces: openTraces(dependencies),
     stateCorruption,
     isAuditDiskLow: () => auditFiles.monitor.isLow,
+    auditLatency,
     compact: () => compactLog(dependencies),
     monitors: new Set(),
     certificates: new Set(),

@@ -18,6 +18,7 @@ export interface MetricsSource {
   readonly auditQueue: () => number;
   readonly auditDeviceFailures: () => { readonly request: number; readonly response: number };
   readonly auditLines: () => { readonly request: number; readonly response: number };
+  readonly auditLatency: () => { readonly count: number; readonly totalSeconds: number };
   readonly auditFilesDeleted: () => number;
   /** Returns the space on the fullest audit volume, or undefined if the node writes no audit file. */
   readonly auditSpace: () => Pick<DiskSpace, 'freeBytes' | 'warnBytes'> | undefined;
@@ -90,11 +91,18 @@ function barrierCounters({ stateOperations, probeState }: MetricsSource): readon
 function auditCounters({
   auditLines,
   auditDeviceFailures,
+  auditLatency,
   auditFilesDeleted,
 }: MetricsSource): readonly MetricDefinition[] {
   const deviceFailures = (): number => auditDeviceFailures().request + auditDeviceFailures().response;
   return [
     ['lockstep_audit_sink_failures_total', 'Audit lines that a device failed to write', deviceFailures],
+    ['lockstep_audit_writes_total', 'Audit lines that at least one device accepted', () => auditLatency().count],
+    [
+      'lockstep_audit_write_seconds_total',
+      'Time that audit lines waited until the first device accepted them',
+      () => auditLatency().totalSeconds,
+    ],
     ['lockstep_audit_files_deleted_total', 'Rotated audit files deleted by a retention limit', auditFilesDeleted],
     ['vault_audit_log_request_count', 'Audit request lines', () => auditLines().request],
     ['vault_audit_log_response_count', 'Audit response lines', () => auditLines().response],

@@ -4,6 +4,7 @@ import { type AuditDevice, AuditBroker, type AuditProgress } from '@lockstep/aud
 import type { DeletedAuditFile } from '@lockstep/audit/file/rotated-files';
 import type { AuditLineFormat } from '@lockstep/audit/line-format';
 import { type AuditLineType, AuditTrail, type AuditChainHead } from '@lockstep/audit/trail';
+import type { AuditWriteLatency } from '@lockstep/audit/write-latency';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { DeviceRecord } from '@lockstep/engine-system/audit/facts.generated';
 import { auditDeviceOpenTimeoutMs, auditDeviceOpenRetryMs, auditFailureLogIntervalMs } from '../../../limits.ts';
@@ -74,6 +75,10 @@ export class NodeAuditDevices {
 
   get progress(): AuditProgress {
     return this.#all.progress;
+  }
+
+  get latency(): AuditWriteLatency {
+    return this.#all.latency;
   }
 
   get waitingCount(): number {
