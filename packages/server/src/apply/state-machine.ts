@@ -4,6 +4,7 @@ import type { CommittedEntry, StateMachine } from '@lockstep/core/port';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
 import type { Barrier } from '@lockstep/seal/barrier';
+import type { SealConfiguration } from '@lockstep/seal/seal-configuration';
 import { applyTransaction, requireSupportedFactVersion, type TransactionResult } from './apply-transaction.ts';
 import {
   decodeControlEntry,
@@ -139,15 +140,25 @@ export class NodeStateMachine implements StateMachine {
     if (restore !== undefined) {
       // Start the snapshot restore, but do not mark its log entry as processed yet. If the node crashes during the
       // restore, it must replay the log from this entry.
-      this.#deferredControl = [];
+      const deferredSeal = this.#adoptDeferredSeals();
       if (seal !== undefined) this.#sealController.replace(seal);
-      this.#restores.begin({ index: entry.index, restore, seal });
+      this.#restores.begin({ index: entry.index, restore, seal: seal ?? deferredSeal });
     } else if (this.#restores.pending === undefined) {
       this.#applyControl(entry);
     } else this.#deferredControl.push(entry);
     this.#onSealConfiguration();
     this.#pendingWrites.committed(entry.index, entry.term);
   };
+
+  /**
+   * Adopts the seal changes that waited for a restore which a later one supersedes, because the later snapshot may need
+   * their keys. Returns the configuration to store with that snapshot, or undefined if there was no change.
+   */
+  #adoptDeferredSeals(): SealConfiguration | undefined {
+    const seals = this.#deferredControl.splice(0).flatMap(({ data }) => decodeControlEntry(data).seal ?? []);
+    for (const seal of seals) this.#sealController.adopt(seal);
+    return seals.length === 0 ? undefined : this.#sealController.configuration;
+  }
 
   #applyDeferredControl(): void {
     if (this.#restores.pending !== undefined) return;
@@ -280,7 +291,8 @@ export class NodeStateMachine implements StateMachine {
     if (type !== 'control') return false;
     const { seal, restore } = decodeControlEntry(data);
     if (restore === undefined) return false;
-    this.#restores.begin({ index, restore, seal });
+    // A pending restore is a later one. It supersedes this one, whose file may have been deleted.
+    if (this.#restores.pending === undefined) this.#restores.begin({ index, restore, seal });
     return true;
   }
 
