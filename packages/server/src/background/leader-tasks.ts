@@ -99,7 +99,7 @@ export class LeaderTaskRunner {
       .catch((error: unknown) => {
         this.#stalls.set(name, stalls);
         if (stalls >= 4 && Number.isInteger(Math.log2(stalls)))
-          log.warn('leader-task-stalled', { task: name, ...toErrorLogFields(error) });
+          log.warn('leader-task-stalled', { task: name, error: toErrorLogFields(error)['error'] });
       })
       .finally(() => this.#running.delete(name));
     this.#running.set(name, running);

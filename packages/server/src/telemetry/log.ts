@@ -82,11 +82,13 @@ export function createLogger(options: {
 }
 
 /**
- * Codes of the temporary errors that are expected during an election, restart or restore, or while the node is sealed.
+ * Codes of the temporary errors that are expected during an election, restart or restore, or while the node is sealed or
+ * its disk is full.
  */
 const transientCodes: ReadonlySet<ErrorCode> = new Set([
   'contended',
   'deadline-exceeded',
+  'disk-full',
   'failed-precondition',
   'no-leader',
   'outcome-unknown',

@@ -1,3 +1,4 @@
+import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import { auditFacts, type ChainHead } from '@lockstep/engine-system/audit/facts.generated';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { encodeTransaction } from '../../../apply/transaction.ts';
@@ -31,6 +32,8 @@ export class AuditChainHeadPublisher {
   #stopTimer: () => void = () => undefined;
   #inFlight: Promise<void> | undefined;
   #isClosed = false;
+  /** The code of the last attempt's error. A lasting cause, such as a full disk, is reported only once. */
+  #failureCode: ErrorCode | undefined;
 
   constructor(options: AuditChainHeadPublisherOptions) {
     this.#options = options;
@@ -55,9 +58,12 @@ export class AuditChainHeadPublisher {
   async #tryPublish(): Promise<void> {
     try {
       if (this.#options.isReady()) await this.#publish();
+      this.#failureCode = undefined;
     } catch (error) {
       // Only report the error. Publishing is retried at the next interval.
-      this.#options.onFault(error);
+      const code = error instanceof LockstepError ? error.code : 'internal';
+      if (code !== this.#failureCode) this.#options.onFault(error);
+      this.#failureCode = code;
     }
   }
 
