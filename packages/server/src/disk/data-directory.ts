@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { NodeId } from '@lockstep/contract/ids';
+import { tryParseJson } from '@lockstep/contract/json';
 import type { LogIdentity } from '@lockstep/core/log/log-records';
 import { replaceFileDurably } from '@lockstep/core/log/sync-path';
 import type { DiskArea } from '@lockstep/storage/disk-budget';
@@ -31,7 +32,7 @@ const [logPointer, statePointer] = ['CURRENT', 'current'];
 /**
  * A node's data directory. Opening fails if the Raft log was lost. With an empty log, the node could vote twice in one
  * term, and the cluster could lose acknowledged writes. A lost state database is tolerated, because peers can supply a
- * copy.
+ * copy, or the log can rebuild it.
  */
 export class DataDirectory {
   readonly stateDirectory: string;
@@ -110,7 +111,7 @@ export class DataDirectory {
     return statSync(join(path, identityFileName)).uid;
   }
 
-  /** Throws if the state database is missing. Used in a single-node cluster, where no peer can supply a copy. */
+  /** Throws if the state database is missing. */
   requireState(): void {
     if (this.isStateMissing) throw this.#incompleteError('its state is gone');
   }
@@ -142,7 +143,7 @@ export class DataDirectory {
   async stamp({ clusterId, node, incarnation }: LogIdentity): Promise<void> {
     const expected = `${JSON.stringify({ cluster_id: clusterId, node, incarnation, format: directoryFormat })}\n`;
     if (this.#stamp !== undefined && this.#stamp !== expected)
-      throw this.#incompleteError('its log belongs to another disk');
+      throw this.#incompleteError(`its log belongs to another disk, or its file ${identityFileName} is damaged`);
     for (const folder of this.#stampDirectories)
       if (!existsSync(join(folder, identityFileName)))
         await replaceFileDurably(join(folder, identityFileName), expected);
@@ -175,11 +176,19 @@ function readIdentityFile(file: string): string | undefined {
 }
 
 function parseIdentityFile(stamp: string, path: string): LogIdentity {
-  const found: unknown = JSON.parse(stamp);
+  const found = tryParseJson(stamp);
   if (isObject(found)) {
     const { cluster_id: clusterId, node, incarnation } = found;
     if (typeof clusterId === 'string' && typeof node === 'number' && typeof incarnation === 'number')
       return { clusterId, node: NodeId(node), incarnation };
   }
-  throw new LockstepError('corrupt', `${join(path, identityFileName)} does not identify the node that owns this disk`);
+  throw createCorruptIdentityError(join(path, identityFileName));
+}
+
+/** Builds the error for a file that identifies the node. */
+export function createCorruptIdentityError(file: string, problem = 'is damaged'): LockstepError {
+  return new LockstepError(
+    'corrupt',
+    `${file} ${problem}: put back a copy of that file. if there is none, move the data directory away; then remove this node through another node and let it join again, or restore a snapshot if it was the only node`,
+  );
 }

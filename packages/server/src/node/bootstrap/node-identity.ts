@@ -1,10 +1,12 @@
+import { createPrivateKey, createPublicKey, sign, verify, X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { LockstepError } from '@lockstep/contract/errors';
+import { assert } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { NodeId } from '@lockstep/contract/ids';
 import { replaceFileDurably } from '@lockstep/core/log/sync-path';
+import { createCorruptIdentityError } from '../../disk/data-directory.ts';
 import type { MemberConfig, TlsFiles } from '../config/config.ts';
 
 // Files in `<data_dir>/identity`:
@@ -39,7 +41,7 @@ export interface NodeKeys {
   readonly authorityPem: string;
 }
 
-/** Reads and writes the node's identity files in the data directory. */
+/** Reads and writes the node's identity files in the data directory. A read throws `corrupt` if its file is damaged. */
 export class NodeIdentityStore {
   readonly path: string;
 
@@ -49,37 +51,27 @@ export class NodeIdentityStore {
 
   /** Returns the identity, or undefined if the node has not bootstrapped or joined a cluster yet. */
   read(): NodeIdentity | undefined {
-    const text = this.#read('node.json');
-    return text === undefined ? undefined : parseIdentity(JSON.parse(text), this.path);
+    return this.#parse('node.json', (text) => parseIdentity(JSON.parse(text)));
   }
 
   readClaim(): PendingNodeIdentity | undefined {
-    const text = this.#read('claim.json');
-    if (text === undefined) return undefined;
-    const fields = requireObject(JSON.parse(text), this.path);
-    return {
-      node: NodeId(requirePositiveInteger(fields['node'], this.path)),
-      incarnation: requirePositiveInteger(fields['incarnation'], this.path),
-    };
+    return this.#parse('claim.json', (text) => parseClaim(JSON.parse(text)));
   }
 
   readKey(): string | undefined {
-    return this.#read('node.key');
+    return this.#parse('node.key', requirePrivateKey);
   }
 
   /** Returns the cluster CA's PEM key, if this node bootstrapped the cluster and still has the key on disk. */
   readCaKey(): string | undefined {
-    return this.#read('authority.key');
+    return this.#parse('authority.key', requirePrivateKey);
   }
 
-  /** Returns the node's key and certificates. Throws `failed-precondition` if a file is missing. */
+  /** Returns the node's key and certificates. Throws `corrupt` if a file is missing. */
   readKeys(): NodeKeys {
-    const [keyPem, certificatePem, authorityPem] = ['node.key', 'node.pem', 'ca.pem'].map((name) => this.#read(name));
-    if (keyPem === undefined || certificatePem === undefined || authorityPem === undefined)
-      throw new LockstepError(
-        'failed-precondition',
-        `${this.path} is incomplete: node.key, node.pem or ca.pem is missing`,
-      );
+    const keyPem = this.#require('node.key', requirePrivateKey);
+    const authorityPem = this.#require('ca.pem', requireSelfSigned);
+    const certificatePem = this.#require('node.pem', (pem) => requireNodeCertificate(pem, keyPem, authorityPem));
     return { keyPem, certificatePem, authorityPem };
   }
 
@@ -122,9 +114,23 @@ export class NodeIdentityStore {
     await rm(join(this.path, 'authority.key'), { force: true });
   }
 
-  #read(name: string): string | undefined {
+  #require<T>(name: string, parse: (text: string) => T): T {
+    const parsed = this.#parse(name, parse);
+    if (parsed === undefined) throw createCorruptIdentityError(join(this.path, name), 'is missing');
+    return parsed;
+  }
+
+  /** Returns undefined if the file does not exist. Any error of `parse` means that the file is damaged. */
+  #parse<T>(name: string, parse: (text: string) => T): T | undefined {
     const file = join(this.path, name);
-    return existsSync(file) ? readFileSync(file, 'utf8') : undefined;
+    if (!existsSync(file)) return undefined;
+    const text = readFileSync(file, 'utf8');
+    try {
+      return parse(text);
+    } catch {
+      // The parser's message could quote a private key.
+      throw createCorruptIdentityError(file);
+    }
   }
 }
 
@@ -133,47 +139,68 @@ function withTrailingNewline(pem: string): string {
   return `${pem.trimEnd()}\n`;
 }
 
-function parseIdentity(value: unknown, path: string): NodeIdentity {
-  const fields = requireObject(value, path);
-  const { members, clusterId, [bootstrapNodeKey]: isBootstrapNode } = fields;
-  if (!Array.isArray(members) || typeof clusterId !== 'string' || typeof isBootstrapNode !== 'boolean')
-    throw corruptIdentityError(path);
+/** A key with a flipped bit often still parses, but its signatures do not match its public key. */
+function requirePrivateKey(pem: string): string {
+  const key = createPrivateKey(pem);
+  const message = Buffer.alloc(0);
+  assert(verify(null, message, createPublicKey(key), sign(null, message, key)), 'the key is consistent');
+  return pem;
+}
+
+function requireSelfSigned(pem: string): string {
+  const certificate = new X509Certificate(pem);
+  assert(certificate.verify(certificate.publicKey), 'the CA has signed its certificate');
+  return pem;
+}
+
+/** Accepts another issuer, because a crash can interrupt a change of the CA; see `writeChain`. */
+function requireNodeCertificate(pem: string, keyPem: string, authorityPem: string): string {
+  const certificate = new X509Certificate(pem);
+  const authority = new X509Certificate(authorityPem);
+  assert(certificate.checkPrivateKey(createPrivateKey(keyPem)), "the certificate has the node's key");
+  assert(!certificate.checkIssued(authority) || certificate.verify(authority.publicKey), 'the signature is valid');
+  return pem;
+}
+
+function parseIdentity(value: unknown): NodeIdentity {
+  const { members, clusterId, [bootstrapNodeKey]: isBootstrapNode } = requireObject(value);
+  assert(Array.isArray(members) && typeof isBootstrapNode === 'boolean', 'the identity has all fields');
   return {
-    clusterId,
-    node: NodeId(requirePositiveInteger(fields['node'], path)),
-    incarnation: requirePositiveInteger(fields['incarnation'], path),
+    clusterId: requireText(clusterId),
+    ...parseClaim(value),
     isBootstrapNode,
-    members: members.map((member: unknown) => parseMember(member, path)),
+    members: members.map((member: unknown) => parseMember(member)),
   };
 }
 
-function parseMember(value: unknown, path: string): MemberConfig {
-  const fields = requireObject(value, path);
-  const text = (name: string): string => {
-    const input = fields[name];
-    if (typeof input !== 'string') throw corruptIdentityError(path);
-    return input;
-  };
+function parseClaim(value: unknown): PendingNodeIdentity {
+  const { node, incarnation } = requireObject(value);
+  return { node: NodeId(requirePositiveInteger(node)), incarnation: requirePositiveInteger(incarnation) };
+}
+
+function parseMember(value: unknown): MemberConfig {
+  const fields = requireObject(value);
   return {
-    id: NodeId(requirePositiveInteger(fields['id'], path)),
-    name: text('name'),
-    peerAddress: text('peerAddress'),
-    pin: text('pin'),
-    apiAddress: text('apiAddress'),
-    grpcAddress: text('grpcAddress'),
+    id: NodeId(requirePositiveInteger(fields['id'])),
+    name: requireText(fields['name']),
+    peerAddress: requireText(fields['peerAddress']),
+    pin: requireText(fields['pin']),
+    apiAddress: requireText(fields['apiAddress']),
+    grpcAddress: requireText(fields['grpcAddress']),
   };
 }
 
-function requireObject(value: unknown, path: string): { readonly [name: string]: unknown } {
-  if (!isObject(value)) throw corruptIdentityError(path);
+function requireObject(value: unknown): { readonly [name: string]: unknown } {
+  assert(isObject(value), 'the value is an object');
   return value;
 }
 
-function requirePositiveInteger(value: unknown, path: string): number {
-  if (typeof value !== 'number' || !Number.isSafeInteger(value) || value < 1) throw corruptIdentityError(path);
+function requireText(value: unknown): string {
+  assert(typeof value === 'string', 'the value is a string');
   return value;
 }
 
-function corruptIdentityError(path: string): LockstepError {
-  return new LockstepError('corrupt', `the node identity in ${path} is corrupt: restore the original files`);
+function requirePositiveInteger(value: unknown): number {
+  assert(typeof value === 'number' && Number.isSafeInteger(value) && value > 0, 'the value is a positive integer');
+  return value;
 }

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 import type {
   DynamicMemberListenerConfig,
@@ -16,7 +17,7 @@ import { NodeIdentityStore, type NodeIdentity } from './node-identity.ts';
 import { listAdvertisedHosts } from '../../features/cluster/members/hosts.ts';
 import { dropReplacedIdentity, rejoinIfRequested } from './rejoin-cluster.ts';
 import { waitForJoinToken } from './waiting-node.ts';
-import { DataDirectory } from '../../disk/data-directory.ts';
+import { createCorruptIdentityError, DataDirectory } from '../../disk/data-directory.ts';
 
 export interface ResolveNodeConfigOptions extends Pick<Parameters<typeof joinCluster>[1], 'postToMember'> {
   readonly log: Logger;
@@ -53,7 +54,10 @@ async function loadIdentityOrJoin(
 ): Promise<NodeConfig> {
   const folder = new NodeIdentityStore(config.dataDirectory);
   const identity = folder.read();
-  if (identity !== undefined) return buildNodeConfig(config, identity);
+  if (identity !== undefined) {
+    requireSameOwner(config.dataDirectory, identity);
+    return buildNodeConfig(config, identity);
+  }
   const { joinTokenFile, autoJoin } = config;
   if (joinTokenFile === undefined && autoJoin !== undefined)
     return buildNodeConfig(config, await autoJoinWhileListening(config, autoJoin, options));
@@ -64,6 +68,14 @@ async function loadIdentityOrJoin(
   const token = decodeJoinToken(readToken(joinTokenFile));
   options.log.info('joining', { members: token.addresses.length });
   return buildNodeConfig(config, await joinCluster(token, { config, ...options }));
+}
+
+/** Detects damage that leaves the identity well-formed, by comparing it with the data directory's `NODE` file. */
+function requireSameOwner(dataDirectory: string, { clusterId, node }: NodeIdentity): void {
+  const owner = DataDirectory.readIdentity(dataDirectory);
+  if (owner === undefined || (owner.clusterId === clusterId && owner.node === node)) return;
+  const file = join(dataDirectory, 'identity', 'node.json');
+  throw createCorruptIdentityError(file, `and ${join(dataDirectory, 'NODE')} name different nodes, so one is damaged`);
 }
 
 /**
