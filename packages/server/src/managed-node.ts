@@ -1,3 +1,4 @@
+import { setTimeout } from 'node:timers/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import type { Member } from '@lockstep/core/raft/types';
@@ -5,6 +6,7 @@ import { readRetainedClusterCas } from '@lockstep/engine-system/cluster-state';
 import { clusterCaStorageKey } from '@lockstep/engine-system/keys';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { encodePem } from '@lockstep/x509/pem';
+import { rebuildPollIntervalMs } from './disk/limits.ts';
 import { requestMembershipChange } from './features/cluster/members/leader-requests.ts';
 import { recordRootToken } from './features/cluster/seals/record-root-token.ts';
 import { requestDeadlineMs } from './limits.ts';
@@ -32,11 +34,11 @@ export class ManagedNode {
   }
 
   /** Starts a node like `runServer`, and initializes the cluster if it `isNew`. No client can call `sys/init` first. */
-  static async start(source: ConfigSource, isNew: boolean): Promise<ManagedNode> {
-    const managed = new ManagedNode(await runServer(source, { initialisesItself: true }));
+  static async start(source: ConfigSource, isNew: boolean, adviseRestore: () => string): Promise<ManagedNode> {
+    const managed = new ManagedNode(await runServer(source, { initialisesItself: true, adviseRestore }));
     const { context } = managed.#node;
     // Nobody receives the initial root token, so it expires at once.
-    if (isNew && !context.sealController.isInitialized)
+    if (isNew && !context.sealController.isInitialized && !context.repair.isRebuilding)
       await autoInitialize(context, { ttlSeconds: 1 }).catch(async (error: unknown) => {
         await managed.close();
         throw error;
@@ -78,9 +80,35 @@ export class ManagedNode {
       .members.some(({ node, apiAddress }) => apiAddress === url && consensus.problems.hasEverProvenKeys(node));
   }
 
-  async checkReadiness(): Promise<'ready' | 'sealed' | 'no-leader'> {
-    const { sealController, readiness } = this.#node.context;
+  /**
+   * Runs a task, and repeats it if the node finds its state corrupt meanwhile and restarts to rebuild it.
+   *
+   * @throws {LockstepError} `corrupt` if the node cannot repair its state.
+   */
+  async repeatAfterRestart<T>(task: () => Promise<T>): Promise<T> {
+    for (;;) {
+      const node = this.#getNode();
+      const result = task();
+      await Promise.allSettled([result]);
+      // A running node notices corruption only at its next poll.
+      if (this.#getNode()?.context.stateCorruption() !== undefined) await setTimeout(2 * rebuildPollIntervalMs);
+      while (!this.isRunning) await setTimeout(rebuildPollIntervalMs);
+      this.#requireRepairableState();
+      if (this.#node === node) return await result;
+    }
+  }
+
+  #requireRepairableState(): void {
+    const { failure } = this.#node.context.repair;
+    if (failure !== undefined) throw failure;
+  }
+
+  /** @throws {LockstepError} `corrupt` if the node cannot repair its state. */
+  async checkReadiness(): Promise<'ready' | 'rebuilding' | 'sealed' | 'no-leader'> {
+    this.#requireRepairableState();
+    const { sealController, readiness, repair } = this.#node.context;
     if (sealController.isInitialized && sealController.isSealed) return 'sealed';
+    if (repair.isRebuilding) return 'rebuilding';
     return (await readiness.check()) ? 'ready' : 'no-leader';
   }
 

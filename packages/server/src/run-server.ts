@@ -80,13 +80,13 @@ export async function runServer(source: ConfigSource, options: ServerOptions = {
   const onOpened = (opened: RunningNode | undefined): void => {
     node = opened;
   };
-  await startNode({ ...options, start, log, onFatal, onOpened, signal: startup.signal });
+  await startNode({ ...options, start, log, onFatal, onOpened, signal: startup.signal, restartCount: 0 });
   return () => (isStopping ? undefined : node);
 }
 
 export type NodeGetter = () => RunningNode | undefined;
 
-interface StartOptions extends Pick<ServerOptions, 'firstStart' | 'initialisesItself'> {
+interface StartOptions extends Pick<ServerOptions, 'firstStart' | 'initialisesItself' | 'adviseRestore'> {
   readonly start: StartConfig;
   readonly log: RootLogger;
   readonly onFatal: (error: unknown) => void;
@@ -94,19 +94,19 @@ interface StartOptions extends Pick<ServerOptions, 'firstStart' | 'initialisesIt
   readonly onOpened: (node: RunningNode | undefined) => void;
   /** Aborted by a stop signal. */
   readonly signal: AbortSignal;
+  readonly restartCount: number;
 }
 
 async function startNode(options: StartOptions): Promise<void> {
-  const { start, log, onFatal, signal, firstStart } = options;
+  const { start, log, onFatal, signal, firstStart, adviseRestore, restartCount } = options;
   const config = await resolveNodeConfig(start, { log, wallMs: () => Date.now(), signal });
   if (config === 'stopping') process.exit(0);
   await finishPromotion(config, log.named('raft'), Date.now());
   const initialisesItself = options.initialisesItself ?? (firstStart !== undefined && config.autoJoin !== undefined);
   const { promise: isRestartDue, resolve: restart } = Promise.withResolvers<void>();
   let isPending = firstStart !== undefined;
-  const node = await openNode({ ...config, initialisesItself, isFirstStartPending: () => isPending }, log, onFatal, {
-    restart,
-  });
+  const nodeConfig = { ...config, initialisesItself, adviseRestore, isFirstStartPending: () => isPending };
+  const node = await openNode(nodeConfig, log, onFatal, { restart, restartCount });
   // A stop signal arrived during startup.
   if (signal.aborted) return void node.close().then(() => process.exit(0));
   options.onOpened(node);
@@ -115,7 +115,7 @@ async function startNode(options: StartOptions): Promise<void> {
   isPending = false;
 }
 
-/** Restarts the node in this process, so that a promotion does not depend on a service manager. */
+/** Restarts the node in this process, so that a promotion or a rebuild of the state does not depend on a service manager. */
 async function restartNode(node: RunningNode, options: StartOptions): Promise<void> {
   if (options.signal.aborted) return;
   options.log.info('restarting');
@@ -123,7 +123,7 @@ async function restartNode(node: RunningNode, options: StartOptions): Promise<vo
   const timer = setTimeout(exitAfterFailedStart, shutdownTimeoutMs, new Error('the node did not stop for its restart'));
   await node.close();
   clearTimeout(timer);
-  await startNode(options);
+  await startNode({ ...options, restartCount: options.restartCount + 1 });
 }
 
 /** Prints why the node did not start, and exits with the matching status. */
@@ -147,6 +147,7 @@ export interface ServerOptions extends LogFlags {
   readonly rereadConfig?: (() => ConfigSource) | undefined;
   /** Disables `sys/init`, because the caller initializes the cluster. */
   readonly initialisesItself?: boolean;
+  readonly adviseRestore?: NodeConfig['adviseRestore'];
   readonly stopsWithStdin?: boolean;
   readonly joinTokenFile?: string | undefined;
   /**

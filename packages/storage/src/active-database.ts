@@ -1,9 +1,15 @@
 import { constants } from 'node:fs';
-import { readFile, writeFile } from 'node:fs/promises';
+import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isMissingFileError, LockstepError } from '@lockstep/contract/errors';
 import type { ActiveDatabaseCalls } from './active-database-main.ts';
-import { type EncodedWriteBatch, type ListRequest, StateDatabase } from './state-database.ts';
+import {
+  type CompactionScope,
+  type DatabaseFiles,
+  type EncodedWriteBatch,
+  type ListRequest,
+  StateDatabase,
+} from './state-database.ts';
 import { batchMarkerStorageKey, batchMarkerStorageKeyPrefix } from './state-key.ts';
 import { StorageThread } from './storage-thread.ts';
 
@@ -20,6 +26,7 @@ export class ActiveDatabase {
   readonly #thread: StorageThread<ActiveDatabaseCalls>;
   readonly #handle: StateDatabase;
   readonly #lists = new Set<Promise<unknown>>();
+  #compaction: Promise<void> | undefined;
   #batchNumber: number;
 
   private constructor(path: string, thread: StorageThread<ActiveDatabaseCalls>, batchNumber: number) {
@@ -33,9 +40,12 @@ export class ActiveDatabase {
   static async open(path: string): Promise<ActiveDatabase> {
     const thread = new StorageThread<ActiveDatabaseCalls>(new URL('./active-database-main.ts', import.meta.url));
     try {
+      // List the files first, because RocksDB may begin to write new ones as soon as it is open.
+      const names = await readdir(path);
       await thread.call('open', path);
       const batchNumber = await readBatchNumber({ listKeys: (range) => thread.call('listKeys', range) });
       if (batchNumber === undefined) throw createLostWritesError(path);
+      await removeOrphanedBlobFiles(path, names);
       return new ActiveDatabase(path, thread, batchNumber);
     } catch (error) {
       await thread.call('close', undefined).catch(() => undefined);
@@ -74,9 +84,19 @@ export class ActiveDatabase {
     await writeFile(join(this.path, syncedFileName), number, options).catch(() => undefined);
   }
 
+  describeFiles(): DatabaseFiles {
+    return this.#handle.describeFiles();
+  }
+
+  /** Compacts the database while reads and writes continue. Wait for one compaction before starting the next. */
+  compact(scope: CompactionScope): Promise<void> {
+    this.#compaction = this.#handle.compact(scope);
+    return this.#compaction;
+  }
+
   /** Closes the database, or deletes it. All other handles must be closed. */
   async close(action: 'close' | 'destroy' = 'close'): Promise<void> {
-    await Promise.allSettled(this.#lists);
+    await Promise.allSettled([...this.#lists, this.#compaction]);
     await this.#handle.close();
     try {
       await this.#thread.call(action, undefined);
@@ -90,6 +110,12 @@ export class ActiveDatabase {
     yield [batchMarkerStorageKey(this.#batchNumber), undefined];
     yield [batchMarkerStorageKey(this.#batchNumber + 1), new Uint8Array(0)];
   }
+}
+
+/** RocksDB never deletes the unfinished blob file of a compaction that a stop or a crash has interrupted. */
+async function removeOrphanedBlobFiles(path: string, names: readonly string[]): Promise<void> {
+  await using database = new StateDatabase(path);
+  for (const name of database.selectOrphanedBlobFiles(names)) await rm(join(path, name), { force: true });
 }
 
 /**

@@ -5,7 +5,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 
 const markerFileName = 'damaged';
 
-/** A file that records why the state is corrupt. It remains until a peer's snapshot replaces the state. */
+/** A file that records why the state is corrupt. It remains until the state is replaced or rebuilt. */
 export class CorruptionMarker {
   readonly #path: string;
   #reason: string | undefined;
@@ -40,10 +40,6 @@ export class CorruptionMarker {
     rmSync(this.#path, { force: true });
     this.#reason = undefined;
   }
-
-  throwIfMarked(): void {
-    if (this.#reason !== undefined) throw createCorruptStateError(this.#reason);
-  }
 }
 
 /**
@@ -55,13 +51,17 @@ export async function markMissingStateAsCorrupt(directory: string): Promise<void
   new CorruptionMarker(directory).mark('the state is missing from its directory');
 }
 
-/** Builds the `unavailable` error that clients receive while the state is corrupt. */
-export function createCorruptStateError(reason: string, cause?: unknown): LockstepError {
-  return new LockstepError(
-    'unavailable',
-    `this node's copy of the state is corrupt (${reason}) and is being replaced from a peer; try another node, or restore a snapshot if the cluster has no other`,
-    { cause },
-  );
+/**
+ * Builds the `unavailable` error that clients receive while the state is corrupt.
+ *
+ * @param options.remedy - The next step. Only the node knows whether it can repair the state.
+ */
+export function createCorruptStateError(
+  reason: string,
+  options: { readonly cause?: unknown; readonly remedy?: string | undefined } = {},
+): LockstepError {
+  const { cause, remedy = 'try again, or run lockstep status to see whether the node can repair it' } = options;
+  return new LockstepError('unavailable', `this node's copy of the state is corrupt (${reason}); ${remedy}`, { cause });
 }
 
 function syncDirectory(path: string): void {

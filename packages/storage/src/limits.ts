@@ -86,6 +86,27 @@ export const compactedTableBytesMax: number = 768 * MiB;
  */
 export const compactedBlobRatio = 0.5;
 
+/** Share of the blob files, oldest first, whose values every compaction copies (`blob_garbage_collection_age_cutoff`). */
+export const oldestBlobFilesRatio = 0.25;
+
+/** Tables that one step of a manual compaction rewrites: RocksDB's `max_compaction_bytes`, and one more table. */
+export const manuallyCompactedTableBytesMax: number = 1664 * MiB;
+
+/** Garbage below this size, or below this share of the live values, does not justify a compaction. */
+export const compactedGarbageBytesMin: number = 1 * MiB;
+export const compactedGarbageRatioMin = 0.02;
+
+/** On a low disk, the state is compacted once this size and this share of it have been deleted or overwritten. */
+export const lowDiskGarbageBytesMin: number = 32 * MiB;
+export const lowDiskGarbageRatioMin = 0.5;
+
+/** Bytes that the steps of one compaction may write in all, as a multiple of the state's live size. */
+export const compactionWriteRatioMax = 2;
+
+/** A compaction can make the disk `exhausted`, which refuses deletions. So it waits for a pause in them, up to a limit. */
+export const deletionPauseMs = 2_000;
+export const compactionDelayMsMax = 20_000;
+
 /** Size at which RocksDB rotates its diagnostic log, the file LOG. It keeps five files. */
 export const databaseInfoLogBytes: number = 1 * MiB;
 

@@ -19,6 +19,10 @@ interface RecordSummary extends HashedRecord {
   readonly bytes: number;
 }
 
+export function getValueBytes(record: PreviousRecord): number {
+  return record.value === undefined ? record.bytes : record.value.length;
+}
+
 /**
  * Remembers the stored records that one log entry has loaded. It keeps their values up to `retainedValueBytesMax`. Of a
  * further record, it keeps what the digest and the quotas need if the entry replaces that record.
@@ -53,7 +57,7 @@ export class PreviousValues {
   /** Returns a value's size, or undefined if the key is absent. */
   readBytes(fullKey: string): number | undefined {
     const record = this.find(fullKey);
-    return record && (record.value === undefined ? record.bytes : record.value.length);
+    return record && getValueBytes(record);
   }
 
   /** Returns a value, and loads it again if it was not kept. */

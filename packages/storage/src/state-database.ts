@@ -22,6 +22,25 @@ export interface ListRequest extends KeyRange {
   readonly turnKey?: string;
 }
 
+/** The files of a database. Sizes are in bytes. */
+export interface DatabaseFiles {
+  readonly tableBytes: number;
+  /** Oldest first. A deleted or overwritten value counts as live until a compaction has dropped its key. */
+  readonly blobFiles: readonly BlobFile[];
+}
+
+interface BlobFile {
+  readonly number: number;
+  readonly liveBytes: number;
+  readonly garbageBytes: number;
+}
+
+/**
+ * The blob files whose live values a compaction copies to new files, so that it can delete them. Every compaction also
+ * deletes the blob files that have no live value.
+ */
+export type CompactionScope = 'oldest-blobs' | 'all-blobs';
+
 /**
  * - `read-write`: writes go through the write-ahead log.
  * - `bulk-load`: writes skip the write-ahead log, and are durable once `close` has resolved.
@@ -100,6 +119,32 @@ export class StateDatabase implements AsyncDisposable {
   estimateBytes(): number {
     const read = (name: string): number => callBinding(() => this.#rocks.getDBIntProperty(`rocksdb.${name}`)) ?? 0;
     return read('live-sst-files-size') + read('live-blob-file-size') - read('live-blob-file-garbage-size');
+  }
+
+  describeFiles(): DatabaseFiles {
+    const tableBytes = callBinding(() => this.#rocks.getDBIntProperty('rocksdb.live-sst-files-size')) ?? 0;
+    const description = callBinding(() => this.#rocks.getDBProperty('rocksdb.sstables')) ?? '';
+    const blobFiles = [...description.matchAll(blobFilePattern)].map(([, number, total, garbage]) => ({
+      number: Number(number),
+      liveBytes: Number(total) - Number(garbage),
+      garbageBytes: Number(garbage),
+    }));
+    return { tableBytes, blobFiles };
+  }
+
+  /** Returns those of the given file names that are blob files and not part of the database. */
+  selectOrphanedBlobFiles(names: readonly string[]): readonly string[] {
+    const live = new Set(this.describeFiles().blobFiles.map(({ number }) => number));
+    // The description is meant for people. If its format changes, live files must not look orphaned.
+    if (live.size !== callBinding(() => this.#rocks.getDBIntProperty('rocksdb.num-blob-files'))) return [];
+    return names.filter((name) => /^\d+\.blob$/.test(name) && !live.has(Number.parseInt(name, 10)));
+  }
+
+  /** Flushes the write buffer, and merges all tables into the last level. It runs on a thread of the pool. */
+  async compact(scope: CompactionScope): Promise<void> {
+    await this.#rocks.compact({ bottommost: scope === 'all-blobs' }).catch((error: unknown) => {
+      throw translateError(error);
+    });
   }
 
   /** Closes the handle and its snapshots. The last handle blocks the thread while it flushes the write buffer. */
@@ -220,6 +265,9 @@ class TimeSlice {
     this.#endMs = performance.now() + databaseSliceMs;
   }
 }
+
+/** Matches a blob file in the property `rocksdb.sstables`. */
+const blobFilePattern = /^blob_file_number: (\d+) .* total_blob_bytes: (\d+) .* garbage_blob_bytes: (\d+)/gm;
 
 const databaseOptions: RocksDatabaseOptions = {
   encoding: 'binary',

@@ -1,5 +1,4 @@
 import type { KeyObject } from 'node:crypto';
-import { rm } from 'node:fs/promises';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, type MountId } from '@lockstep/contract/ids';
 import { emptyValue, type KeyRange, type ReadableState } from '@lockstep/contract/state';
@@ -14,10 +13,11 @@ import { cachedMountStatesMax } from './limits.ts';
 import { listKeysInRange } from './range-keys.ts';
 import { packEntryWrites, type ReplicaLink } from './replica-link.ts';
 import { type ReceivedChunk, SnapshotReceiver } from './snapshot-receiver.ts';
+import { getValueBytes } from './previous-values.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
 import { SpaceShortageTracker } from './space-shortage.ts';
 import { buildDatabase, type NewDatabase } from './state-builder.ts';
-import { isCorruptionError } from './state-database.ts';
+import { type CompactionScope, type DatabaseFiles, isCorruptionError } from './state-database.ts';
 import {
   resetStateDatabase,
   getDatabaseDirectory,
@@ -25,11 +25,11 @@ import {
   openCurrentDatabase,
   openDatabase,
   setCurrentDatabase,
-  removeCorruptDatabaseCopy,
+  removeReplacedDatabase,
 } from './state-directory.ts';
 import { CorruptionMarker } from './corruption-marker.ts';
 import { StateIntegrityTracker } from './state-integrity.ts';
-import { mountPrefix } from './state-key.ts';
+import { lastStorageKey, mountPrefix } from './state-key.ts';
 import type { SealConfigRecord, LastRestoreRecord } from './state-records.ts';
 import type { StateDbOptions } from './state-options.ts';
 import type { StateView } from './state-view.ts';
@@ -70,6 +70,8 @@ export class StateDb {
   readonly #values: StateValueReader;
   /** Operations since the process started. `getMs` is the time of the reads that missed the cache. */
   readonly operations = { get: 0, getMs: 0, put: 0, delete: 0, list: 0 };
+  /** Bytes of the values that were deleted or overwritten since the process started. */
+  discardedBytes = 0;
   readonly integrity: StateIntegrityTracker;
   readonly #views: OpenStateViews;
   readonly spaceShortage: SpaceShortageTracker = new SpaceShortageTracker();
@@ -103,7 +105,10 @@ export class StateDb {
     this.#values = new StateValueReader({
       values: options.values,
       readStored: (fullKey) => this.#readStored(fullKey),
-      onCorruption: (reason) => this.integrity.markCorrupt(reason),
+      onCorruption: (reason) => {
+        this.integrity.markCorrupt(reason);
+        this.integrity.throwIfCorrupt();
+      },
     });
     this.#queue = new WriteQueue({
       database: opened.database,
@@ -242,6 +247,7 @@ export class StateDb {
       const change = { before: writer.before(fullKey), after: value && { value, version } };
       stored.set(fullKey, change.after && encryptStateValue(batch, fullKey, change.after));
       this.integrity.recordChange(hashKey, fullKey, change);
+      this.discardedBytes += change.before === undefined ? 0 : getValueBytes(change.before);
       writer.countWork(value ?? change.before?.value);
       if (writer.takeYieldPoint()) yield;
     }
@@ -288,6 +294,24 @@ export class StateDb {
    */
   sync(): Promise<LogIndex> {
     return this.#queue.sync();
+  }
+
+  describeFiles(): DatabaseFiles {
+    return this.#database.describeFiles();
+  }
+
+  /**
+   * Drops deleted and overwritten values from the files. The caller must check the disk space; see `StateCompactor`.
+   *
+   * @throws {LockstepError} `unavailable` if the state is corrupt, or `internal` if a file cannot be written.
+   */
+  async compact(scope: CompactionScope): Promise<void> {
+    this.integrity.throwIfCorrupt();
+    // RocksDB rewrites only the tables that newer writes overlap. With the batch's metadata, this key spans them all.
+    this.#queue.add(this.#applied, new Map([[lastStorageKey, undefined]]), this.integrity.digest);
+    await this.#queue.flush();
+    const database = this.#database;
+    await database.compact(scope).catch((error: unknown) => this.#throwReadError(error, database));
   }
 
   /** Evicts the cached values that were not used since the previous call. */
@@ -478,7 +502,8 @@ export class StateDb {
     while (!this.#queue.isIdle) await this.#queue.flush();
     // Switch synchronously, so that readers see either the old state or the new one.
     const viewsClosed = this.#views.closeAll('the state was replaced during the snapshot; try again');
-    const old = { database: this.#database, viewsClosed };
+    const old = this.#database;
+    const removeOld = (): Promise<void> => viewsClosed.then(() => removeReplacedDatabase(directory, old));
     this.#queue.replace({ database, applied: metadata.applied });
     this.#database = database;
     this.#applied = metadata.applied;
@@ -490,22 +515,12 @@ export class StateDb {
     const hasNewerKeyring = (metadata.control?.index ?? 0) > this.controlIndex;
     if (hasNewerKeyring) this.#control = metadata.control;
     else if (this.#control !== undefined) this.#queue.addControl(this.#control);
-    if (this.#replicas.length === 0 && !hasNewerKeyring) return await this.#removeDatabase(old);
+    if (this.#replicas.length === 0 && !hasNewerKeyring) return await removeOld();
     // Do not wait. The caller adopts a newer keyring only afterwards, and a read until then would report corruption.
     const position = { applied: metadata.applied, restored: metadata.restored };
     this.#removing = Promise.all([this.#removing, ...this.#replicas.map((replica) => replica.activate(position))])
-      .then(() => this.#removeDatabase(old))
+      .then(removeOld)
       .catch((error: unknown) => this.#queue.fail(error));
-  }
-
-  async #removeDatabase(old: {
-    readonly database: ActiveDatabase;
-    readonly viewsClosed: Promise<void>;
-  }): Promise<void> {
-    await old.viewsClosed;
-    await old.database.close('destroy');
-    await rm(old.database.path, { recursive: true, force: true });
-    await removeCorruptDatabaseCopy(this.#options.directory);
   }
 
   #reportFailure(side: SnapshotSpaceShortage, error: unknown): void {

@@ -14,6 +14,7 @@ import { digestBytes } from './state-record-hasher.ts';
 // - state-<n>/: a RocksDB database; inactive ones are left over from a crash or snapshot install
 // - damaged: corruption marker, present until the state is replaced
 // - set-aside/: the quarantined corrupt database
+// - rebuilding, before-rebuild/: see state-rebuild.ts
 
 export interface OpenedDatabase {
   readonly number: number;
@@ -21,7 +22,7 @@ export interface OpenedDatabase {
   readonly metadata: StateMetadata;
 }
 
-const pointerName = 'current';
+export const pointerName = 'current';
 const emptyPointer = 'none\n';
 
 export function getDatabaseDirectory(directory: string, number: number): string {
@@ -38,9 +39,10 @@ export function getDatabaseDirectory(directory: string, number: number): string 
 export async function openCurrentDatabase(directory: string, clusterId: string): Promise<OpenedDatabase> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
   const number = (await readPointer(directory)) ?? (await createFirstPointer(directory));
+  // Check the database first. If a corrupt pointer names another, the active database would look stale.
+  if (number !== 'none') await prepareRecovery(getDatabaseDirectory(directory, number));
   await removeStaleDatabases(directory, number);
   if (number === 'none') return createEmptyDatabase(directory, 1, clusterId);
-  await prepareRecovery(getDatabaseDirectory(directory, number));
   return openDatabase(directory, number, clusterId);
 }
 
@@ -85,8 +87,10 @@ export interface StateSize {
 /**
  * Measures the largest database in the state directory. While the state is being replaced, that is the best estimate of
  * its size.
+ *
+ * @param blobGarbageBytes - Size of the deleted values in blob files, which a compaction does not copy.
  */
-export async function measureState(directory: string): Promise<StateSize> {
+export async function measureState(directory: string, blobGarbageBytes = 0): Promise<StateSize> {
   const paths = (await listDatabaseNumbers(directory)).map((number) => getDatabaseDirectory(directory, number));
   let largest: StateSize = { bytes: 0, compactionBytes: 0 };
   for (const path of [...paths, quarantineDirectory(directory)]) {
@@ -98,7 +102,8 @@ export async function measureState(directory: string): Promise<StateSize> {
       if (name.endsWith('.sst')) tableBytes += size;
       if (name.endsWith('.blob')) blobBytes += size;
     }
-    const compactionBytes = Math.min(tableBytes, compactedTableBytesMax) + Math.ceil(blobBytes * compactedBlobRatio);
+    const copiedBlobBytes = Math.ceil(Math.max(0, blobBytes - blobGarbageBytes) * compactedBlobRatio);
+    const compactionBytes = Math.min(tableBytes, compactedTableBytesMax) + copiedBlobBytes;
     if (bytes > largest.bytes) largest = { bytes, compactionBytes };
   }
   return largest;
@@ -122,8 +127,10 @@ export async function resetStateDatabase(directory: string, clusterId: string): 
   return createEmptyDatabase(directory, Math.max(0, ...found) + 1, clusterId);
 }
 
-/** Deletes the corrupt database that `resetStateDatabase` moved aside, if any. */
-export async function removeCorruptDatabaseCopy(directory: string): Promise<void> {
+/** Deletes a database that is no longer active, and any corrupt one that `resetStateDatabase` moved aside. */
+export async function removeReplacedDatabase(directory: string, database: ActiveDatabase): Promise<void> {
+  await database.close('destroy');
+  await rm(database.path, { recursive: true, force: true });
   await rm(quarantineDirectory(directory), { recursive: true, force: true });
 }
 
@@ -132,7 +139,11 @@ function quarantineDirectory(directory: string): string {
 }
 
 /** Creates a database with no applied entries, and makes it the active one once it is durable. */
-async function createEmptyDatabase(directory: string, number: number, clusterId: string): Promise<OpenedDatabase> {
+export async function createEmptyDatabase(
+  directory: string,
+  number: number,
+  clusterId: string,
+): Promise<OpenedDatabase> {
   const path = getDatabaseDirectory(directory, number);
   await mkdir(path, { mode: 0o700 });
   await using database = new StateDatabase(path);
@@ -216,7 +227,7 @@ async function removeStaleDatabases(directory: string, current: number | 'none')
   }
 }
 
-async function listDatabaseNumbers(directory: string): Promise<readonly number[]> {
+export async function listDatabaseNumbers(directory: string): Promise<readonly number[]> {
   const names = await readdir(directory);
   return names.flatMap((name) => (/^state-[1-9]\d{0,14}$/.test(name) ? [Number(name.slice('state-'.length))] : []));
 }

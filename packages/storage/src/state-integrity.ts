@@ -2,7 +2,7 @@ import type { KeyObject } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { StateDigestAtIndex } from '@lockstep/core/peers/node-report';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
-import { CorruptionMarker } from './corruption-marker.ts';
+import { CorruptionMarker, createCorruptStateError } from './corruption-marker.ts';
 import type { DigestKeys } from './digest-verifier.ts';
 import { type RecordChange, StateHash } from './state-hash.ts';
 import type { StateMetadata } from './state-metadata.ts';
@@ -17,6 +17,7 @@ export interface StateIntegrityTrackerOptions {
   readonly values: () => RecordSealer | undefined;
   readonly hashKey: () => KeyObject | undefined;
   readonly onCorruption: (reason: string) => void;
+  readonly describeRemedy?: () => string;
   /** Opens a view that checks lookups. The view marks the state as corrupt if a check fails. */
   readonly openView: () => Promise<StateView>;
   /** Called when a scan has computed a missing state digest. The callback should store the digest. */
@@ -56,7 +57,8 @@ export class StateIntegrityTracker {
 
   /** Throws `unavailable` if the state is corrupt. */
   throwIfCorrupt(): void {
-    this.#marker.throwIfMarked();
+    const { reason } = this.#marker;
+    if (reason !== undefined) throw createCorruptStateError(reason, { remedy: this.#options.describeRemedy?.() });
   }
 
   /** Hashes one write. The digest includes it only after `finishEntry`. */

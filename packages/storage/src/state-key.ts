@@ -14,6 +14,8 @@ export const installedSnapshotStorageKey = 'm/installed';
 export const lastRestoreStorageKey = 'm/restored';
 export const stateDigestStorageKey = 'm/digest';
 export const batchMarkerStorageKeyPrefix = 'm/batch/';
+/** Sorts after all other keys, and never has a value. */
+export const lastStorageKey = 'z';
 
 /** Returns the key that marks the last written batch. See `readBatchNumber`. */
 export function batchMarkerStorageKey(number: number): string {

@@ -19,6 +19,8 @@ export interface StateDbOptions {
   readonly resetIfCorrupt?: boolean;
   /** Called once when corruption is detected in an open state. Reads and writes fail until the state is replaced. */
   readonly onCorruption?: (reason: string) => void;
+  /** Returns the next step, for the errors of a corrupt state. */
+  readonly describeRemedy?: () => string;
   /** Called on the first unrecoverable failure. The process must exit with code 74 and acknowledge no more writes. */
   readonly onFatal: (error: unknown) => void;
   /** Called when the write queue has drained enough for more log entries to be applied. */

@@ -172,7 +172,7 @@ export class StateReplica {
     } catch (cause) {
       if (database !== this.#database || !isCorruptionError(cause)) throw cause;
       this.#options.onCorruption(cause.message);
-      throw createCorruptStateError(cause.message, cause);
+      throw createCorruptStateError(cause.message, { cause });
     }
   }
 }

@@ -11,7 +11,7 @@ export interface StateValueReaderOptions {
   readonly values: () => RecordSealer | undefined;
   /** Returns the encrypted value of a key, including writes that are still queued. */
   readonly readStored: (fullKey: string) => Uint8Array | undefined;
-  /** Called when a stored value fails its integrity check. */
+  /** Called when a stored value fails its integrity check. It may throw a more specific error than the default. */
   readonly onCorruption: (reason: string) => void;
   /** Defaults to `plaintextCacheBytesMax`. */
   readonly cacheBytesMax?: number;
@@ -83,7 +83,7 @@ export class StateValueReader {
       if (!isUndecryptable && !isCorruptionError(cause)) throw cause;
       const reason = isCorruptionError(cause) ? cause.message : 'a stored value failed its integrity check';
       this.#options.onCorruption(reason);
-      throw createCorruptStateError(reason, cause);
+      throw createCorruptStateError(reason, { cause });
     }
   }
 }

@@ -18,6 +18,8 @@ export const RocksDatabase = {
       store: { table },
       getBinarySync: (key: string) => table.get(key),
       getDBIntProperty: () => 0,
+      getDBProperty: () => '',
+      compact: withDiskDelay(() => syncTable(table)),
       syncWal: withDiskDelay(() => syncTable(table)),
       // RocksDB flushes when its last handle closes. Only a bulk load, which has one handle, depends on that.
       close: () => disableWAL && table.unsynced.splice(0),

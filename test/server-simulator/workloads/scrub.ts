@@ -1,6 +1,7 @@
 // Invariant: a node whose lookups disagree with its scans finds that in the scrub, and fetches another node's state.
-// `replicas.ts` then compares the nodes.
-import { existsSync } from 'node:fs';
+// `replicas.ts` then compares the nodes. A single node rebuilds a damaged state from its log, and the other workloads
+// notice if it loses a write.
+import { existsSync, writeFileSync } from 'node:fs';
 import { stateStorageKeyPrefix } from '@lockstep/storage/state-key';
 import { tables } from '../platform/memory-level.ts';
 import { sleep } from '../platform/virtual-time.ts';
@@ -22,6 +23,14 @@ export const workload: Workload = {
       for (const deadlineMs = performance.now() + minuteMs; own.some(([path]) => existsSync(path)); await sleep(200))
         if (performance.now() > deadlineMs) return fail('scrub-misses-lookup', machine.name);
     };
-    return { betweenRounds: { loseLookup } };
+    const damageOnlyState: Operation = async () => {
+      const [machine, other] = cluster.machines;
+      const firstIndex = machine?.process?.node?.context.consensus.status().raft.firstIndex;
+      if (machine === undefined || other !== undefined || firstIndex !== 1) return;
+      await cluster.stop(machine);
+      writeFileSync(`${machine.config.dataDirectory}/state/current`, 'damaged');
+      await cluster.start(machine);
+    };
+    return { betweenRounds: { loseLookup, damageOnlyState } };
   },
 };

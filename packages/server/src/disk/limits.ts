@@ -53,3 +53,9 @@ export const peerLogPositionFlushIntervalMs = 5_000;
 
 /** Maximum size of the file that stores each peer's highest log position. Far more than any cluster needs. */
 export const peerLogPositionFileBytesMax: number = 1 * MiB;
+
+/** Interval at which a node checks whether to restart for a rebuild of its state, and whether a rebuild has caught up. */
+export const rebuildPollIntervalMs = 250;
+
+/** Restarts of a process for a rebuild of the state. A disk that corrupts the state more often needs an operator. */
+export const rebuildRestartsMax = 3;

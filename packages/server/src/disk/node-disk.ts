@@ -1,9 +1,12 @@
 import { stat, statfs } from 'node:fs/promises';
 import { FreeSpaceMonitor } from '@lockstep/core/disk/free-space';
+import { criticalFreeSpaceRatio } from '@lockstep/core/limits';
 import type { NodeOptions } from '@lockstep/core/node-options';
 import type { DiskArea, DiskBudget } from '@lockstep/storage/disk-budget';
+import { StateCompactor, sumGarbageBytes } from '@lockstep/storage/state-compactor';
+import type { StateDb } from '@lockstep/storage/state-db';
 import { measureState, type StateSize } from '@lockstep/storage/state-directory';
-import type { Logger } from '../telemetry/log.ts';
+import { type Logger, logTaskFailure } from '../telemetry/log.ts';
 import { BallastFile } from './ballast.ts';
 import { PeerLogPositionFile } from './high-water-mark-file.ts';
 import { compactionShareOfThreshold, freeSpaceToStateSizeRatioMin, stateSizeCheckIntervalMs } from './limits.ts';
@@ -21,6 +24,7 @@ export interface DiskConfig {
 export interface DiskMonitoringOptions {
   /** The directory of each area. All must exist. */
   readonly directories: Readonly<Record<DiskArea, string>>;
+  readonly state: StateDb;
   readonly diskBudget: DiskBudget;
   readonly config: DiskConfig;
   readonly log: Logger;
@@ -48,7 +52,8 @@ export async function startDiskMonitoring(
   opened.defer(() => ballast.close());
   const memory = new PeerLogPositionFile(directory, log);
   opened.defer(() => memory.close());
-  const getStateSize = await watchStateSize(options, opened);
+  const compactor = opened.adopt(createCompactor(options), (started) => started.close());
+  const getStateSize = await watchStateSize(options, compactor, opened);
   const statePath = fileSystems.find(({ areas }) => areas.includes('state'))?.path;
   const getExtraBytes = (path: string): number => {
     const missingBytes = getStateSize().compactionBytes - config.stopFreeBytes * compactionShareOfThreshold;
@@ -74,6 +79,7 @@ export async function startDiskMonitoring(
         getStateSize().bytes,
       );
       ballast.maybeCreate(measured);
+      compactor.poll(measured.level, getStateSize().bytes);
     },
   });
   opened.defer(() => space.stop());
@@ -86,21 +92,41 @@ export async function startDiskMonitoring(
   };
 }
 
+function createCompactor(options: DiskMonitoringOptions): StateCompactor {
+  const { state, directories, diskBudget, config, log, freeBytes } = options;
+  const measureSpareBytes = async (isDiskFull: boolean): Promise<number> => {
+    // Even a full disk keeps some space for the write buffers, the log and the audit files.
+    const marginBytes = config.stopFreeBytes * (isDiskFull ? criticalFreeSpaceRatio : 1);
+    return (await freeBytes(directories.state)) - diskBudget.reservedBytes - marginBytes;
+  };
+  return new StateCompactor({
+    state,
+    measureSpareBytes,
+    nowMs: () => performance.now(),
+    onCompacted: (freedBytes) => log.info('state-compacted', { freedBytes }),
+    onFailure: (error) => logTaskFailure(log, 'state-not-compacted', error),
+  });
+}
+
 /** Measures the state's size now and periodically. Returns a function that gives the latest size. */
 async function watchStateSize(
-  { directories, setTimer }: DiskMonitoringOptions,
+  { state, directories, setTimer }: DiskMonitoringOptions,
+  compactor: StateCompactor,
   opened: AsyncDisposableStack,
 ): Promise<() => StateSize> {
   let size: StateSize = { bytes: 0, compactionBytes: 0 };
   let cancelTimer: (() => void) | undefined;
   const measure = async (): Promise<void> => {
-    // Keep the last value after a failure. If the disk has failed, the next write will detect it.
-    size = await measureState(directories.state).catch(() => size);
+    try {
+      size = await measureState(directories.state, sumGarbageBytes(state.describeFiles()));
+    } catch {
+      // Keep the last value. If the disk has failed, the next write will detect it.
+    }
     if (!opened.disposed) cancelTimer = setTimer(stateSizeCheckIntervalMs, () => void measure());
   };
   opened.defer(() => cancelTimer?.());
   await measure();
-  return () => size;
+  return () => ({ ...size, compactionBytes: Math.max(size.compactionBytes, compactor.neededBytes) });
 }
 
 async function groupByFileSystem(

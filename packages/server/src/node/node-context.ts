@@ -12,6 +12,7 @@ import type { CertificateReloader } from './certificate-reloader.ts';
 import type { NodeConfig } from './config/config.ts';
 import type { PipelineMonitor } from './pipeline-monitor.ts';
 import type { ReadinessMonitor } from './readiness.ts';
+import type { StateRepair } from './state-repair.ts';
 import type { Runtime } from '../request/runtime.ts';
 import type { RootLogger } from '../telemetry/log.ts';
 import type { Metrics } from '../telemetry/metrics/metrics.ts';
@@ -39,6 +40,7 @@ export interface NodeContext {
   readonly wallMs: () => number;
   /** Returns the reason why this node's state is corrupt, or undefined if it is intact. */
   readonly stateCorruption: () => string | undefined;
+  readonly repair: Pick<StateRepair, 'isRebuilding' | 'remedy' | 'failure'>;
   readonly isAuditDiskLow: () => boolean;
   readonly auditLatency: AuditWriteLatency;
   /** Syncs the state to disk and compacts the log up to the synced index. */
@@ -67,22 +69,24 @@ export interface DiagnosticQueries {
  * or it is uninitialized or sealed.
  */
 export function requireNodeCanServeReads(
-  node: Pick<NodeContext, 'consensus' | 'stateCorruption' | 'sealController'>,
+  node: Pick<NodeContext, 'consensus' | 'stateCorruption' | 'repair' | 'sealController'>,
 ): void {
   const quarantine = node.consensus.quarantine();
   if (quarantine !== undefined) throw createNodeQuarantinedError(quarantine);
   const membershipStatus = node.consensus.membershipStatus();
   if (isExcludedFromCluster(membershipStatus)) throw createExcludedNodeError(membershipStatus);
   const corruption = node.stateCorruption();
-  if (corruption !== undefined) throw createCorruptStateError(corruption);
+  if (corruption !== undefined) throw createCorruptStateError(corruption, { remedy: node.repair.remedy });
   requireInitialized(node);
   // Clients match this exact Vault message.
   if (node.sealController.isSealed) throw new LockstepError('sealed', 'Vault is sealed');
 }
 
 /** Throws `not-initialized` unless the node has the cluster's seal configuration. */
-export function requireInitialized(node: Pick<NodeContext, 'consensus' | 'sealController'>): void {
+export function requireInitialized(node: Pick<NodeContext, 'consensus' | 'repair' | 'sealController'>): void {
   if (node.sealController.isInitialized) return;
+  if (node.repair.isRebuilding)
+    throw new LockstepError('unavailable', 'this node is rebuilding its state from its log; try again shortly');
   throw new LockstepError(
     'not-initialized',
     node.consensus.membershipStatus() === 'joining'

@@ -95,6 +95,7 @@ async function handleHealth(node: NodeContext, query: HealthQuery): Promise<Node
     epoch: node.consensus.epoch(),
     removed_from_cluster: isRemoved,
     state: isCorrupt ? 'corrupt' : 'ok',
+    ...(isCorrupt ? { state_remedy: node.repair.remedy } : {}),
     version: vaultApiVersion,
     build_version: version,
     cluster_name: getClusterName(node),

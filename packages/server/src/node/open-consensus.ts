@@ -84,8 +84,8 @@ export async function openConsensus(dependencies: ConsensusDependencies): Promis
     dependencies;
   const { stored, store, identity } = opened;
   await directory.stamp(identity);
-  // Only a node with peers can recover if its state is older than the start of its Raft log. A single node fails to
-  // start in that case.
+  // Only a node with peers can recover if its state is older than the start of its Raft log. A single node has already
+  // failed to start in that case.
   if (hasPeers(config, opened)) machine.checkLogGap(stored.snapshot.index);
   const timings = config.raftTimings ?? defaultRaftTimings;
   let events: PeerEvents | undefined;

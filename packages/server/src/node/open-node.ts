@@ -30,7 +30,6 @@ import { type NodeContext, getClusterName, requireNodeCanServeReads } from './no
 import { defineDiagnosticQueries } from './node-diagnostics.ts';
 import {
   campaignIfOnlyMember,
-  hasPeers,
   openConsensus,
   openRaftLog,
   setTimer,
@@ -49,13 +48,14 @@ import { AutoUnsealer } from '../features/cluster/seals/auto-unsealer.ts';
 import { createScrubber } from './open-scrubber.ts';
 import { openTraces } from './open-traces.ts';
 import { recordRootToken } from '../features/cluster/seals/record-root-token.ts';
-import { markMissingStateAsCorrupt } from '@lockstep/storage/corruption-marker';
 import { DiskBudget } from '@lockstep/storage/disk-budget';
 import { openStateDb, type StateDb } from '@lockstep/storage/state-db';
+import type { StateDbOptions } from '@lockstep/storage/state-options';
 import type { StateScrubber } from '@lockstep/storage/state-scrubber';
 import { createPeerRequestHandlers, type PeerRequestHandlers } from './peer-handlers.ts';
 import { LoginFailureLog } from '../request/login/login-failures.ts';
 import { createReplicatedLog } from '../request/replicated-log.ts';
+import { StateRepair } from './state-repair.ts';
 import { compactLog, startStateSync } from './state-sync.ts';
 import { TurnScheduler } from '../request/overload/turn-scheduler.ts';
 import { ClusterLoginGuard } from '../features/cluster/hsm-logins/cluster-login-guard.ts';
@@ -68,19 +68,19 @@ import { nodeRoutes } from './node-routes.ts';
  * Starts a node, opening its components in dependency order: disk, peers, consensus, listeners.
  *
  * @param system - Replacements for the machine's services. The node calls `restart` if it must be closed and
- * started again to continue a promotion. By default, it only logs that.
+ * started again to continue a promotion or to rebuild its state. By default, it only logs that.
  */
 export async function openNode(
   config: NodeConfig,
   log: RootLogger,
   onFatal: (error: unknown) => void,
-  system: Partial<NodeSystem> & { readonly restart?: () => void } = {},
+  system: Partial<NodeSystem> & { readonly restart?: () => void; readonly restartCount?: number } = {},
 ): Promise<RunningNode> {
   const opened = new AsyncDisposableStack();
   const { wallMs = () => Date.now(), freeBytes = getFreeDiskBytes } = system;
   const { suspendedMs = () => uptime() * 1000 - performance.now() } = system;
   const { listen = startApiListeners, openPeers = openGrpcPeers, postToMember = postWithPinnedCa } = system;
-  const { restart = () => log.warn('restart-needed') } = system;
+  const { restart = () => log.warn('restart-needed'), restartCount = 0 } = system;
   const [metrics, diskBudget] = [new Metrics(), new DiskBudget(config.disk.stopFreeBytes)];
   const hsmLogins = opened.use(new ClusterLoginGuard(config.dataDirectory, log.named('seal')));
   try {
@@ -95,6 +95,7 @@ export async function openNode(
       openPeers,
       postToMember,
       restart,
+      restartCount,
       metrics,
       diskBudget,
       hsmLogins,
@@ -126,6 +127,7 @@ interface NodeDependencies extends NodeSystem {
   readonly log: RootLogger;
   readonly onFatal: (error: unknown) => void;
   readonly restart: () => void;
+  readonly restartCount: number;
   readonly metrics: Metrics;
   readonly diskBudget: DiskBudget;
   readonly hsmLogins: ClusterLoginGuard;
@@ -139,19 +141,17 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
   const directory = await DataDirectory.open(config.dataDirectory);
   const driverResources = opened.use(new AsyncDisposableStack());
   const logParts = { ...dependencies, directory };
-  // Open the Raft log before the state database, to learn whether this node has peers. A corrupt database can be
-  // replaced only from a peer.
+  // Open the Raft log before the state database, because the membership decides how a corrupt state is repaired.
   const existingLog = await directory.openExistingLog(() => openRaftLog(logParts, false, driverResources));
-  const isMultiNode = hasPeers(config, existingLog);
-  if (!isMultiNode) directory.requireState();
+  const repair = new StateRepair({ ...logParts, log: log.named('storage'), raftLog: existingLog });
   // These callbacks do nothing until consensus has started.
   const ignore = (): void => {};
   const callbacks = { unsealed: ignore, resumeApply: ignore, corrupt: ignore, differs: ignore };
-  const components = await openMachine(dependencies, { directory, canResetState: isMultiNode }, callbacks);
+  const components = await openMachine(dependencies, { directory, repair }, callbacks);
   const { state, sealController, unsealer, machine, snapshots } = components;
   const raftLog = existingLog ?? (await openRaftLog(logParts, directory.canCreateLog(state), driverResources));
   const diskOptions = { directories: directory.areas, config: config.disk, log: log.named('storage'), setTimer };
-  const disk = await startDiskMonitoring({ ...dependencies, ...diskOptions }, opened);
+  const disk = await startDiskMonitoring({ ...dependencies, ...diskOptions, state }, opened);
   const autopilot = createAutopilot(components, log);
   const handlers = createPeerRequestHandlers(log);
   const { consensus, pull } = await openConsensus({
@@ -180,13 +180,14 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
     consensus.resumeApply();
     campaignIfOnlyMember(consensus);
   };
+  repair.start({ state, consensus, restoreFiles: snapshots.folder });
   const record = state.controlRecord;
   if (record !== undefined) sealController.adopt(decodeActiveSealConfiguration(record));
   unsealer.wake();
   const scrubber = createScrubber(components, log);
   opened.defer(() => scrubber.close());
   callbacks.differs = () => scrubber.requestUrgentScrub();
-  const started = { pull, consensus, scrubber, autopilot, promoter };
+  const started = { pull, consensus, scrubber, autopilot, promoter, repair };
   return await startServices({ ...dependencies, ...components, ...handlers, ...started });
 }
 
@@ -216,7 +217,7 @@ type StateKeys = Pick<Barrier, 'values' | 'stateHashKey'>;
 
 interface StateStorage {
   readonly directory: DataDirectory;
-  readonly canResetState: boolean;
+  readonly repair: StateRepair;
 }
 
 interface StateCallbacks {
@@ -262,6 +263,7 @@ async function openMachine(
     state,
     sealController,
     log,
+    isRebuilding: () => storage.repair.isRebuilding,
     onRestored,
     setTimer,
     diskBudget,
@@ -286,12 +288,11 @@ async function openMachine(
 
 async function openStateDatabase(
   { config, log, onFatal, diskBudget, opened }: NodeDependencies,
-  { directory, canResetState }: StateStorage,
+  { directory, repair }: StateStorage,
   barrier: StateKeys,
   callbacks: StateCallbacks,
 ): Promise<StateDb> {
-  if (directory.isStateMissing) await markMissingStateAsCorrupt(directory.stateDirectory);
-  const state = await openStateDb({
+  const options: StateDbOptions = {
     directory: directory.stateDirectory,
     clusterId: config.clusterId,
     diskBudget,
@@ -299,14 +300,14 @@ async function openStateDatabase(
     hashKey: () => barrier.stateHashKey(),
     onFatal,
     onCaughtUp: () => callbacks.resumeApply(),
-    // A node with peers can discard a corrupt state and fetch a new one. A single node must keep it for repair.
-    resetIfCorrupt: canResetState,
     onCorruption: (reason) => {
       log.named('storage').error('state-corrupt', { reason });
       callbacks.corrupt();
     },
+    describeRemedy: () => repair.remedy,
     onSnapshotFailure: (error) => logTaskFailure(log.named('storage'), 'snapshot-failed', error),
-  });
+  };
+  const state = await repair.openState((resetIfCorrupt) => openStateDb({ ...options, resetIfCorrupt }));
   opened.defer(() => state.close());
   if (state.integrity.corruption !== undefined)
     log.named('storage').error('state-corrupt', { reason: state.integrity.corruption });
@@ -319,6 +320,7 @@ interface ServiceDependencies extends NodeDependencies, StateComponents, PeerReq
   readonly scrubber: StateScrubber;
   readonly autopilot: AuditedAutopilotHost;
   readonly promoter: RegionPromoter;
+  readonly repair: StateRepair;
 }
 
 async function startServices(dependencies: ServiceDependencies): Promise<RunningNode> {
@@ -352,7 +354,7 @@ async function startServices(dependencies: ServiceDependencies): Promise<Running
     clusterName: getClusterName(dependencies),
     readBootstrapCa: createBootstrapCaReader(config),
     isCaughtUp: (): boolean => node.readiness.isCaughtUp,
-    requireState: () => requireNodeCanServeReads({ consensus, sealController, stateCorruption }),
+    requireState: () => requireNodeCanServeReads({ ...dependencies, stateCorruption }),
   });
   const hooks = features.createHooks(nodeRoutes);
   dependencies.autopilot.connect(runtime);

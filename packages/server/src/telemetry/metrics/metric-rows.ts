@@ -241,11 +241,7 @@ function diskGauges(source: MetricsSource): readonly MetricDefinition[] {
       () => source.auditSpace()?.warnBytes ?? Number.NaN,
     ],
     ['lockstep_disk_level', '0 ok, 1 low, 2 full, 3 exhausted', () => levels.indexOf(space()?.level ?? 'ok')],
-    [
-      'lockstep_state_corrupt',
-      '1 if the state is corrupt and the node is waiting for a copy from another node',
-      source.isStateCorrupt,
-    ],
+    ['lockstep_state_corrupt', '1 if the state is corrupt and the node has not replaced it yet', source.isStateCorrupt],
     ['lockstep_quarantined', '1 if the node is quarantined because its disk was rolled back', source.isQuarantined],
   ];
 }

@@ -30,16 +30,18 @@ export async function openRestoreInstallerAndFileStore(options: {
   readonly state: StateDb;
   readonly sealController: SealController;
   readonly log: Logger;
+  readonly isRebuilding: () => boolean;
   readonly onRestored: (restored: PendingRestore) => void;
   readonly setTimer: (ms: number, run: () => void) => () => void;
   readonly diskBudget: DiskBudget;
 }): Promise<RestoreInstallerAndFileStore> {
-  const { state, diskBudget, sealController, log, onRestored, setTimer } = options;
+  const { state, diskBudget, sealController, log, isRebuilding, onRestored, setTimer } = options;
   const folder = await RestoreFileStore.open(options.directory);
   const restores = new RestoreInstaller({
     folder,
     state,
     diskBudget,
+    isRebuilding,
     sealer: () => sealController.barrier.snapshots(),
     onRestored: (restored) => {
       log.named('storage').info('restored', { index: restored.index, saved: restored.restore.savedId });

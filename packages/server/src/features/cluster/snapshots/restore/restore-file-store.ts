@@ -46,6 +46,11 @@ export class RestoreFileStore {
     return getFileSize(this.savedPath(id)) !== undefined;
   }
 
+  /** Reads a stored file, and returns whether it is complete and matches its id. */
+  async isIntact(id: string): Promise<boolean> {
+    return this.has(id) && (await this.#computeId(this.savedPath(id))) === id;
+  }
+
   savedPath(id: string): string {
     return this.#file(id, 'saved');
   }

@@ -28,6 +28,8 @@ export interface RestoreInstallerOptions {
   readonly diskBudget: DiskBudget;
   /** Returns the cipher that decrypts snapshot files, or undefined while the node is sealed. */
   readonly sealer: () => RecordSealer | undefined;
+  /** Returns true while the state is rebuilt from the log, whose later entries may need any of the stored files. */
+  readonly isRebuilding: () => boolean;
   /** Called after the snapshot has replaced the state. */
   readonly onRestored: (restored: PendingRestore) => void;
   /** Called when an attempt to download or install the snapshot fails. The attempt is retried. */
@@ -142,7 +144,7 @@ export class RestoreInstaller {
       this.space.reserve(file.bytes, file.storedBytes);
     } catch (error) {
       const needed = [file.id, this.#pending?.restore.savedId].filter((id) => id !== undefined);
-      if (!(await folder.keepOnly(new Set(needed)))) throw error;
+      if (this.#options.isRebuilding() || !(await folder.keepOnly(new Set(needed)))) throw error;
       await new Promise<void>((resolve) => setTimer(freedSpaceDelayMs, resolve));
       this.space.reserve(file.bytes, file.storedBytes);
     }
@@ -270,7 +272,8 @@ export class RestoreInstaller {
 
   /** Deletes restore files that are no longer needed. */
   async #pruneFiles(): Promise<void> {
-    const { folder, state, nowMs } = this.#options;
+    const { folder, state, nowMs, isRebuilding } = this.#options;
+    if (isRebuilding()) return;
     for (const [id, untilMs] of this.#retainUntilMs) if (untilMs <= nowMs()) this.#retainUntilMs.delete(id);
     const { restored } = state;
     const isNeeded = restored !== undefined && this.#peers?.mayBeReplayed(restored.index) !== false;

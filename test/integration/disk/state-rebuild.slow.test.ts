@@ -1,0 +1,142 @@
+// Tests that the only node of a cluster rebuilds a corrupt state from its Raft log, or says why it cannot.
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+
+let node: TestNode;
+
+const inData = (...names: readonly string[]): string => join(node.dataDirectory, ...names);
+const read = () => node.call('GET', 'secret/data/a');
+/** The value is large enough for a blob file. */
+const write = (value: string) => node.data('POST', 'secret/data/a', { data: { value, padding: 'x'.repeat(100_000) } });
+
+beforeAll(async () => {
+  node = await startTestNode({ hasKv: true });
+  await write('old');
+  await node.data('POST', 'sys/rotate');
+  await write('newest');
+  await node.stop();
+  cpSync(inData(), inData('..', 'whole'), { recursive: true });
+});
+beforeEach(async () => {
+  await node.stop();
+  node.freeBytes = 2 ** 40;
+  rmSync(inData(), { recursive: true });
+  cpSync(inData('..', 'whole'), inData(), { recursive: true });
+});
+afterAll(() => node.close());
+
+/** Flips a bit in the last matching file below `state`, and returns its name there and its new content. */
+function flipBit(pattern: RegExp, position = 0.75): { readonly name: string; readonly content: Buffer } {
+  const names = readdirSync(inData('state'), { recursive: true, encoding: 'utf8' });
+  const name = names.toSorted().findLast((one) => pattern.test(one)) ?? expect.unreachable();
+  const content = readFileSync(inData('state', name));
+  const at = Math.floor(content.length * position);
+  content.writeUInt8(content.readUInt8(at) ^ 2, at);
+  writeFileSync(inData('state', name), content);
+  return { name, content };
+}
+
+async function expectNewestValue(): Promise<void> {
+  // The first successful read must have it.
+  const { body } = await node.until('a read', () => read().then((response) => response.status === 200 && response));
+  expect(body).toMatchObject({ data: { data: { value: 'newest' } } });
+  await node.until('the end of the rebuild', () => !existsSync(inData('state', 'rebuilding')));
+}
+
+async function restoreOwnSnapshot(): Promise<void> {
+  const url = `${node.http}/v1/sys/storage/raft/snapshot`;
+  const headers = { 'X-Vault-Token': node.rootToken };
+  const body = await (await fetch(url, { headers })).bytes();
+  expect((await fetch(url, { method: 'POST', headers, body })).ok).toBe(true);
+}
+
+test.each([
+  [/^current$/, 0.75],
+  [/CURRENT$/, 0.5],
+  [/MANIFEST/, 0.5],
+  [/OPTIONS/, 0],
+  [/SYNCED$/, 0.75],
+  [/\.sst$/, 0.999],
+])('rebuilds the state at the start, and keeps the files, after a flipped bit in %s', async (pattern, position) => {
+  const { name, content } = flipBit(pattern, position);
+  await node.open();
+  await expectNewestValue();
+  expect(readFileSync(inData('state', 'before-rebuild', name)).equals(content)).toBe(true);
+  expect(readdirSync(inData('state', 'before-rebuild', 'state-1')).join()).toContain('.sst');
+});
+
+test('rebuilds a missing state', async () => {
+  rmSync(inData('state'), { recursive: true });
+  await node.open();
+  await expectNewestValue();
+});
+
+test('restarts to rebuild a state whose corruption a read finds, once the disk has room', async () => {
+  flipBit(/\.blob$/);
+  await node.start();
+  const { length } = node.logged;
+  node.freeBytes = 1024;
+  await node.until('a full disk', async () => (await node.call('GET', 'sys/health')).body['disk'] === 'exhausted');
+  expect((await read()).text).toMatch(/a rebuild from the log needs \d+ MiB of free disk space/);
+  expect(node.logged.slice(length)).not.toContain('restart-needed');
+  node.freeBytes = 2 ** 40;
+  await node.until('its restart', () => node.logged.includes('restart-needed', length));
+  await node.stop();
+  await node.open();
+  await expectNewestValue();
+});
+
+test('completes a rebuild that a crash interrupted while it moved the files', async () => {
+  writeFileSync(inData('state', 'damaged'), 'a test');
+  writeFileSync(inData('state', 'rebuilding'), '');
+  mkdirSync(inData('state', 'before-rebuild.part'));
+  renameSync(inData('state', 'current'), inData('state', 'before-rebuild.part', 'current'));
+  await node.open();
+  await expectNewestValue();
+  expect(readdirSync(inData('state', 'before-rebuild')).toSorted()).toEqual(['current', 'state-1']);
+});
+
+test('keeps the first damaged files if an interrupted rebuild is damaged too', async () => {
+  const { name, content } = flipBit(/MANIFEST/);
+  await node.open();
+  await node.stop();
+  writeFileSync(inData('state', 'rebuilding'), '');
+  flipBit(/^state-\d+\/CURRENT$/);
+  await node.open();
+  await expectNewestValue();
+  expect(readFileSync(inData('state', 'before-rebuild', name)).equals(content)).toBe(true);
+});
+
+test('replays restores and the key rotations between them, with only the last restore file', async () => {
+  await node.start();
+  await restoreOwnSnapshot();
+  const [firstFile = ''] = readdirSync(inData('restores'));
+  await node.data('POST', 'sys/rotate');
+  await write('restored');
+  await restoreOwnSnapshot();
+  await write('newest');
+  await node.stop();
+  rmSync(inData('restores', firstFile), { force: true });
+  flipBit(/CURRENT$/);
+  renameSync(inData('restores'), inData('..', 'restores'));
+  await expect(node.open()).rejects.toThrow(/the file of the last restore is missing/);
+  rmSync(inData('restores'), { recursive: true, force: true });
+  renameSync(inData('..', 'restores'), inData('restores'));
+  await node.open();
+  await expectNewestValue();
+});
+
+test('advises a restore, and moves no file, if the log is compacted', async () => {
+  flipBit(/\.blob$/);
+  await node.start();
+  await node.data('POST', 'sys/storage/raft/compact');
+  const advice = /its log no longer has the oldest entries.*restore the newest snapshot.*loses/;
+  expect((await read()).text).toMatch(advice);
+  expect((await node.call('GET', 'sys/health')).body['state_remedy']).toMatch(advice);
+  await node.stop();
+  await expect(node.open()).rejects.toMatchObject({ code: 'corrupt', message: expect.stringMatching(advice) });
+  expect(readdirSync(inData('state')).toSorted()).toEqual(['current', 'damaged', 'state-1']);
+});
