@@ -4,6 +4,7 @@ import type { Operation } from '@lockstep/client/client';
 import type { ClientSettings } from './settings.ts';
 import { sudoPaths } from './sudo-paths.generated.ts';
 import { defaultPort } from './token-source.ts';
+import { quoteForShell } from './shell-quote.ts';
 
 /** A request that is described instead of sent. */
 export interface PreviewedRequest {
@@ -43,7 +44,7 @@ function formatCurlCommand({ method, target, headers, body }: PreviewedRequest, 
   const ownHost = host.includes(':') ? `[${host}]` : host;
   const urlHost = isPlain ? ownHost : (serverName ?? ownHost);
   const option = (name: string, value: string | undefined): readonly string[] =>
-    value === undefined ? [] : [name, quote(value)];
+    value === undefined ? [] : [name, quoteForShell(value)];
   const words = [
     'curl',
     ...option('-X', method === 'GET' ? undefined : method),
@@ -58,7 +59,7 @@ function formatCurlCommand({ method, target, headers, body }: PreviewedRequest, 
       return name === 'X-Lockstep-Timeout' ? [] : option('-H', `${name}: ${value}`);
     }),
     ...option('-d', body),
-    quote(`${isPlain ? 'http' : 'https'}://${urlHost}:${port}${target}`),
+    quoteForShell(`${isPlain ? 'http' : 'https'}://${urlHost}:${port}${target}`),
   ];
   return `${words.join(' ')}\n`;
 }
@@ -66,12 +67,7 @@ function formatCurlCommand({ method, target, headers, body }: PreviewedRequest, 
 /** Lets the shell look up the token, so that the command can be shared. */
 function formatTokenHeader(token: string, { tokenSource: source, address }: ClientSettings): string {
   if (source.kind === 'variable') return `"X-Vault-Token: $${source.name}"`;
-  if (source.kind !== 'stored') return quote(`X-Vault-Token: ${token}`);
+  if (source.kind !== 'stored') return quoteForShell(`X-Vault-Token: ${token}`);
   // With both options, the command prints no token if the context has since been given another address.
-  return `"X-Vault-Token: $(lockstep print token --context=${source.context ?? ''} --address=${quote(address)})"`;
-}
-
-/** Quotes a word for a POSIX shell. */
-function quote(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
+  return `"X-Vault-Token: $(lockstep print token --context=${source.context ?? ''} --address=${quoteForShell(address)})"`;
 }

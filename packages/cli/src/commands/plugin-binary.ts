@@ -13,6 +13,7 @@ import { createLocalError } from '../failure.ts';
 import { formatJson, formatPrintable, formatTable } from '../output.ts';
 import type { OutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
+import { quoteForShell } from '../shell-quote.ts';
 
 /** What a binary said about itself. The field names are those of the JSON output. */
 type Description = {
@@ -134,15 +135,15 @@ function listWarnings(backend: Backend, paths: readonly string[], periodic: Plug
 }
 
 function listNextCommands(file: PluginFile, { type, version }: Description): readonly string[] {
-  const name = quote(file.name.replace(/^(vault|openbao)-plugin-(secrets|auth|database)-(?=.)/, ''));
+  const name = quoteForShell(file.name.replace(/^(vault|openbao)-plugin-(secrets|auth|database)-(?=.)/, ''));
   // A plugin that is also built into Vault reports a version that the catalog reserves.
   const isVersioned = /^v\d+\.\d+\.\d+[\w.+-]*$/.test(version) && !version.includes('builtin');
   const flags = [
     `--sha256=${file.sha256}`,
-    `--command=${quote(file.name)}`,
+    `--command=${quoteForShell(file.name)}`,
     ...(isVersioned ? [`--version=${version}`] : []),
-    ...(file.args ?? []).map((argument) => `--args=${quote(argument)}`),
-    ...(file.env ?? []).map((setting) => `--env=${quote(setting.replace(/=.*/s, '=VALUE'))}`),
+    ...(file.args ?? []).map((argument) => `--args=${quoteForShell(argument)}`),
+    ...(file.env ?? []).map((setting) => `--env=${quoteForShell(setting.replace(/=.*/s, '=VALUE'))}`),
   ];
   const use = {
     secret: `lockstep secrets enable ${name}`,
@@ -150,10 +151,6 @@ function listNextCommands(file: PluginFile, { type, version }: Description): rea
     database: `lockstep write database/config/NAME plugin_name=${name} …`,
   };
   return [`lockstep plugin register ${flags.join(' ')} ${type} ${name}`, use[type]];
-}
-
-function quote(word: string): string {
-  return /^[\w./=:@+-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }
 
 function formatReport(

@@ -4,6 +4,7 @@ import type { Command } from 'commander';
 import { getObjectField, getStringArrayField, isJsonObject } from '@lockstep/contract/json';
 import { createApiClient, type NodeResponse } from '../api.ts';
 import { command, type SessionFactory, type CommandSession } from '../command.ts';
+import { describeStateRemedy } from '../doctor/node.ts';
 import { remoteErrorExitCode, CliConnectionError, CliError, createLocalError } from '../failure.ts';
 import { formatJson, printField, printResponse, type TableRow, formatValue, formatTable } from '../output.ts';
 import { parseWholeNumber } from '../option-values.ts';
@@ -21,7 +22,7 @@ export function buildSealCommands(connect: SessionFactory, terminal: Terminal): 
 }
 
 function status(connect: SessionFactory, terminal: Terminal): Command {
-  return command('status', "show the node's seal status and leader; exits with 2 if it is sealed", [
+  return command('status', "show the node's seal status and leader; exits with 2 if it is sealed or corrupt", [
     'lockstep status',
     'lockstep status --format=json',
     'lockstep status --wait=2m',
@@ -39,7 +40,7 @@ function status(connect: SessionFactory, terminal: Terminal): Command {
       if (field !== undefined) printField(session.terminal, { ...data, ...leader, ...health }, field);
       else if (session.format === 'json') session.terminal.print(formatJson({ ...data, ...leader, ...health }));
       else session.terminal.print(formatTable([...statusRows(data, leader), ...healthRows(health)]));
-      if (data['sealed'] !== false) session.exitWith(remoteErrorExitCode);
+      if (data['sealed'] !== false || health.state === 'corrupt') session.exitWith(remoteErrorExitCode);
     });
 }
 
@@ -58,6 +59,7 @@ async function waitUntilServing({ api, exitWith }: CommandSession, wait: Wait): 
 
 function findObstacle({ status: code, data = {} }: NodeResponse): string | undefined {
   if (data['membership_status'] === 'waiting') return 'the node has not joined a cluster';
+  if (data['state'] === 'corrupt') return `the node's state is corrupt: ${describeStateRemedy(data)}`;
   if (data['initialized'] === false) return 'the node is not initialized';
   if (data['sealed'] === true) return 'the node is sealed';
   if (data['disk'] === 'full' || data['disk'] === 'exhausted') return "the node's disk is full";
@@ -102,13 +104,15 @@ async function fetchLeader({ api }: CommandSession): Promise<JsonObject> {
 /** The fields that `status` adds to Vault's. A field that could not be read is absent. */
 interface HealthSummary {
   readonly disk?: string;
+  /** Present only if the state is corrupt. */
+  readonly state?: 'corrupt';
+  readonly state_remedy?: string;
   readonly failure_tolerance?: number;
   readonly unhealthy_members?: readonly string[];
 }
 
-/** Reads the node's disk level and, if the token may list the members, the cluster's failure tolerance. */
+/** Reads the condition of the node's disk and state and, if the token may list the members, the cluster's failure tolerance. */
 async function fetchHealth({ api }: CommandSession, leader: JsonObject): Promise<HealthSummary> {
-  if (typeof leader['leader_address'] !== 'string' || leader['leader_address'] === '') return {};
   const root = api.inNamespace('/');
   const read = async (path: string, query?: JsonObject): Promise<JsonObject> => {
     try {
@@ -118,7 +122,10 @@ async function fetchHealth({ api }: CommandSession, leader: JsonObject): Promise
       throw error;
     }
   };
-  const { disk } = await read('sys/health', { standbyok: true });
+  const health = await read('sys/health', { standbyok: true });
+  if (health['state'] === 'corrupt') return { state: 'corrupt', state_remedy: describeStateRemedy(health) };
+  if (typeof leader['leader_address'] !== 'string' || leader['leader_address'] === '') return {};
+  const { disk } = health;
   const members = api.hasToken ? await read('sys/cluster/members') : {};
   const left = getObjectField(members, 'quorum')?.['failures_left'];
   return {
@@ -130,6 +137,7 @@ async function fetchHealth({ api }: CommandSession, leader: JsonObject): Promise
 function healthRows(health: HealthSummary): readonly TableRow[] {
   const { disk = 'ok', failure_tolerance: left, unhealthy_members: unhealthy = [] } = health;
   const rows: TableRow[] = disk === 'ok' ? [] : [['Disk Space', disk]];
+  if (health.state === 'corrupt') rows.push(['State', `corrupt: ${health.state_remedy}`]);
   if (left !== undefined)
     rows.push(['Failure Tolerance', left > 0 ? left : '0 (the cluster cannot lose another node)']);
   return [...rows, ...unhealthy.map((reason): TableRow => ['Unhealthy Member', reason])];

@@ -24,7 +24,7 @@ export function buildUpCommand(terminal: Terminal): Command {
       ),
     )
     .addOption(new Option('--join', 'join a cluster; reads the invitation from a prompt or stdin').conflicts('restore'))
-    .option('--restore <snapshot>', 'start a new node with the data of this snapshot')
+    .option('--restore <snapshot>', 'start a new node with the data of this snapshot, or replace a corrupt one')
     .option('--seal-key <file>', "with --restore: the old node's seal.key, or a file with its base64 text")
     .action(async (options: UpOptions, self: Command) => {
       if (self.optsWithGlobals<GlobalOptions>().address !== undefined)

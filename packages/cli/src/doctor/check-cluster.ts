@@ -39,7 +39,8 @@ export async function checkCluster(
     const probes = await Promise.all(others.map((address) => probeNode(api, { name: address, address })));
     return [entry, ...probes].flatMap((probe) => diagnoseNode(probe, new Date()));
   };
-  if (entry.health === undefined || entry.health['sealed'] === true) return await probeDirectly();
+  if (entry.health === undefined || entry.health['sealed'] === true || entry.health['state'] === 'corrupt')
+    return await probeDirectly();
   const read = async (path: string, query?: JsonObject): Promise<JsonObject> =>
     (await api.call('read', path, query)).data ?? {};
   let nodeFindings: readonly HealthFinding[] | undefined;

@@ -32,6 +32,12 @@ const expiryWarningMs = 14 * dayMs;
 export function diagnoseNode(node: NodeProbeResult, now: Date): readonly HealthFinding[] {
   const { name, address, health, clockOffSeconds: skew } = node;
   if (health === undefined) return [diagnoseFailedProbe(node)];
+  // Such a node may also seem uninitialized, sealed or without a leader, and the advice for those would mislead.
+  if (health['state'] === 'corrupt')
+    return [
+      createProblemFinding(`${name} has a corrupt state`, describeStateRemedy(health)),
+      ...diagnoseDisks(name, health),
+    ];
   const nonMember = diagnoseNonMember(name, health);
   if (nonMember.length > 0) return nonMember;
   const found: HealthFinding[] = [];
@@ -65,8 +71,6 @@ export function diagnoseNode(node: NodeProbeResult, now: Date): readonly HealthF
         'see "A rolled-back disk" in docs/operations/disk.md',
       ),
     );
-  if (health['state'] === 'corrupt')
-    found.push(createProblemFinding(`${name} has a corrupt state`, `on ${name}: systemctl restart lockstep`));
   found.push(...diagnoseDisks(name, health), ...diagnoseProblems(name, health));
   if (Math.abs(skew) > clockSkewSecondsMax)
     found.push(
@@ -79,6 +83,11 @@ export function diagnoseNode(node: NodeProbeResult, now: Date): readonly HealthF
     ...diagnoseCertificate(node, now, `on ${name}: replace tls_cert_file and tls_key_file: the node reloads them`),
   );
   return found.length > 0 ? found : [createOkFinding(`${name} serves requests (build ${node.version})`)];
+}
+
+/** Returns the next step from the `sys/health` response of a node with a corrupt state. 0.1.0-rc.2 reports none. */
+export function describeStateRemedy(health: JsonObject): string {
+  return formatValue(health['state_remedy'] ?? 'see "A corrupt state" in docs/operations/disk.md');
 }
 
 /** The problems for which other fields of `sys/health`, or the certificate, give a more specific finding. */

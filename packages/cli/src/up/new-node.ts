@@ -1,6 +1,6 @@
 // The first start of `lockstep up`. The next start repeats or completes any step that a crash has interrupted.
 import { randomBytes } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { ApiClient } from '../api.ts';
@@ -51,6 +51,7 @@ export async function createNode(
       throw createLocalError(`the restore into ${folder.path} did not finish`, 'Repeat the command with --restore.');
     rmSync(folder.data, { recursive: true, force: true });
   }
+  if (options.sealKey !== undefined) await setAsideCorruptData(terminal, folder, options.sealKey);
   if (existsSync(folder.identity)) return requireSameOrigin(folder, options);
   requireNoEarlierNode(folder, config, options);
   if (options.restore === undefined && options.join !== true && config.parsed.joinTokenFile !== undefined) return;
@@ -73,6 +74,18 @@ export async function createNode(
 
 export async function saveConfig({ file, content }: PlannedConfig): Promise<void> {
   await writeDurably(file, formatJson(content));
+}
+
+/** Makes room for a restore if the folder's node has no usable state. A restore never replaces a healthy node. */
+async function setAsideCorruptData(terminal: Terminal, folder: NodeFolder, sealKeyFile: string): Promise<void> {
+  const { isStateUnusable } = await import('@lockstep/storage/state-rebuild');
+  if (!existsSync(folder.identity) || !isStateUnusable(join(folder.data, 'state'))) return;
+  // A mistyped option must change nothing.
+  readSealKey(sealKeyFile);
+  const target = `${folder.data}.damaged-${Date.now()}`;
+  renameSync(folder.data, target);
+  await syncFolder(folder.path);
+  terminal.printError(`The damaged data is now in ${target}\n`);
 }
 
 function requireSameOrigin(folder: NodeFolder, options: OriginOptions): void {

@@ -10,6 +10,7 @@ import { saveContext } from './node-context.ts';
 import { locateFolder, type NodeFolder, prepareFolder } from './node-folder.ts';
 import { printInvitation } from './node-invitation.ts';
 import { connect, type NodeSession, waitFor } from './node-session.ts';
+import { adviseRestore } from './restore-advice.ts';
 import { getUnitName, installUnit, pauseUnit } from './user-unit.ts';
 
 export interface UpOptions extends AddressOptions, OriginOptions {
@@ -36,11 +37,12 @@ export async function runUp(terminal: Terminal, options: UpOptions): Promise<voi
   await createNode(terminal, folder, config, options);
   const { ManagedNode } = await import('@lockstep/server/managed-node');
   const isNew = existsSync(folder.setupMarker);
-  const node = running.adopt(await ManagedNode.start(config, isNew), (started) => started.close());
+  const node = await ManagedNode.start(config, isNew, () => adviseRestore(terminal, folder));
+  running.defer(() => node.close());
   // A server reloads on SIGHUP. On a terminal, the signal means that the window was closed.
   if (terminal.isStdoutTty === true) process.once('SIGHUP', () => process.kill(process.pid, 'SIGTERM'));
   const session = { terminal, folder, config: config.parsed, node };
-  const summary = await finishStart(session, config, options);
+  const summary = await node.repeatAfterRestart(() => finishStart(session, config, options));
   if (options.systemd !== true) {
     terminal.print(`${summary}Press Ctrl-C to stop. The next start continues with the same data.\n`);
     return await maintainNode(session);
@@ -93,11 +95,13 @@ async function finishStart(session: NodeSession, config: PlannedConfig, options:
 async function waitUntilReady({ node, terminal, folder, config }: NodeSession): Promise<void> {
   const isReady = async (): Promise<boolean> => node.isRunning && (await node.checkReadiness()) === 'ready';
   if (await waitFor(isReady, slowStartMs)) return;
-  terminal.printError(
-    (await node.checkReadiness()) === 'sealed'
-      ? `The node is still sealed. Check that ${folder.sealKey} is the key of this data, and start it again.\n`
-      : `Waiting for a leader. Most of the cluster's nodes must run, and reach this one at ${config.advertised.peer}.\n`,
-  );
+  const explanations = {
+    ready: '',
+    rebuilding: 'The node is rebuilding its corrupt state from its log.\n',
+    sealed: `The node is still sealed. Check that ${folder.sealKey} is the key of this data, and start it again.\n`,
+    'no-leader': `Waiting for a leader. Most of the cluster's nodes must run, and reach this one at ${config.advertised.peer}.\n`,
+  };
+  terminal.printError(explanations[await node.checkReadiness()]);
   await waitFor(isReady, Number.POSITIVE_INFINITY);
 }
 

@@ -280,6 +280,46 @@ test.each([['log', 'state'], ['log'], ['*']])(
   },
 );
 
+test('rebuilds a corrupt state, or else names a command that restores the newest snapshot', async () => {
+  const damageLargeValue = (): void => {
+    const state = getFile('solo', 'data/state');
+    const database = join(state, readFileSync(join(state, 'current'), 'utf8').trim());
+    for (const name of readdirSync(database).filter((file) => file.endsWith('.blob'))) {
+      const content = readFileSync(join(database, name));
+      const at = content.length >> 1;
+      writeFileSync(join(database, name), content.with(at, content.readUInt8(at) ^ 1));
+    }
+  };
+  const restartDamaged = async (running: ReturnType<typeof spawnUp>) => {
+    // A graceful stop flushes the value to a blob file.
+    running.child.kill('SIGTERM');
+    await once(running.child, 'close');
+    damageLargeValue();
+    return await spawnUp('solo').ready();
+  };
+  let up = await spawnUp('solo', `--port=${port}`).ready();
+  await cli('solo', `kv put secret/example GREETING=hello PADDING=${'x'.repeat(100_000)}`);
+  up = await restartDamaged(up);
+  await until(async () => (await readSecret('solo')).out.includes('hello'));
+  expect(up.output()).toContain('state-rebuild');
+
+  expect(await cli('solo', 'write -f sys/storage/raft/compact')).toMatchObject({ code: 0 });
+  up = await restartDamaged(up);
+  await readSecret('solo');
+  const advice = /lockstep up (--dir \S+ --restore \S+ --seal-key \S+) .*loses every change since 20/;
+  for (const line of ['kv get secret/example', 'status', 'doctor --format=json']) {
+    const { code, out, err } = await cli('solo', line);
+    expect.soft([line, code, out + err]).toEqual([line, 2, expect.stringMatching(advice)]);
+  }
+  await up.kill();
+  up = spawnUp('solo');
+  await up.fails('cannot be rebuilt', [65]);
+  up = await spawnUp('solo', advice.exec(up.output())?.[1]).ready();
+  expect(await cli('solo', 'kv put secret/example GREETING=again')).toMatchObject({ code: 0 });
+  expect(readdirSync(getFile('solo')).filter((name) => name.startsWith('data.damaged-'))).toHaveLength(1);
+  await up.kill();
+});
+
 test('does not trust a CA that another user puts in the place of a deleted folder', async () => {
   const folder = join(root, 'temporary');
   await (await spawnUp('lee', `--dir=${folder} --port=${port}`).ready()).kill();

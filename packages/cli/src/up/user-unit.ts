@@ -10,6 +10,10 @@ import type { NodeFolder } from './node-folder.ts';
 export const getUnitName = ({ isDefault, path }: NodeFolder): string =>
   isDefault ? 'lockstep' : `lockstep-${hash('sha256', path).slice(0, 8)}`;
 
+export function getUnitFile({ homeDirectory }: Terminal, folder: NodeFolder): string {
+  return join(homeDirectory, '.config/systemd/user', `${getUnitName(folder)}.service`);
+}
+
 /**
  * Stops the folder's unit if it runs, and returns a function that undoes this.
  *
@@ -27,7 +31,7 @@ export function pauseUnit(folder: NodeFolder): () => void {
 }
 
 /** Installs and starts a user unit that runs this program's `up`. It has the settings of deploy/systemd that need no privilege. */
-export function installUnit({ homeDirectory, printError }: Terminal, folder: NodeFolder): void {
+export function installUnit(terminal: Terminal, folder: NodeFolder): void {
   const program = [process.execPath, ...process.execArgv, ...process.argv.slice(1, 2)];
   const unit = `# Written by lockstep up --systemd. Make changes with systemctl --user edit.
 [Unit]
@@ -49,12 +53,12 @@ NoNewPrivileges=yes
 [Install]
 WantedBy=default.target
 `;
-  const file = join(homeDirectory, '.config/systemd/user', `${getUnitName(folder)}.service`);
+  const file = getUnitFile(terminal, folder);
   writePrivateFile(file, unit);
   runProgram(['systemctl', '--user', 'daemon-reload']);
   runProgram(['systemctl', '--user', 'enable', '--now', file]);
   if (spawnSync('loginctl', ['--no-ask-password', 'enable-linger']).status !== 0)
-    printError(
+    terminal.printError(
       'WARNING! The node runs only while you are logged in. To start it at boot, run: sudo loginctl enable-linger $USER\n',
     );
 }

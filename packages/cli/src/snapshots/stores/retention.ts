@@ -1,6 +1,6 @@
 import type { BackupStore } from './backup-store.ts';
 
-const pattern = /^lockstep-\d{8}T\d{6}Z\.snapshot$/;
+const pattern = /^lockstep-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z\.snapshot$/;
 /** Suffix of the empty marker file which records that a snapshot passed a test restore. */
 const verifiedSuffix = '.proven';
 
@@ -13,6 +13,11 @@ export interface StoredBackup {
 /** Returns a name such as `lockstep-20260102T030405Z.snapshot`, which sorts chronologically. */
 export function formatBackupName(now: Date): string {
   return `lockstep-${now.toISOString().replace(/[-:]|\.\d+/g, '')}.snapshot`;
+}
+
+/** Returns the RFC 3339 time in a name from `formatBackupName`, or undefined for any other name. */
+export function parseBackupTime(name: string): string | undefined {
+  return pattern.test(name) ? name.replace(pattern, '$1-$2-$3T$4:$5:$6Z') : undefined;
 }
 
 /** Lists the snapshots named by `formatBackupName`, oldest first. */
