@@ -285,6 +285,7 @@ async function openMachine(
     state,
     diskBudget,
     sealer: () => barrier.snapshots(),
+    isRebuilding: () => false,
     onRestored: (restored) => {
       machine.restored(restored);
       resume();

@@ -74,10 +74,14 @@ describe('a node refuses to start', () => {
     await expect(node.start()).rejects.toMatchObject(expectedError('its log is gone'));
   });
 
-  test('if its state is missing', async () => {
+  test('if its state is missing and its log is compacted', async () => {
+    await node.start();
+    await node.data('POST', 'sys/storage/raft/compact');
+    await node.stop();
     rmSync(folder('state'), { recursive: true });
     for (let attempt = 0; attempt < 2; attempt++)
-      await expect(node.start()).rejects.toMatchObject(expectedError('its state is gone'));
+      await expect(node.start()).rejects.toThrow(/files are missing.*restore the newest snapshot/);
+    expect(existsSync(folder('state'))).toBe(false);
   });
 
   test('if its log and NODE file are missing and its state is not empty', async () => {

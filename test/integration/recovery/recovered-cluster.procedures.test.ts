@@ -1,9 +1,8 @@
-import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { writeQuarantineReason } from '@lockstep/server/disk/quarantine-file';
-import { exitCodeCorrupt } from '@lockstep/server/node/exit-codes';
 import {
   type SingleUseCredentials,
   enableEngines,
@@ -188,15 +187,9 @@ test('a recovered cluster changes no external system until an operator resumes i
   await waitUntil(async () => (await users()).length === 0);
 });
 
-test('a recovered node without its state refuses to start and leaves its files intact', async () => {
+test('a recovered node without its state rebuilds it from its log', async () => {
   await survivor().process.kill();
-  const state = join(survivor().dataDirectory, 'state');
-  renameSync(state, `${state}.away`);
-  await survivor().open();
-  expect(await survivor().waitForExit()).toBe(exitCodeCorrupt);
-  expect(survivor().logged).toContain('is incomplete: its state is gone');
-  expect(existsSync(state)).toBe(false);
-  renameSync(`${state}.away`, state);
+  rmSync(join(survivor().dataDirectory, 'state'), { recursive: true });
   await survivor().open();
   await unseal(survivor());
   await waitUntil(async () => (await survivor().call('GET', 'secret/data/after')).status === 200);
