@@ -57,7 +57,7 @@ const keyParsers = [
   /^packages\/core\/src\/peers\/(peer-pin|pinned-credentials)\.ts$/,
   /^packages\/server\/src\/features\/cluster\/members\/join-context\.ts$/,
   /^packages\/server\/src\/features\/cluster\/members\/pinned-request\.ts$/,
-  /^packages\/server\/src\/node\/bootstrap\/join-cluster\.ts$/,
+  /^packages\/server\/src\/node\/bootstrap\/(join-cluster|node-identity)\.ts$/,
   /^packages\/server\/src\/node\/open-members\.ts$/,
   /^packages\/server\/src\/node\/listener-certificate\.ts$/,
 ];
