@@ -244,18 +244,14 @@ export class ManualWallClock implements Clock {
   }
 }
 
+type MachinePart = 'state' | 'sealController' | 'pendingWrites' | 'machine' | 'restores' | 'folder' | 'failures';
+
+interface OpenedMachine extends Pick<RecordReplayNode, MachinePart> {
+  readonly onUnsealed: (run: () => void) => void;
+}
+
 /** Opens the state machine and its dependencies, which must exist before Raft starts. */
-async function openMachine(
-  options: RecordReplayNodeOptions,
-  clock: Clock,
-): Promise<
-  Pick<
-    RecordReplayNode,
-    'state' | 'sealController' | 'pendingWrites' | 'machine' | 'restores' | 'folder' | 'failures'
-  > & {
-    readonly onUnsealed: (run: () => void) => void;
-  }
-> {
+async function openMachine(options: RecordReplayNodeOptions, clock: Clock): Promise<OpenedMachine> {
   let resume = (): void => undefined;
   const barrier = new Barrier({ clusterId: options.clusterId, random: randomBytes });
   const { diskBudget = new DiskBudget() } = options;

@@ -60,7 +60,7 @@ export function createCorruptStateError(
   reason: string,
   options: { readonly cause?: unknown; readonly remedy?: string | undefined } = {},
 ): LockstepError {
-  const { cause, remedy = 'try again, or run lockstep status to see whether the node can repair it' } = options;
+  const { cause, remedy = 'try another node, or run lockstep status for the next step' } = options;
   return new LockstepError('unavailable', `this node's copy of the state is corrupt (${reason}); ${remedy}`, { cause });
 }
 

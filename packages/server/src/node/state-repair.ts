@@ -79,7 +79,7 @@ export class StateRepair {
 
   /** The next step for a client or an operator while the state is corrupt. */
   get remedy(): string {
-    if (!this.#isOnlyVoter()) return 'the node is replacing it from a peer; use another node meanwhile';
+    if (!this.#isOnlyVoter()) return 'the node is replacing it from a peer; try another node';
     return this.#findObstacleWhileRunning() ?? 'the node is rebuilding it from its log; try again shortly';
   }
 
