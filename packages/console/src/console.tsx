@@ -35,8 +35,11 @@ export function Console(): JSX.Element {
   const [invitation, discardInvitation] = useInvitation();
   const selected = useSelectedNamespace();
   const session = useMemo(
-    () => (state.kind === 'logged-in' ? createSession(state.login, selected, { setWaiting, end }) : undefined),
-    [state, selected, end],
+    () =>
+      state.kind === 'logged-in'
+        ? createSession(state.login, selected, { setWaiting, replace: start, end })
+        : undefined,
+    [state, selected, start, end],
   );
 
   if (data === undefined && status.kind === 'failed')
@@ -67,10 +70,15 @@ export function Console(): JSX.Element {
 
 interface SessionCallbacks {
   readonly setWaiting: (isWaiting: boolean) => void;
+  readonly replace: Session['replace'];
   readonly end: Session['end'];
 }
 
-function createSession({ credentials, self }: Login, selected: string, { setWaiting, end }: SessionCallbacks): Session {
+function createSession(
+  { credentials, self }: Login,
+  selected: string,
+  { setWaiting, replace, end }: SessionCallbacks,
+): Session {
   const tokenNamespace = normalizeNamespace(asString(self['namespace_path']));
   const namespace = isWithinNamespace(selected, tokenNamespace) ? selected : tokenNamespace;
   return {
@@ -83,6 +91,7 @@ function createSession({ credentials, self }: Login, selected: string, { setWait
     mounts: [],
     usesAccessRequests: false,
     homeCache: new Map(),
+    replace,
     end,
     request: async (path, options) => {
       try {

@@ -146,8 +146,11 @@ export interface Decision<Fact> {
    * are its bookkeeping, such as the use of a secret ID, and are recorded even if a later step refuses the login.
    */
   readonly completionFacts?: readonly Fact[];
-  /** Fails a login whose `completionFacts` become outdated while it awaits MFA. By default, they are dropped. */
-  readonly needsCompletionFacts?: boolean;
+  /**
+   * True if the `completionFacts` replace the user's password. The login then ends the earlier logins of its alias. It fails
+   * if the facts become outdated while it awaits MFA; those of another login are dropped.
+   */
+  readonly changesPassword?: boolean;
   /** Facts of other mounts that are recorded with `facts`. See `Call.delegation`. */
   readonly parentFacts?: readonly ParentFact[];
   /** The version of a stored secret that the reply holds. The access inventory records it. */
@@ -209,6 +212,8 @@ export interface LoginGrant {
         readonly isCaseSensitive?: boolean;
         /** True if the name changes whenever the client renews its credential, as a fingerprint does. */
         readonly isEphemeral?: boolean;
+        /** The log time of the token's link to this name. The server sets it; see `findEarliestLinkTimeMs`. */
+        readonly linkTimeMs?: number;
       }
     | undefined;
   /** The accessor of the presented AppRole secret ID, if it can be used again. The access inventory records it. */

@@ -352,7 +352,7 @@ export interface DeferredChanges {
   /** Encoded facts of the auth method. They are dropped if one of `method_reads` has changed. */
   readonly methodFacts: readonly Uint8Array[];
   readonly methodReads: readonly KeyRead[];
-  /** True if the login fails instead of dropping `method_facts`. */
+  /** True if `method_facts` change a password. The login then fails instead of dropping them, and ends the earlier logins. */
   readonly needsMethodFacts: boolean;
 }
 export const deferredChangesCodec: wire.MessageCodec<DeferredChanges> = wire.message({
@@ -728,11 +728,16 @@ export interface UserInvitation {
   /** SHA-256 of the invitation's secret. */
   readonly secretHash: Uint8Array;
   readonly expiresMs: number;
-  /** The keyed hash of the token that must authorize the user's creation. */
+  /** The keyed hash of the token that must authorize the acceptance. */
   readonly authorTokenId: string;
   /** Names of the groups that the user joins. */
   readonly groups: readonly string[];
   readonly policies: readonly string[];
+  /**
+   * For a password reset, the version of the user's record, which must not change before the acceptance. 0 invites a new
+   * user. Since fact version 14.
+   */
+  readonly userVersion: number;
 }
 export const userInvitationCodec: wire.MessageCodec<UserInvitation> = wire.message({
   name: wire.text(1),
@@ -741,6 +746,7 @@ export const userInvitationCodec: wire.MessageCodec<UserInvitation> = wire.messa
   authorTokenId: wire.text(4),
   groups: wire.repeatedText(5),
   policies: wire.repeatedText(6),
+  userVersion: wire.uint(7),
 });
 
 export interface UserInvitationRemoved {

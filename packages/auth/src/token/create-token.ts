@@ -189,7 +189,7 @@ function inheritLinks(call: Call, { entity_alias: name }: CreateRequest, token: 
 }
 
 /**
- * Hands over the caller's links, and also keeps the time of each login. A retirement allows later links, and a handover can
+ * Hands over the caller's links, and also keeps the time of each link to a login name. A retirement allows later links, and a handover can
  * fall between the retirement's time and its commit.
  */
 function listOrphanLinks(call: Call): readonly Link[] {

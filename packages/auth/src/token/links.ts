@@ -68,11 +68,13 @@ export function appendIdentityLinks(
   { mount, alias, entityId }: Pick<LoginGrant, 'alias'> & { readonly mount: MountView; readonly entityId: string },
   timeMs: number,
 ): readonly Link[] {
-  const principals = [
-    ...(alias === undefined ? [] : [deriveLoginPrincipal(mount, alias.name)]),
-    ...(entityId === '' ? [] : [derivePrincipal(mount.namespace, 'entity', entityId)]),
+  const series = alias?.isEphemeral === true ? [mount.id] : undefined;
+  const added = [
+    ...(alias === undefined
+      ? []
+      : [createLink(deriveLoginPrincipal(mount, alias.name), alias.linkTimeMs ?? timeMs, series)]),
+    ...(entityId === '' ? [] : [createLink(derivePrincipal(mount.namespace, 'entity', entityId), timeMs, series)]),
   ];
-  const added = principals.map((one) => createLink(one, timeMs, alias?.isEphemeral === true ? [mount.id] : undefined));
   // An ephemeral identity stands for one credential, whose own link remains.
   const replaced = added.map((link) => findLastOfFullSeries(links, link));
   return appendLinks(

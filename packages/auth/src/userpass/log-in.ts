@@ -58,7 +58,10 @@ export async function logIn(
   };
 }
 
-/** Replaces the user's own password. The request is a login, so the lockout, MFA and blocks apply to it. */
+/**
+ * Replaces the user's own password, and ends her other logins. The request is a login, so the lockout, MFA and blocks apply
+ * to it.
+ */
 export async function changePassword(
   call: Call,
   fields: { readonly username: string; readonly password: string; readonly new_password: string },
@@ -72,7 +75,7 @@ export async function changePassword(
   const decision = await logIn(call, fields);
   if (user === undefined || decision.login === undefined) return decision;
   const stored = { type: 'userStored', ...user, passwordHash, hasImportedPassword: false } as const;
-  return { ...decision, completionFacts: [...(decision.completionFacts ?? []), stored], needsCompletionFacts: true };
+  return { ...decision, completionFacts: [...(decision.completionFacts ?? []), stored], changesPassword: true };
 }
 
 /** Replaces a bcrypt hash with an Argon2id hash of the verified password. */

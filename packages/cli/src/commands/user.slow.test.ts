@@ -31,7 +31,9 @@ test('a user accepts an invitation, changes her password, logs in again and is r
   expect(login.code, login.err).toBe(0);
   expect(login.out + login.err).not.toContain((await mia('print token')).out.trim());
   expect((await mia(`login ${invitation} password=another-one`)).err).toContain('was used');
+  const earlier = (await mia('print token')).out.trim();
   expect(await mia('user password', 'first-one', 'second-one', 'second-one')).toMatchObject({ code: 0 });
+  expect([(await admin(`token lookup ${earlier}`)).code, (await mia('token lookup')).code]).toEqual([2, 0]);
   expect([(await mia('login', 'first-one')).code, (await mia('login', 'second-one')).code]).toEqual([2, 0]);
   expect((await mia('policy list')).err).not.toMatch(/[\w-]{60}/);
   const [explain = ''] = /policy explain \S+/.exec((await mia('policy list --denial-id')).err) ?? [];
@@ -40,6 +42,16 @@ test('a user accepts an invitation, changes her password, logs in again and is r
   expect(await mia('token lookup')).toMatchObject({ code: 2 });
   const next = (await admin('user invite mia')).out;
   expect(await mia('login', next, 'third-one', 'third-one')).toMatchObject({ code: 0 });
+});
+
+test('a user who has forgotten her password pastes a reset at the prompt', async () => {
+  const ida = createShell();
+  await ida('login', (await admin('user invite ida')).out, 'forgotten', 'forgotten');
+  expect((await admin('user invite ida')).err).toContain('lockstep user reset ida');
+  const { out: invitation } = await admin('user reset ida --ttl=1h');
+  expect((await admin('user list')).out.match(/^ida .*/gm)).toEqual([expect.stringMatching(/active +\d{4}-/)]);
+  expect(await ida('login', invitation, 'second-one', 'second-one')).toMatchObject({ code: 0 });
+  expect([(await ida('login', 'forgotten')).code, (await ida('login', 'second-one')).code]).toEqual([2, 0]);
 });
 
 test('an invitation replaces no context, and is sent only to a node with its CA', async () => {

@@ -21,6 +21,8 @@ export interface Session extends Login {
   readonly request: Requester;
   /** The report that is too expensive to repeat on each visit to the home page. */
   readonly homeCache: Map<'unused', { readonly requestedMs: number; readonly report: Promise<UnusedReport> }>;
+  /** Continues with another login of the same user. */
+  readonly replace: (login: Login) => void;
   /** Returns to the login page, which shows `reason`. */
   readonly end: (reason?: string) => void;
 }

@@ -41,10 +41,10 @@ export function useLogin(isNodeReady: boolean, isOpenedByUser: boolean): readonl
     );
   }, [isNodeReady, state]);
 
-  const start = (started: Login): void => {
+  const start = useCallback((started: Login) => {
     setState({ kind: 'logged-in', login: started });
     if (usesCookie(started)) otherTabs.postMessage('login');
-  };
+  }, []);
   const update = useCallback((self: Login['self']) => {
     setState((now) => (now.kind === 'logged-in' ? { ...now, login: { ...now.login, self } } : now));
   }, []);

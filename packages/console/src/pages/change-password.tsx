@@ -1,31 +1,32 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { asString, isJsonObject, type JsonObject } from '../api/fields.ts';
-import { findPasswordPath, logOut } from '../api/login.ts';
+import { isJsonObject, type JsonObject } from '../api/fields.ts';
+import { completeLogin, findPasswordPath, usesCookie } from '../api/login.ts';
 import { callApi } from '../api/request.ts';
 import { useSession } from '../api/session.ts';
 import { ActionForm, TextField } from '../components/forms.tsx';
 import { NewPasswordFields, readNewPassword } from '../components/new-password.tsx';
 import { LoginCodeForm } from './login-code.tsx';
 
-/** Changes the user's own password. The request is a login, so lockout and MFA apply to it. */
+/** Changes the user's own password. The request is a login, so lockout and MFA apply to it. It replaces the session. */
 export function ChangePasswordPage(): JSX.Element {
-  const { self, tokenNamespace: namespace } = useSession();
+  const session = useSession();
+  const { self, tokenNamespace: namespace } = session;
   const [requirement, setRequirement] = useState<JsonObject>();
   const [isChanged, setChanged] = useState(false);
   const send = async (path: string, body: JsonObject): Promise<void> => {
-    const { auth = {} } = await callApi(path, { namespace, method: 'POST', body });
+    const consoleMode = usesCookie(session) ? 'login' : undefined;
+    const { auth = {} } = await callApi(path, { namespace, consoleMode, method: 'POST', body });
     if (isJsonObject(auth['mfa_requirement'])) return setRequirement(auth['mfa_requirement']);
-    // The session keeps its token and leases, so the new token is not needed.
-    await logOut({ credentials: { token: asString(auth['client_token']) }, self: auth }, namespace);
     setChanged(true);
+    session.replace(await completeLogin(auth));
   };
   const renderStep = (path: string | undefined): JSX.Element => {
     if (path === undefined) return <p>Log in with a userpass user name and password to change that password.</p>;
     if (isChanged)
       return (
         <p class="verdict" role="status">
-          Your password is changed.
+          Your password is changed, and your other logins have ended.
         </p>
       );
     if (requirement !== undefined)
@@ -41,6 +42,7 @@ export function ChangePasswordPage(): JSX.Element {
         submitLabel="Change password"
         onSubmit={(field) => send(path, { password: field('current'), new_password: readNewPassword(field) })}
       >
+        <p>This ends your other password logins, with the tokens and leases that you have obtained through them.</p>
         <TextField name="current" label="Current password" type="password" autocomplete="current-password" required />
         <NewPasswordFields />
       </ActionForm>

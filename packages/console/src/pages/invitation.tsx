@@ -17,7 +17,7 @@ interface InvitationProps {
   readonly onCancel: () => void;
 }
 
-/** Sets the password of an invited user, and logs the user in. */
+/** Sets the password of a new user or resets that of an existing one, and logs the user in. */
 export function InvitationPage({ invitation, clusterName, onLogin, onCancel }: InvitationProps): JSX.Element {
   const namespace = invitation === 'malformed' ? '' : invitation.namespace;
   const { options, handleAuth, codeForm } = useLoginSteps(namespace, onLogin);

@@ -1,7 +1,7 @@
 // Builds retirements. See "Retirements" in docs/design/containment.md.
 import { hash } from 'node:crypto';
 import { rootNamespace } from '@lockstep/contract/ids';
-import { readBlocks } from '@lockstep/auth/token/containment/blocks';
+import { findEarliestLinkTimeMs, readBlocks } from '@lockstep/auth/token/containment/blocks';
 import { findRetirement } from '@lockstep/auth/token/containment/retirements';
 import {
   type Containment,
@@ -9,14 +9,16 @@ import {
   type PrincipalRetired,
   principalRetiredCodec,
 } from '@lockstep/auth/token/facts.generated';
+import { deriveLoginPrincipal } from '@lockstep/auth/token/links';
 import { retirementRetentionDays } from '@lockstep/auth/token/limits';
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
-import type { Call } from '@lockstep/contract/engine';
+import type { Call, MountView } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { systemLeaseTtlSeconds } from '@lockstep/engine-system/limits';
 import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { FactRecord } from '../../../apply/transaction.ts';
+import type { LoginRetirement } from '../../../request/runtime-features.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { getCallScope, getRoutingState, getTenantId, listEnclosingTenants } from '../../../request/scope.ts';
 import { findCallerScope } from './authority.ts';
@@ -37,17 +39,37 @@ export function buildRetirement(
   call: Call,
   { principal, allowsLaterLinks, createdMs, team }: RetiredPrincipal,
 ): FactRecord {
-  const { releasedMs = 0 } = findRetirement(runtime.state(clusterMounts.token), principal) ?? {};
   return toFactRecord(call, {
     type: 'principalRetired',
     principal,
     allowsLaterLinks,
     tenant: getTenantId(call.namespace),
     shares: listShares(call, team),
-    retiredMs: Math.max(getLogTimeMs(call), releasedMs),
+    retiredMs: findRetirementTimeMs(runtime, call, principal),
     expiresMs: findLatestTimeMs(call, createdMs) + 1_000 * findUnstoredTtlSecondsMax(runtime, call),
     containment: undefined,
   });
+}
+
+/** Implements `RuntimeFeatures.retireLogins`. */
+export function retireLogins(runtime: StateReader, call: Call, mount: MountView, name: string): LoginRetirement {
+  const principal = deriveLoginPrincipal(mount, name);
+  const team = { kind: 'auth method', name: 'userpass' } as const;
+  const replacesEarlier = findRetirement(runtime.state(clusterMounts.token), principal) !== undefined;
+  // Nothing reserves room for a user, because the ordinary routes create users too.
+  if (!replacesEarlier && !hasRoomToRetire(runtime, call, team))
+    throw new LockstepError(
+      'rate-limited',
+      `too many users were removed or changed their passwords in the last ${retirementRetentionDays} days; an administrator can end the logins of "${name}" with lockstep contain, and write or delete ${mount.path}users/${name}`,
+    );
+  return {
+    record: buildRetirement(runtime, call, { principal, team, createdMs: 0, allowsLaterLinks: true }),
+    releasedMs: findRetirementTimeMs(runtime, call, principal) + 1,
+  };
+}
+
+function findRetirementTimeMs(runtime: StateReader, call: Call, principal: string): number {
+  return Math.max(getLogTimeMs(call), findEarliestLinkTimeMs(runtime.state(clusterMounts.token), principal));
 }
 
 /**
@@ -63,7 +85,7 @@ export function requireRoomToRetire(runtime: StateReader, call: Call, team: Team
   );
 }
 
-export function hasRoomToRetire(runtime: StateReader, call: Call, team: Team, reserved = 0): boolean {
+function hasRoomToRetire(runtime: StateReader, call: Call, team: Team, reserved = 0): boolean {
   if (countRoom(runtime, 'retirements', getTenantId(call.namespace), listShares(call, team)) > reserved) return true;
   const isOperator = call.caller?.hasSudo === true && findCallerScope(runtime, call).id === rootNamespace;
   return isOperator && countRoom(runtime, 'retirements', rootNamespace) > 0;

@@ -6,5 +6,7 @@ export const invitationTtlSecondsMax = 604_800;
 export const invitationGrantsMax = 32;
 /** Maximum invitations in a list, which checks the author of each. */
 export const invitationsPerPageMax = 1_000;
-/** Lifetime of an invited user's tokens: one working day. */
+/** Lifetime of an invited user's tokens, including renewals: one working day. */
 export const userTokenTtl = '8h';
+/** The fact version that added `UserInvitation.userVersion`. */
+export const resetFactVersion = 14;

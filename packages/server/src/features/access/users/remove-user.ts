@@ -1,14 +1,11 @@
 import type { IdentityFact } from '@lockstep/auth/identity/facts.generated';
 import { readUserInvitation } from '@lockstep/auth/identity/user-invitations';
-import { deriveLoginPrincipal } from '@lockstep/auth/token/links';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { findValidToken } from '../../../request/authenticate.ts';
 import type { Runtime } from '../../../request/runtime.ts';
-import { buildRetirement, hasRoomToRetire } from '../containment/retire.ts';
+import { retireLogins } from '../containment/retire.ts';
 import { listIdentityPaths, openUser, requireAuthority } from './user-requests.ts';
-
-const team = { kind: 'auth method', name: 'userpass' } as const;
 
 /** Deletes a user's login, invitation and entity, and blocks what derives from its logins so far. */
 export async function removeUser(runtime: Runtime, call: Call, name: string): Promise<Decision<IdentityFact>> {
@@ -25,16 +22,12 @@ export async function removeUser(runtime: Runtime, call: Call, name: string): Pr
     throw new LockstepError('not-found', `there is no user "${name}"; see lockstep user list`);
   }
   const offboard = `run lockstep contain offboard ${entity?.name ?? name}`;
-  // Nothing reserves room for a user, because the ordinary routes create users too.
-  if (!hasRoomToRetire(runtime, call, team))
-    throw new LockstepError('rate-limited', `too many users were removed recently; ${offboard}`);
+  const retirement = retireLogins(runtime, call, user.mount, name).record;
   await requests.delete(path);
   // Another login would get a new entity, without the restrictions and MFA secrets of this one.
   const isShared = (entity?.aliasIds.length ?? 0) > 1;
   if (alias !== undefined)
     await requests.delete(isShared ? `identity/entity-alias/id/${alias.id}` : `identity/entity/id/${alias.ownerId}`);
-  const principal = deriveLoginPrincipal(user.mount, name);
-  const retirement = buildRetirement(runtime, call, { principal, team, createdMs: 0, allowsLaterLinks: true });
   const warnings = isShared ? [`"${name}" can still log in with another method; to block that, ${offboard}`] : [];
   return { ...removal, parentFacts: [...(await requests.finish()), retirement], reply: { ...removal.reply, warnings } };
 }

@@ -10,7 +10,7 @@ import { secretField } from '@lockstep/contract/secret-fields';
 import type { ConsensusNode } from '@lockstep/core/node';
 import { listInvitationMembers } from '../../../request/proven-members.ts';
 import type { Runtime } from '../../../request/runtime.ts';
-import { acceptInvitation, inviteUser, listInvitations } from './invitations.ts';
+import { acceptInvitation, inviteToReset, inviteUser, listInvitations } from './invitations.ts';
 import { invitationGrantsMax, invitationsPerPageMax, invitationTtlSecondsDefault } from './limits.ts';
 import { removeUser } from './remove-user.ts';
 
@@ -30,6 +30,7 @@ const inviteFields = refuseNulls({
     default: invitationTtlSecondsDefault,
   }),
 });
+const resetFields = { name, ttl: inviteFields.ttl };
 const acceptFields = {
   name,
   secret: secretField(textField({ description: "The invitation's secret", required: true })),
@@ -40,8 +41,9 @@ const acceptFields = {
 export function createUserRoutes(runtime: Runtime, consensus: Pick<ConsensusNode, 'status' | 'problems'>): Engine {
   return defineRoutes<IdentityFact>({
     kind: 'users',
-    description: 'invitation and removal of users',
+    description: 'invitations, password resets and removal of users',
     facts: identityFacts,
+    standby: { publicRevocations: ['users/*/accept'] },
     plainAuditFields: ['name', 'groups', 'policies', 'expire_time'],
     routes: [
       route.harmless({
@@ -62,8 +64,17 @@ export function createUserRoutes(runtime: Runtime, consensus: Pick<ConsensusNode
       }),
       route.reviewed({
         operation: 'write',
+        path: 'users/:name/reset',
+        issues: 'user-invitation',
+        summary: "Invite a user to choose a new password. The caller must be allowed to set the user's password",
+        fields: resetFields,
+        rejectsUnknownFields: true,
+        handle: (call, fields) => inviteToReset(runtime, call, fields, listInvitationMembers(consensus)),
+      }),
+      route.reviewed({
+        operation: 'write',
         path: 'users/:name/accept',
-        summary: 'Accept an invitation, which creates the user with the given password',
+        summary: "Accept an invitation, which creates the user, or resets the password and ends the user's logins",
         fields: acceptFields,
         rejectsUnknownFields: true,
         isPublic: true,

@@ -1,7 +1,7 @@
 import type { Alias, Entity } from '@lockstep/auth/identity/facts.generated';
 import { findAliasByName, readEntity } from '@lockstep/auth/identity/read-identity';
 import type { Token } from '@lockstep/auth/token/lookup';
-import type { Call, MountView } from '@lockstep/contract/engine';
+import type { Call, Engine, MountView } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Acl } from '@lockstep/policy/acl';
@@ -18,6 +18,7 @@ export interface UserRequests {
   /** The API path of the login. */
   readonly path: string;
   readonly mount: MountView;
+  readonly engine: Engine;
   readonly alias: Alias | undefined;
   readonly entity: Entity | undefined;
   readonly requests: NestedRequests;
@@ -33,10 +34,10 @@ export function openUser(runtime: Runtime, call: Call, name: string, author: Tok
   const target = findTarget(runtime, scope, 'write', path);
   if (target?.route.fields['password'] === undefined)
     throw new LockstepError('failed-precondition', 'users log in at auth/userpass; run lockstep auth enable userpass');
-  const mount = target.mount.view;
+  const { view: mount, engine } = target.mount;
   const alias = findAliasByName(call.state, { mountAccessor: mount.accessor, name, isGroupAlias: false });
   const entity = alias && readEntity(call.state, alias.ownerId);
-  return { name, path, mount, alias, entity, acl, requests: new NestedRequests(runtime, call) };
+  return { name, path, mount, engine, alias, entity, acl, requests: new NestedRequests(runtime, call) };
 }
 
 /**

@@ -145,7 +145,7 @@ function completeGrant(runtime: StateReader, { admitted, getSubject }: DecidedRe
 }
 
 function getMethodCompletion({ admitted, decision, expects }: DecidedRequest): MethodCompletion {
-  const { completionFacts: methodFacts = [], needsCompletionFacts: needsMethodFacts = false } = decision;
+  const { completionFacts: methodFacts = [], changesPassword: needsMethodFacts = false } = decision;
   // Anyone can change a user's count of failed logins, so that count must not fail the request.
   const isIgnored = (key: string): boolean => needsMethodFacts && key.startsWith(failedLoginsPrefix);
   const methodReads = (methodFacts.length === 0 ? [] : expects).flatMap((expect) =>
