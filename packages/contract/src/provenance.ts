@@ -25,6 +25,7 @@ const kindCodes = {
   'secret-id': 's',
   certificate: 'c',
   'access-grant': 'g',
+  member: 'm',
 } as const;
 export type PrincipalKind = keyof typeof kindCodes;
 

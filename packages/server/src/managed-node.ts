@@ -1,5 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import { LockstepError } from '@lockstep/contract/errors';
+import type { NodeId } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
 import type { Member } from '@lockstep/core/raft/types';
 import { readRetainedClusterCas } from '@lockstep/engine-system/cluster-state';
@@ -54,6 +55,14 @@ export class ManagedNode {
 
   get isRunning(): boolean {
     return this.#getNode() !== undefined;
+  }
+
+  get id(): NodeId {
+    return this.#node.context.config.node.id;
+  }
+
+  get name(): string {
+    return this.#node.context.config.node.name;
   }
 
   /** The URL at which this machine reaches the HTTP listener. */
@@ -112,11 +121,15 @@ export class ManagedNode {
     return (await readiness.check()) ? 'ready' : 'no-leader';
   }
 
-  /** Creates a root token that expires in an hour. Audit lines show it as `up`. */
+  /**
+   * Creates a root token that expires in an hour. Audit lines show it as `up`. The removal of this node ends the tokens that
+   * derive from it, including orphan tokens.
+   */
   async createRootToken(): Promise<Secret> {
-    const { runtime } = this.#node.context;
+    const { runtime, config } = this.#node.context;
     const nowMs = await runtime.confirmRead(performance.now() + requestDeadlineMs);
-    return await recordRootToken(runtime, nowMs, { displayName: 'up', ttlSeconds: rootTokenTtlSeconds });
+    const settings = { displayName: 'up', ttlSeconds: rootTokenTtlSeconds, member: config.node.id };
+    return await recordRootToken(runtime, nowMs, settings);
   }
 
   /**

@@ -65,8 +65,8 @@ export const workload: Workload = {
  * It takes 160 virtual seconds, so use it only on a single node.
  */
 export async function checkRetirementsExpire(world: World): Promise<void> {
-  // Invitations that expire add retirements meanwhile.
-  const before = listKeys(world).filter((key) => /^s\/root\/token\/retirement(-expiry)?\//.test(key));
+  // Invitations that expire add retirements meanwhile. The leader repeats that of a removed member.
+  const before = listKeys(world).filter((key) => /^s\/root\/token\/retirement(-expiry)?\/(?!:m:)/.test(key));
   // After a rewind, a retirement's period may start at the wrong date.
   await world.settle((world.rewindsMs.length > 0 ? 440 : 40) * dayMs);
   // That gap counts after 72 hours without another. The leader can record one checkpoint each second.

@@ -1,8 +1,11 @@
+import type { NodeId } from '@lockstep/contract/ids';
+import { createLink } from '@lockstep/contract/provenance';
 import type { Secret } from '@lockstep/contract/secret';
 import { generateAccessor, generateToken, deriveAccessor } from './generate-token.ts';
 import { tokenDefaults } from './facts.ts';
-import { tokenFacts } from './facts.generated.ts';
+import { type IssuedToken, tokenFacts } from './facts.generated.ts';
 import { saltBytes } from './limits.ts';
+import { deriveMemberPrincipal, getTokenLinks } from './links.ts';
 import { deriveTokenId } from './token-id.ts';
 
 /** Optional properties of a new root token. */
@@ -13,6 +16,8 @@ export interface RootTokenSettings {
   readonly displayName?: string;
   /** Lifetime. By default, the token does not expire. */
   readonly ttlSeconds?: number;
+  /** A member whose removal ends the token, and the tokens that derive from it. */
+  readonly member?: NodeId;
 }
 
 /**
@@ -28,11 +33,10 @@ export function createRootToken(
     readonly salt?: Uint8Array;
   },
 ): { readonly token: Secret; readonly facts: readonly Buffer[] } {
-  const { random, nowMs, displayName = 'root', ttlSeconds = 0 } = options;
+  const { random, nowMs, member, displayName = 'root', ttlSeconds = 0 } = options;
   const salt = options.salt ?? random(saltBytes);
   const token = options.token?.copy() ?? generateToken(random);
-  const issued = tokenFacts.encode({
-    type: 'tokenIssued',
+  const record: IssuedToken = {
     id: deriveTokenId(salt, token),
     accessor: options.token === undefined ? deriveAccessor(token) : generateAccessor(random),
     policies: ['root'],
@@ -50,7 +54,9 @@ export function createRootToken(
     parentAccessor: '',
     depth: 0,
     ...tokenDefaults,
-  });
+  };
+  const links = member === undefined ? [] : [createLink(deriveMemberPrincipal(member), 0), ...getTokenLinks(record)];
+  const issued = tokenFacts.encode({ type: 'tokenIssued', ...record, links });
   return {
     token,
     facts: options.salt === undefined ? [tokenFacts.encode({ type: 'tokenSaltGenerated', salt }), issued] : [issued],

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import type { LoginGrant, MountView } from '@lockstep/contract/engine';
-import { decodeNamespaceId, type NamespaceId } from '@lockstep/contract/ids';
+import { decodeNamespaceId, type NamespaceId, type NodeId, rootNamespace } from '@lockstep/contract/ids';
 import {
   appendLinks,
   appendOwnLink,
@@ -102,6 +102,11 @@ export function deriveLoginPathPrincipal(
 
 export function deriveTokenPrincipal({ namespace, accessor, id }: LinkedToken): string {
   return derivePrincipal(decodeNamespaceId(namespace), 'token', accessor || id);
+}
+
+/** Returns the principal of a cluster's member. Only the tokens of `lockstep up` link to one. */
+export function deriveMemberPrincipal(node: NodeId): string {
+  return derivePrincipal(rootNamespace, 'member', String(node));
 }
 
 /** Returns the principal of a secret ID. It includes the mount, because an import chooses its accessors. */

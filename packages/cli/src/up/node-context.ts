@@ -1,6 +1,7 @@
 // The CLI context through which the user reaches a node of `lockstep up`.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { getObjectField, type JsonObject } from '@lockstep/contract/json';
 import {
   findContext,
   listContextNames,
@@ -17,7 +18,8 @@ import { tokenPeriodSeconds } from './limits.ts';
 import type { NodeFolder } from './node-folder.ts';
 import { connect, type NodeSession, withRootToken } from './node-session.ts';
 
-const displayName = 'up-admin';
+/** The name of the tokens that 0.1.0-rc.2 saved. They have no link to their node, so its removal does not end them. */
+const unlinkedTokenName = 'token-up-admin';
 
 export function findNodeContext({ homeDirectory: home }: Terminal, folder: NodeFolder): NamedContext | undefined {
   for (const name of listContextNames(home))
@@ -41,7 +43,7 @@ export async function saveContext(session: NodeSession, isRestored = false): Pro
   const { terminal, folder, config } = session;
   const home = terminal.homeDirectory;
   const earlier = findNodeContext(terminal, folder);
-  const token = (await renewToken(session)) ?? (await createToken(session));
+  const token = (await renewToken(session)) ?? (await createToken(session, earlier?.token));
   const name = earlier?.name ?? chooseName(listContextNames(home));
   const ca = copyCa(session, name);
   // With a certificate of the user's own, the system's CAs apply unless she has set another.
@@ -73,26 +75,43 @@ export function listAddresses({ terminal, folder, config, node }: NodeSession): 
   return [config.advertised.api, ...node.peerUrls.filter((url) => node.hasProvenKeys(url) || isListed(url))].join(',');
 }
 
-/** Renews and returns the context's token. Returns undefined if it is invalid, or comes from `lockstep login`. */
+/** Renews and returns the context's token. Returns undefined if it is invalid, or this node has not created it. */
 export async function renewToken(session: NodeSession): Promise<string | undefined> {
   const { token } = findNodeContext(session.terminal, session.folder) ?? {};
-  if (token === undefined) return undefined;
-  const api = await connect(session, token);
-  try {
-    const { data } = await api.call('read', 'auth/token/lookup-self');
-    if (data?.['display_name'] !== `token-${displayName}`) return undefined;
-    await api.call('write', 'auth/token/renew-self');
-    return token;
-  } catch (error) {
-    if (error instanceof CliError && error.status === 403) return undefined;
-    throw error;
-  }
+  const { node_id } = getObjectField(await lookUpToken(session, token), 'meta') ?? {};
+  if (node_id !== String(session.node.id)) return undefined;
+  await (await connect(session, token)).call('write', 'auth/token/renew-self');
+  return token;
 }
 
-async function createToken(session: NodeSession): Promise<string> {
-  const fields = { policies: ['admin'], period: tokenPeriodSeconds, display_name: displayName };
-  const { auth } = await withRootToken(session, (api) => api.call('write', 'auth/token/create-orphan', fields));
-  return formatValue(auth?.['client_token']);
+/** Creates a token that ends when the node is removed, because it derives from the node's root token. */
+async function createToken(session: NodeSession, replaced: string | undefined): Promise<string> {
+  const fields = {
+    policies: ['admin'],
+    period: tokenPeriodSeconds,
+    display_name: `up-${session.node.name}`,
+    meta: { node_id: String(session.node.id) },
+  };
+  const { display_name, meta } = await lookUpToken(session, replaced);
+  const isUnlinked = display_name === unlinkedTokenName && !meta;
+  return await withRootToken(session, async (api) => {
+    const { auth } = await api.call('write', 'auth/token/create-orphan', fields);
+    // Programs may use its children, which an upgrade must not stop.
+    if (isUnlinked) await api.call('write', 'auth/token/revoke-orphan', { token: replaced });
+    return formatValue(auth?.['client_token']);
+  });
+}
+
+/** Returns a token's properties, or none if it is invalid. */
+async function lookUpToken(session: NodeSession, token: string | undefined): Promise<JsonObject> {
+  if (token === undefined) return {};
+  const api = await connect(session, token);
+  try {
+    return (await api.call('read', 'auth/token/lookup-self')).data ?? {};
+  } catch (error) {
+    if (error instanceof CliError && error.status === 403) return {};
+    throw error;
+  }
 }
 
 function chooseName(taken: readonly string[]): string {

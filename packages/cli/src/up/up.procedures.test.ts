@@ -174,6 +174,18 @@ test('replaces a revoked token at the next start, and does not repeat the setup'
   expect((await cli('ann', 'policy list')).out).not.toContain('developer');
 });
 
+test('replaces and revokes the token that 0.1.0-rc.2 saved, and spares its children', async () => {
+  const create = async (options: string) => (await cli('ann', `token create --field=token ${options}`)).out.trim();
+  const earlier = await create('--orphan --policy=admin --period=768h --display-name=up-admin');
+  await cli('ann', `login ${earlier}`);
+  const child = await create('--policy=default');
+  await first.kill();
+  first = await spawnUp('ann').ready();
+  expect.soft((await cli('ann', 'token lookup')).out).toContain('token-up-node-1');
+  expect.soft(await cli('ann', `token lookup ${earlier}`)).toMatchObject({ code: 2 });
+  expect.soft(await cli('ann', `token lookup ${child}`)).toMatchObject({ code: 0 });
+});
+
 test('grows to three nodes under its new address, which serve without the first', async () => {
   const others = [];
   for (const user of ['joe', 'sue']) {
@@ -222,6 +234,11 @@ test('grows to three nodes under its new address, which serve without the first'
   expect.soft(readContext(join(root, 'ann'), 'local').address.split(',')).toHaveLength(3);
   const { regions } = decodeUserInvitation((await cli('b', 'user invite una')).out.trim());
   expect.soft(regions.flatMap(([, addresses]) => addresses)).toHaveLength(3);
+  // The removal of the first node ends its token, and not those of the nodes that it has invited.
+  const { token } = readContext(join(root, 'ann'), 'local');
+  for (const name of ['thief', 'node-1']) expect(await cli('b', `cluster remove ${name}`)).toMatchObject({ code: 0 });
+  expect.soft(await cli('b', `token lookup ${token}`)).toMatchObject({ code: 2 });
+  for (const user of ['b', 'c', 'joe']) expect.soft(await readSecret(user)).toMatchObject(found);
   for (const up of others) await up.kill();
 });
 

@@ -26,6 +26,8 @@ export interface MembershipChangeDependencies {
   readonly rules: MembershipChangeRules;
   /** Records whether each member is intended to vote, so that autopilot does not undo an operator's change. */
   readonly recordIntent: (steps: readonly MembershipStep[]) => Promise<void>;
+  /** Ends the tokens that link to removed members. */
+  readonly retireMembers: (removed: readonly NodeId[]) => Promise<void>;
 }
 
 /** Promotes, demotes or removes a node, given by id or unique name. A dry run only returns the plan. */
@@ -39,7 +41,7 @@ export async function changeNodeMembership(
 }
 
 export async function executeMembershipChange(
-  { consensus, rules, recordIntent }: MembershipChangeDependencies,
+  { consensus, rules, recordIntent, retireMembers }: MembershipChangeDependencies,
   options: { readonly view: LeaderClusterView; readonly steps: readonly MembershipStep[] },
   { if_membership_index: input, dry_run: isDryRun }: MembershipChangeFields,
 ): Promise<Decision<never>> {
@@ -57,6 +59,9 @@ export async function executeMembershipChange(
     votersMin,
     ...(ifMembershipIndex === undefined ? {} : { ifMembershipIndex }),
   });
+  const removed = options.steps.filter(({ kind }) => kind === 'remove').map(({ node }) => node);
+  // If this node cannot write, the leader retires the members within a second. The change has succeeded in either case.
+  if (!removed.includes(consensus.status().id)) await retireMembers(removed).catch(() => undefined);
   return { reply: { data: { ...buildMembershipChangeReply(plan), membership_index: index } } };
 }
 

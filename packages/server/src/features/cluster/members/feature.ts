@@ -6,6 +6,8 @@ import { listMemberIds } from '@lockstep/core/raft/membership';
 import { logTaskFailure } from '../../../telemetry/log.ts';
 import { type MemberRouteDependencies, memberRoutes } from './member-routes.ts';
 import { registerMemberGauges } from './member-gauges.ts';
+import { retireMembers } from './retire-members.ts';
+import { expirySweepIntervalMs } from '../../../limits.ts';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
 
 interface Dependencies {
@@ -38,6 +40,7 @@ export const clusterFeature: Feature<{ readonly carryover: Carryover }, Dependen
       memberSealer: machine.memberSealer,
       id: consensus.status().id,
       state: () => runtime.state(mount),
+      retireMembers: (removed) => retireMembers(runtime, removed),
       record: async (facts, expects) => {
         const { factVersion } = runtime;
         const records = facts.map((fact) => ({ mount, factVersion, fact: systemFacts.encode(fact) }));
@@ -45,6 +48,12 @@ export const clusterFeature: Feature<{ readonly carryover: Carryover }, Dependen
       },
     });
     return [{ mount: 'system', engine }];
+  },
+  // This task covers every way in which a member can leave, including autopilot and a forced recovery.
+  leaderTasks: ({ runtime, consensus }) => {
+    const listRemoved = () => (consensus.status().membership.memberList?.removed ?? []).map(({ node }) => node);
+    const run = () => retireMembers(runtime, listRemoved());
+    return [{ name: 'the retirement of removed members', intervalMs: expirySweepIntervalMs, run }];
   },
   gauges: ({ metrics, consensus }) => registerMemberGauges(metrics.registry, consensus),
 };

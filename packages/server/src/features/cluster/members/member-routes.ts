@@ -31,6 +31,7 @@ export interface MemberRouteDependencies extends Omit<JoinRouteDependencies, 'ru
   readonly raftTimings?: RaftTimings | undefined;
   /** Returns the system mount's state, for reads outside a request. */
   readonly state: () => ReadableState;
+  readonly retireMembers: MembershipChangeDependencies['retireMembers'];
 }
 
 const dryRun = refuseNull(
@@ -80,10 +81,15 @@ const route = createRouteFactory<SystemFact>();
 
 /** Builds the dependencies of a membership change. Autopilot's `min_quorum` also applies to manual changes. */
 function buildChangeDependencies(options: MemberRouteDependencies): MembershipChangeDependencies {
-  const { consensus, state, record, raftTimings = defaultRaftTimings } = options;
+  const { consensus, state, record, retireMembers, raftTimings = defaultRaftTimings } = options;
   const votersMin = Math.max(1, readAutopilotSettings(state()).minQuorum);
   const rules = { ...getDefaultMembershipChangeRules(raftTimings), votersMin };
-  return { consensus, rules, recordIntent: async (steps) => await record(steps.flatMap(buildIntentFacts), []) };
+  return {
+    consensus,
+    rules,
+    retireMembers,
+    recordIntent: async (steps) => await record(steps.flatMap(buildIntentFacts), []),
+  };
 }
 
 function buildIntentFacts({ kind, node: member }: MembershipStep): readonly SystemFact[] {
