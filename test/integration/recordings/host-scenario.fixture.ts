@@ -27,6 +27,7 @@ const userInvitation = {
   authorTokenId: 'author',
   groups: ['shop'],
   policies: ['web'],
+  userVersion: 0,
 } as const;
 
 const hostFacts: readonly IdentityFact[] = [
@@ -34,6 +35,7 @@ const hostFacts: readonly IdentityFact[] = [
   { type: 'hostReported', name: 'enrolled', contactMs: 1, nextReportMs: 2, reportJson },
   { type: 'hostRemoved', name: 'removed' },
   ...['invited', 'accepted'].map((name) => ({ ...userInvitation, name })),
+  { ...userInvitation, name: 'reset', groups: [], policies: [], userVersion: 7 },
   { type: 'userInvitationRemoved', name: 'accepted' },
 ];
 

@@ -1,7 +1,9 @@
 // Invariants: an invitation works once, even across a rollback. A removal ends a user's password, tokens and invitation.
+// A change or reset of a password ends the other logins, including concurrent ones. A reset ends with its author.
 import { restoreAfter } from '../faults/rollbacks.ts';
-import type { Workload } from '../workload.ts';
-import { anonymous, enterNamespace, pickRecent, RequestFailure } from '../world.ts';
+import { sleep } from '../platform/virtual-time.ts';
+import type { Operation, Workload } from '../workload.ts';
+import { anonymous, enterNamespace, pickRecent, RequestFailure, requireOk, type World } from '../world.ts';
 
 const password = 'chosen-password';
 
@@ -38,6 +40,7 @@ export const workload: Workload = {
           const use = () => accept(`user${id}`, secret);
           await restoreAfter(world, random, use).then(use);
         },
+        replacePassword: (random, id) => replacePassword(enterNamespace(world, undefined), random, id),
       },
       finish: async () => {
         const login = 'auth/userpass/login/lee';
@@ -58,3 +61,49 @@ export const workload: Workload = {
     };
   },
 };
+
+/** Changes or resets a password while a thief logs in with it. */
+async function replacePassword(world: World, ...[random, id]: Parameters<Operation>): Promise<void> {
+  const { call, write, fail } = world;
+  const name = `robbed${id}`;
+  const login = `people/auth/userpass/login/${name}`;
+  const replacement = 'another-password';
+  const works = async (token: string) => (await call('read', 'people/auth/token/lookup-self', {}, { token })).ok;
+  await write(`people/auth/userpass/users/${name}`, { password, token_policies: ['orphans'] });
+  const first = (await write(login, { password }, anonymous)).auth.client_token;
+  const stolen = [first, (await write('people/auth/token/create-orphan', {}, { token: first })).auth.client_token];
+
+  const change = async (): Promise<void> => {
+    const { auth } = await write(`${login}/password`, { password, new_password: replacement }, anonymous);
+    if (!(await works(auth.client_token))) fail('users/own-login-ended', name);
+  };
+  const accept = (secret: string) =>
+    call('write', `people/sys/users/${name}/accept`, { secret, password: replacement }, anonymous);
+  const inviteReset = async (options = {}) =>
+    (await write<{ secret: string }>(`people/sys/users/${name}/reset`, {}, options)).data.secret;
+  const steal = async (): Promise<void> => {
+    await sleep(random.between(0, 30));
+    const response = await call('write', login, { password }, anonymous);
+    if (response.ok) stolen.push(response.auth.client_token);
+  };
+
+  const author = (await write('auth/token/create', { ttl: '1h' })).auth.client_token;
+  const withdrawn = await inviteReset({ token: author });
+  await write('auth/token/revoke', { token: author });
+  if ((await accept(withdrawn)).ok) return fail('users/reset-outlives-author', name);
+
+  const secret = await inviteReset();
+  const reset = async () => requireOk(await accept(secret), 'the reset');
+  const race = async (): Promise<void> => {
+    // A login can then start after a change, which needs two hashes, and commit before it.
+    for (const machine of world.cluster.machines) machine.offloadMs = 20;
+    try {
+      await Promise.all([random.chance(0.5) ? change() : reset(), steal(), steal(), steal()]);
+    } finally {
+      for (const machine of world.cluster.machines) machine.offloadMs = 1;
+    }
+  };
+  await (random.chance(0.3) ? restoreAfter(world, random, race) : race());
+  for (const token of stolen) if (await works(token)) fail('users/earlier-login', name);
+  if ((await accept(secret)).ok) fail('users/outdated-reset', name);
+}
