@@ -268,6 +268,7 @@ browserTest('changes a password only with the current one and a one-time code', 
   expect((await tryLogin('second password')).status).toBe(200);
   await page.reload();
   await page.getByText('userpass-ida').waitFor();
+  await page.getByLabel('Current password').waitFor();
   await page.goto(`${node.http}/ui/`);
 });
 

@@ -69,7 +69,8 @@ export async function loginWithToken(token: string, consoleMode: Credentials['co
  * method's type, so an LDAP mount is recognized only by its name. The server refuses the request for any other LDAP mount.
  */
 export function findPasswordPath(self: Login['self']): string | undefined {
-  const [path, mount = ''] = /^auth\/(.+)\/login\/[^/]+$/.exec(asString(self['path'])) ?? [];
+  // The token of a password change has the path of that change.
+  const [, path, mount = ''] = /^(auth\/(.+)\/login\/[^/]+)(?:\/password)?$/.exec(asString(self['path'])) ?? [];
   return path === undefined || mount.includes('ldap') ? undefined : `${encodePath(path)}/password`;
 }
 
