@@ -2,8 +2,8 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import type { TestNode } from '../../support/cluster/test-node.ts';
+import { startTestNode, TestCluster } from '../../support/cluster/test-cluster.ts';
+import type { JsonFields, TestNode } from '../../support/cluster/test-node.ts';
 
 let node: TestNode;
 
@@ -46,9 +46,9 @@ async function expectNewestValue(): Promise<void> {
   await node.until('the end of the rebuild', () => !existsSync(inData('state', 'rebuilding')));
 }
 
-async function restoreOwnSnapshot(): Promise<void> {
-  const url = `${node.http}/v1/sys/storage/raft/snapshot`;
-  const headers = { 'X-Vault-Token': node.rootToken };
+async function restoreOwnSnapshot({ http, rootToken }: TestNode = node): Promise<void> {
+  const url = `${http}/v1/sys/storage/raft/snapshot`;
+  const headers = { 'X-Vault-Token': rootToken };
   const body = await (await fetch(url, { headers })).bytes();
   expect((await fetch(url, { method: 'POST', headers, body })).ok).toBe(true);
 }
@@ -127,6 +127,33 @@ test('replays restores and the key rotations between them, with only the last re
   renameSync(inData('..', 'restores'), inData('restores'));
   await node.open();
   await expectNewestValue();
+});
+
+test('takes only the current key shares if they were replaced after a restore', async () => {
+  const shares = { secret_shares: 1, secret_threshold: 1 };
+  const getKey = ({ keys }: JsonFields): string => String(keys);
+  await using cluster = await TestCluster.create({
+    isInProcess: true,
+    change: (config) => ({ ...config, seals: [] }),
+    init: shares,
+  });
+  const { first } = cluster;
+  await first.open();
+  await cluster.initialize();
+  const oldKey = getKey(first.initResponse);
+  await first.data('PUT', 'sys/unseal', { key: oldKey });
+  await first.waitUntilServing();
+  await restoreOwnSnapshot(first);
+  const { nonce } = await first.data('PUT', 'sys/rekey/init', shares);
+  const newKey = getKey(await first.data('PUT', 'sys/rekey/update', { nonce, key: oldKey }));
+  await first.stop();
+  rmSync(join(first.dataDirectory, 'state'), { recursive: true });
+
+  await first.open();
+  await first.until('its seal', async () => (await first.data('GET', 'sys/seal-status'))['initialized']);
+  expect((await first.call('PUT', 'sys/unseal', { body: { key: oldKey } })).status).toBe(400);
+  await first.data('PUT', 'sys/unseal', { key: newKey });
+  await first.waitUntilServing();
 });
 
 test('advises a restore, and moves no file, if the log is compacted', async () => {
