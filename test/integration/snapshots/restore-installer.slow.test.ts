@@ -93,16 +93,18 @@ describe('a restore whose file is not available yet', () => {
     await waitUntil(isPending, 'the restore is committed');
     const restoreIndex = node.restores.pending?.index ?? expect.unreachable();
     await waitUntil(() => node.consensus.status().raft.commit > restoreIndex, 'the next entry is committed');
-    expect([node.state.appliedIndex, keyVersion()]).toEqual([before, versionBefore]);
+    await waitUntil(() => keyVersion() === versionBefore + 1, 'the new key is in memory');
+    expect(node.state.appliedIndex).toBe(before);
+    expect(node.state.controlIndex).toBeLessThan(restoreIndex);
 
     await restart();
     await waitUntil(isPending, 'the restore is found in the log again');
     expect(node.state.appliedIndex).toBeLessThan(restoreIndex);
-    expect(keyVersion()).toBe(versionBefore);
+    expect(node.state.controlIndex).toBeLessThan(restoreIndex);
     await deliverFile(file);
     await waitUntil(() => node.state.appliedIndex > restoreIndex, 'the restore is installed');
     expect(node.state.restored).toMatchObject({ index: restoreIndex, savedId: getFileId(file) });
-    await waitUntil(() => keyVersion() === versionBefore + 1, 'the next control entry takes effect');
+    await waitUntil(() => node.state.controlIndex > restoreIndex, 'the next control entry is stored');
     expect(await read()).toEqual({ n: 1 });
     await write(3);
 

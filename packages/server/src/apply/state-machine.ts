@@ -65,7 +65,7 @@ export class NodeStateMachine implements StateMachine {
   readonly #onSealConfiguration: () => void;
   readonly #restores: SnapshotRestoreInstaller;
   readonly #onDivergence: () => void;
-  /** Committed seal configuration changes that must wait for an earlier snapshot restore to complete. */
+  /** Committed seal configuration changes that are stored only after an earlier snapshot restore has completed. */
   #deferredControl: CommittedEntry[] = [];
   #lastTimeMs = 0;
   #timeOffsetMs = 0;
@@ -140,24 +140,27 @@ export class NodeStateMachine implements StateMachine {
     if (restore !== undefined) {
       // Start the snapshot restore, but do not mark its log entry as processed yet. If the node crashes during the
       // restore, it must replay the log from this entry.
-      const deferredSeal = this.#adoptDeferredSeals();
+      const deferredSeal = this.#takeDeferredSeal();
       if (seal !== undefined) this.#sealController.replace(seal);
       this.#restores.begin({ index: entry.index, restore, seal: seal ?? deferredSeal });
     } else if (this.#restores.pending === undefined) {
       this.#applyControl(entry);
-    } else this.#deferredControl.push(entry);
+    } else {
+      // The restore needs an unsealed node, and this entry may have retired the keys that would unseal it.
+      if (seal !== undefined) this.#sealController.adopt(seal);
+      this.#deferredControl.push(entry);
+    }
     this.#onSealConfiguration();
     this.#pendingWrites.committed(entry.index, entry.term);
   };
 
   /**
-   * Adopts the seal changes that waited for a restore which a later one supersedes, because the later snapshot may need
-   * their keys. Returns the configuration to store with that snapshot, or undefined if there was no change.
+   * Drops the seal changes that waited for a restore which a later one supersedes. Returns the configuration to store
+   * with the later snapshot, or undefined if there was no change.
    */
-  #adoptDeferredSeals(): SealConfiguration | undefined {
-    const seals = this.#deferredControl.splice(0).flatMap(({ data }) => decodeControlEntry(data).seal ?? []);
-    for (const seal of seals) this.#sealController.adopt(seal);
-    return seals.length === 0 ? undefined : this.#sealController.configuration;
+  #takeDeferredSeal(): SealConfiguration | undefined {
+    const hasChange = this.#deferredControl.splice(0).some(({ data }) => decodeControlEntry(data).seal !== undefined);
+    return hasChange ? this.#sealController.configuration : undefined;
   }
 
   #applyDeferredControl(): void {
