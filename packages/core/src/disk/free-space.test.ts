@@ -86,7 +86,7 @@ test('warns about a disk below its own threshold, unless another is full', async
   expect(await next()).toBe('full');
 });
 
-test('degrades immediately, but recovers only 10% above the threshold', async () => {
+test('degrades immediately, but recovers at once only 10% above the threshold', async () => {
   const free = { a: 399 };
   const { measured, events, next } = await startMonitor(free);
   const levels: string[] = [];
@@ -97,6 +97,16 @@ test('degrades immediately, but recovers only 10% above the threshold', async ()
   expect(levels).toEqual(['full', 'full', 'low', 'full', 'low', 'low', 'low', 'ok', 'low']);
   expect(measured).toEqual(['full', ...levels]);
   expect(events.length).toBe(6);
+});
+
+test('recovers without the margin after 30 consecutive measurements above the threshold', async () => {
+  const free = { a: 399 };
+  const { next } = await startMonitor(free);
+  for (const bytes of [...Array<number>(29).fill(400), 399, ...Array<number>(29).fill(400)]) {
+    free.a = bytes;
+    expect(await next()).toBe('full');
+  }
+  expect(await next()).toBe('low');
 });
 
 test('keeps the last value and logs once if a measurement fails', async () => {
