@@ -127,8 +127,11 @@ export const logTimeSlewRate = 0.9;
  */
 export const freeSpaceCheckIntervalMs = 1_000;
 
-/** Factor by which free space must exceed a threshold before the low-space or disk-full condition is cleared. */
+/** Factor by which free space must exceed a threshold to clear the low-space or disk-full condition at once. */
 export const freeSpaceHysteresisFactor = 1.1;
+
+/** Consecutive checks above a threshold that clear its condition without that margin, which deletions may never reach. */
+export const freeSpaceRecoveryChecks = 30;
 
 /**
  * Sets the level at which free disk space is critically low, as a fraction of the disk-full threshold (`stopBytes`).

@@ -1,4 +1,9 @@
-import { freeSpaceHysteresisFactor, criticalFreeSpaceRatio, freeSpaceCheckIntervalMs } from '../limits.ts';
+import {
+  criticalFreeSpaceRatio,
+  freeSpaceCheckIntervalMs,
+  freeSpaceHysteresisFactor,
+  freeSpaceRecoveryChecks,
+} from '../limits.ts';
 import type { FreeSpaceLevel } from '../peers/node-report.ts';
 import type { Clock } from '../clocks/timings.ts';
 
@@ -30,7 +35,7 @@ export interface FreeSpaceMonitorOptions {
 
 /**
  * Measures free disk space every second. A low-space condition clears only when free space exceeds the threshold by a
- * margin. The margin prevents flapping caused by temporary files.
+ * margin, or for some time. Both prevent flapping caused by temporary files.
  */
 export class FreeSpaceMonitor {
   readonly #options: FreeSpaceMonitorOptions;
@@ -38,6 +43,8 @@ export class FreeSpaceMonitor {
   #cancelTimer: () => void = () => undefined;
   #isStopped = false;
   #hasFailed = false;
+  /** Consecutive measurements that were better than the reported level. */
+  #betterCount = 0;
 
   private constructor(options: FreeSpaceMonitorOptions) {
     const { stopBytes } = options;
@@ -93,23 +100,25 @@ export class FreeSpaceMonitor {
     );
     // The extra bytes get no margin, so that deleting the ballast file still ends an `exhausted` level.
     const extraBytes = stopBytes - this.#options.stopBytes;
-    const level = nextLevel(before, freeBytes - extraBytes, {
+    const level = this.#chooseLevel(freeBytes - extraBytes, {
       warnBytes: warnBytes - extraBytes,
       stopBytes: this.#options.stopBytes,
     });
     this.#space = { level, freeBytes, warnBytes, stopBytes };
     if (level !== before) this.#options.log('disk-space', { disk: level, freeBytes, warnBytes, stopBytes });
   }
+
+  #chooseLevel(freeBytes: number, thresholds: Thresholds): FreeSpaceLevel {
+    const { level: before } = this.#space;
+    const measured = classifyFreeSpace(freeBytes, thresholds);
+    this.#betterCount = severity[measured] < severity[before] ? this.#betterCount + 1 : 0;
+    if (this.#betterCount === 0 || this.#betterCount >= freeSpaceRecoveryChecks) return measured;
+    const withMargin = classifyFreeSpace(freeBytes / freeSpaceHysteresisFactor, thresholds);
+    return severity[withMargin] < severity[before] ? withMargin : before;
+  }
 }
 
 type Thresholds = Pick<DiskSpace, 'warnBytes' | 'stopBytes'>;
-
-function nextLevel(before: FreeSpaceLevel, freeBytes: number, thresholds: Thresholds): FreeSpaceLevel {
-  const fallen = classifyFreeSpace(freeBytes, thresholds);
-  if (severity[fallen] > severity[before]) return fallen;
-  const risen = classifyFreeSpace(freeBytes / freeSpaceHysteresisFactor, thresholds);
-  return severity[risen] < severity[before] ? risen : before;
-}
 
 function classifyFreeSpace(freeBytes: number, { warnBytes, stopBytes }: Thresholds): FreeSpaceLevel {
   if (freeBytes < stopBytes * criticalFreeSpaceRatio) return 'exhausted';
