@@ -6,6 +6,7 @@ import type { Message } from '@lockstep/core/raft/types';
 import { expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import { buildAdmitRequest, generateJoiningNode } from '../../support/joining-node.fixture.ts';
 import { waitUntil } from '../../support/wait.ts';
 import { HostileLearner } from './hostile-learner.fixture.ts';
 
@@ -72,4 +73,16 @@ test('an unproven learner cannot put a voter into quarantine', async () => {
   }, 'the delivery of the claim');
 
   expect(voter.server.context.consensus.problems.listOwn()).not.toContain('fenced');
+});
+
+test('the contacts of a joining node omit an unproven learner, which could send it a false snapshot', async () => {
+  await using cluster = await TestCluster.start({ hasTls: true, isInProcess: true });
+  await using _learner = await HostileLearner.join(cluster, 99);
+  const voter = cluster.first;
+  const { token } = await voter.data('POST', 'sys/cluster/invite', {});
+
+  const request = buildAdmitRequest(String(token), await generateJoiningNode(100));
+  const { members } = await voter.data('POST', 'sys/cluster/admit', request);
+
+  expect(members).toEqual([expect.objectContaining({ id: voter.id })]);
 });
