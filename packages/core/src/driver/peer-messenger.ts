@@ -13,7 +13,8 @@ import { PeerOutbox } from './outbox.ts';
 import { checkUnauthenticatedLeaderMessage } from './unproven-leader.ts';
 import { isAllowedFromUnprovenLearner, mayBeVoter } from './unproven-learner.ts';
 
-export interface PeerMessengerOptions extends Pick<NodeOptions, 'id' | 'machine' | 'clock' | 'log' | 'stored'> {
+export interface PeerMessengerOptions
+  extends Pick<NodeOptions, 'id' | 'machine' | 'clock' | 'log' | 'stored' | 'members'> {
   readonly core: () => Raft;
   readonly membership: () => Membership;
   readonly peers: () => PeerTransport;
@@ -111,8 +112,8 @@ export class PeerMessenger {
 
   #isUnprovenLearner(node: NodeId): boolean {
     if (node === this.#options.id || this.hasProvenKeys(node)) return false;
-    const { membership, reports } = this.#options;
-    return !mayBeVoter(node, membership(), (voter) => reports().getReport(voter));
+    const { membership, members, reports } = this.#options;
+    return !mayBeVoter(node, membership(), members, (voter) => reports().getReport(voter));
   }
 
   /** Counts only an attempt to lead as a forgery. An honest learner that is sealed sends some of the other messages. */

@@ -2,21 +2,25 @@
 // limits what such a learner may say. See "Joining the cluster" in SECURITY.md.
 import type { NodeId, Term } from '@lockstep/contract/ids';
 import type { MemberStatusReport } from '../members/member-reports.ts';
-import type { PeerMessage } from '../peers/peers.ts';
+import type { PeerAddress, PeerMessage } from '../peers/peers.ts';
 import type { Membership } from '../raft/types.ts';
 
 /**
  * Returns whether a peer may be a voter. That is so if this node's membership says so, or if one of its voters reports
- * it, because the peer's promotion may not have reached this node. A node without a membership must trust any peer in
- * order to join.
+ * it, because the peer's promotion may not have reached this node.
+ *
+ * @param contacts - The members that a joining node was given at its admission. They stand for the voters until its first
+ * snapshot, which it cannot verify, and which sets its voters and its epoch.
  */
 export function mayBeVoter(
   node: NodeId,
   { voters, votersOutgoing }: Membership,
+  contacts: readonly Pick<PeerAddress, 'node'>[],
   getReport: (node: NodeId) => Pick<MemberStatusReport, 'voters'> | undefined,
 ): boolean {
-  if (voters.length === 0 || voters.includes(node) || votersOutgoing.includes(node)) return true;
-  return voters.some((voter) => getReport(voter)?.voters?.includes(node) === true);
+  const trusted = voters.length === 0 ? contacts.map((contact) => contact.node) : voters;
+  if (trusted.includes(node) || votersOutgoing.includes(node)) return true;
+  return trusted.some((voter) => getReport(voter)?.voters?.includes(node) === true);
 }
 
 /**

@@ -4,7 +4,7 @@ import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { NodeId } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
 import { computeKeyPin } from '@lockstep/core/peers/peer-pin';
-import type { Consensus } from '@lockstep/core/port';
+import type { ConsensusNode } from '@lockstep/core/node-options';
 import { findMemberById } from '@lockstep/core/raft/member-list';
 import type { Member, Membership } from '@lockstep/core/raft/types';
 import { readClusterCa, readInvite } from '@lockstep/engine-system/cluster-state';
@@ -31,6 +31,7 @@ import { type JoiningNodeIdentity, computeJoinProof } from './join-token.ts';
 import { nodeNameLengthMax } from './limits.ts';
 
 export interface AdmitNodeDependencies extends ReplacementDependencies {
+  readonly consensus: ConsensusNode;
   readonly failedJoins: JoinRateLimiter;
   readonly clusterId: string;
   readonly runtime: TokenVerifier & Pick<Runtime, 'confirmRead'>;
@@ -201,11 +202,16 @@ async function removeLearner({ consensus, record }: AdmitNodeDependencies, { nod
   await record([{ type: 'memberIntentSet', node, isVoter: false, isRemoved: true }], []);
 }
 
-/** Lists the other members for a joining node. The node uses this list until it receives its first Raft snapshot. */
-async function listPeers(consensus: Consensus, joiningNode: number): Promise<JsonObject[]> {
+/**
+ * Lists the voters and the proven learners for a joining node. The node cannot verify its first Raft snapshot, and accepts
+ * it from any of them.
+ */
+async function listPeers(consensus: ConsensusNode, joiningNode: number): Promise<JsonObject[]> {
   const { membership } = await fetchMembers(consensus);
+  const isTrusted = (node: NodeId): boolean =>
+    !membership.learners.includes(node) || consensus.problems.hasEverProvenKeys(node);
   return (membership.memberList?.members ?? [])
-    .filter(({ node }) => node !== joiningNode)
+    .filter(({ node }) => node !== joiningNode && isTrusted(node))
     .map(({ node, name, peerAddress, apiAddress, grpcAddress, pin }) => ({
       id: node,
       name,

@@ -8,7 +8,6 @@ import {
   textField,
   refuseNulls,
 } from '@lockstep/contract/fields';
-import type { ConsensusNode } from '@lockstep/core/node-options';
 import type { StateMachine } from '@lockstep/core/port';
 import { readInvite } from '@lockstep/engine-system/cluster-state';
 import type { ClusterCa, SystemFact } from '@lockstep/engine-system/facts.generated';
@@ -25,7 +24,6 @@ import { createInvitation, type InviteDependencies, listInvitations } from './in
 import { defaultInviteTtlSeconds, inviteTtlSecondsMax } from './limits.ts';
 
 export interface JoinRouteDependencies extends Omit<AdmitNodeDependencies, 'failedJoins' | 'rules'> {
-  readonly consensus: ConsensusNode;
   readonly rules: () => MembershipChangeDependencies['rules'];
   /** Returns the CA that this node created at bootstrap, while its key is still on the local disk. */
   readonly readBootstrapCa: () => ClusterCa | undefined;
