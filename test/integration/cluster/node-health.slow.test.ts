@@ -22,7 +22,7 @@ const hung = new Set<string>();
 const auditServer = createServer((request, response) => {
   const answer = (line: string): void => {
     if (line.includes('health-probe')) probeLines++;
-    if (!hung.has(request.url?.slice(1) ?? '')) response.writeHead(line.length > 20_000 ? 413 : 204).end();
+    if (!hung.has(request.url?.slice(1) ?? '')) response.writeHead(line.includes('data/refused') ? 413 : 204).end();
   };
   text(request).then(answer, () => undefined);
 });
@@ -70,10 +70,11 @@ test("an agent's subscription moves to the node that its waiting requests would 
 
 test('a line that the audit server refuses fails only its own request', async () => {
   const { first } = cluster;
-  const body = { data: Object.fromEntries(Array.from({ length: 500 }, (_, at) => [`key${at}`, 'value'])) };
-  expect((await first.call('POST', 'secret/data/large', { body })).status).toBe(503);
+  // The server also refuses the shortened line, which still has the path.
+  const body = { data: { key: 'value' } };
+  expect((await first.call('POST', 'secret/data/refused', { body })).status).toBe(503);
   expect((await first.call('GET', 'sys/policy/default')).status).toBe(200);
-  await first.call('POST', 'secret/data/large', { body });
+  await first.call('POST', 'secret/data/refused', { body });
   await waitUntil(() => probeLines > 0);
   expect(await readHealth(first)).toBe('200');
 });

@@ -160,6 +160,7 @@ test('advises a restore, and moves no file, if the log is compacted', async () =
   flipBit(/\.blob$/);
   await node.start();
   await node.data('POST', 'sys/storage/raft/compact');
+  await node.until('the end of the compaction', () => node.server.context.consensus.status().raft.firstIndex > 1);
   const advice = /its log no longer has the oldest entries.*restore the newest snapshot.*loses/;
   expect((await read()).text).toMatch(advice);
   expect((await node.call('GET', 'sys/health')).body['state_remedy']).toMatch(advice);
