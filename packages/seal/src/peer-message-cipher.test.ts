@@ -85,10 +85,15 @@ test('a MAC survives key rotation, and depends on the message, the keys and the 
   expect(mac(clone)).not.toEqual(mac(original));
 });
 
-test('only a restored cluster has a legacy cipher, which is that of the original', async () => {
+test('only the legacy cipher decrypts the messages of an older build', async () => {
+  const [older, newer] = (await createMembers()).barriers;
+  const sealed = getSealer(older).legacy.seal(place, message);
+  expect(getSealer(newer).open(place, sealed)).toBeUndefined();
+  expect(getSealer(newer).legacy.open(place, sealed)).toEqual(message);
+});
+
+test("a message in a restored copy's legacy cipher does not decrypt in the original cluster", async () => {
   const [original, clone] = (await createMembers('c2')).barriers;
-  expect(getSealer(original).legacy).toBeUndefined();
-  expect(getSealer(clone).open(place, getSealer(original).seal(place, message))).toBeUndefined();
-  expect(getSealer(clone).legacy?.open(place, getSealer(original).seal(place, message))).toEqual(message);
-  expect(getSealer(clone).open(place, getSealer(clone).seal(place, message))).toEqual(message);
+  const proof = getSealer(clone).legacy.seal(place, new Uint8Array(0), 'first');
+  expect(getSealer(original).open(place, proof)).toBeUndefined();
 });

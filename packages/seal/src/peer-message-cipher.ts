@@ -16,12 +16,16 @@ interface Batch {
 /**
  * Encrypts messages between unsealed cluster members. For speed, it reuses each derived key for many messages.
  *
- * A cluster that was restored from another's snapshot has the same keys. It adds its own ID to the associated data, so
- * that nobody can relay a message, and with it a proof of the keys, from one cluster to the other.
+ * A cluster that was restored from another's snapshot has the same keys. Each cluster therefore adds its own ID to the
+ * associated data, so that nobody can relay a message, and with it a proof of the keys, from one cluster to the other.
  */
 export class PeerMessageCipher {
-  /** In a restored cluster, the cipher of 0.1.0-rc.2, which does not add the cluster's ID. */
-  readonly legacy: (Pick<PeerMessageCipher, 'seal' | 'open'> & { readonly replacedInVersion: number }) | undefined;
+  /** The cipher of 0.1.0-rc.2, which does not add the cluster's ID. */
+  readonly legacy: Pick<PeerMessageCipher, 'seal' | 'open'> & { readonly replacedInVersion: number } = {
+    replacedInVersion: boundMessagesFactVersion,
+    seal: (associatedData, plaintext, keyVersion) => this.#seal(associatedData, plaintext, keyVersion),
+    open: (associatedData, sealed) => this.#open(associatedData, sealed),
+  };
   readonly #records: RecordSealer;
   readonly #clusterId: string;
   #keyring: Keyring;
@@ -35,12 +39,6 @@ export class PeerMessageCipher {
     this.#records = records;
     this.#keyring = keyring;
     this.#clusterId = clusterId;
-    if (keyring.clusterId !== clusterId)
-      this.legacy = {
-        replacedInVersion: boundMessagesFactVersion,
-        seal: (associatedData, plaintext, keyVersion) => this.#seal(associatedData, plaintext, keyVersion),
-        open: (associatedData, sealed) => this.#open(associatedData, sealed),
-      };
   }
 
   /**
@@ -95,7 +93,6 @@ export class PeerMessageCipher {
   }
 
   #bindToCluster(associatedData: Uint8Array): Uint8Array {
-    if (this.#keyring.clusterId === this.#clusterId) return associatedData;
     return Buffer.concat([associatedData, Buffer.from(this.#clusterId)]);
   }
 

@@ -141,7 +141,7 @@ test.each([
 test.each([
   [13, 'accepts'],
   [14, 'rejects'],
-])('at fact version %i, a restored cluster %s a message in the cipher of an older build', (factVersion, outcome) => {
+])('at fact version %i, a cluster %s a message in the cipher of an older build', (factVersion, outcome) => {
   const { messages, machine } = createEndpoint(leader, runs);
   const older = machine.memberSealer() ?? expect.unreachable();
   const current = { ...older, open: () => undefined, legacy: { ...older, replacedInVersion: 14 } };
