@@ -38,6 +38,12 @@ export const queuedFollowerReadsMax = 1024;
 export const inboxMessagesMax = 65_536;
 
 /**
+ * Maximum messages per loop iteration from all learners that have not proven the cluster's keys, so that they cannot
+ * displace the voters' messages. A sealed learner sends only acknowledgements and reports.
+ */
+export const unprovenLearnerMessagesMax = 256;
+
+/**
  * Maximum batches of Raft output (`Ready`) processed per loop iteration, so that timers and sockets are not starved.
  */
 export const raftReadyBatchesPerLoopMax = 16;

@@ -1,4 +1,5 @@
 import type { NodeId } from '@lockstep/contract/ids';
+import { inboxMessagesMax, unprovenLearnerMessagesMax } from '../limits.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { PeerMessage, PeerTransport } from '../peers/peers.ts';
 import type { Raft } from '../raft/raft.ts';
@@ -29,8 +30,9 @@ export interface PeerMessengerOptions
  */
 export class PeerMessenger {
   readonly outbox: PeerOutbox = new PeerOutbox();
-  readonly inbox: PeerInbox = new PeerInbox();
   readonly forgeries: ForgedMessageCounter;
+  readonly #inbox = new PeerInbox(inboxMessagesMax);
+  readonly #unprovenLearnerInbox = new PeerInbox(unprovenLearnerMessagesMax);
   readonly #options: PeerMessengerOptions;
   readonly #sealed: EncryptedPeerChannel;
   readonly #termLimit: number;
@@ -65,10 +67,23 @@ export class PeerMessenger {
   }
 
   receive(from: NodeId, messages: readonly PeerMessage[]): void {
-    const accepted = this.inbox.take(messages);
+    const inbox = this.#isUnprovenLearner(from) ? this.#unprovenLearnerInbox : this.#inbox;
+    const accepted = inbox.take(messages);
+    if (accepted.length === 0) return;
     this.#options.enter(() => {
       for (const message of accepted) this.#handleMessage(from, message);
     });
+  }
+
+  /** Number of incoming messages that did not fit their inbox, since startup. */
+  get droppedCount(): number {
+    return this.#inbox.dropped + this.#unprovenLearnerInbox.dropped;
+  }
+
+  /** Makes room for the messages of the next loop iteration. Call after the queued ones have been handled. */
+  emptyInboxes(): void {
+    this.#inbox.empty();
+    this.#unprovenLearnerInbox.empty();
   }
 
   /**
@@ -118,6 +133,11 @@ export class PeerMessenger {
 
   /** Counts only an attempt to lead as a forgery. An honest learner that is sealed sends some of the other messages. */
   #dropFromUnprovenLearner(from: NodeId, message: PeerMessage): void {
+    // A learner that has just been unsealed can ask before its proof has arrived. The refusal makes it ask again.
+    if (message.kind === 'read-index') {
+      const outcome = { kind: 'refused', reason: 'sealed' } as const;
+      return this.outbox.add(from, { kind: 'read-index-reply', id: message.id, outcome });
+    }
     if (message.kind !== 'raft' || message.message.type.endsWith('-reply')) return;
     // A sealed node that lags cannot tell an attacker from a newly promoted leader.
     if (this.#options.machine.memberSealer() === undefined) return;

@@ -32,7 +32,6 @@ export function mayBeVoter(
 export function isAllowedFromUnprovenLearner(message: PeerMessage, term: Term): boolean {
   switch (message.kind) {
     case 'report':
-    case 'read-index':
     case 'state-request':
     case 'leader-request':
     case 'leader-response':

@@ -17,7 +17,7 @@ function impersonateMember({ afterMs = 0, isLearner = false } = {}): {
   readonly nodes: TestNodes;
   readonly leader: TestNode;
   readonly received: PeerMessage[];
-  readonly send: (message: PeerMessage) => void;
+  readonly send: (messages: PeerMessage | readonly PeerMessage[]) => void;
 } {
   const nodes = new TestNodes(3);
   nodes.get(1).node.campaign();
@@ -32,7 +32,7 @@ function impersonateMember({ afterMs = 0, isLearner = false } = {}): {
   };
   const { peers } = nodes.network.join(attacker, events, { read: (_id, _offset, _max, done) => done(undefined) });
   peers.setPeers([1, 2].map((id) => ({ node: NodeId(id), address: `${id}:1` })));
-  return { nodes, leader: nodes.get(1), received, send: (message) => peers.send(NodeId(1), [message]) };
+  return { nodes, leader: nodes.get(1), received, send: (messages) => peers.send(NodeId(1), [messages].flat()) };
 }
 
 const change = { transition: 'auto', steps: [{ kind: 'remove', node: member }], context: new Uint8Array(0) } as const;
@@ -189,4 +189,13 @@ test.each([
   nodes.time.pass(100);
   expect(leader.node.status().raft).toMatchObject({ role: 'leader', term });
   expect(leader.events).toContainEqual(expect.stringContaining('protocol-violation'));
+});
+
+test('a learner without the cluster keys cannot fill the inbox or the queue of reads', () => {
+  const { nodes, received, send } = impersonateMember({ afterMs: 3 * statusReportIntervalMs, isLearner: true });
+  send(Array.from({ length: 1_000 }, (_, id) => ({ kind: 'read-index', from: attacker, id, term: Term(0) })));
+  nodes.time.pass(1_000);
+  const outcomes = received.flatMap((message) => (message.kind === 'read-index-reply' ? message.outcome.kind : []));
+  expect(new Set(outcomes)).toEqual(new Set(['refused']));
+  expect(outcomes.length).toBeLessThan(1_000);
 });
