@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { Secret } from '@lockstep/contract/secret';
 import type { ApiClient } from '../api.ts';
 import { createLocalError } from '../failure.ts';
 import { formatJson } from '../output.ts';
@@ -23,6 +24,7 @@ export interface OriginOptions {
 }
 
 const sealKeyBytes = 32;
+const sealKeyHint = 'Check that --seal-key is the key of the node that saved it.';
 
 const mounts = [
   ['sys/mounts', 'secret', { type: 'kv-v2' }],
@@ -46,12 +48,14 @@ export async function createNode(
   config: PlannedConfig,
   options: OriginOptions,
 ): Promise<void> {
+  if (options.restore !== undefined && options.sealKey !== undefined)
+    await checkSnapshot(folder, config, options.restore, readSealKey(options.sealKey));
   if (existsSync(folder.restoreMarker)) {
     if (options.restore === undefined)
       throw createLocalError(`the restore into ${folder.path} did not finish`, 'Repeat the command with --restore.');
     rmSync(folder.data, { recursive: true, force: true });
   }
-  if (options.sealKey !== undefined) await setAsideCorruptData(terminal, folder, options.sealKey);
+  if (options.restore !== undefined) await setAsideCorruptData(terminal, folder);
   if (existsSync(folder.identity)) return requireSameOrigin(folder, options);
   requireNoEarlierNode(folder, config, options);
   if (options.restore === undefined && options.join !== true && config.parsed.joinTokenFile !== undefined) return;
@@ -76,12 +80,22 @@ export async function saveConfig({ file, content }: PlannedConfig): Promise<void
   await writeDurably(file, formatJson(content));
 }
 
+/** Verifies a snapshot's checksums and its seal key, so that a wrong file changes nothing in the folder. */
+async function checkSnapshot(folder: NodeFolder, { parsed }: PlannedConfig, file: string, key: Buffer): Promise<void> {
+  const { inspectSnapshotStream } = await import('@lockstep/storage/snapshot-archive/inspect-snapshot');
+  const { checkSealKey } = await import('@lockstep/server/features/cluster/snapshots/check-seal-key');
+  const snapshot = await inspectSnapshotStream(readFileChunks(file)).catch((error: Error) => {
+    throw createLocalError(`cannot restore ${file}: ${error.message}`, 'Nothing was changed. Choose another snapshot.');
+  });
+  await checkSealKey(snapshot, parsed.seals, { keyFile: folder.sealKey, key: new Secret(key) }).catch((error: Error) => {
+    throw createLocalError(`cannot restore ${file}: ${error.message}`, `Nothing was changed. ${sealKeyHint}`);
+  });
+}
+
 /** Makes room for a restore if the folder's node has no usable state. A restore never replaces a healthy node. */
-async function setAsideCorruptData(terminal: Terminal, folder: NodeFolder, sealKeyFile: string): Promise<void> {
+async function setAsideCorruptData(terminal: Terminal, folder: NodeFolder): Promise<void> {
   const { isStateUnusable } = await import('@lockstep/storage/state-rebuild');
   if (!existsSync(folder.identity) || !isStateUnusable(join(folder.data, 'state'))) return;
-  // A mistyped option must change nothing.
-  readSealKey(sealKeyFile);
   const target = `${folder.data}.damaged-${Date.now()}`;
   renameSync(folder.data, target);
   await syncFolder(folder.path);
@@ -158,10 +172,7 @@ async function restoreSnapshot(session: NodeSession, file: string): Promise<void
   await withRootToken(session, (api) =>
     api.upload(`${snapshotApiPath}-force`, { bytes: statSync(file).size, data: readFileChunks(file) }),
   ).catch((error: Error) => {
-    throw createLocalError(
-      `cannot restore ${file}: ${error.message}`,
-      'Check that --seal-key is the key of the node that saved it.',
-    );
+    throw createLocalError(`cannot restore ${file}: ${error.message}`, sealKeyHint);
   });
   if (!(await waitFor(() => node.findRestoredCa() !== undefined, waitMsMax)))
     throw createLocalError(`the restore of ${file} did not finish`, 'Repeat the command.');

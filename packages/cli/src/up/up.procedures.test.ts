@@ -253,6 +253,8 @@ test('restores a daily snapshot with the seal key and the old CA, and never star
     );
   await spawnUp('new', address).fails('has snapshots, but no data');
   await restore('eve').fails('Check that --seal-key');
+  // A restore that is interrupted leaves this file.
+  writeFileSync(getFile('new', 'restoring'), '');
   await spawnUp('new').fails('did not finish');
   const up = await restore('ann').ready();
   for (const user of ['new', 'ann']) expect(await readSecret(user)).toMatchObject(found);
@@ -331,7 +333,14 @@ test('rebuilds a corrupt state, or else names a command that restores the newest
   await up.kill();
   up = spawnUp('solo');
   await up.fails('cannot be rebuilt', [65]);
-  up = await spawnUp('solo', advice.exec(up.output())?.[1]).ready();
+  const options = advice.exec(up.output())?.[1] ?? '';
+  const files = readdirSync(getFile('solo'));
+  const wrong = join(root, 'wrong');
+  writeFileSync(wrong, randomBytes(32));
+  await spawnUp('solo', options.replace(/--seal-key \S+/, `--seal-key ${wrong}`)).fails('Check that --seal-key');
+  await spawnUp('solo', options.replace(/--restore \S+/, `--restore ${wrong}`)).fails(`cannot restore ${wrong}`);
+  expect(readdirSync(getFile('solo'))).toEqual(files);
+  up = await spawnUp('solo', options).ready();
   expect(await cli('solo', 'kv put secret/example GREETING=again')).toMatchObject({ code: 0 });
   expect(readdirSync(getFile('solo')).filter((name) => name.startsWith('data.damaged-'))).toHaveLength(1);
   await up.kill();
