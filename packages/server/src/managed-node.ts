@@ -113,9 +113,10 @@ export class ManagedNode {
   }
 
   /** @throws {LockstepError} `corrupt` if the node cannot repair its state. */
-  async checkReadiness(): Promise<'ready' | 'rebuilding' | 'sealed' | 'no-leader'> {
+  async checkReadiness(): Promise<'ready' | 'removed' | 'rebuilding' | 'sealed' | 'no-leader'> {
     this.#requireRepairableState();
-    const { sealController, readiness, repair } = this.#node.context;
+    const { consensus, sealController, readiness, repair } = this.#node.context;
+    if (consensus.membershipStatus() === 'removed') return 'removed';
     if (sealController.isInitialized && sealController.isSealed) return 'sealed';
     if (repair.isRebuilding) return 'rebuilding';
     return (await readiness.check()) ? 'ready' : 'no-leader';

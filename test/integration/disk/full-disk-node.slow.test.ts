@@ -57,12 +57,19 @@ test('a full disk rejects HTTP and gRPC writes, reporting free space, required s
   expect(refused.status).toBe(507);
   const [message] = refused.body['errors'] as readonly string[];
   expect(message).toMatch(
-    /^the disk is almost full: node \d+ \(the leader\) has 180 MiB free and needs 256 MiB; nothing was changed\. free space there, or delete the file ballast in its data directory/,
+    /^the disk is almost full: node \d+ \(the leader\) has 180 MiB free and needs 256 MiB; nothing was changed; free space there, or delete the file ballast if its data directory has one/,
   );
   const fault = await writeOverGrpc();
   expect(fault?.code).toBe(status.RESOURCE_EXHAUSTED);
   expect(fault?.details).toBe(message);
   expect(node.logged).toMatch(/"event":"disk-space","disk":"full","freeBytes":188743680/);
+});
+
+test('does not claim a lack of space while it waits to resume writes', async () => {
+  await setFreeSpace(180 * MiB, 'full');
+  node.freeBytes = 266 * MiB;
+  await waitUntil(async () => (await write()).text.includes('has 266 MiB free'));
+  expect((await write()).text).toContain('has 266 MiB free, but had less than 256 MiB within the last 30 seconds');
 });
 
 test('a node with a full disk stays ready and serves reads, deletes, revocations and compaction', async () => {

@@ -86,7 +86,7 @@ test('the old build exits with instructions, and the new build keeps working', a
   const ended = new Promise((resolve) => node.process.onUnexpectedExit(resolve));
   await node.open();
   expect(await ended).toBe(exitCodeOutdatedBuild);
-  expect(readFileSync(node.logFile, 'utf8')).toMatch(/too old for its cluster\. nothing is lost: install the build/);
+  expect(readFileSync(node.logFile, 'utf8')).toMatch(/too old for its cluster; nothing is lost: install the build/);
   expect(await readOrWriteWord(nodeAt(0), 'again')).toBe(204);
   await node.open({ nodeArguments: newer });
   await node.waitUntilReady();

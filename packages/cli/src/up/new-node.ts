@@ -87,9 +87,11 @@ async function checkSnapshot(folder: NodeFolder, { parsed }: PlannedConfig, file
   const snapshot = await inspectSnapshotStream(readFileChunks(file)).catch((error: Error) => {
     throw createLocalError(`cannot restore ${file}: ${error.message}`, 'Nothing was changed. Choose another snapshot.');
   });
-  await checkSealKey(snapshot, parsed.seals, { keyFile: folder.sealKey, key: new Secret(key) }).catch((error: Error) => {
-    throw createLocalError(`cannot restore ${file}: ${error.message}`, `Nothing was changed. ${sealKeyHint}`);
-  });
+  await checkSealKey(snapshot, parsed.seals, { keyFile: folder.sealKey, key: new Secret(key) }).catch(
+    (error: Error) => {
+      throw createLocalError(`cannot restore ${file}: ${error.message}`, `Nothing was changed. ${sealKeyHint}`);
+    },
+  );
 }
 
 /** Makes room for a restore if the folder's node has no usable state. A restore never replaces a healthy node. */
@@ -104,10 +106,11 @@ async function setAsideCorruptData(terminal: Terminal, folder: NodeFolder): Prom
 
 function requireSameOrigin(folder: NodeFolder, options: OriginOptions): void {
   if ((options.join ?? options.restore) === undefined) return;
-  throw createLocalError(
-    `${folder.path} already has a node`,
-    `To start it, omit ${options.join === true ? '--join' : '--restore and --seal-key'}. For a new node, choose another --dir.`,
-  );
+  const hint =
+    options.join === true
+      ? 'To start it, omit --join.'
+      : `To start it, omit --restore and --seal-key. To replace its data with the snapshot, move ${folder.data} away.`;
+  throw createLocalError(`${folder.path} already has a node`, `${hint} For a new node, choose another --dir.`);
 }
 
 /** An empty node in the place of a lost one would look like a success, and its snapshots would displace the old ones. */

@@ -1,6 +1,7 @@
 import { accessSync, constants, existsSync } from 'node:fs';
+import { exitCodeRemoved } from '@lockstep/server/node/exit-codes';
 import { readCurrentContextName } from '../contexts.ts';
-import { createLocalError } from '../failure.ts';
+import { CliError, createLocalError } from '../failure.ts';
 import type { Terminal } from '../terminal.ts';
 import { slowStartMs, snapshotsMax, waitMsMax } from './limits.ts';
 import { maintainNode, saveDailySnapshot, warnOnFailure } from './maintenance.ts';
@@ -93,7 +94,12 @@ async function finishStart(session: NodeSession, config: PlannedConfig, options:
 
 /** Waits without a deadline, because the other members may need this node's vote whenever they return. */
 async function waitUntilReady({ node, terminal, folder, config }: NodeSession): Promise<void> {
-  const isReady = async (): Promise<boolean> => node.isRunning && (await node.checkReadiness()) === 'ready';
+  const checkReadiness = async (): Promise<keyof typeof explanations> => {
+    const readiness = await node.checkReadiness();
+    if (readiness === 'removed') throw createRemovedError(folder);
+    return readiness;
+  };
+  const isReady = async (): Promise<boolean> => node.isRunning && (await checkReadiness()) === 'ready';
   if (await waitFor(isReady, slowStartMs)) return;
   const explanations = {
     ready: '',
@@ -101,8 +107,16 @@ async function waitUntilReady({ node, terminal, folder, config }: NodeSession): 
     sealed: `The node is still sealed. Check that ${folder.sealKey} is the key of this data, and start it again.\n`,
     'no-leader': `Waiting for a leader. Most of the cluster's nodes must run, and reach this one at ${config.advertised.peer}.\n`,
   };
-  terminal.printError(explanations[await node.checkReadiness()]);
+  terminal.printError(explanations[await checkReadiness()]);
   await waitFor(isReady, Number.POSITIVE_INFINITY);
+}
+
+function createRemovedError(folder: NodeFolder): CliError {
+  return new CliError(
+    exitCodeRemoved,
+    `the node in ${folder.path} was removed from its cluster`,
+    'Delete that folder, because it still has the seal key and the data. To join again, use --join with a new invitation.',
+  );
 }
 
 function formatSummary({ terminal, folder, config, node }: NodeSession, context: string | undefined): string {

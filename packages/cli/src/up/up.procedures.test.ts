@@ -239,6 +239,9 @@ test('grows to three nodes under its new address, which serve without the first'
   for (const name of ['thief', 'node-1']) expect(await cli('b', `cluster remove ${name}`)).toMatchObject({ code: 0 });
   expect.soft(await cli('b', `token lookup ${token}`)).toMatchObject({ code: 2 });
   for (const user of ['b', 'c', 'joe']) expect.soft(await readSecret(user)).toMatchObject(found);
+  expect.soft((await readSecret('ann')).err).toContain('was removed');
+  await others.pop()?.kill();
+  await spawnUp('ann').fails('was removed from its cluster', [78]);
   for (const up of others) await up.kill();
 });
 
@@ -259,7 +262,7 @@ test('restores a daily snapshot with the seal key and the old CA, and never star
   const up = await restore('ann').ready();
   for (const user of ['new', 'ann']) expect(await readSecret(user)).toMatchObject(found);
   await up.kill();
-  await restore('ann').fails('already has a node');
+  await restore('ann').fails(`move ${getFile('new', 'data')} away`);
 });
 
 test('works after a year, and then renews the token and keeps 14 daily snapshots', async () => {

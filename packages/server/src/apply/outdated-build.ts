@@ -10,7 +10,7 @@ export class OutdatedBuildError extends LockstepError {
   constructor(detail: string, options: { readonly cause?: unknown } = {}) {
     super(
       'failed-precondition',
-      `${detail}: this build of Lockstep (${version}) is too old for its cluster. nothing is lost: install the build that the other nodes run, and start this node again`,
+      `${detail}: this build of Lockstep (${version}) is too old for its cluster; nothing is lost: install the build that the other nodes run, and start this node again`,
       options,
     );
   }

@@ -10,7 +10,7 @@ export class OutdatedDataError extends LockstepError {
   constructor(detail: string) {
     super(
       'failed-precondition',
-      `${detail}, but this build reads only ${oldestFactVersion} and later. nothing was changed: use the build that wrote the data, or start a new cluster in empty directories`,
+      `${detail}, but this build reads only ${oldestFactVersion} and later; nothing was changed: use the build that wrote the data, or start a new cluster in empty directories`,
     );
   }
 }

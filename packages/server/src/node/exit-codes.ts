@@ -8,3 +8,5 @@ export const exitCodeCorrupt = 65;
 export const exitCodeDiskFailure = 74;
 /** EX_CONFIG from sysexits: the build is too old or too new for its cluster. Restarting does not help. */
 export const exitCodeOutdatedBuild = 78;
+/** EX_CONFIG from sysexits: the node of `lockstep up` was removed from its cluster. Restarting does not help. */
+export const exitCodeRemoved = 78;

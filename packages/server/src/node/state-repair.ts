@@ -202,7 +202,7 @@ export class StateRepair {
     });
     if (obstacle !== undefined) return obstacle;
     if (!this.#isRebuilding && this.#options.restartCount < rebuildRestartsMax) return undefined;
-    return `it became corrupt again after it was rebuilt from the log. check the disk, and restart the node to try again. if that fails, ${this.#adviseRestore()}`;
+    return `it became corrupt again after it was rebuilt from the log; check the disk, and restart the node to try again; if that fails, ${this.#adviseRestore()}`;
   }
 
   /** Returns why a rebuild cannot succeed and what to do instead, or undefined if it can. */
@@ -216,7 +216,7 @@ export class StateRepair {
     const marginBytes = this.#options.config.disk.stopFreeBytes * criticalFreeSpaceRatio;
     const neededBytes = stateBytes + marginBytes;
     if (freeBytes >= neededBytes) return undefined;
-    return `a rebuild from the log needs ${formatMebibytes(neededBytes)} of free disk space, and ${formatMebibytes(freeBytes)} are free. free some space, and start the node if it has stopped; no data is lost`;
+    return `a rebuild from the log needs ${formatMebibytes(neededBytes)} of free disk space, and ${formatMebibytes(freeBytes)} are free; free some space, and start the node if it has stopped; no data is lost`;
   }
 
   #adviseRestore(): string {
