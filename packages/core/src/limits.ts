@@ -38,8 +38,8 @@ export const queuedFollowerReadsMax = 1024;
 export const inboxMessagesMax = 65_536;
 
 /**
- * Maximum messages per loop iteration from all learners that have not proven the cluster's keys, so that they cannot
- * displace the voters' messages. A sealed learner sends only acknowledgements and reports.
+ * Maximum messages per loop iteration from each learner that has not proven the cluster's keys, so that it cannot
+ * displace other peers' messages. A sealed learner sends only acknowledgements and reports.
  */
 export const unprovenLearnerMessagesMax = 256;
 

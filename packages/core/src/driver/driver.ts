@@ -176,7 +176,7 @@ export class Driver {
       electionsStarted: this.#roles.electionsStarted,
       leadershipsLost: this.#roles.leadershipsLost,
       committedEntries: this.#committedEntries,
-      messagesDropped: this.#messagesDropped + this.#messenger.droppedCount,
+      messagesDropped: this.#messagesDropped + this.#messenger.inbox.dropped,
       forgeries: this.#messenger.forgeries.count,
       snapshotsTaken: this.#offers.takenCount,
       snapshotsInstalled: this.#install.installedCount,
@@ -295,7 +295,7 @@ export class Driver {
   #turn(isTick: boolean): void {
     this.membership.fencing.verifyPending();
     this.membership.epochFencing.update();
-    this.#messenger.emptyInboxes();
+    this.#messenger.inbox.empty();
     this.#install.deliver();
     this.clocks.maybePoll();
     this.reads.drain();

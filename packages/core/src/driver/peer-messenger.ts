@@ -1,5 +1,4 @@
 import type { NodeId } from '@lockstep/contract/ids';
-import { inboxMessagesMax, unprovenLearnerMessagesMax } from '../limits.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { PeerMessage, PeerTransport } from '../peers/peers.ts';
 import type { Raft } from '../raft/raft.ts';
@@ -30,9 +29,8 @@ export interface PeerMessengerOptions
  */
 export class PeerMessenger {
   readonly outbox: PeerOutbox = new PeerOutbox();
+  readonly inbox: PeerInbox = new PeerInbox();
   readonly forgeries: ForgedMessageCounter;
-  readonly #inbox = new PeerInbox(inboxMessagesMax);
-  readonly #unprovenLearnerInbox = new PeerInbox(unprovenLearnerMessagesMax);
   readonly #options: PeerMessengerOptions;
   readonly #sealed: EncryptedPeerChannel;
   readonly #termLimit: number;
@@ -67,23 +65,13 @@ export class PeerMessenger {
   }
 
   receive(from: NodeId, messages: readonly PeerMessage[]): void {
-    const inbox = this.#isUnprovenLearner(from) ? this.#unprovenLearnerInbox : this.#inbox;
-    const accepted = inbox.take(messages);
+    const accepted = this.#isUnprovenLearner(from)
+      ? this.inbox.takeFromUnprovenLearner(from, messages)
+      : this.inbox.take(messages);
     if (accepted.length === 0) return;
     this.#options.enter(() => {
       for (const message of accepted) this.#handleMessage(from, message);
     });
-  }
-
-  /** Number of incoming messages that did not fit their inbox, since startup. */
-  get droppedCount(): number {
-    return this.#inbox.dropped + this.#unprovenLearnerInbox.dropped;
-  }
-
-  /** Makes room for the messages of the next loop iteration. Call after the queued ones have been handled. */
-  emptyInboxes(): void {
-    this.#inbox.empty();
-    this.#unprovenLearnerInbox.empty();
   }
 
   /**

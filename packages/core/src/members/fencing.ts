@@ -1,12 +1,14 @@
 import { timingSafeEqual } from 'node:crypto';
 import type { NodeId } from '@lockstep/contract/ids';
 import type { NodeOptions } from '../node-options.ts';
-import type { RejectionByPeer } from '../peers/peers.ts';
+import type { PeerAddress, RejectionByPeer } from '../peers/peers.ts';
 import type { Raft } from '../raft/raft.ts';
 import { findMemberById } from '../raft/member-list.ts';
 import type { Membership } from '../raft/types.ts';
 
 export interface NodeFencingOptions extends Pick<NodeOptions, 'id' | 'incarnation' | 'machine' | 'log'> {
+  /** The contacts of a joining node. They omit learners that have not proven the cluster's keys. */
+  readonly members: readonly Pick<PeerAddress, 'node'>[];
   readonly core: Pick<Raft, 'lastIndex'>;
   readonly membership: {
     readonly current: Membership;
@@ -55,11 +57,12 @@ export class NodeFencing {
    * MAC and defers it to `verifyPending`.
    */
   receive(by: NodeId, refusal: RejectionByPeer, proof: Uint8Array | undefined): void {
-    const { id, incarnation = 0, machine, core, membership } = this.#options;
+    const { id, incarnation = 0, machine, core, membership, members } = this.#options;
     const sealer = machine.memberSealer();
-    // A sealed node with an empty log accepts, without proof, a peer's claim that its disk was replaced. It has no keys
-    // to verify the claim and no data to lose. It forgets the claim when it restarts.
-    if (sealer === undefined && core.lastIndex === 0 && refusal.kind === 'other-disk')
+    // A sealed node with an empty log accepts, without proof, a contact's claim that its disk was replaced. It has no
+    // keys to verify the claim and no data to lose. It forgets the claim when it restarts.
+    const isContact = members.some(({ node }) => node === by);
+    if (sealer === undefined && core.lastIndex === 0 && refusal.kind === 'other-disk' && isContact)
       return membership.refused(by, refusal);
     if (proof === undefined) return this.#logUnproven(by, refusal, 'the peer sent no proof');
     if (sealer === undefined) {
