@@ -15,7 +15,8 @@ export class HostileLearner implements AsyncDisposable {
   readonly reports: Map<NodeId, NodeStatusReport> = new Map();
   /** Called with each batch of messages from a member. */
   onMessages: (from: NodeId, messages: readonly PeerMessage[]) => void = () => undefined;
-  readonly #run: number = randomInt(1, 2 ** 47);
+  /** The process ID in her reports. */
+  readonly run: number = randomInt(1, 2 ** 47);
   #peers: GrpcPeers | undefined;
   #sequence = 0;
 
@@ -49,7 +50,7 @@ export class HostileLearner implements AsyncDisposable {
     this.#sequence++;
     const build = { supportedVersion: newestFactVersion, program: '' };
     const disk = { disk: 'ok', freeBytes: 2 ** 40, stopBytes: 0, checkpoint: undefined, build } as const;
-    const report = { run: this.#run, sequence: this.#sequence, term: 0, lastIndex: 0, floor: 0, problems: [], ...disk };
+    const report = { run: this.run, sequence: this.#sequence, term: 0, lastIndex: 0, floor: 0, problems: [], ...disk };
     this.sendUnchanged(to, [{ kind: 'report', from: this.id, report }, message]);
   }
 

@@ -50,6 +50,8 @@ export class EncryptedPeerChannel {
   /** Last process id and sequence number from each sender, for replay protection. */
   readonly #lastReceived = new Map<NodeId, { readonly run: number; readonly sequence: number }>();
   readonly #provenPeers = new Set<NodeId>();
+  /** Peers that have used the current cipher, which is bound to this cluster's ID. */
+  readonly #boundPeers = new Set<NodeId>();
   /** The last key proof on each connection that arrived while this node was sealed. */
   readonly #unverifiedProofs = new Map<NodeId, Sealed>();
   /** Peers that have confirmed, using the cluster keys, that the local disk was not rolled back. */
@@ -117,12 +119,12 @@ export class EncryptedPeerChannel {
    * connection needs a new proof.
    */
   hasProvenKeys(node: NodeId): boolean {
-    if (this.#provenPeers.has(node)) return true;
+    if (this.#provenPeers.has(node)) return this.#acceptsCipherOf(node);
     // The next proof can be a second away. Until then, the leader's membership changes would count as forgeries.
     const proof = this.#unverifiedProofs.get(node);
     this.#unverifiedProofs.delete(node);
     if (proof !== undefined) this.#open(node, proof);
-    return this.#provenPeers.has(node);
+    return this.#provenPeers.has(node) && this.#acceptsCipherOf(node);
   }
 
   /**
@@ -135,7 +137,15 @@ export class EncryptedPeerChannel {
 
   /** Returns whether the peer has proven the keys on any connection since this process started. */
   hasEverProvenKeys(node: NodeId): boolean {
-    return this.#lastReceived.has(node);
+    return this.#lastReceived.has(node) && this.#acceptsCipherOf(node);
+  }
+
+  /**
+   * Returns false if the peer has used only the legacy cipher, and the cluster has since retired it. Such proofs could
+   * have been relayed from a restored copy of the cluster, for example while this node could not read its fact version.
+   */
+  #acceptsCipherOf(node: NodeId): boolean {
+    return this.#boundPeers.has(node) || this.#findLegacyCipher() !== undefined;
   }
 
   disconnected(node: NodeId): void {
@@ -178,7 +188,10 @@ export class EncryptedPeerChannel {
     const decryptFor = (toRun: number | undefined): Uint8Array | undefined => {
       const associatedData = this.#buildAssociatedData({ from, to, sequence }, toRun);
       if (associatedData === undefined) return undefined;
-      return sealer.open(associatedData, sealed) ?? this.#findLegacyCipher()?.open(associatedData, sealed);
+      const opened = sealer.open(associatedData, sealed);
+      if (opened === undefined) return this.#findLegacyCipher()?.open(associatedData, sealed);
+      this.#boundPeers.add(from);
+      return opened;
     };
     const greeting = about === 'key-proof' ? decryptFor(0) : undefined;
     const plaintext = greeting ?? decryptFor(reports.getRunId(to));
