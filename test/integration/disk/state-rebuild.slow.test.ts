@@ -1,6 +1,7 @@
 // Tests that the only node of a cluster rebuilds a corrupt state from its Raft log, or says why it cannot.
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { LogIndex } from '@lockstep/contract/ids';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { startTestNode, TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields, TestNode } from '../../support/cluster/test-node.ts';
@@ -154,6 +155,34 @@ test('takes only the current key shares if they were replaced after a restore', 
   expect((await first.call('PUT', 'sys/unseal', { body: { key: oldKey } })).status).toBe(400);
   await first.data('PUT', 'sys/unseal', { key: newKey });
   await first.waitUntilServing();
+});
+
+test('continues an interrupted rebuild whose log has a key rotation after a restore', async () => {
+  await node.start();
+  // A node reads 4 MiB of its log at a time.
+  for (let count = 0; count < 40; count++)
+    await node.data('POST', 'secret/data/b', { data: { b: 'x'.repeat(500_000) } });
+  await restoreOwnSnapshot();
+  await node.data('POST', 'sys/rotate');
+  await write('newest');
+  const { version } = node.server.context.sealController.configuration ?? expect.unreachable();
+  await node.stop();
+  rmSync(inData('state'), { recursive: true });
+
+  // The node reads its whole log before it is unsealed, as with a slow key service, and stops after some more entries.
+  await node.open();
+  const { sealController, unsealer, pendingWrites } = node.server.context;
+  sealController.sealManually();
+  await node.until('the rotation', () => sealController.configuration?.version === version);
+  const isApplied = new Promise<void>((resolve) => pendingWrites.whenApplied(LogIndex(10), resolve));
+  sealController.allowAutoUnseal();
+  unsealer.wake();
+  await isApplied;
+  sealController.sealManually();
+  await node.stop();
+
+  await node.open();
+  await expectNewestValue();
 });
 
 test('advises a restore, and moves no file, if the log is compacted', async () => {

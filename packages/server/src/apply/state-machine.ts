@@ -219,6 +219,8 @@ export class NodeStateMachine implements StateMachine {
     const unfinished = this.#unfinished;
     this.#unfinished = undefined;
     if (this.#isStateRefused || this.#state.isBehind || !this.#isReadable()) return false;
+    // Values would be encrypted with a key that is not stored yet. The pending restore overwrites these entries anyway.
+    if (this.#deferredControl.length > 0) return false;
     const pending = this.#restores.pending;
     try {
       for (const entry of entries) {
