@@ -54,22 +54,40 @@ interface Step {
   readonly run: (leader: TestNode) => Promise<void> | void;
 }
 
-// biome-ignore format: a table, one row for each step
 function listSteps({ workloads, secrets, policies }: WorkloadSizes): readonly Step[] {
   const perService = Math.ceil(workloads / policies);
   const deletion = (path: string): JsonFields => ({ changes: [{ operation: 'delete', path }] });
   return [
     { name: 'path with few readers', aimMs: 1_000, run: request('path?path=secret/service-0/key-0', ['did.total', 1]) },
-    { name: 'path that all read', aimMs: 1_000, run: request(`path?path=${sharedSecretPath}`, ['did.total', workloads]) },
+    {
+      name: 'path that all read',
+      aimMs: 1_000,
+      run: request(`path?path=${sharedSecretPath}`, ['did.total', workloads]),
+    },
     { name: 'path of the mount', run: request('path?path=secret/', ['did.total', 10 * workloads]) },
-    { name: 'lookup of a workload', run: request('lookup', ['did.total', 10], { name: 'spiffe://example.org/service-0/host-0' }) },
+    {
+      name: 'lookup of a workload',
+      run: request('lookup', ['did.total', 10], { name: 'spiffe://example.org/service-0/host-0' }),
+    },
     { name: 'principal: host', run: request('principal', ['holds.total', 2], { name: 'host-0', kind: 'entity' }) },
-    { name: 'principal: role', run: request('principal', ['did.total', 10 * perService], { name: 'auth/spiffe/role/service-0' }) },
-    { name: 'principal: policy', run: request('principal', ['did.total', 10 * perService], { name: 'sys/policies/acl/service-0' }) },
+    {
+      name: 'principal: role',
+      run: request('principal', ['did.total', 10 * perService], { name: 'auth/spiffe/role/service-0' }),
+    },
+    {
+      name: 'principal: policy',
+      run: request('principal', ['did.total', 10 * perService], { name: 'sys/policies/acl/service-0' }),
+    },
     { name: 'unused', aimMs: 5_000, run: request('unused', ['unused.secret.total', Math.floor(secrets / 2)]) },
     { name: 'tighten', run: request('tighten?policy=service-0', ['caller_count', perService]) },
-    { name: 'impact of deleting a policy', run: request('impact', ['caller_count', perService], deletion('sys/policies/acl/service-0')) },
-    { name: 'impact of deleting the mount', run: request('impact', ['caller_count', workloads], deletion('sys/mounts/secret')) },
+    {
+      name: 'impact of deleting a policy',
+      run: request('impact', ['caller_count', perService], deletion('sys/policies/acl/service-0')),
+    },
+    {
+      name: 'impact of deleting the mount',
+      run: request('impact', ['caller_count', workloads], deletion('sys/mounts/secret')),
+    },
     { name: 'plan that changes one policy', aimMs: 10_000, run: (leader) => plan(leader, policies, 1) },
     { name: 'plan that changes every policy', aimMs: 10_000, run: (leader) => plan(leader, policies, policies) },
   ];

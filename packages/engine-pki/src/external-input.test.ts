@@ -39,7 +39,6 @@ const address = {
   postal_code: '1',
 };
 
-// biome-ignore format: a table
 test.for<readonly [string, IssuanceRequest, string]>([
   ['a forbidden common name in the body', { csr: '/', body: { common_name: 'bank.test' } }, 'not allowed'],
   ['a forbidden BMPString common name', { csr: '/CN=bank.test -config bmp' }, 'bank.test not allowed'],
@@ -48,57 +47,166 @@ test.for<readonly [string, IssuanceRequest, string]>([
   ['a forbidden user ID in the CSR', { csr: `${web}/UID=ann` }, 'ann is not allowed'],
   ['an underscore if hostnames are enforced', { role: anyName, csr: san('DNS:db_1.example.com') }, 'not a hostname'],
   ['an underscore in another domain', { role: relaxed, csr: san('DNS:db_1.bank.test') }, 'allowed domains'],
-  ['a forbidden wildcard with an underscore', { role: { ...relaxed, allow_wildcard_certificates: false }, csr: san('DNS:*.db_1.example.com') }, 'wildcards'],
+  [
+    'a forbidden wildcard with an underscore',
+    { role: { ...relaxed, allow_wildcard_certificates: false }, csr: san('DNS:*.db_1.example.com') },
+    'wildcards',
+  ],
   ['a partial wildcard that covers other domains', { role: relaxed, csr: san('DNS:*example.com') }, 'allowed domains'],
   ['two wildcards in a common name', { role: { ...anyName, ...relaxed }, csr: '/CN=*.*.test' }, 'not allowed'],
   ['an address as the common name of a domain role', { csr: '/CN=127.0.0.9' }, 'not allowed'],
-  ['a forbidden address as the common name', { role: { ...anyName, allow_ip_sans: false }, csr: '/CN=127.0.0.9' }, 'not allowed'],
-  ['a forbidden address as a DNS name', { role: { ...anyName, allowed_ip_sans_cidr: '127.0.1.0/24' }, csr: san('DNS:127.0.0.9') }, 'not allowed'],
-  ['an otherName that is not UTF-8', { role: { allowed_other_sans: '*' }, csr: san('otherName:1.2.3;IA5:a') }, 'UTF8String'],
+  [
+    'a forbidden address as the common name',
+    { role: { ...anyName, allow_ip_sans: false }, csr: '/CN=127.0.0.9' },
+    'not allowed',
+  ],
+  [
+    'a forbidden address as a DNS name',
+    { role: { ...anyName, allowed_ip_sans_cidr: '127.0.1.0/24' }, csr: san('DNS:127.0.0.9') },
+    'not allowed',
+  ],
+  [
+    'an otherName that is not UTF-8',
+    { role: { allowed_other_sans: '*' }, csr: san('otherName:1.2.3;IA5:a') },
+    'UTF8String',
+  ],
   ['an intermediate without any name', { ...fromCsr, csr: '/' }, 'common_name'],
-  ['other_sans that sign-verbatim would omit', { path: 'sign-verbatim', csr: web, body: { other_sans: '1.2.3;UTF8:a' } }, 'other_sans'],
+  [
+    'other_sans that sign-verbatim would omit',
+    { path: 'sign-verbatim', csr: web, body: { other_sans: '1.2.3;UTF8:a' } },
+    'other_sans',
+  ],
   ['another issuer in the body', { path: fromCsr.path, csr: web, body: { issuer_ref: 'other' } }, 'issuer/other/'],
-  ['an unknown policy qualifier', { role: { policy_identifiers: '[{"oid":"1.2.3","url":"a"}]' } }, 'policy_identifiers'],
+  [
+    'an unknown policy qualifier',
+    { role: { policy_identifiers: '[{"oid":"1.2.3","url":"a"}]' } },
+    'policy_identifiers',
+  ],
   ['malformed policy JSON', { role: { policy_identifiers: '[{' } }, 'policy_identifiers'],
 ])('rejects %s', async ([, request, message]) => {
-  await expect(issueAndDescribeWithOpenssl(request)).rejects.toMatchObject({ code: 'invalid-input', message: expect.stringContaining(message) });
+  await expect(issueAndDescribeWithOpenssl(request)).rejects.toMatchObject({
+    code: 'invalid-input',
+    message: expect.stringContaining(message),
+  });
 });
 
-// biome-ignore format: a table
 test.for<readonly [string, IssuanceRequest, string | RegExp]>([
-  ['a common name that is only in the body', { csr: '/', body: { common_name: 'web.example.com' } }, /Subject: CN=web.example.com\n.*Warnings: none/s],
-  ['a serialNumber and user ID in the CSR', { role: { allowed_serial_numbers: '*', allowed_user_ids: '*' }, csr: `${web}/serialNumber=SN42/UID=ann` }, /serialNumber=SN42,UID=ann\n.*Warnings: none/s],
+  [
+    'a common name that is only in the body',
+    { csr: '/', body: { common_name: 'web.example.com' } },
+    /Subject: CN=web.example.com\n.*Warnings: none/s,
+  ],
+  [
+    'a serialNumber and user ID in the CSR',
+    { role: { allowed_serial_numbers: '*', allowed_user_ids: '*' }, csr: `${web}/serialNumber=SN42/UID=ann` },
+    /serialNumber=SN42,UID=ann\n.*Warnings: none/s,
+  ],
   ['a CSR signed with SHA-1', { csr: `${web} -sha1` }, 'ecdsa-with-SHA256'],
   ['a CSR after text and a public key', { csr: `${web} -text -pubkey` }, 'DNS:web.example.com'],
   ['a BMPString subject', { role: { ...anyName, ...relaxed }, csr: '/CN=Łódź -config bmp' }, 'Subject: CN=Łódź\n'],
   ['a T61String subject', { role: { ...anyName, ...relaxed }, csr: '/CN=Jørn -config t61' }, 'Subject: CN=Jørn\n'],
-  ['several common names, keeping the last', { csr: `/CN=Users${web}` }, /Subject: CN=web.example.com\n.*Warnings: .*CN=Users/s],
-  ['an underscore in any name', { role: { ...anyName, ...relaxed }, csr: san('DNS:db_1.shop.test') }, 'DNS:db_1.shop.test'],
-  ['an underscore in a subdomain', { role: relaxed, body: { common_name: 'a_1.example.com', alt_names: 'B_1.example.com' } }, '\nDNS:b_1.example.com\n'],
+  [
+    'several common names, keeping the last',
+    { csr: `/CN=Users${web}` },
+    /Subject: CN=web.example.com\n.*Warnings: .*CN=Users/s,
+  ],
+  [
+    'an underscore in any name',
+    { role: { ...anyName, ...relaxed }, csr: san('DNS:db_1.shop.test') },
+    'DNS:db_1.shop.test',
+  ],
+  [
+    'an underscore in a subdomain',
+    { role: relaxed, body: { common_name: 'a_1.example.com', alt_names: 'B_1.example.com' } },
+    '\nDNS:b_1.example.com\n',
+  ],
   ['a partial wildcard', { role: relaxed, csr: san('DNS:w*.example.com') }, 'DNS:w*.example.com'],
-  ['a Kubernetes node name in a subdomain', { role: relaxed, csr: '/CN=system:node:a.example.com' }, 'CN=system:node:a.example.com'],
-  ['a capital in an internationalized name', { body: { common_name: 'Bücher.example.com' } }, 'DNS:xn--bcher-kva.example.com'],
-  ['an address as the common name', { role: anyName, body: { common_name: '127.0.0.9', ip_sans: '127.0.0.9' } }, '\nIP Address:127.0.0.9\n'],
+  [
+    'a Kubernetes node name in a subdomain',
+    { role: relaxed, csr: '/CN=system:node:a.example.com' },
+    'CN=system:node:a.example.com',
+  ],
+  [
+    'a capital in an internationalized name',
+    { body: { common_name: 'Bücher.example.com' } },
+    'DNS:xn--bcher-kva.example.com',
+  ],
+  [
+    'an address as the common name',
+    { role: anyName, body: { common_name: '127.0.0.9', ip_sans: '127.0.0.9' } },
+    '\nIP Address:127.0.0.9\n',
+  ],
   ['an address as a DNS name', { role: anyName, csr: san('DNS:127.0.0.9') }, 'DNS:127.0.0.9'],
   ['a number as the common name', { role: anyName, csr: '/CN=12345' }, 'CN=12345'],
   ['a common name of over 64 characters', { body: { common_name: longName } }, `CN=${longName}`],
-  ['other_sans next to a CSR', { role: { allowed_other_sans: '*' }, csr: web, body: { other_sans: '1.2.3;UTF8:a' } }, /othername: ?1.2.3:+a/],
-  ['a registered ID, with a warning', { csr: san('RID:1.2.3') }, /\nDNS:web.example.com\n.*Warnings: .*alternative names/s],
+  [
+    'other_sans next to a CSR',
+    { role: { allowed_other_sans: '*' }, csr: web, body: { other_sans: '1.2.3;UTF8:a' } },
+    /othername: ?1.2.3:+a/,
+  ],
+  [
+    'a registered ID, with a warning',
+    { csr: san('RID:1.2.3') },
+    /\nDNS:web.example.com\n.*Warnings: .*alternative names/s,
+  ],
   ['a custom extension, with a warning', { csr: `${web} -addext 1.2.3.4=ASN1:NULL` }, /Warnings: .*1.2.3.4/],
   ['a postal code that is a JSON number', { role: { postal_code: 12345 }, csr: web }, 'postalCode=12345'],
   ['a country name', { role: { country: 'Norway' }, csr: web }, 'C=Norway'],
-  ["a full subject, in Vault's order", { role: address, csr: web }, 'Subject: C=NO,ST=P,L=L,street=S,postalCode=1,O=O,OU=a+OU=b,CN=web'],
-  ['NonRepudiation', { role: { key_usage: 'DigitalSignature,NonRepudiation' }, csr: web }, 'Digital Signature, Non Repudiation'],
-  ['empty role settings and key_bits for Ed25519', { role: { key_type: 'ed25519', key_bits: 2048, cn_validations: [], issuer_ref: '' }, body: { common_name: 'a.example.com' } }, 'ED25519'],
+  [
+    "a full subject, in Vault's order",
+    { role: address, csr: web },
+    'Subject: C=NO,ST=P,L=L,street=S,postalCode=1,O=O,OU=a+OU=b,CN=web',
+  ],
+  [
+    'NonRepudiation',
+    { role: { key_usage: 'DigitalSignature,NonRepudiation' }, csr: web },
+    'Digital Signature, Non Repudiation',
+  ],
+  [
+    'empty role settings and key_bits for Ed25519',
+    {
+      role: { key_type: 'ed25519', key_bits: 2048, cn_validations: [], issuer_ref: '' },
+      body: { common_name: 'a.example.com' },
+    },
+    'ED25519',
+  ],
   ["the role's issuer in the body", { csr: web, body: { issuer_ref: 'root' } }, 'Warnings: none'],
-  ['names that repeat a verbatim CSR', { path: 'sign-verbatim', csr: san('DNS:a.test,RID:1.2.3'), body: { common_name: 'web.example.com', alt_names: 'a.test', ip_sans: '', exclude_cn_from_sans: 'true' } }, /Registered ID:1.2.3.*Warnings: none/s],
-  ['a CA CSR with only a URI', { ...fromCsr, csr: '/ -addext subjectAltName=URI:spiffe://a.consul' }, 'Alternative Name: critical\nURI:spiffe://a.consul\n'],
+  [
+    'names that repeat a verbatim CSR',
+    {
+      path: 'sign-verbatim',
+      csr: san('DNS:a.test,RID:1.2.3'),
+      body: { common_name: 'web.example.com', alt_names: 'a.test', ip_sans: '', exclude_cn_from_sans: 'true' },
+    },
+    /Registered ID:1.2.3.*Warnings: none/s,
+  ],
+  [
+    'a CA CSR with only a URI',
+    { ...fromCsr, csr: '/ -addext subjectAltName=URI:spiffe://a.consul' },
+    'Alternative Name: critical\nURI:spiffe://a.consul\n',
+  ],
   ["a CA CSR's name constraints", { ...fromCsr, csr: constrained }, 'Permitted:\nDNS:a.test'],
-  ["name constraints that replace a CA CSR's", { ...fromCsr, csr: constrained, body: { ...fromCsr.body, permitted_dns_domains: 'b.test' } }, /^(?!.*DNS:a.test).*DNS:b.test.*Warnings: .*2.5.29.30/s],
-  ["a CA CSR's key usage", { ...fromCsr, csr: '/CN=Sub -addext keyUsage=digitalSignature' }, 'Digital Signature, Certificate Sign, CRL Sign'],
+  [
+    "name constraints that replace a CA CSR's",
+    { ...fromCsr, csr: constrained, body: { ...fromCsr.body, permitted_dns_domains: 'b.test' } },
+    /^(?!.*DNS:a.test).*DNS:b.test.*Warnings: .*2.5.29.30/s,
+  ],
+  [
+    "a CA CSR's key usage",
+    { ...fromCsr, csr: '/CN=Sub -addext keyUsage=digitalSignature' },
+    'Digital Signature, Certificate Sign, CRL Sign',
+  ],
   ['an intermediate without a common name', { path: generate, body: { key_type: 'ec' } }, 'Subject:\n'],
-  ['key_usage for an intermediate CSR', { path: generate, body: { key_type: 'ec', key_usage: 'DigitalSignature' } }, 'Digital Signature, Certificate Sign'],
-  ['a root with only an organization', { path: 'root/generate/internal', body: { key_type: 'ec', organization: 'Shop' } }, 'Issuer: O=Shop\n'],
+  [
+    'key_usage for an intermediate CSR',
+    { path: generate, body: { key_type: 'ec', key_usage: 'DigitalSignature' } },
+    'Digital Signature, Certificate Sign',
+  ],
+  [
+    'a root with only an organization',
+    { path: 'root/generate/internal', body: { key_type: 'ec', organization: 'Shop' } },
+    'Issuer: O=Shop\n',
+  ],
 ])('accepts %s', async ([, request, expected]) => {
   expect(await issueAndDescribeWithOpenssl(request)).toMatch(expected);
 });

@@ -4,14 +4,41 @@ import { computeLeafTtlSecondsMax, type Lifetime, planRotation } from './rotatio
 
 const current = { startMs: 0, endMs: 600 };
 
-// biome-ignore format: a table, one row for each case
 test.each([
   ['prepares at half of the lifetime', undefined, 10, 'prepare', 300, false],
   ['activates at two thirds', { startMs: 300, endMs: 900, distributedMs: 350 }, 310, 'activate', 400, false],
-  ['waits for verifiers to fetch a late successor', { startMs: 390, endMs: 990, distributedMs: 440 }, 410, 'activate', 440, true],
-  ['waits for at most half of the remaining time', { startMs: 500, endMs: 1100, distributedMs: 700 }, 510, 'activate', 550, true],
-  ['does not wait if the authority has expired', { startMs: 700, endMs: 1300, distributedMs: 800 }, 700, 'activate', 650, true],
-  ['activates a short-lived successor early', { startMs: 300, endMs: 330, distributedMs: 0 }, 300, 'activate', 310, false],
+  [
+    'waits for verifiers to fetch a late successor',
+    { startMs: 390, endMs: 990, distributedMs: 440 },
+    410,
+    'activate',
+    440,
+    true,
+  ],
+  [
+    'waits for at most half of the remaining time',
+    { startMs: 500, endMs: 1100, distributedMs: 700 },
+    510,
+    'activate',
+    550,
+    true,
+  ],
+  [
+    'does not wait if the authority has expired',
+    { startMs: 700, endMs: 1300, distributedMs: 800 },
+    700,
+    'activate',
+    650,
+    true,
+  ],
+  [
+    'activates a short-lived successor early',
+    { startMs: 300, endMs: 330, distributedMs: 0 },
+    300,
+    'activate',
+    310,
+    false,
+  ],
   ['replaces an expired successor', { startMs: 100, endMs: 130, distributedMs: 0 }, 130, 'prepare', 130, false],
 ])('%s', (_name, next, nowMs, nextStep, dueMs, isDelayed) => {
   const stage = nextStep === 'prepare' ? 'active' : 'prepared';

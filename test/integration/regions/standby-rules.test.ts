@@ -113,20 +113,39 @@ const root = { common_name: 'root', key_type: 'ec', ttl: '48h' };
 const plaintext = 'aGVsbG8=';
 const oidcKey = { algorithm: 'ES256', rotation_period: '1h', verification_ttl: '1h' };
 
-// biome-ignore format: a table, one row for each engine
 test.for<{ engine: Engine; before: Request[]; refused: Request[]; allowed: Request[]; rotatesAfterHours?: number }>([
   {
     engine: transit,
-    before: [['write', 'keys/app', { auto_rotate_period: '1h' }], ['write', 'keys/app/rotate']],
-    refused: [['write', 'keys/new'], ['write', 'keys/app/rotate'], ['write', 'encrypt/new', { plaintext }]],
-    allowed: [['write', 'encrypt/app', { plaintext }], ['write', 'keys/app/config', { min_decryption_version: 2 }]],
+    before: [
+      ['write', 'keys/app', { auto_rotate_period: '1h' }],
+      ['write', 'keys/app/rotate'],
+    ],
+    refused: [
+      ['write', 'keys/new'],
+      ['write', 'keys/app/rotate'],
+      ['write', 'encrypt/new', { plaintext }],
+    ],
+    allowed: [
+      ['write', 'encrypt/app', { plaintext }],
+      ['write', 'keys/app/config', { min_decryption_version: 2 }],
+    ],
     rotatesAfterHours: 2,
   },
   {
     engine: pki,
-    before: [['write', 'root/generate/internal', root], ['write', 'roles/web', { allow_any_name: true, key_type: 'ec', ttl: '1h' }]],
-    refused: [['write', 'root/rotate/internal', root], ['write', 'intermediate/generate/internal', root]],
-    allowed: [['write', 'issue/web', { common_name: 'web' }], ['write', 'issuer/default/revoke'], ['delete', 'root']],
+    before: [
+      ['write', 'root/generate/internal', root],
+      ['write', 'roles/web', { allow_any_name: true, key_type: 'ec', ttl: '1h' }],
+    ],
+    refused: [
+      ['write', 'root/rotate/internal', root],
+      ['write', 'intermediate/generate/internal', root],
+    ],
+    allowed: [
+      ['write', 'issue/web', { common_name: 'web' }],
+      ['write', 'issuer/default/revoke'],
+      ['delete', 'root'],
+    ],
   },
   {
     engine: ssh,
@@ -143,7 +162,10 @@ test.for<{ engine: Engine; before: Request[]; refused: Request[]; allowed: Reque
   {
     engine: identity,
     before: [['write', 'oidc/key/app', oidcKey]],
-    refused: [['write', 'oidc/key/new', oidcKey], ['write', 'oidc/key/app/rotate']],
+    refused: [
+      ['write', 'oidc/key/new', oidcKey],
+      ['write', 'oidc/key/app/rotate'],
+    ],
     allowed: [['write', 'oidc/key/app', { allowed_client_ids: ['one'] }]],
     rotatesAfterHours: 2,
   },

@@ -110,7 +110,6 @@ describe('parameter constraints', () => {
   const denied = (values: Body): Body => ({ denied_parameters: values });
   const allowed = (values: Body): Body => ({ allowed_parameters: { ...values, '*': [] } });
 
-  // biome-ignore format: a table of path, constraint, rejected body and accepted body
   test.each<[string, Body, Body, Body]>([
     [role, denied({ token_policies: ['admin'] }), { token_policies: 'Admin' }, { token_policies: 'Web' }],
     [role, denied({ token_policies: ['admin'] }), { token_policies: [' admin'] }, { token_policies: [' web'] }],
@@ -124,7 +123,12 @@ describe('parameter constraints', () => {
     [role, denied({ bind_secret_id: ['F'] }), { bind_secret_id: false }, { bind_secret_id: true }],
     [role, denied({ secret_id_ttl: [0] }), { secret_id_ttl: '500ms' }, { secret_id_ttl: '1s' }],
     [role, denied({ secret_id_num_uses: [0] }), { secret_id_num_uses: ' -00' }, { secret_id_num_uses: '01' }],
-    [role, allowed({ token_policies: ['web-*'] }), { token_policies: 'web-a,admin' }, { token_policies: 'web-a,web-b' }],
+    [
+      role,
+      allowed({ token_policies: ['web-*'] }),
+      { token_policies: 'web-a,admin' },
+      { token_policies: 'web-a,web-b' },
+    ],
     [role, allowed({ token_policies: [['web']] }), { policies: 'admin' }, { policies: ['web'] }],
     [role, { required_parameters: ['token_ttl'] }, { token_ttl: null }, { token_ttl: 1 }],
     [role, { required_parameters: ['token_ttl'] }, {}, { token_ttl: '' }],
@@ -132,18 +136,58 @@ describe('parameter constraints', () => {
     [create, denied({ meta: [{ a: 'b' }] }), { meta: 'a=b' }, { meta: 'a=c' }],
     ['identity/entity', denied({ policies: ['kv'] }), { policies: '\u212av' }, { policies: 'web' }],
     ['pki/revoke', denied({ serial_number: ['0a:1b'] }), { serial_number: '0A-1B' }, { serial_number: '0a-1c' }],
-    ['pki/issue/r', denied({ common_name: ['*.prod.test'] }), { common_name: 'a.PROD.test' }, { common_name: 'a.test' }],
-    ['pki/issue/r', denied({ alt_names: ['xn--bcher-kva.test'] }), { alt_names: 'bücher.test' }, { alt_names: 'a.test' }],
+    [
+      'pki/issue/r',
+      denied({ common_name: ['*.prod.test'] }),
+      { common_name: 'a.PROD.test' },
+      { common_name: 'a.test' },
+    ],
+    [
+      'pki/issue/r',
+      denied({ alt_names: ['xn--bcher-kva.test'] }),
+      { alt_names: 'bücher.test' },
+      { alt_names: 'a.test' },
+    ],
     ['pki/issue/r', denied({ ip_sans: ['::1'] }), { ip_sans: '0::0:1' }, { ip_sans: '127.0.0.1' }],
-    ['pki/roles/r', denied({ key_usage: ['CertSign'] }), { key_usage: 'KeyUsageCertSign' }, { key_usage: 'KeyAgreement' }],
+    [
+      'pki/roles/r',
+      denied({ key_usage: ['CertSign'] }),
+      { key_usage: 'KeyUsageCertSign' },
+      { key_usage: 'KeyAgreement' },
+    ],
     ['pki/issue-many/r', denied({ ttl: [] }), { requests: [{ ttl: 1 }] }, { requests: [{}] }],
-    ['spiffe/role/r/mintx509', allowed({ workload: [{ name: 'web' }] }), { requests: { workload: { name: 'db' } } }, { requests: { workload: { name: 'web' } } }],
-    ['spiffe/role/r/mintx509', denied({ workload: ['name=db*'] }), { workload: { name: 'db1' } }, { workload: { name: 'web' } }],
-    ['ssh/sign/r', allowed({ valid_principals: ['web-*'] }), { valid_principals: 'web-a,root' }, { valid_principals: 'web-a' }],
+    [
+      'spiffe/role/r/mintx509',
+      allowed({ workload: [{ name: 'web' }] }),
+      { requests: { workload: { name: 'db' } } },
+      { requests: { workload: { name: 'web' } } },
+    ],
+    [
+      'spiffe/role/r/mintx509',
+      denied({ workload: ['name=db*'] }),
+      { workload: { name: 'db1' } },
+      { workload: { name: 'web' } },
+    ],
+    [
+      'ssh/sign/r',
+      allowed({ valid_principals: ['web-*'] }),
+      { valid_principals: 'web-a,root' },
+      { valid_principals: 'web-a' },
+    ],
     ['transit/sign/k', denied({ hash_algorithm: ['sha1'] }), { urlalgorithm: 'sha1' }, { algorithm: 'sha2-256' }],
-    ['transit/decrypt/k', allowed({ context: ['YQ=='] }), { batch_input: [{ context: 'yQ==' }] }, { batch_input: [{ context: 'YQ==' }] }],
+    [
+      'transit/decrypt/k',
+      allowed({ context: ['YQ=='] }),
+      { batch_input: [{ context: 'yQ==' }] },
+      { batch_input: [{ context: 'YQ==' }] },
+    ],
     ['transit/decrypt/k', denied({ context: ['YQ=='] }), { context: 'YR==' }, { context: 'Yg==' }],
-    ['transit/decrypt/k', denied({ associated_data: ['YWJj'] }), { batch_input: [{ associated_data: 'YW\nJj' }] }, { associated_data: 'YWJk' }],
+    [
+      'transit/decrypt/k',
+      denied({ associated_data: ['YWJj'] }),
+      { batch_input: [{ associated_data: 'YW\nJj' }] },
+      { associated_data: 'YWJk' },
+    ],
     ['transit/sign/k', denied({ input: ['YWJj*'] }), { input: 'Y\rWJjZA==' }, { input: 'YWJk' }],
     ['sys/remount', denied({ from: ['prod'] }), { from: 'prod//' }, { from: 'test/' }],
     ['kv/a', denied({ a: ['x'] }), { a: 'x' }, { a: 'X' }],

@@ -68,13 +68,32 @@ describe('mounts', () => {
     expect(await read('sys/mounts/moved')).toMatchObject({ config: { max_lease_ttl: 0 } });
   });
 
-  // biome-ignore format: a table of constraint, rejected body and accepted body
   test.each<[Body, Body, Body]>([
-    [{ denied_parameters: { max_lease_ttl: [] } }, { config: { max_lease_ttl: '1h' } }, { config: { max_lease_ttl: '0s' } }],
-    [{ denied_parameters: { max_lease_ttl: ['1h'] } }, { config: { max_lease_ttl: '60m' } }, { config: { max_lease_ttl: '2h' } }],
-    [{ allowed_parameters: { max_lease_ttl: ['1h'], '*': [] } }, { config: { max_lease_ttl: '2h' } }, { config: { max_lease_ttl: '1h' } }],
-    [{ denied_parameters: { max_lease_ttl: ['1h'] } }, { config: [{}, { max_lease_ttl: '1h' }] }, { config: [{ max_lease_ttl: '2h' }] }],
-    [{ denied_parameters: { options: [{ version: '2' }] } }, { options: [{ version: 2 }] }, { options: [{ version: 1 }] }],
+    [
+      { denied_parameters: { max_lease_ttl: [] } },
+      { config: { max_lease_ttl: '1h' } },
+      { config: { max_lease_ttl: '0s' } },
+    ],
+    [
+      { denied_parameters: { max_lease_ttl: ['1h'] } },
+      { config: { max_lease_ttl: '60m' } },
+      { config: { max_lease_ttl: '2h' } },
+    ],
+    [
+      { allowed_parameters: { max_lease_ttl: ['1h'], '*': [] } },
+      { config: { max_lease_ttl: '2h' } },
+      { config: { max_lease_ttl: '1h' } },
+    ],
+    [
+      { denied_parameters: { max_lease_ttl: ['1h'] } },
+      { config: [{}, { max_lease_ttl: '1h' }] },
+      { config: [{ max_lease_ttl: '2h' }] },
+    ],
+    [
+      { denied_parameters: { options: [{ version: '2' }] } },
+      { options: [{ version: 2 }] },
+      { options: [{ version: 1 }] },
+    ],
     [{ denied_parameters: { type: ['pki'] } }, { type: 'plugin', plugin_name: 'pki' }, { plugin_name: '' }],
     [{ denied_parameters: { type: ['kv'] } }, { type: 'generic' }, { type: 'kv-v2' }],
   ])('enabling with %j rejects %j and accepts %j', async (constraint, rejected, accepted) => {
@@ -154,18 +173,30 @@ describe('aliases and batch forms', () => {
     expect(await send(request, body)).not.toBe(403);
   });
 
-  // biome-ignore format: a table of rules, request and body
   test.each<[Body, string, Body?]>([
-    [{ 'auth/approle/role/+': { ...all, required_parameters: ['token_ttl'] }, 'auth/approle/role/+/role-id': all }, 'GET auth/approle/role/web/role-id'],
+    [
+      { 'auth/approle/role/+': { ...all, required_parameters: ['token_ttl'] }, 'auth/approle/role/+/role-id': all },
+      'GET auth/approle/role/web/role-id',
+    ],
     [{ 'sys/*': deny, 'sys/leases/renew': all }, 'POST sys/leases/renew'],
     [{ 'pki/*': deny, 'pki/issue-many/web': all }, 'POST pki/issue-many/web'],
     [{ 'pki/*': all, 'pki/issue-many/*': deny, 'pki/issuer/*': deny }, 'POST pki/issue/web'],
-    [{ 'auth/userpass/users/*': deny, 'auth/userpass/users/ann/password': all }, 'POST auth/userpass/users/ann/password'],
+    [
+      { 'auth/userpass/users/*': deny, 'auth/userpass/users/ann/password': all },
+      'POST auth/userpass/users/ann/password',
+    ],
     [{ 'sys/mounts/*': deny, 'sys/auth/*': all }, 'POST sys/auth/userpass/tune'],
-    [{ 'sys/mounts/*': { ...all, allowed_parameters: { type: ['kv'] } }, 'sys/auth/*': all }, 'POST sys/auth/second', { type: 'userpass' }],
+    [
+      { 'sys/mounts/*': { ...all, allowed_parameters: { type: ['kv'] } }, 'sys/auth/*': all },
+      'POST sys/auth/second',
+      { type: 'userpass' },
+    ],
     [{ 'sys/leases/*': deny, 'sys/leases/revoke-prefix/db/*': all }, 'POST sys/leases/revoke-prefix/db/creds'],
     [{ 'sys/leases/revoke-force/*': deny, 'sys/leases/*': all }, 'POST sys/leases/revoke-prefix/db'],
-    [{ 'sys/leases/renew': { ...all, required_parameters: ['lease_id'] }, 'sys/leases/renew/*': all }, 'POST sys/leases/renew/db/creds/a/1'],
+    [
+      { 'sys/leases/renew': { ...all, required_parameters: ['lease_id'] }, 'sys/leases/renew/*': all },
+      'POST sys/leases/renew/db/creds/a/1',
+    ],
   ])('%j allows %s', async (rules, request, body) => {
     await setRules(rules);
     expect(await send(request, body)).not.toBe(403);

@@ -120,37 +120,165 @@ describe('check', () => {
     ]);
   });
 
-  // biome-ignore format: a table, one row for each piece
   test.each<[string, (shop: Shop) => Promise<unknown>, ...string[]]>([
-    ['the owner group is deleted', ({ admin }) => admin.send('DELETE', 'identity/group/name/shop'), 'warning owner shop: .*does not exist'],
-    ['the owner lost a need', ({ admin }) => admin.write('sys/policies/acl/shop', { policy: secretRules + rule('pki/issue/web', 'update') }), 'warning owner shop: .*database/creds/orders'],
-    ['the login mount is replaced', ({ admin }) => admin.send('DELETE', 'sys/auth/spiffe').then(() => admin.write('sys/auth/spiffe', { type: 'spiffe' })).then(() => admin.write('auth/spiffe/config', { trust_domain: 'example.org', profile: 'local', mount: 'spiffe', audience: 'lockstep' })), 'failed derived auth/spiffe/role/service-shop-orders: it is missing', 'failed login .*does not exist'],
-    ['no host is enrolled', ({ admin }) => admin.write('sys/hosts/groups/web/remove', { name: 'web-1' }), 'failed place web: no host is enrolled'],
+    [
+      'the owner group is deleted',
+      ({ admin }) => admin.send('DELETE', 'identity/group/name/shop'),
+      'warning owner shop: .*does not exist',
+    ],
+    [
+      'the owner lost a need',
+      ({ admin }) => admin.write('sys/policies/acl/shop', { policy: secretRules + rule('pki/issue/web', 'update') }),
+      'warning owner shop: .*database/creds/orders',
+    ],
+    [
+      'the login mount is replaced',
+      ({ admin }) =>
+        admin
+          .send('DELETE', 'sys/auth/spiffe')
+          .then(() => admin.write('sys/auth/spiffe', { type: 'spiffe' }))
+          .then(() =>
+            admin.write('auth/spiffe/config', {
+              trust_domain: 'example.org',
+              profile: 'local',
+              mount: 'spiffe',
+              audience: 'lockstep',
+            }),
+          ),
+      'failed derived auth/spiffe/role/service-shop-orders: it is missing',
+      'failed login .*does not exist',
+    ],
+    [
+      'no host is enrolled',
+      ({ admin }) => admin.write('sys/hosts/groups/web/remove', { name: 'web-1' }),
+      'failed place web: no host is enrolled',
+    ],
     ['no agent names the service', ({ host }) => report(host, []), 'failed place web: no agent in the group names'],
     ['the only host is contained', ({ admin }) => contain(admin, 'host:web-1'), 'failed place web: contained: web-1$'],
-    ['one of two hosts is contained', ({ admin }) => enrollHost(admin, 'web-2', [{}]).then(() => contain(admin, 'host:web-2')), 'warning place web: contained: web-2$'],
-    ['an agent fails', ({ host }) => report(host, [{ ready: false, error: 'no space left' }]), 'failed place web-1: .*no space left'],
-    ['an agent has an old definition', ({ team }) => team.write(path, { ...orders, peers: [] }), 'warning place web-1: as of .*s ago, .*not yet reported version 2'],
-    ['an error is older than the definition', ({ host, team }) => report(host, [{ ready: false, error: 'old' }]).then(() => team.write(path, { ...orders, peers: [] })), 'warning place web-1: .*not yet reported version 2[^:]*$'],
-    ['an agent cannot read the new definition', ({ host, team }) => team.write(path, { ...orders, peers: [] }).then(() => report(host, [{ version: 0, ready: false, error: 'new' }])), 'failed place web-1: .*new$'],
-    ['the service was denied', ({ host }) => logInOnHost(host, 'web', 'shop-orders').then((service) => service.call('GET', 'flat/a')), 'warning denial flat/a: read was refused .*s ago: .*policy'],
-    ['the login mount has no audience', ({ admin }) => admin.write('auth/spiffe/config', { audience: [] }), 'failed login .*no audience'],
-    ['the login mount has another source', ({ admin }) => admin.write('auth/spiffe/config', { mount: 'absent' }), 'failed login .*no trust bundle'],
-    ['the service is contained', ({ admin }) => contain(admin, 'spiffe-id:spiffe://example.org/service/shop-orders'), 'failed login .*contained', 'failed identity .*contained'],
+    [
+      'one of two hosts is contained',
+      ({ admin }) => enrollHost(admin, 'web-2', [{}]).then(() => contain(admin, 'host:web-2')),
+      'warning place web: contained: web-2$',
+    ],
+    [
+      'an agent fails',
+      ({ host }) => report(host, [{ ready: false, error: 'no space left' }]),
+      'failed place web-1: .*no space left',
+    ],
+    [
+      'an agent has an old definition',
+      ({ team }) => team.write(path, { ...orders, peers: [] }),
+      'warning place web-1: as of .*s ago, .*not yet reported version 2',
+    ],
+    [
+      'an error is older than the definition',
+      ({ host, team }) =>
+        report(host, [{ ready: false, error: 'old' }]).then(() => team.write(path, { ...orders, peers: [] })),
+      'warning place web-1: .*not yet reported version 2[^:]*$',
+    ],
+    [
+      'an agent cannot read the new definition',
+      ({ host, team }) =>
+        team
+          .write(path, { ...orders, peers: [] })
+          .then(() => report(host, [{ version: 0, ready: false, error: 'new' }])),
+      'failed place web-1: .*new$',
+    ],
+    [
+      'the service was denied',
+      ({ host }) => logInOnHost(host, 'web', 'shop-orders').then((service) => service.call('GET', 'flat/a')),
+      'warning denial flat/a: read was refused .*s ago: .*policy',
+    ],
+    [
+      'the login mount has no audience',
+      ({ admin }) => admin.write('auth/spiffe/config', { audience: [] }),
+      'failed login .*no audience',
+    ],
+    [
+      'the login mount has another source',
+      ({ admin }) => admin.write('auth/spiffe/config', { mount: 'absent' }),
+      'failed login .*no trust bundle',
+    ],
+    [
+      'the service is contained',
+      ({ admin }) => contain(admin, 'spiffe-id:spiffe://example.org/service/shop-orders'),
+      'failed login .*contained',
+      'failed identity .*contained',
+    ],
     ['its entity is disabled', (shop) => editEntity(shop, { disabled: true }), 'failed login .*entity is disabled'],
-    ['a policy of its entity denies a secret', (shop) => shop.admin.write('sys/policies/acl/no', { policy: rule('flat/shop/old', 'deny') }).then(() => editEntity(shop, { policies: ['no'] })), 'failed secret flat/shop/old: .*may not read flat/shop/old'],
-    ['a secret is missing', ({ admin }) => admin.send('DELETE', 'secret/metadata/shop/orders'), 'failed secret secret/shop/orders: the secret does not exist'],
-    ['a secret is deleted', ({ admin }) => admin.send('DELETE', 'secret/data/shop/orders'), 'failed secret secret/shop/orders: the latest version is deleted'],
-    ['a field is null', ({ admin }) => admin.write('secret/data/shop/orders', { data: { key: null, a: 1 } }), 'failed secret secret/shop/orders: .*no field "key"'],
-    ['an unversioned secret is missing', ({ admin }) => admin.send('DELETE', 'flat/shop/old'), 'failed secret flat/shop/old: the secret does not exist'],
-    ['a mount is disabled', ({ admin }) => admin.send('DELETE', 'sys/mounts/flat'), 'failed derived .*no secrets engine', 'failed secret flat/shop/old: .*no secrets engine'],
-    ['the database role is deleted', ({ admin }) => admin.send('DELETE', 'database/roles/orders'), 'failed database database/creds/orders: the role does not exist'],
-    ['the connection does not allow the role', ({ admin }) => configureDatabase(admin, { allowed_roles: 'other' }), 'failed database .*not an allowed role'],
-    ['the database refuses the administrator', ({ admin }) => configureDatabase(admin, { password: 'wrong' }), 'failed database database/creds/orders: .*(password|login)'],
-    ['the database is down', ({ admin }) => configureDatabase(admin, { connection_url: 'postgresql://{{username}}:{{password}}@127.0.0.1:1/postgres', ...database.admin }), 'failed database database/creds/orders'],
-    ['the issuer may not issue', ({ admin }) => admin.send('PATCH', 'pki/issuer/default', { usage: 'read-only' }), 'failed certificate pki/issue/web: .*may not issue'],
-    ['the PKI role is narrowed', ({ admin }) => admin.send('PATCH', 'pki/roles/web', { allowed_domains: ['example.net'] }), 'warning certificate pki/issue/web: .*refuses'],
-    ['a peer is deleted', ({ team }) => team.send('DELETE', 'sys/services/shop-web'), 'warning peer shop-web: there is no such service'],
+    [
+      'a policy of its entity denies a secret',
+      (shop) =>
+        shop.admin
+          .write('sys/policies/acl/no', { policy: rule('flat/shop/old', 'deny') })
+          .then(() => editEntity(shop, { policies: ['no'] })),
+      'failed secret flat/shop/old: .*may not read flat/shop/old',
+    ],
+    [
+      'a secret is missing',
+      ({ admin }) => admin.send('DELETE', 'secret/metadata/shop/orders'),
+      'failed secret secret/shop/orders: the secret does not exist',
+    ],
+    [
+      'a secret is deleted',
+      ({ admin }) => admin.send('DELETE', 'secret/data/shop/orders'),
+      'failed secret secret/shop/orders: the latest version is deleted',
+    ],
+    [
+      'a field is null',
+      ({ admin }) => admin.write('secret/data/shop/orders', { data: { key: null, a: 1 } }),
+      'failed secret secret/shop/orders: .*no field "key"',
+    ],
+    [
+      'an unversioned secret is missing',
+      ({ admin }) => admin.send('DELETE', 'flat/shop/old'),
+      'failed secret flat/shop/old: the secret does not exist',
+    ],
+    [
+      'a mount is disabled',
+      ({ admin }) => admin.send('DELETE', 'sys/mounts/flat'),
+      'failed derived .*no secrets engine',
+      'failed secret flat/shop/old: .*no secrets engine',
+    ],
+    [
+      'the database role is deleted',
+      ({ admin }) => admin.send('DELETE', 'database/roles/orders'),
+      'failed database database/creds/orders: the role does not exist',
+    ],
+    [
+      'the connection does not allow the role',
+      ({ admin }) => configureDatabase(admin, { allowed_roles: 'other' }),
+      'failed database .*not an allowed role',
+    ],
+    [
+      'the database refuses the administrator',
+      ({ admin }) => configureDatabase(admin, { password: 'wrong' }),
+      'failed database database/creds/orders: .*(password|login)',
+    ],
+    [
+      'the database is down',
+      ({ admin }) =>
+        configureDatabase(admin, {
+          connection_url: 'postgresql://{{username}}:{{password}}@127.0.0.1:1/postgres',
+          ...database.admin,
+        }),
+      'failed database database/creds/orders',
+    ],
+    [
+      'the issuer may not issue',
+      ({ admin }) => admin.send('PATCH', 'pki/issuer/default', { usage: 'read-only' }),
+      'failed certificate pki/issue/web: .*may not issue',
+    ],
+    [
+      'the PKI role is narrowed',
+      ({ admin }) => admin.send('PATCH', 'pki/roles/web', { allowed_domains: ['example.net'] }),
+      'warning certificate pki/issue/web: .*refuses',
+    ],
+    [
+      'a peer is deleted',
+      ({ team }) => team.send('DELETE', 'sys/services/shop-web'),
+      'warning peer shop-web: there is no such service',
+    ],
   ])('names exactly what is wrong if %s', async (_case, damage, ...expected) => {
     const shop = await createShop();
     await damage(shop);

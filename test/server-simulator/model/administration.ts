@@ -52,12 +52,19 @@ function findRole({ issuers, login }: Tenant, issuer: Issuer): readonly [path: s
 }
 
 /** Token roles and the roles of auth methods ignore each other's fields. */
-// biome-ignore format: a table
 const formatTokenSettings = (terms: Terms): object => ({
-  token_ttl: terms.ttl, token_max_ttl: terms.maxTtl, token_explicit_max_ttl: terms.explicitMaxTtl, token_period: terms.period,
-  token_type: terms.type, token_num_uses: terms.uses, token_bound_cidrs: formatCidrs(terms),
-  token_policies: terms.policies, token_no_default_policy: !terms.hasDefaultPolicy,
-  allowed_policies: terms.policies, orphan: terms.isOrphan, renewable: terms.isRenewable,
+  token_ttl: terms.ttl,
+  token_max_ttl: terms.maxTtl,
+  token_explicit_max_ttl: terms.explicitMaxTtl,
+  token_period: terms.period,
+  token_type: terms.type,
+  token_num_uses: terms.uses,
+  token_bound_cidrs: formatCidrs(terms),
+  token_policies: terms.policies,
+  token_no_default_policy: !terms.hasDefaultPolicy,
+  allowed_policies: terms.policies,
+  orphan: terms.isOrphan,
+  renewable: terms.isRenewable,
 });
 
 export async function tune(model: Model, random: SeededRandom, tenant: Tenant, issuer: Issuer): Promise<void> {

@@ -11,10 +11,19 @@ import type { World } from '../world.ts';
 type Item = readonly [method: string, path: string, headers: { [name: string]: string }, body?: string];
 
 const origin = { address: '127.0.0.2', port: 1_234, forwardedChain: [Buffer.from('leaf'), Buffer.from('issuer')] };
-// biome-ignore format: a table
 const items: readonly Item[] = [
-  ['PUT', '/v1/a', { 'x-vault-token': 'a', 'x-vault-namespace': 'b', 'x-vault-wrap-ttl': '1m' }, '{"a":[1.10,18446744073709551615,"é😀"]}'],
-  ['PATCH', '/v1/A%20b', { 'content-type': 'application/merge-patch+json', 'idempotency-key': 'A' }, '{"a":null,"b":1e3}'],
+  [
+    'PUT',
+    '/v1/a',
+    { 'x-vault-token': 'a', 'x-vault-namespace': 'b', 'x-vault-wrap-ttl': '1m' },
+    '{"a":[1.10,18446744073709551615,"é😀"]}',
+  ],
+  [
+    'PATCH',
+    '/v1/A%20b',
+    { 'content-type': 'application/merge-patch+json', 'idempotency-key': 'A' },
+    '{"a":null,"b":1e3}',
+  ],
   ['POST', '/v1/a', { 'content-type': 'application/x-www-form-urlencoded', authorization: 'Bearer B' }, 'a=b+c&d=%26'],
   ['POST', '/v1/a', { 'content-type': 'application/ocsp-request' }, ' a\n'],
   ['GET', '/v1/a?version=2&b=%2B', { 'if-none-match': '"A"', 'x-lockstep-timeout': '5s' }],

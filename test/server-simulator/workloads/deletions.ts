@@ -11,10 +11,24 @@ interface Kind {
 
 type Write = readonly [path: string, data?: object];
 
-// biome-ignore format: a table
 const kinds: readonly Kind[] = [
-  { type: 'kv-v2', writes: [['metadata/#/a', { max_versions: 2 }], ['data/#/a', { data: {} }], ['destroy/#/a', { versions: [1] }]] },
-  { type: 'approle', writes: [['role/#'], ['role/#/secret-id'], ['role/#/secret-id', { ttl: '1h' }], ['role/#/role-id', { role_id: 'own' }]] },
+  {
+    type: 'kv-v2',
+    writes: [
+      ['metadata/#/a', { max_versions: 2 }],
+      ['data/#/a', { data: {} }],
+      ['destroy/#/a', { versions: [1] }],
+    ],
+  },
+  {
+    type: 'approle',
+    writes: [
+      ['role/#'],
+      ['role/#/secret-id'],
+      ['role/#/secret-id', { ttl: '1h' }],
+      ['role/#/role-id', { role_id: 'own' }],
+    ],
+  },
   { type: 'transit', writes: [['keys/#'], ['keys/#/rotate'], ['keys/#/config', { auto_rotate_period: '24h' }]] },
 ];
 

@@ -14,21 +14,29 @@ type Issuer = { readonly create: readonly Write[]; readonly configure: readonly 
 
 const tune: Write = ['sys/mounts/@/tune', {}, 'max_lease_ttl'];
 
-// biome-ignore format: a table
 const listIssuers = (public_key: string): { readonly [kind: string]: Issuer } => ({
   pki: {
-    create: [['sys/mounts/@', { type: 'pki' }], ['@/root/generate/internal', { common_name: 'a', key_type: 'ec', ttl: '700h' }]],
+    create: [
+      ['sys/mounts/@', { type: 'pki' }],
+      ['@/root/generate/internal', { common_name: 'a', key_type: 'ec', ttl: '700h' }],
+    ],
     configure: [['@/roles/a', { allow_any_name: true, key_type: 'ec' }, 'max_ttl'], tune],
     issue: ['@/issue/a', { common_name: 'a.test' }, 'ttl'],
   },
   spiffe: {
-    create: [['sys/mounts/@', { type: 'spiffe' }], ['@/config', { trust_domain: 'a.test', jwt_signing_algorithm: 'ES256', key_lifetime: '700h' }]],
+    create: [
+      ['sys/mounts/@', { type: 'spiffe' }],
+      ['@/config', { trust_domain: 'a.test', jwt_signing_algorithm: 'ES256', key_lifetime: '700h' }],
+    ],
     configure: [['@/role/a', { template: '/a' }, 'ttl'], tune],
     issue: ['@/role/a/mintx509', { public_key }, 'ttl'],
   },
   kv: {
     create: [['sys/mounts/@', { type: 'kv-v2' }]],
-    configure: [['@/config', {}, 'delete_version_after'], ['@/metadata/a', {}, 'delete_version_after']],
+    configure: [
+      ['@/config', {}, 'delete_version_after'],
+      ['@/metadata/a', {}, 'delete_version_after'],
+    ],
     issue: ['@/data/a', { data: {} }],
   },
 });

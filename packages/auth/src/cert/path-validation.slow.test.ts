@@ -25,13 +25,16 @@ const explicitPolicy = ca('policyConstraints=critical,requireExplicitPolicy:0', 
 /** A path validation test case. `chain` lists each certificate's extensions, from the trust anchor to the leaf. */
 type Case = readonly [name: string, isValid: boolean, chain: readonly string[], leafOptions?: string];
 
-// biome-ignore format: a table
 const cases: readonly Case[] = [
   ['a leaf without extensions', true, [ca(), '']],
   ['an intermediate without extensions', false, [ca(), '', web]],
   ['an anchor that is not a CA', false, ['basicConstraints=CA:false', web]],
   ['an anchor without keyCertSign', false, [ca('keyUsage=cRLSign'), web]],
-  ["a name outside the anchor's constraints", false, [permit('DNS:shop.test'), san('DNS:web.shop.test,DNS:pay.bank.test')]],
+  [
+    "a name outside the anchor's constraints",
+    false,
+    [permit('DNS:shop.test'), san('DNS:web.shop.test,DNS:pay.bank.test')],
+  ],
   ["a name within an intermediate's constraints", true, [ca(), permit('DNS:SHOP.test'), web]],
   ['an intermediate that widens constraints', false, [permit('DNS:bank.test'), permit('DNS:shop.test'), web]],
   ['a suffix that is not a subdomain', false, [permit('DNS:hop.test'), web]],
@@ -75,14 +78,33 @@ it.for(cases)('agrees with OpenSSL on %s', async ([, isValid, extensions, leafOp
 const buildNameList = (prefix: string): string =>
   Array.from({ length: 600 }, (_, index) => `${prefix}${index}.test`).join();
 
-// biome-ignore format: a table
 it.for<readonly [string, readonly string[], string]>([
-  ['a wildcard that covers an excluded name', [exclude('DNS:pay.shop.test'), san('DNS:*.shop.test')], 'invalid certificate'],
-  ['an excluded name with a trailing dot', [exclude('DNS:shop.test'), san('DNS:web.shop.test.')], 'invalid certificate'],
-  ['a mailbox below an excluded host', [exclude('email:shop.test'), san('email:ann@pay.shop.test')], 'invalid certificate'],
-  ['a URI below an excluded host', [exclude('URI:shop.test'), san('URI:spiffe://pay.shop.test/web')], 'invalid certificate'],
+  [
+    'a wildcard that covers an excluded name',
+    [exclude('DNS:pay.shop.test'), san('DNS:*.shop.test')],
+    'invalid certificate',
+  ],
+  [
+    'an excluded name with a trailing dot',
+    [exclude('DNS:shop.test'), san('DNS:web.shop.test.')],
+    'invalid certificate',
+  ],
+  [
+    'a mailbox below an excluded host',
+    [exclude('email:shop.test'), san('email:ann@pay.shop.test')],
+    'invalid certificate',
+  ],
+  [
+    'a URI below an excluded host',
+    [exclude('URI:shop.test'), san('URI:spiffe://pay.shop.test/web')],
+    'invalid certificate',
+  ],
   ['a leaf without the policy that the anchor requires', [explicitPolicy, web], 'invalid certificate'],
-  ['too many name comparisons', [ca(`nameConstraints=${buildNameList('excluded;DNS:a')}`), san(buildNameList('DNS:b'))], 'too complex'],
+  [
+    'too many name comparisons',
+    [ca(`nameConstraints=${buildNameList('excluded;DNS:a')}`), san(buildNameList('DNS:b'))],
+    'too complex',
+  ],
 ])('rejects %s', async ([, extensions, message], context) => {
   if (!hasOpenssl) context.skip('openssl is not installed');
   expect(await logIn(generateChain(extensions))).toContain(message);

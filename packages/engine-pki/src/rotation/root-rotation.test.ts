@@ -234,7 +234,6 @@ describe("an operator's changes", () => {
 });
 
 describe('rules', () => {
-  // biome-ignore format: a table, one row for each case
   test.each([
     ['config/rotation', { ttl: '59d' }, 'at most 472h0m0s in roles/web'],
     ['config/rotation', { ttl: 0 }, 'ttl must be set to at least 12s'],
@@ -245,7 +244,11 @@ describe('rules', () => {
     ['config/rotation', { parent: 'root/' }, 'parent must be another mount'],
     ['roles/long', { max_ttl: '21d' }, 'max_ttl must be set to at most 480h0m0s'],
     ['roles/unlimited', { ttl: '1h' }, 'max_ttl must be set to at most 480h0m0s'],
-    ['config/urls', { crl_distribution_points: 'http://pki.example.com/crl' }, '{{issuer_id}} in each of the crl_distribution_points'],
+    [
+      'config/urls',
+      { crl_distribution_points: 'http://pki.example.com/crl' },
+      '{{issuer_id}} in each of the crl_distribution_points',
+    ],
     ['config/urls', { issuing_certificates: 'http://pki.example.com/{{issuer_id}}' }, 'enable_templating=true'],
     ['rotation/taint', { issuer_ref: 'missing' }, 'unable to find PKI issuer'],
   ])('refuses %s %j', async (path, fields, message) => {

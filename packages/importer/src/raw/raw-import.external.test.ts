@@ -285,8 +285,20 @@ test.concurrent('every import route and password_hash need sudo', async () => {
     [node.http],
     (await cluster.write('auth/token/create', { policies: ['writer'] })).text('client_token'),
   );
-  // biome-ignore format: one list
-  const routes = ['sudo-transit/import/keys/a', 'sudo-pki/import/keys/a', 'sudo-pki/import/issuers/a', 'sudo-pki/import/certs', 'sudo-ssh/import/issuers/a', 'sudo-database/import/config/a', 'sudo-database/import/static-roles/a', 'sudo-database/import/take-over', 'auth/sudo-approle/import/secret-ids/a', 'auth/sudo-userpass/import/passwords/a', 'auth/sudo-cert/import/crls/a', 'auth/sudo-userpass/users/a'];
+  const routes = [
+    'sudo-transit/import/keys/a',
+    'sudo-pki/import/keys/a',
+    'sudo-pki/import/issuers/a',
+    'sudo-pki/import/certs',
+    'sudo-ssh/import/issuers/a',
+    'sudo-database/import/config/a',
+    'sudo-database/import/static-roles/a',
+    'sudo-database/import/take-over',
+    'auth/sudo-approle/import/secret-ids/a',
+    'auth/sudo-userpass/import/passwords/a',
+    'auth/sudo-cert/import/crls/a',
+    'auth/sudo-userpass/users/a',
+  ];
   const password_hash = `$2a$15$${'a'.repeat(53)}`;
   for (const route of routes) await expect(writer.write(route, { password_hash }), route).rejects.toThrow(/: 403 /);
   await expect(cluster.write('auth/sudo-userpass/import/passwords/a', { password_hash })).rejects.toThrow(
