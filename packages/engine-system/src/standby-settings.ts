@@ -17,13 +17,46 @@ const address = textField({
 });
 const ttl = durationField({ description: 'Duration of the waiver; at most 7 days', required: true });
 
-// biome-ignore format: a table, one row for each route
 export const standbySettingRoutes: readonly Route<SystemFact>[] = [
-  route.harmless({ operation: 'read', path: 'config/cluster-address', summary: "Read the cluster's stable address", fields: {}, handle: ({ state }) => ({ reply: { data: { address: readClusterAddress(state) } } }) }),
-  route.reviewed({ operation: 'write', path: 'config/cluster-address', summary: "Set the cluster's stable address, the default issuer of new JWT configurations", needsSudo: true, fields: { address }, handle: setAddress }),
-  route.harmless({ operation: 'read', path: 'regions/waiver', summary: 'Read when the waiver ends', fields: {}, handle: (call) => ({ reply: { data: { expire_time: formatWaiverEnd(call) } } }) }),
-  route.reviewed({ operation: 'write', path: 'regions/waiver', summary: 'Allow new keys and password rotations while a standby region is unavailable', needsSudo: true, isPriority: true, fields: { ttl }, handle: waive }),
-  route.reviewed({ operation: 'delete', path: 'regions/waiver', summary: 'End the waiver', needsSudo: true, fields: {}, handle: endWaiver }),
+  route.harmless({
+    operation: 'read',
+    path: 'config/cluster-address',
+    summary: "Read the cluster's stable address",
+    fields: {},
+    handle: ({ state }) => ({ reply: { data: { address: readClusterAddress(state) } } }),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'config/cluster-address',
+    summary: "Set the cluster's stable address, the default issuer of new JWT configurations",
+    needsSudo: true,
+    fields: { address },
+    handle: setAddress,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'regions/waiver',
+    summary: 'Read when the waiver ends',
+    fields: {},
+    handle: (call) => ({ reply: { data: { expire_time: formatWaiverEnd(call) } } }),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'regions/waiver',
+    summary: 'Allow new keys and password rotations while a standby region is unavailable',
+    needsSudo: true,
+    isPriority: true,
+    fields: { ttl },
+    handle: waive,
+  }),
+  route.reviewed({
+    operation: 'delete',
+    path: 'regions/waiver',
+    summary: 'End the waiver',
+    needsSudo: true,
+    fields: {},
+    handle: endWaiver,
+  }),
 ];
 
 /** Returns the cluster's stable base URL, without a trailing slash, or an empty string if none is set. */

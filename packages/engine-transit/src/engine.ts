@@ -351,8 +351,18 @@ export const transit: Engine = defineEngine<TransitFact>({
   irreplaceableLists: { keys: 'key versions' },
   facts: transitFacts,
   standby: {
-    // biome-ignore format: a list of globs
-    ordinaryWrites: ['encrypt/*', 'decrypt/*', 'rewrap/*', 'datakey/*', 'sign/*', 'verify/*', 'hmac/*', 'hash', 'random', '*/csr'],
+    ordinaryWrites: [
+      'encrypt/*',
+      'decrypt/*',
+      'rewrap/*',
+      'datakey/*',
+      'sign/*',
+      'verify/*',
+      'hmac/*',
+      'hash',
+      'random',
+      '*/csr',
+    ],
     keyFacts: { keyCreated: true, versionWritten: true },
   },
   vaultFields,

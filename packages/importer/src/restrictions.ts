@@ -17,13 +17,33 @@ import { ResponseError, type MigrationClient, getStringField } from './migration
  * Fields to ignore when comparing the source Vault with Lockstep. They either do not restrict access or were already
  * verified when they were copied.
  */
-// biome-ignore format: one row for each kind of object
 const exemptFields = {
-  tuning: ['description', 'options', 'force_no_cache', 'listing_visibility', 'plugin_version', 'audit_non_hmac_request_keys', 'audit_non_hmac_response_keys', 'passthrough_request_headers', 'allowed_response_headers'],
+  tuning: [
+    'description',
+    'options',
+    'force_no_cache',
+    'listing_visibility',
+    'plugin_version',
+    'audit_non_hmac_request_keys',
+    'audit_non_hmac_response_keys',
+    'passthrough_request_headers',
+    'allowed_response_headers',
+  ],
   quota: ['inheritable'],
   certConfig: ['ocsp_cache_size', 'role_cache_size', 'disable_binding'],
   transitKey: ['keys', 'latest_version', 'backup_info', 'restore_info'],
-  issuer: ['issuer_id', 'issuer_name', 'key_id', 'certificate', 'ca_chain', 'manual_chain', 'revocation_signature_algorithm', 'revoked', 'revocation_time', 'revocation_time_rfc3339'],
+  issuer: [
+    'issuer_id',
+    'issuer_name',
+    'key_id',
+    'certificate',
+    'ca_chain',
+    'manual_chain',
+    'revocation_signature_algorithm',
+    'revoked',
+    'revocation_time',
+    'revocation_time_rfc3339',
+  ],
 } as const;
 
 /**

@@ -49,26 +49,123 @@ interface ByAccessor {
   readonly secret_id_accessor: string;
 }
 
-// biome-ignore format: a table, one row for each route
 const roles: readonly Route<AppRoleFact>[] = [
-  route.harmless({ operation: 'list', path: 'role', summary: 'List roles', fields: paginationFields, handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }) }),
-  route.reviewed({ operation: 'write', path: 'role/:role_name', summary: 'Create or update a role', fields: { ...roleFields, ...nameFields }, exists: (call, fields) => appRoles.find(call.state, fields.role_name) !== undefined, form: { update: 'merge', common: [...tokenFormFields, 'secret_id_ttl', 'secret_id_num_uses'], actions: [{ title: 'Show the role ID', method: 'GET', path: 'role/{name}/role-id' }, { title: 'Generate a secret ID', method: 'POST', path: 'role/{name}/secret-id' }] }, handle: writeRole }),
-  route.harmless({ operation: 'read', path: 'role/:role_name', summary: 'Read a role', fields: nameFields, handle: readRole }),
-  route.reviewed({ operation: 'delete', path: 'role/:role_name', summary: 'Delete a role and all its secret IDs', fields: nameFields, handle: (call, fields) => deleteRole(call, fields.role_name) }),
+  route.harmless({
+    operation: 'list',
+    path: 'role',
+    summary: 'List roles',
+    fields: paginationFields,
+    handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'role/:role_name',
+    summary: 'Create or update a role',
+    fields: { ...roleFields, ...nameFields },
+    exists: (call, fields) => appRoles.find(call.state, fields.role_name) !== undefined,
+    form: {
+      update: 'merge',
+      common: [...tokenFormFields, 'secret_id_ttl', 'secret_id_num_uses'],
+      actions: [
+        { title: 'Show the role ID', method: 'GET', path: 'role/{name}/role-id' },
+        { title: 'Generate a secret ID', method: 'POST', path: 'role/{name}/secret-id' },
+      ],
+    },
+    handle: writeRole,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'role/:role_name',
+    summary: 'Read a role',
+    fields: nameFields,
+    handle: readRole,
+  }),
+  route.reviewed({
+    operation: 'delete',
+    path: 'role/:role_name',
+    summary: 'Delete a role and all its secret IDs',
+    fields: nameFields,
+    handle: (call, fields) => deleteRole(call, fields.role_name),
+  }),
 ];
 
-// biome-ignore format: a table, one row for each route
 const secretIds: readonly Route<AppRoleFact>[] = [
-  route.harmless({ operation: 'write', path: 'role/:role_name/secret-id', issues: 'secret-id', summary: 'Generate a secret ID', fields: { ...secretIdFields, ...nameFields }, onRepeat: 'supersede', handle: issueSecretId }),
-  route.harmless({ operation: 'write', path: 'role/:role_name/custom-secret-id', issues: 'secret-id', restrictedBy: ['role/:role_name/secret-id'], summary: 'Register a custom secret ID', fields: { ...secretIdFields, ...bySecretId }, onRepeat: 'supersede', handle: issueSecretId }),
-  route.harmless({ operation: 'list', path: 'role/:role_name/secret-id', summary: 'List secret ID accessors', lockExemption: 'revocation', fields: { ...paginationFields, ...nameFields }, handle: async (call, fields) => ({ reply: { data: { keys: await listNames(call, accessorPrefix(requireRole(call.state, fields.role_name).uid), fields) } } }) }),
-  route.harmless({ operation: 'write', path: 'role/:role_name/secret-id/lookup', summary: 'Look up a secret ID', lockExemption: 'revocation', fields: bySecretId, handle: (call, fields) => lookUp(call, findBySecretId(call, fields)) }),
-  route.harmless({ operation: 'write', path: 'role/:role_name/secret-id-accessor/lookup', summary: 'Look up a secret ID by accessor', lockExemption: 'revocation', fields: byAccessor, handle: (call, fields) => lookUp(call, requireByAccessor(call, fields)) }),
+  route.harmless({
+    operation: 'write',
+    path: 'role/:role_name/secret-id',
+    issues: 'secret-id',
+    summary: 'Generate a secret ID',
+    fields: { ...secretIdFields, ...nameFields },
+    onRepeat: 'supersede',
+    handle: issueSecretId,
+  }),
+  route.harmless({
+    operation: 'write',
+    path: 'role/:role_name/custom-secret-id',
+    issues: 'secret-id',
+    restrictedBy: ['role/:role_name/secret-id'],
+    summary: 'Register a custom secret ID',
+    fields: { ...secretIdFields, ...bySecretId },
+    onRepeat: 'supersede',
+    handle: issueSecretId,
+  }),
+  route.harmless({
+    operation: 'list',
+    path: 'role/:role_name/secret-id',
+    summary: 'List secret ID accessors',
+    lockExemption: 'revocation',
+    fields: { ...paginationFields, ...nameFields },
+    handle: async (call, fields) => ({
+      reply: {
+        data: { keys: await listNames(call, accessorPrefix(requireRole(call.state, fields.role_name).uid), fields) },
+      },
+    }),
+  }),
+  route.harmless({
+    operation: 'write',
+    path: 'role/:role_name/secret-id/lookup',
+    summary: 'Look up a secret ID',
+    lockExemption: 'revocation',
+    fields: bySecretId,
+    handle: (call, fields) => lookUp(call, findBySecretId(call, fields)),
+  }),
+  route.harmless({
+    operation: 'write',
+    path: 'role/:role_name/secret-id-accessor/lookup',
+    summary: 'Look up a secret ID by accessor',
+    lockExemption: 'revocation',
+    fields: byAccessor,
+    handle: (call, fields) => lookUp(call, requireByAccessor(call, fields)),
+  }),
   ...(['write', 'delete'] as const).flatMap((operation) => [
-    route.reviewed({ operation, path: 'role/:role_name/secret-id/destroy', summary: 'Destroy a secret ID', lockExemption: 'revocation', fields: bySecretId, allowedWhenDiskFull: true, isPriority: true, handle: (call, fields) => destroy(findBySecretId(call, fields)) }),
-    route.reviewed({ operation, path: 'role/:role_name/secret-id-accessor/destroy', summary: 'Destroy a secret ID by accessor', lockExemption: 'revocation', fields: byAccessor, allowedWhenDiskFull: true, isPriority: true, handle: (call, fields) => destroy(requireByAccessor(call, fields)) }),
+    route.reviewed({
+      operation,
+      path: 'role/:role_name/secret-id/destroy',
+      summary: 'Destroy a secret ID',
+      lockExemption: 'revocation',
+      fields: bySecretId,
+      allowedWhenDiskFull: true,
+      isPriority: true,
+      handle: (call, fields) => destroy(findBySecretId(call, fields)),
+    }),
+    route.reviewed({
+      operation,
+      path: 'role/:role_name/secret-id-accessor/destroy',
+      summary: 'Destroy a secret ID by accessor',
+      lockExemption: 'revocation',
+      fields: byAccessor,
+      allowedWhenDiskFull: true,
+      isPriority: true,
+      handle: (call, fields) => destroy(requireByAccessor(call, fields)),
+    }),
   ]),
-  route.reviewed({ operation: 'write', path: 'tidy/secret-id', summary: 'Do nothing; expired secret IDs are deleted automatically', fields: {}, handle: () => tidyDecision }),
+  route.reviewed({
+    operation: 'write',
+    path: 'tidy/secret-id',
+    summary: 'Do nothing; expired secret IDs are deleted automatically',
+    fields: {},
+    handle: () => tidyDecision,
+  }),
 ];
 
 const login: Route<AppRoleFact> = route.harmless({

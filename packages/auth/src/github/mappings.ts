@@ -48,13 +48,32 @@ function createRoutes(map: MapName, noun: string): readonly Route<GithubFact>[] 
       reply: { data: { keys: await listNames(call, mappingStorageKey(map, ''), page) } },
     }),
   };
-  // biome-ignore format: a table, one row for each route
   return [
     route.harmless({ operation: 'list', ...list }),
     route.harmless({ operation: 'read', ...list }),
-    route.reviewed({ operation: 'write', path, summary: `Set a ${noun}'s policies`, fields: { key, value }, form: { noun: `${noun} mapping`, common: ['value'] }, exists: (call, fields) => findMapping(call.state, map, fields.key) !== undefined, handle: (_call, fields) => writeMapping({ map, ...fields }) }),
-    route.harmless({ operation: 'read', path, summary: `Read a ${noun}'s policies`, fields: { key }, handle: (call, fields) => readMapping(call, map, fields.key) }),
-    route.reviewed({ operation: 'delete', path, summary: `Delete a ${noun} mapping`, fields: { key }, handle: (_call, fields) => buildDeletion([{ type: 'mappingDeleted', map, key: fields.key }]) }),
+    route.reviewed({
+      operation: 'write',
+      path,
+      summary: `Set a ${noun}'s policies`,
+      fields: { key, value },
+      form: { noun: `${noun} mapping`, common: ['value'] },
+      exists: (call, fields) => findMapping(call.state, map, fields.key) !== undefined,
+      handle: (_call, fields) => writeMapping({ map, ...fields }),
+    }),
+    route.harmless({
+      operation: 'read',
+      path,
+      summary: `Read a ${noun}'s policies`,
+      fields: { key },
+      handle: (call, fields) => readMapping(call, map, fields.key),
+    }),
+    route.reviewed({
+      operation: 'delete',
+      path,
+      summary: `Delete a ${noun} mapping`,
+      fields: { key },
+      handle: (_call, fields) => buildDeletion([{ type: 'mappingDeleted', map, key: fields.key }]),
+    }),
   ];
 }
 

@@ -54,14 +54,53 @@ const connectionForm: FormHints = {
 const route = createRouteFactory<DatabaseFact>();
 const named = { name: nameField };
 
-// biome-ignore format: a table, one row for each route
 export const connectionRoutes: readonly Route<DatabaseFact>[] = [
-  route.harmless({ operation: 'list', path: 'config', summary: 'List connections', fields: listPageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNamesUnderPrefix(call, connectionStoragePrefix, page) } } }) }),
-  route.reviewed({ operation: 'write', path: 'config/:name', summary: 'Configure a database connection', fields: connectionFields, exists: (call, fields) => findConnection(call.state, fields.name) !== undefined, form: connectionForm, handle: writeConnection }),
-  route.harmless({ operation: 'read', path: 'config/:name', summary: 'Read a connection, without its secrets', fields: named, handle: readConnection }),
-  route.reviewed({ operation: 'delete', path: 'config/:name', summary: 'Delete a connection', fields: named, handle: deleteConnection }),
-  route.reviewed({ operation: 'write', path: 'reset/:name', summary: 'Reconnect to the database on every node', fields: named, handle: resetConnection }),
-  route.reviewed({ operation: 'write', path: 'rotate-root/:name', summary: 'Rotate the root password to a value that only the cluster knows', fields: named, handle: rotateRootPassword }),
+  route.harmless({
+    operation: 'list',
+    path: 'config',
+    summary: 'List connections',
+    fields: listPageFields,
+    handle: async (call, page) => ({
+      reply: { data: { keys: await listNamesUnderPrefix(call, connectionStoragePrefix, page) } },
+    }),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'config/:name',
+    summary: 'Configure a database connection',
+    fields: connectionFields,
+    exists: (call, fields) => findConnection(call.state, fields.name) !== undefined,
+    form: connectionForm,
+    handle: writeConnection,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'config/:name',
+    summary: 'Read a connection, without its secrets',
+    fields: named,
+    handle: readConnection,
+  }),
+  route.reviewed({
+    operation: 'delete',
+    path: 'config/:name',
+    summary: 'Delete a connection',
+    fields: named,
+    handle: deleteConnection,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'reset/:name',
+    summary: 'Reconnect to the database on every node',
+    fields: named,
+    handle: resetConnection,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'rotate-root/:name',
+    summary: 'Rotate the root password to a value that only the cluster knows',
+    fields: named,
+    handle: rotateRootPassword,
+  }),
 ];
 
 function readConnection(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {

@@ -43,12 +43,37 @@ const roleFields = {
   ...credentialFields,
 };
 
-// biome-ignore format: a table, one row for each route
 export const roleRoutes: readonly Route<DatabaseFact>[] = [
-  route.harmless({ operation: 'list', path: 'roles', summary: 'List roles', fields: listPageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNamesUnderPrefix(call, roleStoragePrefix, page) } } }) }),
-  route.reviewed({ operation: 'write', path: 'roles/:name', summary: 'Create or update a role', fields: roleFields, exists: (call, fields) => findRole(call.state, fields.name) !== undefined, form: { update: 'merge', common: ['db_name', 'creation_statements', 'default_ttl', 'max_ttl'], properties: { db_name: offerChoicesFrom('config') } }, handle: writeRole }),
+  route.harmless({
+    operation: 'list',
+    path: 'roles',
+    summary: 'List roles',
+    fields: listPageFields,
+    handle: async (call, page) => ({
+      reply: { data: { keys: await listNamesUnderPrefix(call, roleStoragePrefix, page) } },
+    }),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'roles/:name',
+    summary: 'Create or update a role',
+    fields: roleFields,
+    exists: (call, fields) => findRole(call.state, fields.name) !== undefined,
+    form: {
+      update: 'merge',
+      common: ['db_name', 'creation_statements', 'default_ttl', 'max_ttl'],
+      properties: { db_name: offerChoicesFrom('config') },
+    },
+    handle: writeRole,
+  }),
   route.harmless({ operation: 'read', path: 'roles/:name', summary: 'Read a role', fields: named, handle: readRole }),
-  route.reviewed({ operation: 'delete', path: 'roles/:name', summary: 'Delete a role; its accounts remain until their leases end', fields: named, handle: deleteRole }),
+  route.reviewed({
+    operation: 'delete',
+    path: 'roles/:name',
+    summary: 'Delete a role; its accounts remain until their leases end',
+    fields: named,
+    handle: deleteRole,
+  }),
 ];
 
 function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision<DatabaseFact> {

@@ -70,14 +70,60 @@ export const staticRoleFields = {
   credential_type: { ...credentialFields.credential_type, immutable: 'always' as const },
 };
 
-// biome-ignore format: a table, one row for each route
 export const staticRoleRoutes: readonly Route<DatabaseFact>[] = [
-  route.harmless({ operation: 'list', path: 'static-roles', summary: 'List static roles', fields: listPageFields, handle: async (call, page) => ({ reply: { data: { keys: await listNamesUnderPrefix(call, staticRoleStoragePrefix, page) } } }) }),
-  route.reviewed({ operation: 'write', path: 'static-roles/:name', summary: 'Create or update a static role; creation rotates the password by default', fields: staticRoleFields, exists: (call, fields) => findStaticRole(call.state, fields.name) !== undefined, form: { update: 'merge', common: ['db_name', 'username', 'rotation_period'], properties: { db_name: offerChoicesFrom('config') }, actions: [{ title: 'Rotate the password', method: 'POST', path: 'rotate-role/{name}' }] }, handle: writeStaticRole }),
-  route.harmless({ operation: 'read', path: 'static-roles/:name', summary: 'Read a static role', fields: named, handle: readStaticRole }),
-  route.reviewed({ operation: 'delete', path: 'static-roles/:name', summary: 'Delete a static role, leaving the account and its password unchanged', fields: named, handle: deleteStaticRole }),
-  route({ operation: 'read', path: 'static-creds/:name', uses: { name: { kind: 'engine-role', folder: 'static-roles/' } }, exposes: { kind: 'static-account', field: 'name', prefix: staticRoleStoragePrefix, countRotations }, summary: 'Read a static role\'s current credentials', fields: named, handle: readCredential }),
-  route.reviewed({ operation: 'write', path: 'rotate-role/:name', summary: 'Rotate a static role\'s credentials', fields: named, handle: rotateStaticRoleNow }),
+  route.harmless({
+    operation: 'list',
+    path: 'static-roles',
+    summary: 'List static roles',
+    fields: listPageFields,
+    handle: async (call, page) => ({
+      reply: { data: { keys: await listNamesUnderPrefix(call, staticRoleStoragePrefix, page) } },
+    }),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'static-roles/:name',
+    summary: 'Create or update a static role; creation rotates the password by default',
+    fields: staticRoleFields,
+    exists: (call, fields) => findStaticRole(call.state, fields.name) !== undefined,
+    form: {
+      update: 'merge',
+      common: ['db_name', 'username', 'rotation_period'],
+      properties: { db_name: offerChoicesFrom('config') },
+      actions: [{ title: 'Rotate the password', method: 'POST', path: 'rotate-role/{name}' }],
+    },
+    handle: writeStaticRole,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'static-roles/:name',
+    summary: 'Read a static role',
+    fields: named,
+    handle: readStaticRole,
+  }),
+  route.reviewed({
+    operation: 'delete',
+    path: 'static-roles/:name',
+    summary: 'Delete a static role, leaving the account and its password unchanged',
+    fields: named,
+    handle: deleteStaticRole,
+  }),
+  route({
+    operation: 'read',
+    path: 'static-creds/:name',
+    uses: { name: { kind: 'engine-role', folder: 'static-roles/' } },
+    exposes: { kind: 'static-account', field: 'name', prefix: staticRoleStoragePrefix, countRotations },
+    summary: "Read a static role's current credentials",
+    fields: named,
+    handle: readCredential,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'rotate-role/:name',
+    summary: "Rotate a static role's credentials",
+    fields: named,
+    handle: rotateStaticRoleNow,
+  }),
 ];
 
 async function writeStaticRole(

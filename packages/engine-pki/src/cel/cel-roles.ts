@@ -25,15 +25,59 @@ const program = objectField({
   description: 'CEL program: an expression and optional variables, a list of objects with name and expression',
 });
 
-// biome-ignore format: a table, one row for each route
 export const celRoutes: readonly Route<PkiFact>[] = [
-  route.harmless({ operation: 'list', path: 'cel/roles', summary: 'List CEL roles', fields: pageFields, handle: listCelRoles }),
-  route.harmless({ operation: 'read', path: 'cel/roles/:name', summary: 'Read a CEL role', fields: { name }, handle: readCelRole }),
-  route.reviewed({ operation: 'write', path: 'cel/roles/:name', summary: 'Create or replace a CEL role', fields: { name, cel_program: program }, handle: writeCelRole }),
-  route.reviewed({ operation: 'patch', path: 'cel/roles/:name', summary: 'Update the expression or variables of a CEL role', fields: { name, cel_program: program }, handle: patchCelRole }),
-  route.reviewed({ operation: 'delete', path: 'cel/roles/:name', summary: 'Delete a CEL role', fields: { name }, handle: deleteCelRole }),
-  route({ operation: 'write', path: 'cel/issue/:role', ...issuesWithCelRole, summary: 'Generate a key and certificate with a CEL role', fields: celIssueFields, onRepeat: 'supersede', handle: issueWithCelRole }),
-  route({ operation: 'write', path: 'cel/sign/:role', ...issuesWithCelRole, summary: 'Sign a CSR with a CEL role', fields: celIssueFields, handle: signWithCelRole }),
+  route.harmless({
+    operation: 'list',
+    path: 'cel/roles',
+    summary: 'List CEL roles',
+    fields: pageFields,
+    handle: listCelRoles,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'cel/roles/:name',
+    summary: 'Read a CEL role',
+    fields: { name },
+    handle: readCelRole,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'cel/roles/:name',
+    summary: 'Create or replace a CEL role',
+    fields: { name, cel_program: program },
+    handle: writeCelRole,
+  }),
+  route.reviewed({
+    operation: 'patch',
+    path: 'cel/roles/:name',
+    summary: 'Update the expression or variables of a CEL role',
+    fields: { name, cel_program: program },
+    handle: patchCelRole,
+  }),
+  route.reviewed({
+    operation: 'delete',
+    path: 'cel/roles/:name',
+    summary: 'Delete a CEL role',
+    fields: { name },
+    handle: deleteCelRole,
+  }),
+  route({
+    operation: 'write',
+    path: 'cel/issue/:role',
+    ...issuesWithCelRole,
+    summary: 'Generate a key and certificate with a CEL role',
+    fields: celIssueFields,
+    onRepeat: 'supersede',
+    handle: issueWithCelRole,
+  }),
+  route({
+    operation: 'write',
+    path: 'cel/sign/:role',
+    ...issuesWithCelRole,
+    summary: 'Sign a CSR with a CEL role',
+    fields: celIssueFields,
+    handle: signWithCelRole,
+  }),
 ];
 
 interface RoleName {

@@ -71,8 +71,19 @@ async function readKey(mount: RawMount, id: string): Promise<RawEntry> {
 }
 
 /** The fields of an issuer that its import route accepts unchanged. */
-// biome-ignore format: one list
-const issuerFields = ['certificate', 'issuer_name', 'usage', 'manual_chain', 'revocation_signature_algorithm', 'revocation_time', 'issuing_certificates', 'crl_distribution_points', 'delta_crl_distribution_points', 'ocsp_servers', 'enable_aia_url_templating'];
+const issuerFields = [
+  'certificate',
+  'issuer_name',
+  'usage',
+  'manual_chain',
+  'revocation_signature_algorithm',
+  'revocation_time',
+  'issuing_certificates',
+  'crl_distribution_points',
+  'delta_crl_distribution_points',
+  'ocsp_servers',
+  'enable_aia_url_templating',
+];
 
 async function readIssuer(mount: RawMount, id: string, source: JsonObject): Promise<RawEntry> {
   const crls = await mount.storage.read('crls/config');

@@ -15,13 +15,49 @@ import { parsePasswordPolicy } from './password-policy.ts';
 const route = createRouteFactory<PolicyFact>();
 const name = caseInsensitiveField(textField({ description: 'Name of the password policy', required: true }));
 
-// biome-ignore format: a table, one row for each route
 export const passwordRoutes: readonly Route<PolicyFact>[] = [
-  route.harmless({ operation: 'list', path: 'policies/password', summary: 'List the password policies', fields: {}, handle: listPasswordPolicies }),
-  route.harmless({ operation: 'read', path: 'policies/password/:name', summary: 'Read a password policy', fields: { name }, handle: (call, fields) => ({ reply: { data: { policy: requireText(call.state, fields.name) } } }) }),
-  route.reviewed({ operation: 'write', path: 'policies/password/:name', changes: 'nothing', summary: 'Create or replace a password policy', fields: { name, policy: textField({ description: 'The policy, in HCL or JSON', default: '', max: passwordPolicyBytesMax }) }, handle: writePasswordPolicy }),
-  route.reviewed({ operation: 'delete', path: 'policies/password/:name', summary: 'Delete a password policy', fields: { name }, handle: deletePasswordPolicy }),
-  route.harmless({ operation: 'read', path: 'policies/password/:name/generate', summary: 'Generate a password from a policy', fields: { name }, handle: (call, fields) => ({ isSecret: true, reply: { data: { password: generatePassword(call.random, loadPasswordPolicy(call.state, fields.name)) } } }) }),
+  route.harmless({
+    operation: 'list',
+    path: 'policies/password',
+    summary: 'List the password policies',
+    fields: {},
+    handle: listPasswordPolicies,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'policies/password/:name',
+    summary: 'Read a password policy',
+    fields: { name },
+    handle: (call, fields) => ({ reply: { data: { policy: requireText(call.state, fields.name) } } }),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'policies/password/:name',
+    changes: 'nothing',
+    summary: 'Create or replace a password policy',
+    fields: {
+      name,
+      policy: textField({ description: 'The policy, in HCL or JSON', default: '', max: passwordPolicyBytesMax }),
+    },
+    handle: writePasswordPolicy,
+  }),
+  route.reviewed({
+    operation: 'delete',
+    path: 'policies/password/:name',
+    summary: 'Delete a password policy',
+    fields: { name },
+    handle: deletePasswordPolicy,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'policies/password/:name/generate',
+    summary: 'Generate a password from a policy',
+    fields: { name },
+    handle: (call, fields) => ({
+      isSecret: true,
+      reply: { data: { password: generatePassword(call.random, loadPasswordPolicy(call.state, fields.name)) } },
+    }),
+  }),
 ];
 
 /** Reads and parses a stored password policy. Throws `not-found` if it does not exist. */

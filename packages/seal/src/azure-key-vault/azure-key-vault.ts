@@ -29,10 +29,17 @@ export interface AzureKeyVaultSettings {
 }
 
 /** The values of Vault's `environment`, with their endpoints. */
-// biome-ignore format: a table
-export const azureClouds: readonly { readonly name: RegExp; readonly resource: string; readonly authorityHost?: string }[] = [
+export const azureClouds: readonly {
+  readonly name: RegExp;
+  readonly resource: string;
+  readonly authorityHost?: string;
+}[] = [
   { name: /^AZURE(PUBLIC)?CLOUD$/i, resource: 'vault.azure.net' },
-  { name: /^AZUREUSGOVERNMENT(CLOUD)?$/i, resource: 'vault.usgovcloudapi.net', authorityHost: 'https://login.microsoftonline.us' },
+  {
+    name: /^AZUREUSGOVERNMENT(CLOUD)?$/i,
+    resource: 'vault.usgovcloudapi.net',
+    authorityHost: 'https://login.microsoftonline.us',
+  },
   { name: /^AZURECHINACLOUD$/i, resource: 'vault.azure.cn', authorityHost: 'https://login.chinacloudapi.cn' },
 ];
 

@@ -14,15 +14,47 @@ const route = createNodeRouteFactory<NodeContext>();
 const nodeField = textField({ description: 'Name or id of the node', required: true, max: 128 });
 const allNodesField = booleanField({ description: 'Also ask the other nodes', default: false });
 /** The routes that need a token, and whose data a bundle contains. */
-// biome-ignore format: one line
-const bundledRoutes = ['audit', 'config/state/sanitized', 'host-info', 'loggers', 'metrics', 'monitor', 'monitor/recent', 'seals'];
+const bundledRoutes = [
+  'audit',
+  'config/state/sanitized',
+  'host-info',
+  'loggers',
+  'metrics',
+  'monitor',
+  'monitor/recent',
+  'seals',
+];
 
 /** The routes that read other nodes' local data through this node, for clients that reach only a load balancer. */
-// biome-ignore format: a table, one row for each route
 export const clusterDiagnosticRoutes: readonly NodeRoute<NodeContext>[] = [
-  route.harmless({ operation: 'read', path: 'diagnostics', restrictedBy: ['audit', 'seals'], summary: 'Read the health, certificates, load and last snapshot of all nodes', access: 'token', isPriority: true, fields: {}, handle: (node, _fields, call) => readDiagnostics(node, call) }),
-  route.harmless({ operation: 'read', path: 'diagnostics/bundle/:node', restrictedBy: bundledRoutes, summary: "Read any node's status, metrics, configuration and latest log lines", access: 'sudo', fields: { node: nodeField }, handle: (node, values, call) => readBundle(node, values.node, call) }),
-  route.harmless({ operation: 'read', path: 'login-failures', summary: 'Read the latest failed logins, with their reasons', access: 'sudo', namespaces: 'any', fields: { all_nodes: allNodesField }, handle: (node, values, call) => readLoginFailures(node, values.all_nodes, call) }),
+  route.harmless({
+    operation: 'read',
+    path: 'diagnostics',
+    restrictedBy: ['audit', 'seals'],
+    summary: 'Read the health, certificates, load and last snapshot of all nodes',
+    access: 'token',
+    isPriority: true,
+    fields: {},
+    handle: (node, _fields, call) => readDiagnostics(node, call),
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'diagnostics/bundle/:node',
+    restrictedBy: bundledRoutes,
+    summary: "Read any node's status, metrics, configuration and latest log lines",
+    access: 'sudo',
+    fields: { node: nodeField },
+    handle: (node, values, call) => readBundle(node, values.node, call),
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'login-failures',
+    summary: 'Read the latest failed logins, with their reasons',
+    access: 'sudo',
+    namespaces: 'any',
+    fields: { all_nodes: allNodesField },
+    handle: (node, values, call) => readLoginFailures(node, values.all_nodes, call),
+  }),
 ];
 
 async function readDiagnostics(node: NodeContext, { request, authorizedAt }: NodeCall<'token'>): Promise<Reply> {

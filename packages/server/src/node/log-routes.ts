@@ -11,15 +11,64 @@ const name = textField({ description: 'Name of the logger', required: true });
 const level = logLevelField({ description: 'Log level: trace, debug, info, warn or error', required: true });
 
 /** The routes that read this node's logs and change their levels. */
-// biome-ignore format: a table, one row for each route
 export const logRoutes: readonly NodeRoute<NodeContext>[] = [
-  route.harmless({ operation: 'read', path: 'loggers', summary: "Read the levels of this node's loggers", access: 'token', fields: {}, handle: (node) => readLevels(node, loggerNames) }),
-  route.reviewed({ operation: 'write', path: 'loggers', summary: "Set the level of all of this node's loggers", access: 'token', fields: { level }, handle: (node, values) => changeLevels(node, loggerNames, values.level) }),
-  route.reviewed({ operation: 'delete', path: 'loggers', summary: "Revert all of this node's loggers to the configured level", access: 'token', fields: {}, handle: (node) => changeLevels(node, loggerNames, undefined) }),
-  route.harmless({ operation: 'read', path: 'loggers/:name', summary: 'Read the level of a logger', access: 'token', fields: { name }, handle: (node, values) => readLevels(node, selectLogger(values.name)) }),
-  route.reviewed({ operation: 'write', path: 'loggers/:name', summary: 'Set the level of a logger', access: 'token', fields: { name, level }, handle: (node, values) => changeLevels(node, selectLogger(values.name), values.level) }),
-  route.reviewed({ operation: 'delete', path: 'loggers/:name', summary: 'Revert a logger to the configured level', access: 'token', fields: { name }, handle: (node, values) => changeLevels(node, selectLogger(values.name), undefined) }),
-  route.harmless({ operation: 'read', path: 'monitor/recent', restrictedBy: ['monitor'], summary: "Read this node's latest log lines", access: 'token', fields: {}, handle: readRecentLines }),
+  route.harmless({
+    operation: 'read',
+    path: 'loggers',
+    summary: "Read the levels of this node's loggers",
+    access: 'token',
+    fields: {},
+    handle: (node) => readLevels(node, loggerNames),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'loggers',
+    summary: "Set the level of all of this node's loggers",
+    access: 'token',
+    fields: { level },
+    handle: (node, values) => changeLevels(node, loggerNames, values.level),
+  }),
+  route.reviewed({
+    operation: 'delete',
+    path: 'loggers',
+    summary: "Revert all of this node's loggers to the configured level",
+    access: 'token',
+    fields: {},
+    handle: (node) => changeLevels(node, loggerNames, undefined),
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'loggers/:name',
+    summary: 'Read the level of a logger',
+    access: 'token',
+    fields: { name },
+    handle: (node, values) => readLevels(node, selectLogger(values.name)),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'loggers/:name',
+    summary: 'Set the level of a logger',
+    access: 'token',
+    fields: { name, level },
+    handle: (node, values) => changeLevels(node, selectLogger(values.name), values.level),
+  }),
+  route.reviewed({
+    operation: 'delete',
+    path: 'loggers/:name',
+    summary: 'Revert a logger to the configured level',
+    access: 'token',
+    fields: { name },
+    handle: (node, values) => changeLevels(node, selectLogger(values.name), undefined),
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'monitor/recent',
+    restrictedBy: ['monitor'],
+    summary: "Read this node's latest log lines",
+    access: 'token',
+    fields: {},
+    handle: readRecentLines,
+  }),
 ];
 
 function readLevels({ log }: NodeContext, loggers: readonly LoggerName[]): Reply {

@@ -29,20 +29,75 @@ const formatField = textField({
 });
 
 /** The node-local routes, which bypass the engines. `node.ts` dispatches them even while the node is sealed. */
-// biome-ignore format: a table, one row for each route
 export const nodeRoutes: RouteTable<NodeRoute<NodeContext>> = new RouteTable([
-  route.harmless({ operation: 'read', path: 'health', summary: 'Check the health of this node, reported in the status code', access: 'public', isPriority: true, namespaces: 'ignored', fields: healthFields, handle: handleHealth }),
-  route.harmless({ operation: 'read', path: 'leader', summary: 'Read the current leader', access: 'public', isPriority: true, namespaces: 'ignored', fields: {}, handle: (node) => ({ kind: 'flat', status: 200, body: getLeaderStatus(node) }) }),
+  route.harmless({
+    operation: 'read',
+    path: 'health',
+    summary: 'Check the health of this node, reported in the status code',
+    access: 'public',
+    isPriority: true,
+    namespaces: 'ignored',
+    fields: healthFields,
+    handle: handleHealth,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'leader',
+    summary: 'Read the current leader',
+    access: 'public',
+    isPriority: true,
+    namespaces: 'ignored',
+    fields: {},
+    handle: (node) => ({ kind: 'flat', status: 200, body: getLeaderStatus(node) }),
+  }),
   ...sealRoutes,
-  route.reviewed({ operation: 'write', path: 'step-down', restrictedBy: ['cluster/transfer'], summary: 'Transfer leadership to another node', access: 'sudo', isPriority: true, fields: {}, handle: handleStepDown }),
-  route.harmless({ operation: 'read', path: 'metrics', summary: "Read this node's metrics in JSON or Prometheus format", access: 'metrics', isPriority: true, fields: { format: formatField }, handle: (node, { format }) => handleMetrics(node, format) }),
-  route.harmless({ operation: 'read', path: 'host-info', summary: "Read this node's processors, memory and data disk", access: 'token', fields: {}, handle: handleHostInfo }),
-  route.harmless({ operation: 'read', path: 'config/state/sanitized', summary: "Read this node's configuration, without secrets", access: 'token', fields: {}, handle: handleSanitizedConfig }),
+  route.reviewed({
+    operation: 'write',
+    path: 'step-down',
+    restrictedBy: ['cluster/transfer'],
+    summary: 'Transfer leadership to another node',
+    access: 'sudo',
+    isPriority: true,
+    fields: {},
+    handle: handleStepDown,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'metrics',
+    summary: "Read this node's metrics in JSON or Prometheus format",
+    access: 'metrics',
+    isPriority: true,
+    fields: { format: formatField },
+    handle: (node, { format }) => handleMetrics(node, format),
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'host-info',
+    summary: "Read this node's processors, memory and data disk",
+    access: 'token',
+    fields: {},
+    handle: handleHostInfo,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'config/state/sanitized',
+    summary: "Read this node's configuration, without secrets",
+    access: 'token',
+    fields: {},
+    handle: handleSanitizedConfig,
+  }),
   ...logRoutes,
   ...clusterDiagnosticRoutes,
   monitorRoute,
   ...features.flatMap(listNodeRoutes),
-  route.reviewed({ operation: 'write', path: 'storage/raft/compact', summary: 'Compact the Raft log', access: 'sudo', fields: {}, handle: async (node) => ({ data: { compacted_index: await node.compact() } }) }),
+  route.reviewed({
+    operation: 'write',
+    path: 'storage/raft/compact',
+    summary: 'Compact the Raft log',
+    access: 'sudo',
+    fields: {},
+    handle: async (node) => ({ data: { compacted_index: await node.compact() } }),
+  }),
 ]);
 
 /** Paths whose request bodies are streamed to the handler, because they are too large to buffer. */

@@ -69,13 +69,51 @@ const unsealFields = {
 };
 
 /** The routes that initialize, unseal and seal a node. */
-// biome-ignore format: a table, one row for each route
 export const sealRoutes: readonly NodeRoute<NodeContext>[] = [
-  route.harmless({ operation: 'read', path: 'seal-status', summary: 'Read the seal status and unseal progress of this node', access: 'public', isPriority: true, namespaces: 'ignored', fields: {}, handle: (node) => toFlatReply(buildSealStatus(node)) }),
-  route.harmless({ operation: 'read', path: 'init', summary: 'Check whether the cluster is initialized', access: 'public', fields: {}, handle: (node) => toFlatReply({ initialized: node.sealController.isInitialized }) }),
-  route.reviewed({ operation: 'write', path: 'init', summary: "Initialize the cluster's keys and root token", access: 'public', fields: initFields, handle: async (node, values) => toFlatReply(await initialize(node, values)) }),
-  route.reviewed({ operation: 'write', path: 'unseal', summary: 'Submit an unseal key share', access: 'public', isPriority: true, fields: unsealFields, handle: async (node, values, { request }) => toFlatReply(await unseal(node, values, request.signal)) }),
-  route.reviewed({ operation: 'write', path: 'seal', summary: 'Seal this node', access: 'sudo', isPriority: true, fields: {}, handle: seal }),
+  route.harmless({
+    operation: 'read',
+    path: 'seal-status',
+    summary: 'Read the seal status and unseal progress of this node',
+    access: 'public',
+    isPriority: true,
+    namespaces: 'ignored',
+    fields: {},
+    handle: (node) => toFlatReply(buildSealStatus(node)),
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'init',
+    summary: 'Check whether the cluster is initialized',
+    access: 'public',
+    fields: {},
+    handle: (node) => toFlatReply({ initialized: node.sealController.isInitialized }),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'init',
+    summary: "Initialize the cluster's keys and root token",
+    access: 'public',
+    fields: initFields,
+    handle: async (node, values) => toFlatReply(await initialize(node, values)),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'unseal',
+    summary: 'Submit an unseal key share',
+    access: 'public',
+    isPriority: true,
+    fields: unsealFields,
+    handle: async (node, values, { request }) => toFlatReply(await unseal(node, values, request.signal)),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'seal',
+    summary: 'Seal this node',
+    access: 'sudo',
+    isPriority: true,
+    fields: {},
+    handle: seal,
+  }),
 ];
 
 function toFlatReply(body: JsonObject): NodeReply {

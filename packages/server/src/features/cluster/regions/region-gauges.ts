@@ -7,16 +7,35 @@ import { listRegionStatuses, type RegionStatus } from './region-status.ts';
 
 type GaugeRow = readonly [name: string, help: string, read: (region: RegionStatus, nextPrimary?: string) => number];
 
-// biome-ignore format: a table, one row for each gauge
 const rows: readonly GaugeRow[] = [
   ['lockstep_region_primary', '1 if the region is the primary', ({ role }) => Number(role === 'primary')],
   ['lockstep_region_standby', '1 if the region is a standby', ({ role }) => Number(role === 'standby')],
-  ['lockstep_region_switch_pending', '1 while a switch to the region is in progress', ({ name }, nextPrimary) => Number(name === nextPrimary)],
-  ['lockstep_region_lag_entries', 'Committed entries that are not yet on a majority of the region', ({ lag }) => lag.entries],
-  ['lockstep_region_lag_seconds', 'Age of the oldest committed entry that is not yet on a majority of the region', ({ lag }) => lag.ms / 1_000],
+  [
+    'lockstep_region_switch_pending',
+    '1 while a switch to the region is in progress',
+    ({ name }, nextPrimary) => Number(name === nextPrimary),
+  ],
+  [
+    'lockstep_region_lag_entries',
+    'Committed entries that are not yet on a majority of the region',
+    ({ lag }) => lag.entries,
+  ],
+  [
+    'lockstep_region_lag_seconds',
+    'Age of the oldest committed entry that is not yet on a majority of the region',
+    ({ lag }) => lag.ms / 1_000,
+  ],
   ['lockstep_region_members', 'Members of the region', ({ members }) => members.length],
-  ['lockstep_region_reachable_members', 'Members of the region that are in contact with the leader', ({ members }) => members.filter(({ isReachable }) => isReachable).length],
-  ['lockstep_region_sealed_members', 'Members of the region that report that they are sealed', ({ members }) => members.filter(({ isSealed }) => isSealed).length],
+  [
+    'lockstep_region_reachable_members',
+    'Members of the region that are in contact with the leader',
+    ({ members }) => members.filter(({ isReachable }) => isReachable).length,
+  ],
+  [
+    'lockstep_region_sealed_members',
+    'Members of the region that report that they are sealed',
+    ({ members }) => members.filter(({ isSealed }) => isSealed).length,
+  ],
 ];
 
 /** Registers the gauges with the label `region`. Only the leader reports them, and only if members have regions. */

@@ -24,12 +24,44 @@ const activationPaths = ['dr', 'performance'].flatMap((type) =>
  * Vault's replication paths, for existing monitors. As in Vault, the status needs no token. Each node answers from what
  * it knows itself, so a standby that is cut off still answers.
  */
-// biome-ignore format: a table, one row for each route
 export const vaultReplicationRoutes: readonly NodeRoute<ReplicationContext>[] = [
-  route.harmless({ operation: 'read', path: 'replication/status', summary: "Read this node's replication status in Vault's format", access: 'public', namespaces: 'ignored', fields: {}, handle: (node) => ({ data: buildCombinedStatus(node) }) }),
-  route.harmless({ operation: 'read', path: 'replication/dr/status', summary: "Read the status of this node's region in Vault's format", access: 'public', namespaces: 'ignored', fields: {}, handle: (node) => ({ data: buildDrStatus(node) }) }),
-  route.harmless({ operation: 'read', path: 'replication/performance/status', summary: 'Report that performance replication is disabled', access: 'public', namespaces: 'ignored', fields: {}, handle: () => ({ data: disabled }) }),
-  ...activationPaths.map((path) => route.reviewed({ operation: 'write', path, summary: 'Not supported: a standby region consists of members of the cluster', access: 'sudo', fields: {}, handle: refuseActivation })),
+  route.harmless({
+    operation: 'read',
+    path: 'replication/status',
+    summary: "Read this node's replication status in Vault's format",
+    access: 'public',
+    namespaces: 'ignored',
+    fields: {},
+    handle: (node) => ({ data: buildCombinedStatus(node) }),
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'replication/dr/status',
+    summary: "Read the status of this node's region in Vault's format",
+    access: 'public',
+    namespaces: 'ignored',
+    fields: {},
+    handle: (node) => ({ data: buildDrStatus(node) }),
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'replication/performance/status',
+    summary: 'Report that performance replication is disabled',
+    access: 'public',
+    namespaces: 'ignored',
+    fields: {},
+    handle: () => ({ data: disabled }),
+  }),
+  ...activationPaths.map((path) =>
+    route.reviewed({
+      operation: 'write',
+      path,
+      summary: 'Not supported: a standby region consists of members of the cluster',
+      access: 'sudo',
+      fields: {},
+      handle: refuseActivation,
+    }),
+  ),
 ];
 
 /** Returns the node's role in the terms of Vault's disaster recovery replication. */

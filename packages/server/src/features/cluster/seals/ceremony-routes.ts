@@ -79,15 +79,65 @@ function defineRekeyRoutes(
     await requireStandby(node.runtime, call.authorizedAt);
     return await run(node, step);
   };
-  // biome-ignore format: a table, one row for each route
   return [
-    route.harmless({ operation: 'read', path: init, summary: 'Read the progress of a rekey', access: 'token', fields: {}, handle: (node) => run(node, { of: 'rekey', step: 'read' }) }),
-    route.reviewed({ operation: 'write', path: init, summary: 'Start a rekey', access: 'sudo', fields: rekeyFields, handle: async (node, values) => await run(node, await parseRekeyStart(values)) }),
-    route.reviewed({ operation: 'write', path: update, summary: 'Submit an old share', access: 'sudo', waitsForStandby: true, fields: keyShareFields, handle: (node, share, call) => submit(node, { of: 'rekey', step: 'update', ...share }, call) }),
-    route.reviewed({ operation: 'delete', path: init, summary: 'Cancel the rekey', access: 'sudo', fields: {}, handle: (node) => run(node, { of: 'rekey', step: 'cancel' }) }),
-    route.harmless({ operation: 'read', path: verify, summary: 'Read the progress of the verification', access: 'token', fields: {}, handle: (node) => run(node, { of: 'rekey', step: 'read-verification' }) }),
-    route.reviewed({ operation: 'write', path: verify, summary: 'Submit a new share to verify it', access: 'sudo', waitsForStandby: true, fields: keyShareFields, handle: (node, share, call) => submit(node, { of: 'rekey', step: 'verify', ...share }, call) }),
-    route.reviewed({ operation: 'delete', path: verify, summary: 'Restart the verification', access: 'sudo', fields: {}, handle: (node) => run(node, { of: 'rekey', step: 'restart-verification' }) }),
+    route.harmless({
+      operation: 'read',
+      path: init,
+      summary: 'Read the progress of a rekey',
+      access: 'token',
+      fields: {},
+      handle: (node) => run(node, { of: 'rekey', step: 'read' }),
+    }),
+    route.reviewed({
+      operation: 'write',
+      path: init,
+      summary: 'Start a rekey',
+      access: 'sudo',
+      fields: rekeyFields,
+      handle: async (node, values) => await run(node, await parseRekeyStart(values)),
+    }),
+    route.reviewed({
+      operation: 'write',
+      path: update,
+      summary: 'Submit an old share',
+      access: 'sudo',
+      waitsForStandby: true,
+      fields: keyShareFields,
+      handle: (node, share, call) => submit(node, { of: 'rekey', step: 'update', ...share }, call),
+    }),
+    route.reviewed({
+      operation: 'delete',
+      path: init,
+      summary: 'Cancel the rekey',
+      access: 'sudo',
+      fields: {},
+      handle: (node) => run(node, { of: 'rekey', step: 'cancel' }),
+    }),
+    route.harmless({
+      operation: 'read',
+      path: verify,
+      summary: 'Read the progress of the verification',
+      access: 'token',
+      fields: {},
+      handle: (node) => run(node, { of: 'rekey', step: 'read-verification' }),
+    }),
+    route.reviewed({
+      operation: 'write',
+      path: verify,
+      summary: 'Submit a new share to verify it',
+      access: 'sudo',
+      waitsForStandby: true,
+      fields: keyShareFields,
+      handle: (node, share, call) => submit(node, { of: 'rekey', step: 'verify', ...share }, call),
+    }),
+    route.reviewed({
+      operation: 'delete',
+      path: verify,
+      summary: 'Restart the verification',
+      access: 'sudo',
+      fields: {},
+      handle: (node) => run(node, { of: 'rekey', step: 'restart-verification' }),
+    }),
   ];
 }
 
@@ -97,11 +147,31 @@ function defineGenerateRootRoutes(prefix: string): readonly NodeRoute<SealManage
     prefix === 'generate-root-token'
       ? (['token', 'sudo', 'enveloped'] as const)
       : (['generate-root', 'generate-root', 'flat'] as const);
-  // biome-ignore format: a table, one row for each route
   return [
-    route.harmless({ operation: 'read', path: `${prefix}/attempt`, summary: 'Read the progress of root token generation', access: readAccess, fields: {}, handle: (node) => runStep(node, { of: 'generate-root', step: 'read' }, format) }),
-    route.reviewed({ operation: 'write', path: `${prefix}/attempt`, summary: 'Start root token generation', access, fields: generateRootFields, handle: async (node, values) => await runStep(node, await parseGenerationStart(values), format) }),
-    route.reviewed({ operation: 'write', path: `${prefix}/update`, summary: 'Submit a key share for root token generation', access, fields: keyShareFields, handle: (node, share) => runStep(node, { of: 'generate-root', step: 'update', ...share }, format) }),
+    route.harmless({
+      operation: 'read',
+      path: `${prefix}/attempt`,
+      summary: 'Read the progress of root token generation',
+      access: readAccess,
+      fields: {},
+      handle: (node) => runStep(node, { of: 'generate-root', step: 'read' }, format),
+    }),
+    route.reviewed({
+      operation: 'write',
+      path: `${prefix}/attempt`,
+      summary: 'Start root token generation',
+      access,
+      fields: generateRootFields,
+      handle: async (node, values) => await runStep(node, await parseGenerationStart(values), format),
+    }),
+    route.reviewed({
+      operation: 'write',
+      path: `${prefix}/update`,
+      summary: 'Submit a key share for root token generation',
+      access,
+      fields: keyShareFields,
+      handle: (node, share) => runStep(node, { of: 'generate-root', step: 'update', ...share }, format),
+    }),
     route.reviewed({
       operation: 'delete',
       path: `${prefix}/attempt`,

@@ -28,15 +28,51 @@ const keyRotationFields = {
 };
 
 /** Routes for key rotation. The newest key version encrypts new data, and older versions still decrypt. */
-// biome-ignore format: a table, one row for each route
 export const keyRotationRoutes: readonly NodeRoute<SealManagementDependencies>[] = [
   ...defineAliases(['rotate', 'rotate/keyring'], (prefix) => [
-    route.reviewed({ operation: 'write', path: prefix, summary: 'Add a new encryption key; old keys still decrypt', access: 'sudo', waitsForStandby: true, fields: {}, handle: rotate }),
-    route.harmless({ operation: 'read', path: `${prefix}/config`, summary: 'Read the settings of automatic key rotation', access: 'sudo', fields: {}, handle: readConfig }),
-    route.reviewed({ operation: 'write', path: `${prefix}/config`, summary: 'Configure automatic key rotation', access: 'sudo', fields: keyRotationFields, handle: configure }),
+    route.reviewed({
+      operation: 'write',
+      path: prefix,
+      summary: 'Add a new encryption key; old keys still decrypt',
+      access: 'sudo',
+      waitsForStandby: true,
+      fields: {},
+      handle: rotate,
+    }),
+    route.harmless({
+      operation: 'read',
+      path: `${prefix}/config`,
+      summary: 'Read the settings of automatic key rotation',
+      access: 'sudo',
+      fields: {},
+      handle: readConfig,
+    }),
+    route.reviewed({
+      operation: 'write',
+      path: `${prefix}/config`,
+      summary: 'Configure automatic key rotation',
+      access: 'sudo',
+      fields: keyRotationFields,
+      handle: configure,
+    }),
   ]),
-  route.reviewed({ operation: 'write', path: 'rotate/root', summary: 'Replace the root key of a cluster without shares', access: 'sudo', waitsForStandby: true, fields: {}, handle: rotateRoot }),
-  route.harmless({ operation: 'read', path: 'key-status', summary: 'Read the version and installation time of the active encryption key', access: 'token', fields: {}, handle: (node) => ({ data: buildKeyStatus(node) }) }),
+  route.reviewed({
+    operation: 'write',
+    path: 'rotate/root',
+    summary: 'Replace the root key of a cluster without shares',
+    access: 'sudo',
+    waitsForStandby: true,
+    fields: {},
+    handle: rotateRoot,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'key-status',
+    summary: 'Read the version and installation time of the active encryption key',
+    access: 'token',
+    fields: {},
+    handle: (node) => ({ data: buildKeyStatus(node) }),
+  }),
 ];
 
 async function rotate(node: SealManagementDependencies): Promise<Reply> {

@@ -33,13 +33,35 @@ const removeFields = refuseNulls({
 });
 
 /** The routes of `sys/seals`. */
-// biome-ignore format: a table, one row for each route
 export const sealManagementRoutes: readonly NodeRoute<SealManagementDependencies>[] = [
   ...(['read', 'list'] as const).map((operation) =>
-    route.harmless({ operation, path: 'seals', summary: 'List the configured seals', access: 'token', fields: {}, handle: list }),
+    route.harmless({
+      operation,
+      path: 'seals',
+      summary: 'List the configured seals',
+      access: 'token',
+      fields: {},
+      handle: list,
+    }),
   ),
-  route.reviewed({ operation: 'write', path: 'seals/:name', summary: 'Add a seal', access: 'sudo', waitsForStandby: true, fields: addFields, handle: add }),
-  route.reviewed({ operation: 'delete', path: 'seals/:name', summary: 'Remove a seal', access: 'sudo', waitsForStandby: true, fields: removeFields, handle: remove }),
+  route.reviewed({
+    operation: 'write',
+    path: 'seals/:name',
+    summary: 'Add a seal',
+    access: 'sudo',
+    waitsForStandby: true,
+    fields: addFields,
+    handle: add,
+  }),
+  route.reviewed({
+    operation: 'delete',
+    path: 'seals/:name',
+    summary: 'Remove a seal',
+    access: 'sudo',
+    waitsForStandby: true,
+    fields: removeFields,
+    handle: remove,
+  }),
 ];
 
 function list(node: SealManagementDependencies): Reply {

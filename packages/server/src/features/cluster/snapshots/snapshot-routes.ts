@@ -22,11 +22,34 @@ export interface SnapshotContext extends RewindContext {
 const route = createNodeRouteFactory<SnapshotContext>();
 
 /** The routes that save and restore snapshots. */
-// biome-ignore format: a table, one row for each route
 export const snapshotRoutes: readonly NodeRoute<SnapshotContext>[] = [
-  route.reviewed({ operation: 'read', path: 'storage/raft/snapshot', summary: 'Save a snapshot', access: 'sudo', fields: {}, handle: (node, _fields, { request }) => save(node, request) }),
-  route.reviewed({ operation: 'write', path: 'storage/raft/snapshot', summary: 'Restore a snapshot', access: 'sudo', takesStreamedBody: true, fields: {}, handle: (node, _fields, { request }) => restore(node, request, false) }),
-  route.reviewed({ operation: 'write', path: 'storage/raft/snapshot-force', restrictedBy: ['storage/raft/snapshot'], summary: 'Restore a snapshot from another cluster', access: 'sudo', takesStreamedBody: true, fields: {}, handle: (node, _fields, { request }) => restore(node, request, true) }),
+  route.reviewed({
+    operation: 'read',
+    path: 'storage/raft/snapshot',
+    summary: 'Save a snapshot',
+    access: 'sudo',
+    fields: {},
+    handle: (node, _fields, { request }) => save(node, request),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'storage/raft/snapshot',
+    summary: 'Restore a snapshot',
+    access: 'sudo',
+    takesStreamedBody: true,
+    fields: {},
+    handle: (node, _fields, { request }) => restore(node, request, false),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'storage/raft/snapshot-force',
+    restrictedBy: ['storage/raft/snapshot'],
+    summary: 'Restore a snapshot from another cluster',
+    access: 'sudo',
+    takesStreamedBody: true,
+    fields: {},
+    handle: (node, _fields, { request }) => restore(node, request, true),
+  }),
 ];
 
 /** Streams an encrypted snapshot that includes every acknowledged write. Works on any unsealed node. */
