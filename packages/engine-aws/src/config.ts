@@ -2,7 +2,7 @@ import { retriesMax } from '@lockstep/aws-api/limits';
 import { validateEndpoint } from '@lockstep/aws-api/sdk';
 import { isAwsEndpoint, isRegion } from '@lockstep/aws-api/sts-hosts';
 import { formatGoDuration } from '@lockstep/contract/duration';
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { durationField, type FieldValues, integerField, textField } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
@@ -13,7 +13,7 @@ import { usernameTemplateLengthMax } from './limits.ts';
 import { findLeaseConfig, getRootConfig, type WithKeys } from './records.ts';
 import { checkUsernameTemplate, defaultUsernameTemplate } from './usernames.ts';
 
-export const rootConfigFields = {
+const rootConfigFields = {
   access_key: textField({
     description: "Access key ID; defaults to the node's AWS credentials, in the root namespace",
     // A cluster file that omits the key must not discard it.
@@ -39,7 +39,7 @@ export const rootConfigFields = {
 type RootConfigRequest = FieldValues<typeof rootConfigFields>;
 
 /** Creates the configuration, or updates the supplied fields, as in Vault. */
-export function writeRootConfig(call: Call, fields: RootConfigRequest): Decision<AwssecretsFact> {
+function writeRootConfig(call: Call, fields: RootConfigRequest): Decision<AwssecretsFact> {
   const before = getRootConfig(call.state);
   const currentId = before.keys.current?.id ?? '';
   // Terraform and a cluster file send their key again, although a rotation has deleted it.
@@ -106,7 +106,7 @@ function checkRegion(field: string, region: string, hasEndpoints: boolean): void
     throw fieldError(field, 'must be at most 63 letters, digits and inner hyphens');
 }
 
-export function readRootConfig(call: Call): Decision<AwssecretsFact> {
+function readRootConfig(call: Call): Decision<AwssecretsFact> {
   if (call.state.get(rootConfigKey) === undefined) throw new LockstepError('not-found', '');
   const config = getRootConfig(call.state);
   const currentId = config.keys.current?.id ?? '';
@@ -139,19 +139,62 @@ const unsupportedSettings = {
   rotation_window: 0,
 };
 
-export const leaseConfigFields = {
+const leaseConfigFields = {
   lease: durationField({ description: "TTL of an IAM user; 0 uses the mount's", required: true }),
   lease_max: durationField({ description: "Maximum lifetime of an IAM user; 0 uses the mount's", required: true }),
 };
 
-export function writeLeaseConfig(_call: Call, fields: FieldValues<typeof leaseConfigFields>): Decision<AwssecretsFact> {
+const route = createRouteFactory<AwssecretsFact>();
+
+export const rootConfigRoutes: readonly Route<AwssecretsFact>[] = [
+  route.reviewed({
+    operation: 'write',
+    path: 'config/root',
+    summary: "Configure the mount's AWS credentials and endpoints",
+    fields: rootConfigFields,
+    exists: (call) => call.state.get(rootConfigKey) !== undefined,
+    form: {
+      update: 'merge',
+      common: ['access_key', 'secret_key', 'region'],
+      indicators: { secret_key: 'access_key' },
+      actions: [{ title: 'Rotate the key', method: 'POST', path: 'config/rotate-root' }],
+    },
+    handle: writeRootConfig,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'config/root',
+    summary: 'Read the configuration, without the secret key',
+    fields: {},
+    handle: readRootConfig,
+  }),
+];
+
+export const leaseConfigRoutes: readonly Route<AwssecretsFact>[] = [
+  route.reviewed({
+    operation: 'write',
+    path: 'config/lease',
+    summary: 'Configure the lifetime of IAM users',
+    fields: leaseConfigFields,
+    handle: writeLeaseConfig,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'config/lease',
+    summary: 'Read the lifetime of IAM users',
+    fields: {},
+    handle: readLeaseConfig,
+  }),
+];
+
+function writeLeaseConfig(_call: Call, fields: FieldValues<typeof leaseConfigFields>): Decision<AwssecretsFact> {
   return {
     facts: [{ type: 'leaseConfigWritten', ttlSeconds: fields.lease, maxTtlSeconds: fields.lease_max }],
     reply: {},
   };
 }
 
-export function readLeaseConfig(call: Call): Decision<AwssecretsFact> {
+function readLeaseConfig(call: Call): Decision<AwssecretsFact> {
   const config = findLeaseConfig(call.state);
   if (config === undefined) throw new LockstepError('not-found', '');
   const data = { lease: formatGoDuration(config.ttlSeconds), lease_max: formatGoDuration(config.maxTtlSeconds) };

@@ -1,5 +1,5 @@
 import { aliasField, replacingField } from '@lockstep/contract/canonical';
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import {
   booleanField,
@@ -12,11 +12,14 @@ import {
   textField,
 } from '@lockstep/contract/fields';
 import type { Json } from '@lockstep/contract/json';
+import { listPageFields } from '@lockstep/contract/list-page';
+import { buildDeletion } from '@lockstep/contract/read-set';
 import { Secret } from '@lockstep/contract/secret';
 import { usernameHmacSecretStorageKey } from '@lockstep/username-template/keys';
 import { type AwssecretsFact, type Role, roleCodec, type Tag } from './facts.generated.ts';
+import { rolePrefix } from './keys.ts';
 import { arnLengthMax, attachmentsMax, policyDocumentLengthMax } from './limits.ts';
-import { nameField } from './names.ts';
+import { listNames, nameField } from './names.ts';
 import { findRole } from './records.ts';
 
 /** The type of a role that was written with `policy`. */
@@ -41,7 +44,7 @@ const credentialTypeField: FieldSpec<string | undefined> = {
 // A session without these policies has all permissions of the assumed role.
 const attachments = { max: attachmentsMax, elementMax: arnLengthMax, ifAllBlank: 'refuse' } as const;
 
-export const roleFields = {
+const roleFields = {
   name: nameField,
   credential_type: credentialTypeField,
   policy_arns: listField({ description: 'Managed policies of the user, or that limit the session', ...attachments }),
@@ -85,8 +88,42 @@ export const roleFields = {
   ),
 };
 
+const route = createRouteFactory<AwssecretsFact>();
+const named = { name: nameField };
+
+export const roleRoutes: readonly Route<AwssecretsFact>[] = [
+  route.harmless({
+    operation: 'list',
+    path: 'roles',
+    summary: 'List roles',
+    fields: listPageFields,
+    handle: listNames(rolePrefix),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'roles/:name',
+    summary: 'Create or update a role',
+    fields: roleFields,
+    form: {
+      noun: 'role',
+      update: 'merge',
+      common: ['credential_type', 'role_arns', 'policy_arns', 'policy_document'],
+      actions: [{ title: 'Generate credentials', method: 'GET', path: 'creds/{name}' }],
+    },
+    handle: writeRole,
+  }),
+  route.harmless({ operation: 'read', path: 'roles/:name', summary: 'Read a role', fields: named, handle: readRole }),
+  route.reviewed({
+    operation: 'delete',
+    path: 'roles/:name',
+    summary: 'Delete a role; its leases remain',
+    fields: named,
+    handle: (_call, { name }) => buildDeletion([{ type: 'roleDeleted', name }]),
+  }),
+];
+
 /** Creates a role, or updates the supplied fields. */
-export function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision<AwssecretsFact> {
+function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision<AwssecretsFact> {
   const legacy = parseLegacyRole(fields);
   const before = findRole(call.state, fields.name) ?? roleCodec.initial;
   const role: Role = legacy ?? {
@@ -180,7 +217,7 @@ function parseTags(field: string, tags: { readonly [key: string]: string } | und
   return list;
 }
 
-export function readRole(call: Call, { name }: { readonly name: string }): Decision<AwssecretsFact> {
+function readRole(call: Call, { name }: { readonly name: string }): Decision<AwssecretsFact> {
   const role = findRole(call.state, name);
   if (role === undefined) throw new LockstepError('not-found', '');
   const formatList = (list: readonly string[]): Json => (list.length === 0 ? null : list);

@@ -7,7 +7,7 @@
 // 4. Delete the old key. After a scheduled rotation, a static role keeps it until step 2 of the next one, as in Vault.
 import { setTimeout } from 'node:timers/promises';
 import type { IamClient } from '@lockstep/aws-api/sdk';
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { awaitsTakeOver } from '@lockstep/contract/take-over';
@@ -16,6 +16,16 @@ import { openIam, openSts, parseAccessKey, parseToken } from './clients.ts';
 import type { AccessKey, AwssecretsFact, RootConfig, Rotation, StaticRole, UserKeys } from './facts.generated.ts';
 import { keysPerUserMax, keyVerification, signatureLifetimeMs } from './limits.ts';
 import { findStaticRole, getRootConfig } from './records.ts';
+
+const route = createRouteFactory<AwssecretsFact>();
+
+export const rotateRootRoute: Route<AwssecretsFact> = route.reviewed({
+  operation: 'write',
+  path: 'config/rotate-root',
+  summary: "Rotate the mount's access key",
+  fields: {},
+  handle: rotateRootKey,
+});
 
 type Step = Decision<AwssecretsFact>;
 
@@ -260,3 +270,7 @@ const createSupersededError = (): LockstepError =>
     'failed-precondition',
     'another rotation or a change of the configuration has replaced this rotation',
   );
+
+export function rotateRootKey(): Decision<AwssecretsFact> {
+  return { reply: {}, effect: (call) => rotateKey(call, { staticRole: '', deletesOldKeys: true }) };
+}

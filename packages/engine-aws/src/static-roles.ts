@@ -1,15 +1,16 @@
 // A static role manages the access keys of an existing IAM user.
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { durationField, type FieldValues, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { listPageFields } from '@lockstep/contract/list-page';
 import { withRotationDelay } from '@lockstep/contract/scheduled-job';
 import { ignoreMissing, withAwsErrors } from './aws-errors.ts';
 import { openIam, parseToken } from './clients.ts';
 import { type AwssecretsFact, type StaticRole, userKeysCodec } from './facts.generated.ts';
 import { staticRolePrefix, staticUserPrefix } from './keys.ts';
 import { rotationPeriodSecondsMin, usernameLengthMax } from './limits.ts';
-import { nameField } from './names.ts';
+import { listNames, nameField } from './names.ts';
 import { findStaticRole, getNextRotationMs, getRootConfig, type WithKeys } from './records.ts';
 import { listKeys, replaceStaticKey, requireOtherUser, requireTakenOver, rotateKey } from './rotate-key.ts';
 
@@ -18,14 +19,78 @@ interface Named {
   readonly name: string;
 }
 
-export const staticRoleFields = {
+const staticRoleFields = {
   name: nameField,
   username: textField({ description: 'Name of an existing IAM user', max: usernameLengthMax, immutable: 'always' }),
   rotation_period: durationField({ description: 'Interval between rotations; at least one minute' }),
 };
 
+const route = createRouteFactory<AwssecretsFact>();
+const named = { name: nameField };
+
+export const staticRoleRoutes: readonly Route<AwssecretsFact>[] = [
+  route.harmless({
+    operation: 'list',
+    path: 'static-roles',
+    summary: 'List static roles',
+    fields: listPageFields,
+    handle: listNames(staticRolePrefix),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'static-roles/:name',
+    summary: 'Create or update a static role',
+    fields: staticRoleFields,
+    form: {
+      noun: 'static role',
+      update: 'merge',
+      common: ['username', 'rotation_period'],
+      actions: [
+        { title: 'Read the key', method: 'GET', path: 'static-creds/{name}' },
+        { title: 'Rotate the key', method: 'POST', path: 'rotate-role/{name}' },
+      ],
+    },
+    handle: writeStaticRole,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'static-roles/:name',
+    summary: 'Read a static role',
+    fields: named,
+    handle: readStaticRole,
+  }),
+  route.reviewed({
+    operation: 'delete',
+    path: 'static-roles/:name',
+    summary: 'Delete a static role and its keys',
+    fields: named,
+    handle: deleteStaticRole,
+  }),
+  route({
+    operation: 'read',
+    path: 'static-creds/:name',
+    uses: { name: { kind: 'engine-role', folder: 'static-roles/' } },
+    exposes: {
+      kind: 'static-account',
+      field: 'name',
+      prefix: staticRolePrefix,
+      countRotations: (state, name) => findStaticRole(state, name) && 1,
+    },
+    summary: "Read a static role's current key",
+    fields: named,
+    handle: readStaticCredential,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'rotate-role/:name',
+    summary: "Rotate a static role's key, and delete the user's other keys",
+    fields: named,
+    handle: rotateStaticRole,
+  }),
+];
+
 /** Creates a static role and its first key, or changes its period. A new period starts now, as in Vault. */
-export async function writeStaticRole(call: Call, fields: FieldValues<typeof staticRoleFields>): Promise<Step> {
+async function writeStaticRole(call: Call, fields: FieldValues<typeof staticRoleFields>): Promise<Step> {
   requireTakenOver(call);
   const before = findStaticRole(call.state, fields.name);
   const username = fields.username ?? before?.username ?? '';
@@ -79,12 +144,12 @@ function requireStaticRole(call: Call, name: string): WithKeys<StaticRole> {
   return role;
 }
 
-export function readStaticRole(call: Call, { name }: Named): Step {
+function readStaticRole(call: Call, { name }: Named): Step {
   const data = formatStaticRole(requireStaticRole(call, name));
   return { reply: withRotationDelay(call.cluster, staticRolePrefix + name, { data }) };
 }
 
-export function readStaticCredential(call: Call, { name }: Named): Step {
+function readStaticCredential(call: Call, { name }: Named): Step {
   const role = requireStaticRole(call, name);
   const { current } = role.keys;
   if (current === undefined) {
@@ -106,7 +171,7 @@ export function readStaticCredential(call: Call, { name }: Named): Step {
 }
 
 /** Rotates at once, and deletes the user's other keys, because they may have leaked. */
-export function rotateStaticRole(call: Call, { name }: Named): Step {
+function rotateStaticRole(call: Call, { name }: Named): Step {
   requireStaticRole(call, name);
   return { reply: {}, effect: (during) => replaceStaticKey(during, name) };
 }
@@ -122,7 +187,7 @@ export function rotateStaticRoleIfDue(call: Call, name: string): Step {
 }
 
 /** Deletes the keys that the role created, and then the role. The IAM user remains. */
-export function deleteStaticRole(call: Call, { name }: Named): Step {
+function deleteStaticRole(call: Call, { name }: Named): Step {
   return findStaticRole(call.state, name) === undefined
     ? { reply: {} }
     : { reply: {}, effect: (during) => deleteKeysOfRole(during, name) };

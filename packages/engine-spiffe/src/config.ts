@@ -1,4 +1,4 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import {
   booleanField,
@@ -17,10 +17,11 @@ import { createIssuer } from './parent.ts';
 import { findConfig, requireIssuers } from './records.ts';
 import { getUncoveredRoleWarnings } from './roles.ts';
 import { buildIssuersFact, plan } from './rotation.ts';
+import { withBundleEvent } from './trust-bundle.ts';
 
 const defaults = { keyLifetimeSeconds: 86_400, refreshHintSeconds: 3_600, jwtAlgorithm: 'RS256' };
 
-export const configFields = {
+const configFields = {
   trust_domain: trustDomainField(
     ignoreEmpty(
       textField({ description: 'Trust domain, such as example.org; required at first', immutable: 'always' }),
@@ -50,8 +51,28 @@ export const configFields = {
   jwt_oidc_compatibility_mode: booleanField({ description: 'Refuse JWT-SVIDs whose ID is longer than OIDC allows' }),
 };
 
+const route = createRouteFactory<SpiffeFact>();
+
+export const configRoutes: readonly Route<SpiffeFact>[] = [
+  route.reviewed({
+    operation: 'write',
+    path: 'config',
+    summary: 'Configure the trust domain',
+    fields: configFields,
+    form: { update: 'merge', common: ['trust_domain', 'key_lifetime', 'bundle_refresh_hint'] },
+    handle: withBundleEvent(writeConfig),
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'config',
+    summary: 'Read the configuration',
+    fields: {},
+    handle: readConfig,
+  }),
+];
+
 /** Creates the trust domain with its first issuer, or updates the given settings. */
-export async function writeConfig(call: Call, fields: FieldValues<typeof configFields>): Promise<Decision<SpiffeFact>> {
+async function writeConfig(call: Call, fields: FieldValues<typeof configFields>): Promise<Decision<SpiffeFact>> {
   const before = findConfig(call.state);
   const config = mergeConfig(call, before, fields);
   validateConfig(config, before);
@@ -130,7 +151,7 @@ function validateConfig(config: Config, before: Config | undefined): void {
     throw fieldError('jwt_issuer_url', 'must be a URL such as https://lockstep.example.com:8200, without a query');
 }
 
-export function readConfig(call: Call): Decision<SpiffeFact> {
+function readConfig(call: Call): Decision<SpiffeFact> {
   const config = findConfig(call.state);
   if (config === undefined) throw new LockstepError('not-found', '');
   const data = {

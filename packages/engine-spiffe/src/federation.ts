@@ -1,8 +1,9 @@
 // Keeps the bundles of other trust domains (SPIFFE Federation). Each is stored and served under its own domain, and never merged
 // with the mount's roots, so another domain's CA cannot sign for this one.
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, ignoreEmpty, refuseNulls, textField } from '@lockstep/contract/fields';
+import { buildDeletion } from '@lockstep/contract/read-set';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import {
   bundleProfiles,
@@ -14,18 +15,19 @@ import {
 import { trustDomainField } from '@lockstep/spiffe/spiffe-id';
 import type { SpiffeFact } from './facts.generated.ts';
 import { findCheckedSource, findSource, listDomains } from './federation-records.ts';
-import { federationAddedKey, federationPrefix } from './keys.ts';
+import { federationAddedKey, federationKey, federationPrefix } from './keys.ts';
 import { federationsMax } from './limits.ts';
+import { createListRoute } from './list-route.ts';
 import { findConfig, requireConfig } from './records.ts';
 import { formatLoginBundle, formatOwnBundle } from './trust-bundle.ts';
 
 const defaultProfile = 'https_web_bundle';
 
-export const domainFields = {
+const domainFields = {
   domain: trustDomainField(textField({ description: 'The other trust domain', required: true })),
 };
 
-export const federationFields = refuseNulls({
+const federationFields = refuseNulls({
   ...domainFields,
   profile: ignoreEmpty(
     textField({
@@ -37,7 +39,46 @@ export const federationFields = refuseNulls({
   ...bundleSourceFields,
 });
 
-export async function writeFederation(
+const route = createRouteFactory<SpiffeFact>();
+
+export const bundleMapRoute: Route<SpiffeFact> = route.harmless({
+  operation: 'read',
+  path: 'trust_bundle/map',
+  summary: 'Read the bundles of this trust domain and the federated ones',
+  fields: {},
+  handle: readBundleMap,
+});
+
+export const federationRoutes: readonly Route<SpiffeFact>[] = [
+  createListRoute('federation', federationPrefix, 'List federated trust domains'),
+  route.reviewed({
+    operation: 'write',
+    path: 'federation/:domain',
+    summary: 'Federate with a trust domain, and fetch its bundle',
+    fields: federationFields,
+    rejectsUnknownFields: true,
+    form: { noun: 'federated domain', update: 'merge', common: ['profile', 'endpoint_url'] },
+    needsMainThread: true,
+    exists: (call, { domain }) => call.state.get(federationKey(domain)) !== undefined,
+    handle: writeFederation,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'federation/:domain',
+    summary: 'Read the settings and the state of a federation',
+    fields: domainFields,
+    handle: readFederation,
+  }),
+  route.reviewed({
+    operation: 'delete',
+    path: 'federation/:domain',
+    summary: 'Stop trusting a federated domain',
+    fields: domainFields,
+    handle: (_call, { domain }) => buildDeletion([{ type: 'federationDeleted', trustDomain: domain }]),
+  }),
+];
+
+async function writeFederation(
   call: Call,
   fields: FieldValues<typeof federationFields>,
 ): Promise<Decision<SpiffeFact>> {
@@ -58,7 +99,7 @@ export async function writeFederation(
   return { facts: [{ type: 'federationWritten', trustDomain: domain, source }], reply: {} };
 }
 
-export function readFederation(call: Call, { domain }: { readonly domain: string }): Decision<SpiffeFact> {
+function readFederation(call: Call, { domain }: { readonly domain: string }): Decision<SpiffeFact> {
   const source = findCheckedSource(call.state, domain);
   if (source === undefined) throw new LockstepError('not-found', '');
   return { reply: { data: formatBundleSource(source) } };
@@ -75,7 +116,7 @@ export async function refreshFederation(call: Call, key: string): Promise<Decisi
 }
 
 /** Returns the mount's bundle and the federated ones as a bundle map (SPIFFE Trust Domain and Bundle §5). */
-export async function readBundleMap(call: Call): Promise<Decision<SpiffeFact>> {
+async function readBundleMap(call: Call): Promise<Decision<SpiffeFact>> {
   const federated = await mapYielding(await listDomains(call.state), (domain) => {
     const bundle = findSource(call.state, domain)?.bundle ?? '';
     return bundle === '' ? [] : [[domain, JSON.parse(bundle)]];

@@ -1,5 +1,5 @@
 // Mints SVIDs. Nothing is recorded, so every node and request worker can mint, and the audit line is the only record.
-import type { Call, Caller, Decision } from '@lockstep/contract/engine';
+import { type Call, type Caller, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import {
   batchField,
@@ -15,6 +15,7 @@ import {
 } from '@lockstep/contract/fields';
 import { emptyIdentity } from '@lockstep/contract/identity-template';
 import type { UnsignedSvid } from '@lockstep/contract/implied-login';
+import type { Exposure, RouteDeclaration } from '@lockstep/contract/inventory';
 import type { JsonObject } from '@lockstep/contract/json';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { mapYielding } from '@lockstep/contract/work-budget';
@@ -31,6 +32,7 @@ import { renderClaims } from './claims-template.ts';
 import { getIssuerUrl } from './config.ts';
 import type { Config, SpiffeFact } from './facts.generated.ts';
 import { roundDownToSecond, signJwtSvid, signX509Svid } from './issuer.ts';
+import { rolePrefix } from './keys.ts';
 import { audiencesMax, backdateMs, batchSizeMax, oidcSubjectLengthMax } from './limits.ts';
 import { requirePermittedDnsNames } from './parent.ts';
 import { type Issuers, requireConfig, requireIssuers } from './records.ts';
@@ -62,7 +64,7 @@ const itemFields = refuseNulls({
   workload,
 });
 
-export const mintX509Fields = {
+const mintX509Fields = {
   ...commonFields,
   ...itemFields,
   requests: refuseNull(
@@ -74,7 +76,7 @@ export const mintX509Fields = {
   ),
 };
 
-export const mintJwtFields = {
+const mintJwtFields = {
   ...commonFields,
   audience: listField({
     description: 'The aud claim: the services that may accept the token',
@@ -84,6 +86,30 @@ export const mintJwtFields = {
   }),
   workload,
 };
+
+const route = createRouteFactory<SpiffeFact>();
+
+export const mintRoutes: readonly Route<SpiffeFact>[] = [
+  route({
+    operation: 'write',
+    path: 'role/:name/mintx509',
+    ...issuesSvid('x509-svid'),
+    summary: 'Mint an X.509-SVID, or a batch of them',
+    fields: mintX509Fields,
+    rejectsUnknownFields: true,
+    allowedWhenDiskFull: true,
+    handle: mintX509,
+  }),
+  route({
+    operation: 'write',
+    path: 'role/:name/mintjwt',
+    ...issuesSvid('jwt-svid'),
+    summary: 'Mint a JWT-SVID',
+    fields: mintJwtFields,
+    allowedWhenDiskFull: true,
+    handle: mintJwt,
+  }),
+];
 
 /** What determines the ID and the links of an SVID. */
 interface MintSubject {
@@ -141,7 +167,7 @@ export function requireSigningIssuers(call: Call): Issuers {
 }
 
 /** Mints one X.509-SVID, or a batch. If one request of a batch is invalid, none is returned. */
-export async function mintX509(call: Call, fields: FieldValues<typeof mintX509Fields>): Promise<Decision<SpiffeFact>> {
+async function mintX509(call: Call, fields: FieldValues<typeof mintX509Fields>): Promise<Decision<SpiffeFact>> {
   const terms = resolveTerms(call, fields, 'x509');
   const svids =
     fields.requests.length === 0
@@ -229,7 +255,7 @@ export function describeSvid(call: Call, fields: FieldValues<typeof mintJwtField
   return { spiffeId, audiences: fields.audience, links, mountPath: call.mount.path, key };
 }
 
-export async function mintJwt(call: Call, fields: FieldValues<typeof mintJwtFields>): Promise<Decision<SpiffeFact>> {
+async function mintJwt(call: Call, fields: FieldValues<typeof mintJwtFields>): Promise<Decision<SpiffeFact>> {
   const [audience, ...otherAudiences] = fields.audience;
   if (audience === undefined) throw fieldError('audience', 'is required');
   const terms = resolveTerms(call, fields, 'jwt');
@@ -260,4 +286,13 @@ export async function mintJwt(call: Call, fields: FieldValues<typeof mintJwtFiel
   });
   const data = { token, spiffe_id: spiffeId, expiration: expiresMs / 1000, ...jti };
   return { reply: { data, warnings }, isSecret: true, isUntracked: true };
+}
+
+function issuesSvid(kind: 'x509-svid' | 'jwt-svid'): RouteDeclaration {
+  const findTtlSeconds: Exposure['findTtlSeconds'] = (state, name) => {
+    const { jwtTtlSeconds = 0, ttlSeconds = 0 } = findRole(state, name) ?? {};
+    return (kind === 'jwt-svid' && jwtTtlSeconds) || ttlSeconds;
+  };
+  const exposes = { kind, field: 'name', prefix: rolePrefix, findTtlSeconds };
+  return { uses: { name: { kind: 'engine-role', folder: 'role/' } }, issues: 'svid', exposes };
 }

@@ -1,5 +1,5 @@
 import { lowerCaseField } from '@lockstep/contract/canonical';
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import {
   booleanField,
@@ -10,7 +10,7 @@ import {
   refuseNull,
   textField,
 } from '@lockstep/contract/fields';
-import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { buildDeletion, ignoreConflicts } from '@lockstep/contract/read-set';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import { filterYielding } from '@lockstep/contract/work-budget';
 import { computeLeafTtlSecondsMax } from '@lockstep/x509/rotation-schedule';
@@ -25,6 +25,7 @@ import {
   rolesPerWarningMax,
   templateLengthMax,
 } from './limits.ts';
+import { createListRoute } from './list-route.ts';
 import { listPlaceholders } from './placeholders.ts';
 import { requireConfig } from './records.ts';
 import { type ParsedRole, parseRole, validateRoleNames } from './workload-names.ts';
@@ -35,7 +36,7 @@ export const roleNameFields = {
   name: lowerCaseField(textField({ description: "The role's name", required: true, max: roleNameLengthMax })),
 };
 
-export const roleFields = {
+const roleFields = {
   ...roleNameFields,
   template: ignoreEmpty(
     textField({
@@ -65,13 +66,42 @@ export const roleFields = {
 
 const decodeRole = memoizeParser((bytes) => parseRole(roleCodec.decode(bytes)));
 
+const route = createRouteFactory<SpiffeFact>();
+
+export const roleRoutes: readonly Route<SpiffeFact>[] = [
+  createListRoute('role', rolePrefix, 'List roles'),
+  route.reviewed({
+    operation: 'write',
+    path: 'role/:name',
+    summary: 'Create or update a role',
+    fields: roleFields,
+    form: { noun: 'role', update: 'merge', common: ['template', 'ttl'] },
+    exists: (call, { name }) => call.state.get(roleKey(name)) !== undefined,
+    handle: writeRole,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'role/:name',
+    summary: 'Read a role',
+    fields: roleNameFields,
+    handle: readRole,
+  }),
+  route.reviewed({
+    operation: 'delete',
+    path: 'role/:name',
+    summary: 'Delete a role',
+    fields: roleNameFields,
+    handle: (_call, { name }) => buildDeletion([{ type: 'roleDeleted', name }]),
+  }),
+];
+
 export function findRole(state: ReadableState, name: string): ParsedRole | undefined {
   const stored = state.get(roleKey(name));
   return stored === undefined ? undefined : decodeRole(stored);
 }
 
 /** Creates a role, or updates the given fields of an existing one. */
-export function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision<SpiffeFact> {
+function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision<SpiffeFact> {
   if (!/^\w(?:[\w.-]*\w)?$/.test(fields.name))
     throw fieldError(
       'name',
@@ -130,7 +160,7 @@ function mergeRole(before: Role | undefined, fields: FieldValues<typeof roleFiel
   };
 }
 
-export function readRole(call: Call, { name }: { readonly name: string }): Decision<SpiffeFact> {
+function readRole(call: Call, { name }: { readonly name: string }): Decision<SpiffeFact> {
   const role = findRole(call.state, name);
   if (role === undefined) throw new LockstepError('not-found', '');
   const data = {

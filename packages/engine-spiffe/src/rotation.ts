@@ -2,7 +2,7 @@
 // recorded whole or repeated.
 import { isDeepStrictEqual } from 'node:util';
 import type { ParentFact } from '@lockstep/contract/delegation';
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { createRotationGauge, type EngineGauge, type RotationSummary } from '@lockstep/contract/engine-gauge';
 import { LockstepError } from '@lockstep/contract/errors';
 import { describeReporters, hasLateReporters } from '@lockstep/x509/bundle-reports';
@@ -26,6 +26,36 @@ import {
   sortUnusedIssuers,
   withholdRetainedIssuers,
 } from './retention.ts';
+import { withBundleEvent } from './trust-bundle.ts';
+
+const route = createRouteFactory<SpiffeFact>();
+
+export const rotationRoutes: readonly Route<SpiffeFact>[] = [
+  route.harmless({
+    operation: 'list',
+    path: 'issuers',
+    summary: 'List the issuers in the trust bundle',
+    fields: {},
+    handle: listIssuerDetails,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'rotation',
+    summary: 'Read the stage and the next step of key rotation',
+    fields: {},
+    handle: readRotation,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'rotation/taint',
+    summary: 'Replace all keys at once, which invalidates every SVID',
+    fields: {},
+    needsSudo: true,
+    allowedWhenDiskFull: true,
+    isPriority: true,
+    handle: withBundleEvent(taintIssuers),
+  }),
+];
 
 /** Takes every step that is due. After an outage, that can be several. A step that the parent refuses is tried again later. */
 export async function rotateIssuers(call: Call): Promise<Decision<SpiffeFact>> {
@@ -129,7 +159,7 @@ const listPublicKeys = (slots: IssuerSlots): readonly string[] => [
  * Replaces all issuers with a new one at once. Without a parent, every SVID that was minted before stops verifying. The old keys
  * are withdrawn even if the parent refuses to sign or to revoke.
  */
-export async function taintIssuers(call: Call): Promise<Decision<SpiffeFact>> {
+async function taintIssuers(call: Call): Promise<Decision<SpiffeFact>> {
   const config = requireConfig(call.state);
   const before = requireIssuers(call.state);
   const tainted = [...before.retained, ...listIssuers(before)];
@@ -170,7 +200,7 @@ function describeRefusal({ parent }: Config, error: unknown): string {
   return error.message;
 }
 
-export async function readRotation(call: Call): Promise<Decision<SpiffeFact>> {
+async function readRotation(call: Call): Promise<Decision<SpiffeFact>> {
   const issuers = requireIssuers(call.state);
   const step = await planWithReporters(call, requireConfig(call.state), issuers);
   const { stage, nextStep, dueMs } = step;
@@ -203,7 +233,7 @@ function summarizeRotation(state: ReadableState): RotationSummary {
   return { stage: next === undefined ? 'active' : 'prepared', problem: problem || undefined, dueMs };
 }
 
-export function listIssuerDetails(call: Call): Decision<SpiffeFact> {
+function listIssuerDetails(call: Call): Decision<SpiffeFact> {
   if (call.state.get(issuersKey) === undefined) throw new LockstepError('not-found', '');
   const issuers = requireIssuers(call.state);
   const details = listIssuers(issuers).map((issuer) => [

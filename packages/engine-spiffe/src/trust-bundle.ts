@@ -1,11 +1,16 @@
 // Publishes the mount's public keys: as a SPIFFE bundle, in PEM, and for OpenID Connect.
-import type { Call, Decision, Reply } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Reply, type Route } from '@lockstep/contract/engine';
 import type { EngineEvent } from '@lockstep/contract/engine-event';
 import type { FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { memoizeParser } from '@lockstep/contract/state';
 import { formatBundle, formatJwk, parseRoot, type TrustBundle } from '@lockstep/spiffe/bundle';
-import { type bundleReportFields, writeBundleReport } from '@lockstep/x509/bundle-reports';
+import {
+  bundleReportFields,
+  deleteBundleReport,
+  reporterFields,
+  writeBundleReport,
+} from '@lockstep/x509/bundle-reports';
 import { toSequence } from '@lockstep/x509/ca-time';
 import { encodePem } from '@lockstep/x509/pem';
 import { loadStoredPublicKey } from '@lockstep/x509/stored-key';
@@ -21,7 +26,7 @@ const loadJwtPublicKey = memoizeParser(loadStoredPublicKey);
 export const getSequence = (call: Pick<Call, 'cluster'>, { sequence }: Issuers): number =>
   Math.max(sequence, toSequence(call));
 
-export const reportBundle = (call: Call, values: FieldValues<typeof bundleReportFields>): Decision<SpiffeFact> =>
+const reportBundle = (call: Call, values: FieldValues<typeof bundleReportFields>): Decision<SpiffeFact> =>
   writeBundleReport(call, values, getSequence(call, requireIssuers(call.state)));
 
 /** Wraps a handler that may change the issuers, so that it publishes an event if the bundle's sequence number changes. */
@@ -73,15 +78,72 @@ export const formatRootsPem = (issuers: Issuers): string =>
     .map((der) => `${encodePem('CERTIFICATE', der)}\n`)
     .join('');
 
-export const readWebBundle = (call: Call): Decision<SpiffeFact> => ({ reply: buildJsonReply(formatOwnBundle(call)) });
+const readWebBundle = (call: Call): Decision<SpiffeFact> => ({ reply: buildJsonReply(formatOwnBundle(call)) });
 
-export function readPemBundle(call: Call): Decision<SpiffeFact> {
+const route = createRouteFactory<SpiffeFact>();
+
+export const bundleRoutes: readonly Route<SpiffeFact>[] = [
+  route.harmless({
+    operation: 'read',
+    path: 'trust_bundle/web',
+    summary: 'Read the trust bundle in the SPIFFE format',
+    fields: {},
+    isPublic: true,
+    handle: readWebBundle,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'trust_bundle/pem',
+    summary: 'Read the root certificates in PEM',
+    fields: {},
+    isPublic: true,
+    handle: readPemBundle,
+  }),
+];
+
+export const bundleReportRoutes: readonly Route<SpiffeFact>[] = [
+  route.harmless({
+    operation: 'write',
+    path: 'trust_bundle/report',
+    summary: 'Report the trust bundle that the caller holds',
+    fields: bundleReportFields,
+    handle: reportBundle,
+  }),
+  route.harmless({
+    operation: 'delete',
+    path: 'trust_bundle/report',
+    summary: "Withdraw the caller's report of the trust bundle",
+    fields: reporterFields,
+    handle: deleteBundleReport,
+  }),
+];
+
+export const oidcDiscoveryRoutes: readonly Route<SpiffeFact>[] = [
+  route.harmless({
+    operation: 'read',
+    path: '.well-known/openid-configuration',
+    summary: 'Read the OIDC discovery document',
+    fields: {},
+    isPublic: true,
+    handle: readOidcConfiguration,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: '.well-known/keys',
+    summary: 'Read the public keys that verify JWT-SVIDs',
+    fields: {},
+    isPublic: true,
+    handle: readOidcKeys,
+  }),
+];
+
+function readPemBundle(call: Call): Decision<SpiffeFact> {
   const body = Buffer.from(formatRootsPem(requireIssuers(call.state)));
   return { reply: { raw: { contentType: 'application/pem-certificate-chain', body } } };
 }
 
 /** Returns the provider metadata (OpenID Connect Discovery 1.0 §3). */
-export function readOidcConfiguration(call: Call): Decision<SpiffeFact> {
+function readOidcConfiguration(call: Call): Decision<SpiffeFact> {
   const issuer = getIssuerUrl(call, requireConfig(call.state));
   const algorithms = listIssuers(requireIssuers(call.state)).map(({ jwtAlgorithm }) => jwtAlgorithm);
   const metadata = {
@@ -95,7 +157,7 @@ export function readOidcConfiguration(call: Call): Decision<SpiffeFact> {
 }
 
 /** Returns the JWT keys with `"use": "sig"`, because OIDC clients ignore the keys of a SPIFFE bundle. */
-export function readOidcKeys(call: Call): Decision<SpiffeFact> {
+function readOidcKeys(call: Call): Decision<SpiffeFact> {
   const keys = listIssuers(requireIssuers(call.state)).map(({ jwtKeyId, jwtAlgorithm, jwtPublicKey }) => ({
     use: 'sig',
     kid: jwtKeyId,

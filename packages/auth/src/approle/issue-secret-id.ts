@@ -1,6 +1,7 @@
 import { requireCidr } from '@lockstep/contract/cidr';
 import { isSubnet } from '@lockstep/net/cidr';
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { roleNameField } from '../roles/role-name.ts';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { handOverLinks } from '@lockstep/contract/provenance';
 import { requireTtlOutsideStep } from '@lockstep/contract/clock-step';
@@ -11,16 +12,42 @@ import { findSecretId, isSecretIdLive } from './find-secret-id.ts';
 import { generateRandomId, hashAppRoleCredential } from './id-hash.ts';
 import { saltStorageKey, secretIdStorageKey, secretIdUseCountStorageKey } from './keys.ts';
 import { generatedIdBytes } from './limits.ts';
-import type { SecretIdFieldValues } from './secret-id-fields.ts';
+import { secretIdField, secretIdFields, type SecretIdFieldValues } from './secret-id-fields.ts';
 import { readSecretId } from './secret-id-record.ts';
 import { getSecretIdLinks } from './credential-store.ts';
 import { deriveLoginPrincipal, stampSecretIdAccessor } from '../token/links.ts';
 import { capTtlByAccessGrants } from '@lockstep/contract/access-grant-links';
 
+const route = createRouteFactory<AppRoleFact>();
+const nameFields = { role_name: roleNameField };
+const bySecretId = { ...nameFields, secret_id: secretIdField };
+
+export const issueSecretIdRoutes: readonly Route<AppRoleFact>[] = [
+  route.harmless({
+    operation: 'write',
+    path: 'role/:role_name/secret-id',
+    issues: 'secret-id',
+    summary: 'Generate a secret ID',
+    fields: { ...secretIdFields, ...nameFields },
+    onRepeat: 'supersede',
+    handle: issueSecretId,
+  }),
+  route.harmless({
+    operation: 'write',
+    path: 'role/:role_name/custom-secret-id',
+    issues: 'secret-id',
+    restrictedBy: ['role/:role_name/secret-id'],
+    summary: 'Register a custom secret ID',
+    fields: { ...secretIdFields, ...bySecretId },
+    onRepeat: 'supersede',
+    handle: issueSecretId,
+  }),
+];
+
 /**
  * Issues a secret ID for a role, generating one unless `secret_id` is set. The value is returned once and never stored.
  */
-export function issueSecretId(
+function issueSecretId(
   call: Call,
   fields: SecretIdFieldValues & { readonly role_name: string; readonly secret_id?: string },
 ): Decision<AppRoleFact> {

@@ -1,6 +1,15 @@
+import { trimmedField } from '@lockstep/contract/canonical';
 import { isAddressInCidrs } from '@lockstep/net/cidr';
-import type { Call, Decision, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
+import {
+  type Call,
+  createRouteFactory,
+  type Decision,
+  type IssuedLeaseOrToken,
+  type LoginGrant,
+  type Route,
+} from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { textField } from '@lockstep/contract/fields';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
 import {
   type AppRole,
@@ -11,7 +20,8 @@ import {
 } from './facts.generated.ts';
 import { appRoles, findRoleByRoleId, readSalt } from './find-role.ts';
 import { findSecretIdForLogin, findSecretIdForRetriedLogin, isSecretIdExpired } from './find-secret-id.ts';
-import { usedSecretIdRetryWindowMs } from './limits.ts';
+import { roleOrSecretIdLengthMax, usedSecretIdRetryWindowMs } from './limits.ts';
+import { secretIdField } from './secret-id-fields.ts';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import { findAliasName, requireOwnAlias } from './alias-name.ts';
@@ -22,14 +32,32 @@ import type { Link } from '@lockstep/contract/provenance.generated';
 import { deriveLoginPrincipal } from '../token/links.ts';
 import { importedHashPrefix } from './id-hash.ts';
 
+const route = createRouteFactory<AppRoleFact>();
+
+export const loginRoute: Route<AppRoleFact> = route.harmless({
+  operation: 'write',
+  path: 'login',
+  summary: 'Log in with a role ID and secret ID',
+  fields: {
+    role_id: {
+      ...trimmedField(textField({ description: 'Role ID', default: '', max: roleOrSecretIdLengthMax })),
+      isRequiredByHandler: true,
+    },
+    secret_id: { ...secretIdField, prompt: 'Secret ID' },
+  },
+  isPublic: true,
+  findLoginRole: (state, { role_id: roleId = '' }) => {
+    const salt = readSalt(state);
+    return salt === undefined ? '' : (findRoleByRoleId(state, { salt, roleId })?.name ?? '');
+  },
+  handle: logIn,
+});
+
 /**
  * Authenticates a role ID and secret ID. All credential failures perform the same lookups and return the same error, so
  * a client cannot tell whether the role ID, the secret ID or its source address was rejected.
  */
-export function logIn(
-  call: Call,
-  fields: { readonly role_id: string; readonly secret_id: string },
-): Decision<AppRoleFact> {
+function logIn(call: Call, fields: { readonly role_id: string; readonly secret_id: string }): Decision<AppRoleFact> {
   if (fields.role_id === '') throw new LockstepError('invalid-input', 'missing role_id');
   const salt = readSalt(call.state) ?? new Uint8Array(1);
   const role = findRoleByRoleId(call.state, { salt, roleId: fields.role_id });

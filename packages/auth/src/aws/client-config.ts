@@ -1,7 +1,7 @@
 import { retriesMax } from '@lockstep/aws-api/limits';
 import { validateEndpoint } from '@lockstep/aws-api/sdk';
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, integerField, listField, textField, type FieldValues } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
@@ -14,7 +14,7 @@ import { isRegion } from '@lockstep/aws-api/sts-hosts';
 
 type ClientConfigRequest = FieldValues<typeof clientConfigFields>;
 
-export const clientConfigFields = {
+const clientConfigFields = {
   access_key: textField({ description: "Access key ID for IAM lookups; defaults to the node's AWS credentials" }),
   secret_key: secretField(textField({ description: 'Secret access key for IAM lookups' })),
   endpoint: textField({ display: 'hidden', description: 'URL of EC2; has no effect, because EC2 logins are refused' }),
@@ -40,6 +40,34 @@ export const clientConfigFields = {
 
 const decodeConfig = memoizeParser((bytes) => awsClientConfigCodec.decode(bytes));
 
+const route = createRouteFactory<AwsFact>();
+
+export const clientConfigRoutes: readonly Route<AwsFact>[] = [
+  route.reviewed({
+    operation: 'write',
+    path: 'config/client',
+    summary: 'Configure the AWS endpoints and credentials',
+    fields: clientConfigFields,
+    exists: (call) => call.state.get(clientConfigKey) !== undefined,
+    form: { update: 'merge', common: ['iam_server_id_header_value', 'access_key', 'secret_key'] },
+    handle: writeClientConfig,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'config/client',
+    summary: 'Read the client configuration, without the secret key',
+    fields: {},
+    handle: readClientConfig,
+  }),
+  route.reviewed({
+    operation: 'delete',
+    path: 'config/client',
+    summary: 'Delete the client configuration',
+    fields: {},
+    handle: () => ({ facts: [{ type: 'clientConfigDeleted' }], reply: {} }),
+  }),
+];
+
 /** Returns the mount's client configuration, or the defaults if it has none. */
 export function getClientConfig(state: ReadableState): AwsClientConfig {
   const stored = state.get(clientConfigKey);
@@ -47,7 +75,7 @@ export function getClientConfig(state: ReadableState): AwsClientConfig {
 }
 
 /** Creates the configuration, or updates the supplied fields, as in Vault. */
-export function writeClientConfig(call: Call, fields: ClientConfigRequest): Decision<AwsFact> {
+function writeClientConfig(call: Call, fields: ClientConfigRequest): Decision<AwsFact> {
   const before = getClientConfig(call.state);
   const config: AwsClientConfig = {
     accessKey: fields.access_key ?? before.accessKey,
@@ -83,7 +111,7 @@ function canonicalizeHeaderName(name: string): string {
   return name.toLowerCase().replace(/(?:^|-)[a-z]/g, (start) => start.toUpperCase());
 }
 
-export function readClientConfig(call: Call): Decision<AwsFact> {
+function readClientConfig(call: Call): Decision<AwsFact> {
   if (call.state.get(clientConfigKey) === undefined) throw new LockstepError('not-found', '');
   const config = getClientConfig(call.state);
   const data = {

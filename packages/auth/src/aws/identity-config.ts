@@ -1,4 +1,4 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { listField, textField, type FieldValues } from '@lockstep/contract/fields';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
@@ -16,7 +16,7 @@ const defaultConfig: AwsIdentityConfig = {
   ec2Metadata: defaultMetadata,
 };
 
-export const identityConfigFields = {
+const identityConfigFields = {
   iam_alias: textField({
     description: 'Source of the alias name; defaults to role_id',
     refusesEmpty: true,
@@ -56,12 +56,31 @@ const iamMetadata = [
 ];
 const decodeConfig = memoizeParser((bytes) => awsIdentityConfigCodec.decode(bytes));
 
+const route = createRouteFactory<AwsFact>();
+
+export const identityConfigRoutes: readonly Route<AwsFact>[] = [
+  route.reviewed({
+    operation: 'write',
+    path: 'config/identity',
+    summary: 'Configure the name and metadata of aliases',
+    fields: identityConfigFields,
+    handle: writeIdentityConfig,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'config/identity',
+    summary: 'Read the identity configuration',
+    fields: {},
+    handle: readIdentityConfig,
+  }),
+];
+
 export function getIdentityConfig(state: ReadableState): AwsIdentityConfig {
   const stored = state.get(identityConfigKey);
   return stored === undefined ? defaultConfig : decodeConfig(stored);
 }
 
-export function writeIdentityConfig(call: Call, fields: IdentityConfigRequest): Decision<AwsFact> {
+function writeIdentityConfig(call: Call, fields: IdentityConfigRequest): Decision<AwsFact> {
   const before = getIdentityConfig(call.state);
   const config: AwsIdentityConfig = {
     iamAlias: fields.iam_alias ?? before.iamAlias,
@@ -79,7 +98,7 @@ function parseMetadataKeys(field: string, keys: readonly string[], available: re
   return [...new Set(keys)].sort();
 }
 
-export function readIdentityConfig(call: Call): Decision<AwsFact> {
+function readIdentityConfig(call: Call): Decision<AwsFact> {
   const config = getIdentityConfig(call.state);
   const data = {
     iam_alias: config.iamAlias,

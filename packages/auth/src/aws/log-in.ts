@@ -1,5 +1,11 @@
 import { caseInsensitiveField } from '@lockstep/contract/canonical';
-import type { Call, Decision, IssuedLeaseOrToken } from '@lockstep/contract/engine';
+import {
+  type Call,
+  createRouteFactory,
+  type Decision,
+  type IssuedLeaseOrToken,
+  type Route,
+} from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, type FieldSpecs, isObject, textField } from '@lockstep/contract/fields';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
@@ -26,7 +32,7 @@ const signedPartField = (description: string): FieldSpec<string> =>
   secretField(textField({ description, default: '', max: signedRequestPartLengthMax }));
 const headersField = signedPartField('Headers of the signed request: a JSON object, which may be in base64');
 
-export const loginFields: FieldSpecs<LoginRequest> = {
+const loginFields: FieldSpecs<LoginRequest> = {
   role: caseInsensitiveField(
     textField({
       description: 'Role name; defaults to the name of the IAM user or role',
@@ -43,8 +49,20 @@ export const loginFields: FieldSpecs<LoginRequest> = {
   },
 };
 
+const route = createRouteFactory<AwsFact>();
+
+export const loginRoute: Route<AwsFact> = route.harmless({
+  operation: 'write',
+  path: 'login',
+  summary: 'Log in with a signed sts:GetCallerIdentity request',
+  fields: loginFields,
+  isPublic: true,
+  findLoginRole: (_state, { role = '' }) => role,
+  handle: logIn,
+});
+
 /** Logs in with a signed GetCallerIdentity request. The errors and their status codes follow Vault's. */
-export async function logIn(call: Call, fields: LoginRequest): Promise<Decision<AwsFact>> {
+async function logIn(call: Call, fields: LoginRequest): Promise<Decision<AwsFact>> {
   if ([fields.iam_http_request_method, fields.iam_request_url, fields.iam_request_headers].includes(''))
     throw new LockstepError('invalid-input', "didn't supply required authentication values");
   call.noteLogin({ role: awsRoles.find(call.state, fields.role)?.name });

@@ -1,7 +1,8 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldValues, listField, textField, refuseNull } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { buildDeletion } from '@lockstep/contract/read-set';
 import { parseStoredTokenSettings, tokenSettingFields, updateTokenSettings } from '@lockstep/contract/token-settings';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { createRoleReader, type RoleReader } from '../roles/find-role.ts';
@@ -11,7 +12,9 @@ import {
   listLegacyFieldNamesInUse,
   resolveLegacyFields,
 } from '../roles/legacy-token-fields.ts';
-import { roleNameField } from '../roles/role-name.ts';
+import { listNames, paginationFields } from '../roles/list-names.ts';
+import { roleNameField, rolePrefix } from '../roles/role-name.ts';
+import { tokenFormFields } from '../roles/token-form-fields.ts';
 import { parsePrincipalArn } from './arn.ts';
 import { isWildcardArn } from './bound-principals.ts';
 import { type AwsFact, type AwsRole, awsRoleCodec } from './facts.generated.ts';
@@ -20,7 +23,7 @@ import { arnLengthMax, concurrentLookupsMax, principalsPerRoleMax } from './limi
 
 export const awsRoles: RoleReader<AwsRole> = createRoleReader(awsRoleCodec);
 
-export const roleFields = {
+const roleFields = {
   ...tokenSettingFields,
   ...legacyTokenFields,
   role: roleNameField,
@@ -49,10 +52,56 @@ export const roleFields = {
     }),
   ),
 };
+
+const route = createRouteFactory<AwsFact>();
+const nameFields = { role: roleNameField };
+
+export const roleRoutes: readonly Route<AwsFact>[] = [
+  route.harmless({
+    operation: 'list',
+    path: 'role',
+    summary: 'List roles',
+    fields: paginationFields,
+    handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }),
+  }),
+  route.harmless({
+    operation: 'list',
+    path: 'roles',
+    aliasOf: 'role',
+    summary: 'List roles',
+    fields: paginationFields,
+    handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'role/:role',
+    summary: 'Create or update a role',
+    fields: roleFields,
+    exists: (call, { role }) => awsRoles.find(call.state, role) !== undefined,
+    form: { update: 'merge', common: ['bound_iam_principal_arn', 'resolve_aws_unique_ids', ...tokenFormFields] },
+    handle: writeRole,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'role/:role',
+    summary: 'Read a role',
+    fields: nameFields,
+    handle: (call, { role }) => ({ reply: { data: formatRole(awsRoles.require(call.state, role)) } }),
+  }),
+  route.reviewed({
+    operation: 'delete',
+    path: 'role/:role',
+    summary: 'Delete a role',
+    fields: nameFields,
+    handle: (call, { role }) =>
+      buildDeletion(awsRoles.find(call.state, role) === undefined ? [] : [{ type: 'roleDeleted', name: role }]),
+  }),
+];
+
 type RoleRequest = FieldValues<typeof roleFields>;
 
 /** Creates a role, or updates the supplied fields of an existing one. */
-export async function writeRole(call: Call, fields: RoleRequest): Promise<Decision<AwsFact>> {
+async function writeRole(call: Call, fields: RoleRequest): Promise<Decision<AwsFact>> {
   const before = awsRoles.find(call.state, fields.role);
   validateRequest(call, fields, before);
   const principalArns = fields.bound_iam_principal_arn ?? before?.principalArns ?? [];
@@ -144,7 +193,7 @@ const unsetEc2Settings: JsonObject = {
   role_tag: '',
 };
 
-export function formatRole(role: AwsRole): JsonObject {
+function formatRole(role: AwsRole): JsonObject {
   return {
     ...unsetEc2Settings,
     auth_type: 'iam',

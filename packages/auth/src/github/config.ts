@@ -1,4 +1,4 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, integerField, textField } from '@lockstep/contract/fields';
 import { parseStoredTokenSettings, tokenSettingFields, updateTokenSettings } from '@lockstep/contract/token-settings';
@@ -8,12 +8,13 @@ import {
   listLegacyFieldNamesInUse,
   resolveLegacyFields,
 } from '../roles/legacy-token-fields.ts';
+import { tokenFormFields } from '../roles/token-form-fields.ts';
 import { type GithubConfig, githubConfigCodec, type GithubFact } from './facts.generated.ts';
 import { fetchOrganizationId } from './github-api.ts';
 import { configStorageKey } from './keys.ts';
 import { nameLengthMax, valueLengthMax } from './limits.ts';
 
-export const configFields = {
+const configFields = {
   organization: textField({ description: 'The organization that users must belong to', max: nameLengthMax }),
   organization_id: integerField({
     description: "The organization's id, which logins are checked against; 0 looks it up on GitHub",
@@ -28,13 +29,33 @@ export const configFields = {
   max_ttl: legacyTokenFields.max_ttl,
 };
 
+const route = createRouteFactory<GithubFact>();
+
+export const configRoutes: readonly Route<GithubFact>[] = [
+  route.reviewed({
+    operation: 'write',
+    path: 'config',
+    summary: 'Configure the organization',
+    fields: configFields,
+    form: { update: 'merge', common: ['organization', 'organization_id', 'base_url', ...tokenFormFields] },
+    handle: writeConfig,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'config',
+    summary: 'Read the configuration',
+    fields: {},
+    handle: readConfig,
+  }),
+];
+
 export function findConfig(call: Pick<Call, 'state'>): GithubConfig | undefined {
   const stored = call.state.get(configStorageKey);
   return stored === undefined ? undefined : githubConfigCodec.decode(stored);
 }
 
 /** Updates the supplied fields and keeps the rest. As in Vault, a new name alone does not change the organization's id. */
-export async function writeConfig(call: Call, input: FieldValues<typeof configFields>): Promise<Decision<GithubFact>> {
+async function writeConfig(call: Call, input: FieldValues<typeof configFields>): Promise<Decision<GithubFact>> {
   const before = findConfig(call) ?? githubConfigCodec.initial;
   const organization = input.organization ?? before.organization;
   if (organization === '') throw new LockstepError('invalid-input', 'organization is a required parameter');
@@ -58,7 +79,7 @@ function parseBaseUrl(url: string): string {
   return url.endsWith('/') ? url : `${url}/`;
 }
 
-export function readConfig(call: Call): Decision<GithubFact> {
+function readConfig(call: Call): Decision<GithubFact> {
   const config = findConfig(call);
   if (config === undefined) throw new LockstepError('not-found', '');
   const data = {

@@ -1,16 +1,38 @@
-import type { Call, Decision, IssuedLeaseOrToken } from '@lockstep/contract/engine';
+import { trimmedField } from '@lockstep/contract/canonical';
+import {
+  type Call,
+  createRouteFactory,
+  type Decision,
+  type IssuedLeaseOrToken,
+  type Route,
+} from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { textField } from '@lockstep/contract/fields';
 import { Secret } from '@lockstep/contract/secret';
+import { secretField } from '@lockstep/contract/secret-fields';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
 import { limitLogins } from '../roles/limit-logins.ts';
 import { findConfig } from './config.ts';
 import { type GithubConfig, type GithubFact, githubLoginCodec } from './facts.generated.ts';
 import { fetchMember, type Member } from './github-api.ts';
-import { loginLimits } from './limits.ts';
+import { githubTokenLengthMax, loginLimits } from './limits.ts';
 import { listMappedPolicies } from './mappings.ts';
 
+const route = createRouteFactory<GithubFact>();
+const token = textField({ description: 'GitHub personal access token', default: '', max: githubTokenLengthMax });
+const loginFields = { token: { ...secretField(trimmedField(token)), prompt: 'GitHub personal access token' } };
+
+export const loginRoute: Route<GithubFact> = route.harmless({
+  operation: 'write',
+  path: 'login',
+  summary: 'Log in with a GitHub token',
+  fields: loginFields,
+  isPublic: true,
+  handle: logIn,
+});
+
 /** Logs in the owner of a GitHub token, if they are a member of the organization. */
-export async function logIn(call: Call, fields: { readonly token: string }): Promise<Decision<GithubFact>> {
+async function logIn(call: Call, fields: { readonly token: string }): Promise<Decision<GithubFact>> {
   if (fields.token === '') throw new LockstepError('invalid-input', 'missing token');
   if (!/^[\x21-\x7e]+$/.test(fields.token))
     throw new LockstepError('invalid-input', 'token must be printable ASCII without spaces');

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { findConfig } from './config.ts';
 import type { JwtConfig, JwtFact, JwtRole } from './facts.generated.ts';
@@ -8,8 +8,20 @@ import { beginOidcFlow, type CallbackMode, getCallbackMode } from './flow-state.
 import { toApiCallbackUri } from './form-post.ts';
 import { discoverProvider, type ProviderMetadata } from './issuer.ts';
 import { oidcFlowRandomBytes, defaultPollIntervalSeconds } from './limits.ts';
+import { authUrlFields } from './login-fields.ts';
 import { postForm } from './post-form.ts';
 import { jwtRoles } from './write-role.ts';
+
+const route = createRouteFactory<JwtFact>();
+
+export const authUrlRoute: Route<JwtFact> = route.harmless({
+  operation: 'write',
+  path: 'oidc/auth_url',
+  summary: 'Start an OIDC login',
+  fields: authUrlFields,
+  isPublic: true,
+  handle: buildOidcAuthUrl,
+});
 
 interface AuthUrlValues {
   readonly role: string;
@@ -27,7 +39,7 @@ interface FlowContext {
  * Returns the provider's authorization URL for the browser. The role's callback mode determines how the client receives
  * its token.
  */
-export async function buildOidcAuthUrl(call: Call, fields: AuthUrlValues): Promise<Decision<JwtFact>> {
+async function buildOidcAuthUrl(call: Call, fields: AuthUrlValues): Promise<Decision<JwtFact>> {
   const config = requireOidcConfig(call);
   const name = fields.role === '' ? config.defaultRole : fields.role;
   if (name === '') throw new LockstepError('invalid-input', 'missing role');

@@ -1,5 +1,5 @@
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { requireSameAcrossStep } from '@lockstep/contract/clock-step';
@@ -18,8 +18,30 @@ import { buildLoginGrant, buildLoginFromClaims } from './grant.ts';
 import { confirmedOidcLoginStorageKey } from './keys.ts';
 import { discoverProvider } from './issuer.ts';
 import { oidcLoginTimeoutMs } from './limits.ts';
+import { callbackFields } from './login-fields.ts';
 import { createInvalidTokenError, requireAudience, validateTimeClaims, requireBoundSubject } from './validate-token.ts';
 import { jwtRoles } from './write-role.ts';
+
+const route = createRouteFactory<JwtFact>();
+
+export const callbackRoutes: readonly Route<JwtFact>[] = [
+  route.harmless({
+    operation: 'read',
+    path: 'oidc/callback',
+    summary: 'Complete an OIDC login',
+    fields: callbackFields,
+    isPublic: true,
+    handle: handleCallback,
+  }),
+  route.harmless({
+    operation: 'write',
+    path: 'oidc/callback',
+    summary: 'Complete an OIDC login, or receive a form_post response',
+    fields: callbackFields,
+    isPublic: true,
+    handle: handlePostedCallback,
+  }),
+];
 
 interface CallbackValues {
   readonly state: string;
@@ -34,7 +56,7 @@ interface CallbackValues {
  * Handles the OIDC provider's redirect and redeems the authorization code. With callback mode `client`, completes the
  * login. With `direct`, stores the result until the client polls for it.
  */
-export async function handleCallback(call: Call, fields: CallbackValues): Promise<Decision<JwtFact>> {
+async function handleCallback(call: Call, fields: CallbackValues): Promise<Decision<JwtFact>> {
   const { config, flow } = requireOidcFlow(call, fields.state);
   const isDirect = flow.mode === 'direct';
   if (flow.mode === 'device' || (!isDirect && !flow.matchesClientNonce(fields.client_nonce)))
@@ -57,7 +79,7 @@ export async function handleCallback(call: Call, fields: CallbackValues): Promis
  * Handles a POST to the callback. With `form_post`, a client-mode login is completed by a later GET that has the code and
  * the client nonce, as Vault's CLI sends it. The code is not stored: whoever started the login could collect it.
  */
-export async function handlePostedCallback(call: Call, fields: CallbackValues): Promise<Decision<JwtFact>> {
+async function handlePostedCallback(call: Call, fields: CallbackValues): Promise<Decision<JwtFact>> {
   const { config, flow } = requireOidcFlow(call, fields.state);
   if (config.responseMode !== 'form_post' || flow.mode !== 'client') return await handleCallback(call, fields);
   const url = toConsoleCallbackUrl(flow.redirectUri);

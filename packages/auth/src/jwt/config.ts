@@ -1,4 +1,4 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import {
   booleanField,
@@ -22,7 +22,7 @@ import { requireIssuerReachable } from './issuer.ts';
 import { configStorageKey } from './keys.ts';
 import { jwksPairsMax, urlLengthMax, oidcFlowRandomBytes, nameLengthMax } from './limits.ts';
 
-export const configFields = {
+const configFields = {
   oidc_discovery_url: textField({
     description: 'OIDC discovery URL, without /.well-known/openid-configuration',
     default: '',
@@ -87,8 +87,31 @@ export const configFields = {
   override_allowed_server_names: unsupportedField("the server's certificate must match its host name", []),
 };
 
+const route = createRouteFactory<JwtFact>();
+
+export const configRoutes: readonly Route<JwtFact>[] = [
+  route.reviewed({
+    operation: 'write',
+    path: 'config',
+    summary: 'Configure the trusted issuer',
+    fields: configFields,
+    form: {
+      common: ['oidc_discovery_url', 'oidc_client_id', 'oidc_client_secret', 'default_role'],
+      indicators: { oidc_client_secret: 'oidc_client_id' },
+    },
+    handle: writeConfig,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'config',
+    summary: 'Read the configuration',
+    fields: {},
+    handle: readConfig,
+  }),
+];
+
 /** Checks that the issuer is reachable, then replaces the whole configuration, as Vault does. */
-export async function writeConfig(call: Call, fields: FieldValues<typeof configFields>): Promise<Decision<JwtFact>> {
+async function writeConfig(call: Call, fields: FieldValues<typeof configFields>): Promise<Decision<JwtFact>> {
   const provider = parseProvider(fields.provider_config);
   const config: JwtConfig = {
     publicKeys: fields.jwt_validation_pubkeys,
@@ -186,7 +209,7 @@ export function readDefaultRole(state: Pick<ReadableState, 'get'>): string {
   return stored === undefined ? '' : decodeConfig(stored).defaultRole;
 }
 
-export function readConfig(call: Call): Decision<JwtFact> {
+function readConfig(call: Call): Decision<JwtFact> {
   const config = findConfig(call);
   if (config === undefined) throw new LockstepError('not-found', '');
   return { reply: { data: formatConfig(config) } };

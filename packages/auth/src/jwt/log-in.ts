@@ -1,21 +1,31 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { requireSameAcrossStep } from '@lockstep/contract/clock-step';
-import { findConfig } from './config.ts';
+import { findConfig, readDefaultRole } from './config.ts';
 import type { JwtFact } from './facts.generated.ts';
 import { buildLoginGrant, buildLoginFromClaims } from './grant.ts';
 import { verifyToken } from './issuer.ts';
+import { jwtField, roleField } from './login-fields.ts';
 import { requireAudience, validateTimeClaims, requireBoundSubject, defaultLeeways } from './validate-token.ts';
 import { jwtRoles } from './write-role.ts';
+
+const route = createRouteFactory<JwtFact>();
+
+export const loginRoute: Route<JwtFact> = route.harmless({
+  operation: 'write',
+  path: 'login',
+  summary: 'Log in with a JWT',
+  fields: { role: roleField, jwt: { ...jwtField, prompt: 'Token' } },
+  isPublic: true,
+  findLoginRole: (state, fields) => fields.role || readDefaultRole(state),
+  handle: logIn,
+});
 
 /**
  * Logs in with a JWT. The token is verified first, so only a client with a valid token can learn whether the role
  * exists.
  */
-export async function logIn(
-  call: Call,
-  fields: { readonly role: string; readonly jwt: string },
-): Promise<Decision<JwtFact>> {
+async function logIn(call: Call, fields: { readonly role: string; readonly jwt: string }): Promise<Decision<JwtFact>> {
   const config = findConfig(call);
   const name = fields.role === '' ? (config?.defaultRole ?? '') : fields.role;
   if (name === '') throw new LockstepError('invalid-input', 'missing role');

@@ -1,4 +1,4 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { createLink } from '@lockstep/contract/provenance';
 import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
 import { deriveLoginPrincipal } from '../token/links.ts';
@@ -7,10 +7,22 @@ import { createAuthorizationPendingError } from './exchange-code.ts';
 import { confirmedLoginCodec, type JwtFact, jwtLoginCodec } from './facts.generated.ts';
 import { buildLoginGrant } from './grant.ts';
 import { confirmedOidcLoginStorageKey } from './keys.ts';
+import { callbackFields, clientNonce } from './login-fields.ts';
 import { jwtRoles } from './write-role.ts';
 
+const route = createRouteFactory<JwtFact>();
+
+export const pollRoute: Route<JwtFact> = route.harmless({
+  operation: 'write',
+  path: 'oidc/poll',
+  summary: 'Poll for the result of a direct or device login',
+  fields: { state: callbackFields.state, client_nonce: clientNonce },
+  isPublic: true,
+  handle: pollOidcLogin,
+});
+
 /** Polls a direct or device login. Throws `authorization_pending` until the user has approved it. */
-export async function pollOidcLogin(
+async function pollOidcLogin(
   call: Call,
   fields: { readonly state: string; readonly client_nonce: string },
 ): Promise<Decision<JwtFact>> {

@@ -1,7 +1,8 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { FieldValues } from '@lockstep/contract/fields';
 import { type JsonObject, nullIfEmpty } from '@lockstep/contract/json';
+import { buildDeletion } from '@lockstep/contract/read-set';
 import { updateTokenSettings, parseStoredTokenSettings, type TokenSettings } from '@lockstep/contract/token-settings';
 import { type RoleReader, createRoleReader } from '../roles/find-role.ts';
 import {
@@ -9,18 +10,67 @@ import {
   formatTokenSettingsWithLegacyNames,
   resolveLegacyFields,
 } from '../roles/legacy-token-fields.ts';
+import { listNames, paginationFields } from '../roles/list-names.ts';
+import { roleNameField, rolePrefix } from '../roles/role-name.ts';
+import { tokenFormFields } from '../roles/token-form-fields.ts';
 import { type ClaimMapping, type JwtFact, type JwtRole, jwtRoleCodec } from './facts.generated.ts';
 import { getCallbackMode } from './flow-state.ts';
 import { boundClaimsLengthMax, claimMappingsMax } from './limits.ts';
 import { validatePolicyTemplates } from './policy-names.ts';
-import { formatLeeway, type roleFields, disabledLeewayValue } from './role-fields.ts';
+import { formatLeeway, roleFields, disabledLeewayValue } from './role-fields.ts';
 
 export const jwtRoles: RoleReader<JwtRole> = createRoleReader(jwtRoleCodec);
+
+const route = createRouteFactory<JwtFact>();
+const nameFields = { name: roleNameField };
+
+export const roleRoutes: readonly Route<JwtFact>[] = [
+  route.harmless({
+    operation: 'list',
+    path: 'role',
+    summary: 'List roles',
+    fields: paginationFields,
+    handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'role/:name',
+    summary: 'Create or update a role',
+    fields: roleFields,
+    exists: (call, { name }) => jwtRoles.find(call.state, name) !== undefined,
+    form: {
+      common: [
+        'role_type',
+        'user_claim',
+        'bound_audiences',
+        'allowed_redirect_uris',
+        'bound_claims',
+        ...tokenFormFields,
+      ],
+    },
+    handle: writeRole,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'role/:name',
+    summary: 'Read a role',
+    fields: nameFields,
+    handle: (call, { name }) => ({ reply: { data: formatRole(jwtRoles.require(call.state, name)) } }),
+  }),
+  route.reviewed({
+    operation: 'delete',
+    path: 'role/:name',
+    summary: 'Delete a role',
+    fields: nameFields,
+    handle: (call, { name }) =>
+      buildDeletion(jwtRoles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }]),
+  }),
+];
 
 type RoleValues = FieldValues<typeof roleFields>;
 
 /** Creates a role, or updates the supplied fields of an existing one. */
-export function writeRole(call: Call, fields: RoleValues): Decision<JwtFact> {
+function writeRole(call: Call, fields: RoleValues): Decision<JwtFact> {
   const found = jwtRoles.find(call.state, fields.name);
   const before = found ?? roleDefaults;
   const leeway = (given: number | undefined, former: number | undefined): number | undefined =>
@@ -126,7 +176,7 @@ function parseClaimMappings(given: { readonly [claim: string]: string }): readon
   return mappings;
 }
 
-export function formatRole(role: JwtRole): JsonObject {
+function formatRole(role: JwtRole): JsonObject {
   return {
     role_type: role.kind,
     bound_audiences: nullIfEmpty(role.boundAudiences),

@@ -1,4 +1,4 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { requireNodeEnvironment } from '@lockstep/contract/node-environment';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldValues, listField, textField, refuseNull } from '@lockstep/contract/fields';
@@ -23,7 +23,7 @@ export interface KubernetesCluster {
   readonly config: KubernetesConfig;
 }
 
-export const configFields = {
+const configFields = {
   kubernetes_host: trimmedField(
     textField({
       description: 'URL of the API server; defaults to the local cluster when running in a pod',
@@ -68,13 +68,30 @@ export const configFields = {
   }),
 };
 
+const route = createRouteFactory<KubernetesFact>();
+
+export const configRoutes: readonly Route<KubernetesFact>[] = [
+  route.reviewed({
+    operation: 'write',
+    path: 'config',
+    summary: 'Configure the API server connection; optional when running in a pod',
+    fields: configFields,
+    form: { common: ['kubernetes_host', 'kubernetes_ca_cert', 'token_reviewer_jwt'] },
+    handle: writeConfig,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'config',
+    summary: 'Read the configuration',
+    fields: {},
+    handle: readConfig,
+  }),
+];
+
 /**
  * Replaces the whole configuration, as in Vault. Throws if this node cannot resolve an API server URL from it.
  */
-export async function writeConfig(
-  call: Call,
-  fields: FieldValues<typeof configFields>,
-): Promise<Decision<KubernetesFact>> {
+async function writeConfig(call: Call, fields: FieldValues<typeof configFields>): Promise<Decision<KubernetesFact>> {
   const config: KubernetesConfig = {
     host: parseHost(fields.kubernetes_host),
     caCertificate: fields.kubernetes_ca_cert,
@@ -109,7 +126,7 @@ function parseHost(text: string): string {
 const podTokenWithheld =
   "this node does not send its pod's token to kubernetes_host, so each client's token must review itself; set token_reviewer_jwt, or list the host in the node's pod_token_hosts";
 
-export function readConfig(call: Call): Decision<KubernetesFact> {
+function readConfig(call: Call): Decision<KubernetesFact> {
   const stored = call.state.get(configStorageKey);
   if (stored === undefined) throw new LockstepError('not-found', '');
   return { reply: { data: formatConfig(decodeConfig(stored)) } };

@@ -1,8 +1,18 @@
-import type { Call, Decision, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
+import { trimmedField } from '@lockstep/contract/canonical';
+import {
+  type Call,
+  createRouteFactory,
+  type Decision,
+  type IssuedLeaseOrToken,
+  type LoginGrant,
+  type Route,
+} from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import { textField } from '@lockstep/contract/fields';
 import { matchesGlob } from '@lockstep/contract/glob';
 import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
 import { parseIdentityMetadata } from '../identity/validate-fields.ts';
+import { tokenLengthMax } from '../signed-token/limits.ts';
 import { resolveKubernetesCluster } from './cluster.ts';
 import {
   type KubernetesFact,
@@ -20,12 +30,34 @@ import {
 } from './object-metadata.ts';
 import { kubernetesRoles } from './write-role.ts';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
+import { secretField } from '@lockstep/contract/secret-fields';
+
+const route = createRouteFactory<KubernetesFact>();
+
+const loginFields = {
+  role: textField({ description: 'Role name', default: '' }),
+  // This field accepts more than the maximum JWT length, so that an oversized token reaches the JWT parser and is
+  // reported as an invalid token.
+  jwt: secretField(
+    trimmedField(textField({ description: "The service account's token", default: '', max: 2 * tokenLengthMax })),
+  ),
+};
+
+export const loginRoute: Route<KubernetesFact> = route.harmless({
+  operation: 'write',
+  path: 'login',
+  summary: 'Log in with a service account token',
+  fields: loginFields,
+  isPublic: true,
+  findLoginRole: (_state, { role = '' }) => role,
+  handle: logIn,
+});
 
 /**
  * Logs in with a service account token. Detailed errors are returned only after the token is verified, so
  * unauthenticated clients cannot enumerate roles.
  */
-export async function logIn(
+async function logIn(
   call: Call,
   fields: { readonly role: string; readonly jwt: string },
 ): Promise<Decision<KubernetesFact>> {

@@ -1,7 +1,8 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
+import { buildDeletion } from '@lockstep/contract/read-set';
 import { updateTokenSettings, parseStoredTokenSettings, tokenSettingFields } from '@lockstep/contract/token-settings';
 import { type RoleReader, createRoleReader } from '../roles/find-role.ts';
 import {
@@ -10,7 +11,9 @@ import {
   formatTokenSettingsWithLegacyNames,
   resolveLegacyFields,
 } from '../roles/legacy-token-fields.ts';
-import { roleNameField } from '../roles/role-name.ts';
+import { listNames, paginationFields } from '../roles/list-names.ts';
+import { roleNameField, rolePrefix } from '../roles/role-name.ts';
+import { tokenFormFields } from '../roles/token-form-fields.ts';
 import { type KubernetesFact, type KubernetesRole, kubernetesRoleCodec } from './facts.generated.ts';
 import { boundNamesPerRoleMax, labelSelectorLengthMax } from './limits.ts';
 import { parseLabelSelector } from './namespace-selector.ts';
@@ -19,7 +22,7 @@ export const kubernetesRoles: RoleReader<KubernetesRole> = createRoleReader(kube
 
 const aliasNameSources: readonly string[] = ['serviceaccount_uid', 'serviceaccount_name'];
 
-export const roleFields = {
+const roleFields = {
   ...tokenSettingFields,
   ...legacyTokenFields,
   name: roleNameField,
@@ -43,8 +46,48 @@ export const roleFields = {
   }),
 };
 
+const route = createRouteFactory<KubernetesFact>();
+const nameFields = { name: roleNameField };
+
+export const roleRoutes: readonly Route<KubernetesFact>[] = [
+  route.harmless({
+    operation: 'list',
+    path: 'role',
+    summary: 'List roles',
+    fields: paginationFields,
+    handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'role/:name',
+    summary: 'Create or update a role',
+    fields: roleFields,
+    exists: (call, { name }) => kubernetesRoles.find(call.state, name) !== undefined,
+    form: {
+      update: 'merge',
+      common: ['bound_service_account_names', 'bound_service_account_namespaces', 'audience', ...tokenFormFields],
+    },
+    handle: writeRole,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'role/:name',
+    summary: 'Read a role',
+    fields: nameFields,
+    handle: (call, { name }) => ({ reply: { data: formatRole(kubernetesRoles.require(call.state, name)) } }),
+  }),
+  route.reviewed({
+    operation: 'delete',
+    path: 'role/:name',
+    summary: 'Delete a role',
+    fields: nameFields,
+    handle: (call, { name }) =>
+      buildDeletion(kubernetesRoles.find(call.state, name) === undefined ? [] : [{ type: 'roleDeleted', name }]),
+  }),
+];
+
 /** Creates a role, or updates the supplied fields of an existing one. */
-export function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision<KubernetesFact> {
+function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision<KubernetesFact> {
   const before = kubernetesRoles.find(call.state, fields.name);
   const role: KubernetesRole = {
     name: before?.name ?? fields.name,
@@ -77,7 +120,7 @@ function validateConstraints(role: KubernetesRole): void {
     throw fieldError('alias_name_source', `must be one of: ${aliasNameSources.join(', ')}`);
 }
 
-export function formatRole(role: KubernetesRole): JsonObject {
+function formatRole(role: KubernetesRole): JsonObject {
   return {
     alias_name_source: role.aliasNameSource,
     ...(role.audience === '' ? {} : { audience: role.audience }),

@@ -1,5 +1,5 @@
 // The mount's trust domain, and the source of its bundle.
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, ignoreEmpty, listField, refuseNull, textField } from '@lockstep/contract/fields';
 import type { UnsignedSvid } from '@lockstep/contract/implied-login';
@@ -18,7 +18,7 @@ import { type Config, configCodec, type SpiffeauthFact } from './facts.generated
 import { configStorageKey } from './keys.ts';
 import { audiencesMax } from './limits.ts';
 
-export const configFields = {
+const configFields = {
   trust_domain: trustDomainField(
     ignoreEmpty(textField({ description: 'Trust domain whose SVIDs may log in; required at first' })),
   ),
@@ -40,6 +40,26 @@ export const configFields = {
 
 const decodeConfig = memoizeParser((bytes) => configCodec.decode(bytes));
 
+const route = createRouteFactory<SpiffeauthFact>();
+
+export const configRoutes: readonly Route<SpiffeauthFact>[] = [
+  route.reviewed({
+    operation: 'write',
+    path: 'config',
+    summary: 'Configure the trust domain and its bundle',
+    fields: configFields,
+    form: { update: 'merge', common: ['trust_domain', 'profile', 'mount', 'endpoint_url', 'audience'] },
+    handle: writeConfig,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'config',
+    summary: 'Read the configuration and the state of the bundle',
+    fields: {},
+    handle: readConfig,
+  }),
+];
+
 export function findConfig(state: ReadableState): Config | undefined {
   const stored = state.get(configStorageKey);
   return stored === undefined ? undefined : decodeConfig(stored);
@@ -52,10 +72,7 @@ function findCheckedConfig(state: ReadableState): Config | undefined {
 }
 
 /** Updates the given settings, and fetches the bundle. As in Vault, an empty request only fetches it again. */
-export async function writeConfig(
-  call: Call,
-  fields: FieldValues<typeof configFields>,
-): Promise<Decision<SpiffeauthFact>> {
+async function writeConfig(call: Call, fields: FieldValues<typeof configFields>): Promise<Decision<SpiffeauthFact>> {
   const before = findCheckedConfig(call.state);
   const trustDomain = fields.trust_domain ?? before?.trustDomain;
   const profile = fields.profile ?? before?.source?.profile;
@@ -74,7 +91,7 @@ export async function writeConfig(
   return { facts: [{ type: 'configWritten', ...config }], reply: isMissing ? { warnings } : {} };
 }
 
-export function readConfig(call: Call): Decision<SpiffeauthFact> {
+function readConfig(call: Call): Decision<SpiffeauthFact> {
   const config = findCheckedConfig(call.state);
   if (config?.source === undefined) throw new LockstepError('not-found', '');
   const { trustDomain, audiences, mount, source } = config;

@@ -1,6 +1,13 @@
 import { hash, type KeyObject } from 'node:crypto';
 import { caseInsensitiveField, trimmedField } from '@lockstep/contract/canonical';
-import type { Call, Decision, IssuedLeaseOrToken, LoginGrant } from '@lockstep/contract/engine';
+import {
+  type Call,
+  createRouteFactory,
+  type Decision,
+  type IssuedLeaseOrToken,
+  type LoginGrant,
+  type Route,
+} from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, refuseNull, textField } from '@lockstep/contract/fields';
 import type { UnsignedSvid } from '@lockstep/contract/implied-login';
@@ -19,7 +26,7 @@ import { verifyJwtSvid } from './jwt-svid.ts';
 import { findRoleForWorkload, spiffeRoles } from './roles.ts';
 import { matchesPattern } from './workload-patterns.ts';
 
-export const loginFields = {
+const loginFields = {
   role: caseInsensitiveField(
     textField({ description: 'Role name; defaults to the role with the most specific matching pattern', default: '' }),
   ),
@@ -41,8 +48,20 @@ export const loginFields = {
   ),
 };
 
+const route = createRouteFactory<SpiffeauthFact>();
+
+export const loginRoute: Route<SpiffeauthFact> = route.harmless({
+  operation: 'write',
+  path: 'login',
+  summary: 'Log in with an X.509-SVID or a JWT-SVID',
+  fields: loginFields,
+  isPublic: true,
+  findLoginRole: (_state, { role = '' }) => role,
+  handle: logIn,
+});
+
 /** Authenticates an SVID. It is checked against the current bundle at each login, not at the TLS handshake. */
-export async function logIn(call: Call, fields: FieldValues<typeof loginFields>): Promise<Decision<SpiffeauthFact>> {
+async function logIn(call: Call, fields: FieldValues<typeof loginFields>): Promise<Decision<SpiffeauthFact>> {
   const id = await verifySvid(call, fields);
   call.noteLogin({ user: id.uri });
   if (id.uri.length > nameLengthMax) throw createLoginError(`the SPIFFE ID is longer than ${nameLengthMax} characters`);

@@ -1,8 +1,8 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, listField, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { buildDeletion, ignoreConflicts } from '@lockstep/contract/read-set';
 import {
   formatTokenSettings,
   parseStoredTokenSettings,
@@ -11,7 +11,9 @@ import {
 } from '@lockstep/contract/token-settings';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { createRoleReader, type RoleReader } from '../roles/find-role.ts';
+import { listNames, paginationFields } from '../roles/list-names.ts';
 import { roleNameField, rolePrefix } from '../roles/role-name.ts';
+import { tokenFormFields } from '../roles/token-form-fields.ts';
 import { type Role, roleCodec, type SpiffeauthFact } from './facts.generated.ts';
 import { roleChangeMarkerStorageKey } from './keys.ts';
 import { patternLengthMax, patternsPerRoleMax, rolesPerMountMax } from './limits.ts';
@@ -19,7 +21,7 @@ import { comparePatterns, matchesPattern, normalizePattern, validatePattern } fr
 
 export const spiffeRoles: RoleReader<Role> = createRoleReader(roleCodec);
 
-export const roleFields = {
+const roleFields = {
   ...tokenSettingFields,
   name: roleNameField,
   display_name: textField({ description: 'Display name of issued tokens', creationDefault: { sameAs: 'name' } }),
@@ -31,7 +33,7 @@ export const roleFields = {
 };
 
 /** Creates a role, or updates the given fields of an existing one. */
-export async function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Promise<Decision<SpiffeauthFact>> {
+async function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Promise<Decision<SpiffeauthFact>> {
   const before = spiffeRoles.find(call.state, fields.name);
   const role: Role = {
     name: before?.name ?? fields.name,
@@ -56,12 +58,48 @@ export async function writeRole(call: Call, fields: FieldValues<typeof roleField
   return { facts: [{ type: 'roleWritten', ...role }], reply: {} };
 }
 
-export const formatRole = (role: Role): JsonObject => ({
+const formatRole = (role: Role): JsonObject => ({
   name: role.name,
   display_name: role.displayName || role.name,
   workload_id_patterns: role.workloadIdPatterns,
   ...formatTokenSettings(parseStoredTokenSettings(role.tokenSettings)),
 });
+
+const route = createRouteFactory<SpiffeauthFact>();
+const nameFields = { name: roleNameField };
+
+export const roleRoutes: readonly Route<SpiffeauthFact>[] = [
+  route.harmless({
+    operation: 'list',
+    path: 'role',
+    summary: 'List roles',
+    fields: paginationFields,
+    handle: async (call, page) => ({ reply: { data: { keys: await listNames(call, rolePrefix, page) } } }),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'role/:name',
+    summary: 'Create or update a role',
+    fields: roleFields,
+    form: { noun: 'role', update: 'merge', common: ['workload_id_patterns', ...tokenFormFields] },
+    exists: (call, { name }) => spiffeRoles.find(call.state, name) !== undefined,
+    handle: writeRole,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'role/:name',
+    summary: 'Read a role',
+    fields: nameFields,
+    handle: (call, { name }) => ({ reply: { data: formatRole(spiffeRoles.require(call.state, name)) } }),
+  }),
+  route.reviewed({
+    operation: 'delete',
+    path: 'role/:name',
+    summary: 'Delete a role',
+    fields: nameFields,
+    handle: (_call, { name }) => buildDeletion([{ type: 'roleDeleted', name }]),
+  }),
+];
 
 /** Returns the role whose matching pattern has the highest priority. */
 export async function findRoleForWorkload(call: Call, workloadId: string): Promise<Role | undefined> {

@@ -1,18 +1,33 @@
-import type { Call, Decision, EffectDecision } from '@lockstep/contract/engine';
+import {
+  type Call,
+  createRouteFactory,
+  type Decision,
+  type EffectDecision,
+  type Route,
+} from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { requireDatabaseAvailable, withDatabase } from '../connections/open-databases.ts';
 import { isUnsent } from '../connections/unsent-error.ts';
 import type { Connection, DatabaseFact, Role } from '../facts.generated.ts';
 import { accountExpiryGracePeriodMs } from '../limits.ts';
+import { nameField } from '../names.ts';
 import { findRole, requireRoleForCredentialRequest } from '../roles/find-role.ts';
 import { type GeneratedUser, generateUser } from './generate-user.ts';
 
+const route = createRouteFactory<DatabaseFact>();
+
+export const issueRoute: Route<DatabaseFact> = route.harmless({
+  operation: 'read',
+  path: 'creds/:name',
+  uses: { name: { kind: 'engine-role', folder: 'roles/' } },
+  summary: 'Generate leased database credentials',
+  fields: { name: nameField },
+  handle: issueCredential,
+});
+
 /** Issues a leased credential. The account is created only after the lease is recorded, so it can always be revoked. */
-export async function issueCredential(
-  call: Call,
-  { name }: { readonly name: string },
-): Promise<Decision<DatabaseFact>> {
+async function issueCredential(call: Call, { name }: { readonly name: string }): Promise<Decision<DatabaseFact>> {
   const role = requireRoleForCredentialRequest(findRole(call.state, name), name);
   const connection = requireConnectionForRole(call, role);
   await requireDatabaseAvailable(call, connection);

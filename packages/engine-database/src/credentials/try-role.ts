@@ -1,4 +1,4 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Database } from '@lockstep/database-plugin/database';
@@ -7,9 +7,23 @@ import { openDatabase, verifyLogin } from '../connections/open-databases.ts';
 import { isUnsent } from '../connections/unsent-error.ts';
 import { type DatabaseFact, leasedUserCodec, type Role } from '../facts.generated.ts';
 import { accountExpiryGracePeriodMs, roleTestTtlSeconds } from '../limits.ts';
+import { nameField } from '../names.ts';
 import { findRole, requireRoleForCredentialRequest } from '../roles/find-role.ts';
 import { generateUser } from './generate-user.ts';
 import type { GeneratedCredential } from './generate-credential.ts';
+
+const route = createRouteFactory<DatabaseFact>();
+
+/** Route for testing a role. A Lockstep extension with no Vault equivalent. */
+export const tryRoute: Route<DatabaseFact> = route.reviewed({
+  operation: 'write',
+  path: 'try/:name/:role',
+  uses: { role: { kind: 'engine-role', folder: 'roles/' } },
+  restrictedBy: ['creds/:role'],
+  summary: 'Test a role: create, log in, renew and drop an account, reporting each step',
+  fields: { name: nameField, role: nameField },
+  handle: testDatabaseRole,
+});
 
 interface RoleTest {
   readonly role: Role;
@@ -26,7 +40,7 @@ interface RoleTest {
  * Tests a role by creating an account, logging in, renewing and dropping it. Reports each step's statements and result.
  * The account is leased, so it is cleaned up even if the test is interrupted.
  */
-export async function testDatabaseRole(
+async function testDatabaseRole(
   call: Call,
   { name, role: roleName }: { readonly name: string; readonly role: string },
 ): Promise<Decision<DatabaseFact>> {

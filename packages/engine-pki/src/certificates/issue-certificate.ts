@@ -1,4 +1,11 @@
-import type { Call, Decision, IssuedLeaseOrToken, LeaseGrant } from '@lockstep/contract/engine';
+import {
+  type Call,
+  createRouteFactory,
+  type Decision,
+  type IssuedLeaseOrToken,
+  type LeaseGrant,
+  type Route,
+} from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob, requireGlobCostWithinLimit } from '@lockstep/contract/glob';
 import { formatIpAddress } from '@lockstep/x509/general-names';
@@ -10,12 +17,15 @@ import { generateSerial } from '@lockstep/x509/serials';
 import { handOverLinks } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
 import {
+  issueFields,
+  issuerPathFields,
   parseRequestedNames,
   type OutputFormatParams,
   type IssuerPathParams,
   type IssueParams,
   type ValidityParams,
 } from './issue-fields.ts';
+import { isIssuanceCombinable } from './issue-many.ts';
 import { certificateStorageKey } from '../keys.ts';
 import { signLeafCertificate } from './leaf.ts';
 import {
@@ -26,6 +36,8 @@ import {
 } from '../issuers/load-issuer.ts';
 import { type RequestedNames, type ValidatedNames, checkNames } from '../roles/name-rules.ts';
 import type { PkiFact, Role } from '../facts.generated.ts';
+import { issuesWithRole } from '../inventory.ts';
+import { expectedIssuerRefFields, withIssuerRefMismatchCheck } from '../issuers/expected-issuer.ts';
 import { formatIssuance } from './reply-format.ts';
 import { buildRevocationFact } from '../revocation/revoke-certificate.ts';
 import { type ResolvedRole, requireRole } from '../roles/role-profile.ts';
@@ -34,6 +46,31 @@ import { computeLeafValidity, type Validity } from './validity.ts';
 import { getWarningsForDroppedCsrFields } from './csr-contents.ts';
 import { buildLinkExtensions } from './links.ts';
 import { defaultTidyOptions } from '../tidy/tidy-fields.ts';
+
+const route = createRouteFactory<PkiFact>();
+
+export const issueRoutes: readonly Route<PkiFact>[] = [
+  route({
+    operation: 'write',
+    path: 'issue/:role',
+    ...issuesWithRole,
+    summary: 'Generate a key and certificate',
+    fields: { ...issueFields, ...expectedIssuerRefFields },
+    onRepeat: 'supersede',
+    isCombinable: isIssuanceCombinable,
+    handle: withIssuerRefMismatchCheck(issueCertificate),
+  }),
+  route({
+    operation: 'write',
+    path: 'issuer/:issuer_ref/issue/:role',
+    ...issuesWithRole,
+    restrictedBy: ['issue/:role'],
+    summary: 'Generate a key and certificate with a specific issuer',
+    fields: { ...issueFields, ...issuerPathFields },
+    onRepeat: 'supersede',
+    handle: issueCertificate,
+  }),
+];
 
 /**
  * Generates a key and issues a certificate for it. The private key appears only in the reply. A retry with the same

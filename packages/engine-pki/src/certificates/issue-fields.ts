@@ -2,6 +2,7 @@
 import {
   booleanField,
   durationField,
+  type Fields,
   type FieldSpec,
   integerField,
   listField,
@@ -121,6 +122,11 @@ export const signFields = {
   ...leafFields,
   csr: textField({ default: '', max: csrPemLengthMax, description: 'PEM-encoded CSR (PKCS #10)' }),
 };
+
+export const withIssuerRef = <S extends Fields>(fields: S): S & typeof issuerPathFields => ({
+  ...fields,
+  ...issuerPathFields,
+});
 
 export function parseRequestedNames(values: CertificateNameParams): RequestedNames {
   return {

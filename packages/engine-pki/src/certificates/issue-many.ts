@@ -1,5 +1,5 @@
 // Issues several certificates in one request. They share one authorization check and one write to the Raft log.
-import type { Call, Decision, Expectation } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Expectation, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import {
   type FieldSpec,
@@ -12,11 +12,19 @@ import {
 import type { JsonObject } from '@lockstep/contract/json';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { PkiFact } from '../facts.generated.ts';
+import { issuesWithRole } from '../inventory.ts';
 import { hasExternalKey, requireSigningIssuer } from '../issuers/load-issuer.ts';
 import { certificatesPerBatchMax, combinedChainLengthMax } from '../limits.ts';
 import { requireRole } from '../roles/role-profile.ts';
 import { issueCertificate, revokeCertificatesOfEarlierAttempt } from './issue-certificate.ts';
-import { type IssuerPathParams, issueFields, rolePathFields, type RolePathParams, signFields } from './issue-fields.ts';
+import {
+  issuerPathFields,
+  type IssuerPathParams,
+  issueFields,
+  rolePathFields,
+  type RolePathParams,
+  signFields,
+} from './issue-fields.ts';
 import { signCsr } from './sign-csr.ts';
 
 type BatchItem = { readonly [name: string]: unknown };
@@ -24,7 +32,7 @@ type BatchItem = { readonly [name: string]: unknown };
 export interface BatchIssuanceParams extends RolePathParams {
   readonly requests: readonly BatchItem[];
 }
-export const batchIssuanceFields: { readonly [K in keyof BatchIssuanceParams]: FieldSpec<BatchIssuanceParams[K]> } = {
+const batchIssuanceFields: { readonly [K in keyof BatchIssuanceParams]: FieldSpec<BatchIssuanceParams[K]> } = {
   ...rolePathFields,
   requests: {
     type: 'list',
@@ -41,8 +49,55 @@ export const batchIssuanceFields: { readonly [K in keyof BatchIssuanceParams]: F
   },
 };
 
+const route = createRouteFactory<PkiFact>();
+
+export const batchIssuanceRoutes: readonly Route<PkiFact>[] = [
+  route({
+    operation: 'write',
+    path: 'issue-many/:role',
+    ...issuesWithRole,
+    rejectsUnknownFields: true,
+    restrictedBy: ['issue/:role'],
+    summary: 'Generate a batch of keys and certificates',
+    fields: batchIssuanceFields,
+    onRepeat: 'supersede',
+    handle: issueCertificateBatch,
+  }),
+  route({
+    operation: 'write',
+    path: 'issuer/:issuer_ref/issue-many/:role',
+    ...issuesWithRole,
+    rejectsUnknownFields: true,
+    restrictedBy: ['issue/:role', 'issue-many/:role', 'issuer/:issuer_ref/issue/:role'],
+    summary: 'Generate a batch of keys and certificates with a specific issuer',
+    fields: { ...batchIssuanceFields, ...issuerPathFields },
+    onRepeat: 'supersede',
+    handle: issueCertificateBatch,
+  }),
+  route({
+    operation: 'write',
+    path: 'sign-many/:role',
+    ...issuesWithRole,
+    rejectsUnknownFields: true,
+    restrictedBy: ['sign/:role'],
+    summary: 'Sign a batch of CSRs',
+    fields: batchIssuanceFields,
+    handle: signCsrBatch,
+  }),
+  route({
+    operation: 'write',
+    path: 'issuer/:issuer_ref/sign-many/:role',
+    ...issuesWithRole,
+    rejectsUnknownFields: true,
+    restrictedBy: ['sign/:role', 'sign-many/:role', 'issuer/:issuer_ref/sign/:role'],
+    summary: 'Sign a batch of CSRs with a specific issuer',
+    fields: { ...batchIssuanceFields, ...issuerPathFields },
+    handle: signCsrBatch,
+  }),
+];
+
 /** Issues a certificate for each item. A rejected item gets an error in its result and does not affect the others. */
-export async function issueCertificateBatch(
+async function issueCertificateBatch(
   call: Call,
   values: BatchIssuanceParams & IssuerPathParams,
 ): Promise<Decision<PkiFact>> {
@@ -55,10 +110,7 @@ export async function issueCertificateBatch(
   return { ...decision, facts: [...revokeCertificatesOfEarlierAttempt(call), ...(decision.facts ?? [])] };
 }
 
-export async function signCsrBatch(
-  call: Call,
-  values: BatchIssuanceParams & IssuerPathParams,
-): Promise<Decision<PkiFact>> {
+async function signCsrBatch(call: Call, values: BatchIssuanceParams & IssuerPathParams): Promise<Decision<PkiFact>> {
   return await runBatch(values, signFields, (fields) => signCsr(call, { ...fields, ...pickIssuerRef(values) }));
 }
 

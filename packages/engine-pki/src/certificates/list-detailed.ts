@@ -1,4 +1,4 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, integerField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -18,7 +18,7 @@ import { searchCertificates, certificateSearchFields, type CertificateSearchPara
 import { formatTruncationWarning, pageFields, type PaginationParams } from './list-page.ts';
 
 type DetailedValues = PaginationParams & CertificateSearchParams;
-export const detailedListFields: { readonly [K in keyof DetailedValues]: FieldSpec<DetailedValues[K]> } = {
+const detailedListFields: { readonly [K in keyof DetailedValues]: FieldSpec<DetailedValues[K]> } = {
   ...pageFields,
   ...certificateSearchFields,
   limit: integerField({
@@ -28,12 +28,23 @@ export const detailedListFields: { readonly [K in keyof DetailedValues]: FieldSp
   }),
 };
 
+const route = createRouteFactory<PkiFact>();
+
+export const listCertificateDetailsRoute: Route<PkiFact> = route.harmless({
+  operation: 'list',
+  path: 'certs/detailed',
+  restrictedBy: ['certs'],
+  summary: 'List or search stored certificates with details',
+  fields: detailedListFields,
+  handle: listCertificateDetails,
+});
+
 /**
  * Lists stored certificates with their details and PEM, in serial number order unless filtered. A page ends at `limit`
  * results, `certificateDetailsPageBytesMax` bytes or `certificatesScannedPerSearchMax` scanned records, with a warning
  * if more may follow.
  */
-export async function listCertificateDetails(call: Call, page: DetailedValues): Promise<Decision<PkiFact>> {
+async function listCertificateDetails(call: Call, page: DetailedValues): Promise<Decision<PkiFact>> {
   const after = page.after === '' ? '' : parseSerial('after', page.after);
   const limit = page.limit === 0 ? certificateDetailsPageSizeDefault : page.limit;
   const found: (readonly [serial: string, details: JsonObject])[] = [];

@@ -1,14 +1,38 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { withFieldNameInErrors, LockstepError } from '@lockstep/contract/errors';
 import { rsaBitsMin } from '@lockstep/x509/limits';
 import type { KeyType, PublicKey } from '@lockstep/x509/public-key';
 import { type VerifiedCsr, verifyCsr } from '@lockstep/x509/verify-csr';
 import { decideLeafIssuance } from './issue-certificate.ts';
-import { parseRequestedNames, type SignParams } from './issue-fields.ts';
+import { issuerPathFields, parseRequestedNames, signFields, type SignParams } from './issue-fields.ts';
 import type { RequestedNames } from '../roles/name-rules.ts';
 import type { PkiFact, Role } from '../facts.generated.ts';
+import { issuesWithRole } from '../inventory.ts';
+import { expectedIssuerRefFields, withIssuerRefMismatchCheck } from '../issuers/expected-issuer.ts';
 import { requireRole } from '../roles/role-profile.ts';
 import { findOtherNamesMissingFromCsr, getWarningsForIgnoredNames } from './csr-contents.ts';
+
+const route = createRouteFactory<PkiFact>();
+
+export const signRoutes: readonly Route<PkiFact>[] = [
+  route({
+    operation: 'write',
+    path: 'sign/:role',
+    ...issuesWithRole,
+    summary: 'Sign a CSR',
+    fields: { ...signFields, ...expectedIssuerRefFields },
+    handle: withIssuerRefMismatchCheck(signCsr),
+  }),
+  route({
+    operation: 'write',
+    path: 'issuer/:issuer_ref/sign/:role',
+    ...issuesWithRole,
+    restrictedBy: ['sign/:role'],
+    summary: 'Sign a CSR with a specific issuer',
+    fields: { ...signFields, ...issuerPathFields },
+    handle: signCsr,
+  }),
+];
 
 /** Signs a CSR. The role determines whether names come from the CSR or from the request fields. */
 export async function signCsr(call: Call, values: SignParams): Promise<Decision<PkiFact>> {

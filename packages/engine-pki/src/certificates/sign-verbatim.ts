@@ -1,4 +1,4 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, integerField, listField, textField, type FieldValues } from '@lockstep/contract/fields';
 import type { Der } from '@lockstep/x509/der';
@@ -15,14 +15,18 @@ import { buildTbsCertificate } from '@lockstep/x509/write-certificate';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { handOverLinks } from '@lockstep/contract/provenance';
 import { checkSignatureBits } from '../issuers/ca-fields.ts';
+import { expectedIssuerRefFields, withIssuerRefMismatchCheck } from '../issuers/expected-issuer.ts';
 import { getIssuerUrlExtensions, requireSigningIssuer, getIssuerSigningKey } from '../issuers/load-issuer.ts';
 import { notBeforeBackdateSecondsDefault } from '../limits.ts';
 import { type PkiFact, type Role, roleCodec } from '../facts.generated.ts';
+import { issuesWithRole } from '../inventory.ts';
 import { requireRole, buildParsedRole } from '../roles/role-profile.ts';
 import { buildIssuanceDecision } from './issue-certificate.ts';
 import {
   certificateNameFields,
+  issuerPathFields,
   parseRequestedNames,
+  rolePathFields,
   subjectFields,
   outputFormatFields,
   type IssuerPathParams,
@@ -40,7 +44,7 @@ import {
 import { buildLinkExtensions } from './links.ts';
 
 export type SignVerbatimParams = FieldValues<typeof signVerbatimFields>;
-export const signVerbatimFields = {
+const signVerbatimFields = {
   // Accept the name fields, because clients such as cert-manager repeat the CSR's names in them.
   ...certificateNameFields,
   ...subjectFields,
@@ -67,11 +71,50 @@ export const signVerbatimFields = {
   }),
 };
 
+const route = createRouteFactory<PkiFact>();
+
+export const signVerbatimRoutes: readonly Route<PkiFact>[] = [
+  route.harmless({
+    operation: 'write',
+    path: 'sign-verbatim',
+    issues: 'certificate',
+    summary: 'Sign a CSR verbatim',
+    fields: { ...signVerbatimFields, ...expectedIssuerRefFields },
+    handle: withIssuerRefMismatchCheck(signVerbatim),
+  }),
+  route({
+    operation: 'write',
+    path: 'sign-verbatim/:role',
+    ...issuesWithRole,
+    summary: "Sign a CSR verbatim with a role's validity and issuer",
+    fields: { ...signVerbatimFields, ...rolePathFields, ...expectedIssuerRefFields },
+    handle: withIssuerRefMismatchCheck(signVerbatim),
+  }),
+  route.harmless({
+    operation: 'write',
+    path: 'issuer/:issuer_ref/sign-verbatim',
+    issues: 'certificate',
+    restrictedBy: ['sign-verbatim'],
+    summary: 'Sign a CSR verbatim with a specific issuer',
+    fields: { ...signVerbatimFields, ...issuerPathFields },
+    handle: signVerbatim,
+  }),
+  route({
+    operation: 'write',
+    path: 'issuer/:issuer_ref/sign-verbatim/:role',
+    ...issuesWithRole,
+    restrictedBy: ['sign-verbatim/:role'],
+    summary: 'Sign a CSR verbatim with a specific issuer and role',
+    fields: { ...signVerbatimFields, ...rolePathFields, ...issuerPathFields },
+    handle: signVerbatim,
+  }),
+];
+
 /**
  * Signs a CSR with its own subject, names and extensions. A caller with access to this endpoint can obtain any non-CA
  * certificate. An optional role sets the issuer, the validity limits and whether the certificate is stored.
  */
-export async function signVerbatim(
+async function signVerbatim(
   call: Call,
   values: SignVerbatimParams & Partial<RolePathParams> & IssuerPathParams,
 ): Promise<Decision<PkiFact>> {

@@ -1,4 +1,4 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { durationField, listField, type FieldValues, refuseNulls } from '@lockstep/contract/fields';
 import type { PkiFact } from '../facts.generated.ts';
@@ -7,13 +7,32 @@ import { readExpiryScanState } from './expiry-record.ts';
 
 type Values = FieldValues<typeof expiryEventConfigFields>;
 
-export const expiryEventConfigFields = refuseNulls({
+const expiryEventConfigFields = refuseNulls({
   certificate_notice: durationField({ description: 'report a certificate this long before it expires; 0 is off' }),
   issuer_notice: durationField({ description: 'report an issuer daily from this long before it expires; 0 is off' }),
   roles: listField({ description: 'report only certificates of these roles; empty for all' }),
 });
 
-export function readExpiryEventConfig({ state }: Call): Decision<PkiFact> {
+const route = createRouteFactory<PkiFact>();
+
+export const expiryEventConfigRoutes: readonly Route<PkiFact>[] = [
+  route.harmless({
+    operation: 'read',
+    path: 'config/expiry-events',
+    summary: 'Read the expiry event configuration',
+    fields: {},
+    handle: readExpiryEventConfig,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'config/expiry-events',
+    summary: 'Configure events for expiring certificates and issuers',
+    fields: expiryEventConfigFields,
+    handle: writeExpiryEventConfig,
+  }),
+];
+
+function readExpiryEventConfig({ state }: Call): Decision<PkiFact> {
   const { certificateNoticeSeconds, issuerNoticeSeconds, roles } = readExpiryScanState(state);
   const data = { certificate_notice: certificateNoticeSeconds, issuer_notice: issuerNoticeSeconds, roles };
   return { reply: { data } };
@@ -23,7 +42,7 @@ export function readExpiryEventConfig({ state }: Call): Decision<PkiFact> {
  * Configures the events that warn of expiring certificates and issuers. Omitted fields keep their values. The
  * background scan restarts, so earlier warnings are sent again.
  */
-export function writeExpiryEventConfig(call: Call, values: Values): Decision<PkiFact> {
+function writeExpiryEventConfig(call: Call, values: Values): Decision<PkiFact> {
   const before = readExpiryScanState(call.state);
   const roles = values.roles ?? before.roles;
   if (roles.length > rolesPerExpiryEventFilterMax || roles.some((role) => role.length > resourceNameLengthMax))

@@ -1,6 +1,6 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { mapYielding } from '@lockstep/contract/work-budget';
-import type { IssuerPathParams } from '../certificates/issue-fields.ts';
+import { issuerPathFields, type IssuerPathParams } from '../certificates/issue-fields.ts';
 import type { PkiFact } from '../facts.generated.ts';
 import { requireDeletableIssuers } from '../rotation/deletion.ts';
 import {
@@ -12,11 +12,30 @@ import {
 } from './issuer-chains.ts';
 import { findIssuer } from './load-issuer.ts';
 
+const route = createRouteFactory<PkiFact>();
+
+export const deleteRootRoute: Route<PkiFact> = route.reviewed({
+  operation: 'delete',
+  path: 'root',
+  summary: 'Delete all issuers and keys',
+  fields: {},
+  needsSudo: true,
+  handle: deleteAllIssuersAndKeys,
+});
+
+export const deleteIssuerRoute: Route<PkiFact> = route.reviewed({
+  operation: 'delete',
+  path: 'issuer/:issuer_ref',
+  summary: 'Delete an issuer, keeping its key and certificates',
+  fields: issuerPathFields,
+  handle: deleteIssuer,
+});
+
 /**
  * Deletes an issuer, which ends its CRL and OCSP service unless another issuer has the same subject and key. Its key and
  * certificates remain, and the certificates can still be revoked.
  */
-export async function deleteIssuer(call: Call, { issuer_ref }: Required<IssuerPathParams>): Promise<Decision<PkiFact>> {
+async function deleteIssuer(call: Call, { issuer_ref }: Required<IssuerPathParams>): Promise<Decision<PkiFact>> {
   const found = findIssuer(call.state, issuer_ref);
   if (found === undefined) return { reply: {} };
   const { id } = found;
@@ -59,7 +78,7 @@ export async function buildIssuerDeletionFacts(
 }
 
 /** Deletes all issuers and keys of the mount. */
-export async function deleteAllIssuersAndKeys(call: Call): Promise<Decision<PkiFact>> {
+async function deleteAllIssuersAndKeys(call: Call): Promise<Decision<PkiFact>> {
   const { issuers, keys } = await loadIssuersAndKeys(call.state);
   await requireDeletableIssuers(call, issuers, []);
   return {

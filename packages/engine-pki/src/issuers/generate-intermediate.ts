@@ -1,4 +1,4 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import type { FieldSpec } from '@lockstep/contract/fields';
 import {
@@ -26,7 +26,7 @@ import { resolveKeyIdentifier } from './key-identifier.ts';
  * Generates a CSR (PKCS #10) for an intermediate CA and stores its key. After the parent CA signs the CSR,
  * `intermediate/set-signed` imports the certificate.
  */
-export async function generateIntermediate(call: Call, values: GenerateIntermediateParams): Promise<Decision<PkiFact>> {
+async function generateIntermediate(call: Call, values: GenerateIntermediateParams): Promise<Decision<PkiFact>> {
   checkSignatureBits(values);
   if (values.format === 'pkcs12_bundle') throw fieldError('format', 'must be pem, der or pem_bundle for a CSR');
   const { subject, names } = buildCaSubjectAndSans(values);
@@ -78,9 +78,37 @@ function getValidityWarnings({
 
 type CrossSignValues = Omit<GenerateIntermediateParams, 'exported'>;
 const { exported: _, ...withoutKind } = generateIntermediateFields;
-export const crossSignFields: { readonly [K in keyof CrossSignValues]: FieldSpec<CrossSignValues[K]> } = withoutKind;
+const crossSignFields: { readonly [K in keyof CrossSignValues]: FieldSpec<CrossSignValues[K]> } = withoutKind;
+
+const route = createRouteFactory<PkiFact>();
+
+export const generateIntermediateRoutes: readonly Route<PkiFact>[] = [
+  route.reviewed({
+    operation: 'write',
+    path: 'intermediate/generate/:exported',
+    summary: 'Generate a key and CSR for an intermediate CA',
+    fields: generateIntermediateFields,
+    handle: generateIntermediate,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'issuers/generate/intermediate/:exported',
+    aliasOf: 'intermediate/generate/:exported',
+    summary: 'Generate a key and CSR for an intermediate CA',
+    fields: generateIntermediateFields,
+    handle: generateIntermediate,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'intermediate/cross-sign',
+    restrictedBy: ['intermediate/generate/existing', 'issuers/generate/intermediate/existing'],
+    summary: 'Generate a cross-signing CSR for an existing key',
+    fields: crossSignFields,
+    handle: crossSign,
+  }),
+];
 
 /** Generates a CSR for an existing key, so that another CA can cross-sign it. */
-export async function crossSign(call: Call, values: CrossSignValues): Promise<Decision<PkiFact>> {
+async function crossSign(call: Call, values: CrossSignValues): Promise<Decision<PkiFact>> {
   return await generateIntermediate(call, { ...values, exported: 'existing' });
 }

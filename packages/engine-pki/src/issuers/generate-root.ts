@@ -1,4 +1,4 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import type { Der } from '@lockstep/x509/der';
 import { buildAuthorityKeyIdentifier, buildUrlExtensions } from '@lockstep/x509/extensions';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -25,16 +25,50 @@ import {
   buildReplyWithWarnings,
   getAiaWarnings,
 } from './ca-certificate.ts';
-import { checkSignatureBits, type GenerateRootParams, getUriConstraintWarnings } from './ca-fields.ts';
+import {
+  checkSignatureBits,
+  generateRootFields,
+  type GenerateRootParams,
+  getUriConstraintWarnings,
+} from './ca-fields.ts';
 import { type ResolvedCaKey, resolveCaKey, formatPrivateKey } from './ca-key.ts';
 import { resolveKeyIdentifier } from './key-identifier.ts';
 import { getMountUrls, resolveUrls } from './load-issuer.ts';
+
+const route = createRouteFactory<PkiFact>();
+
+export const generateRootRoutes: readonly Route<PkiFact>[] = [
+  route.reviewed({
+    operation: 'write',
+    path: 'root/generate/:exported',
+    summary: 'Generate a self-signed root CA',
+    fields: generateRootFields,
+    form: { common: ['common_name', 'ttl', 'key_type'] },
+    handle: generateRoot,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'issuers/generate/root/:exported',
+    aliasOf: 'root/generate/:exported',
+    summary: 'Generate a self-signed root CA',
+    fields: generateRootFields,
+    handle: generateRoot,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'root/rotate/:exported',
+    restrictedBy: ['root/generate/:exported'],
+    summary: 'Generate a successor root CA',
+    fields: generateRootFields,
+    handle: rotateRoot,
+  }),
+];
 
 /**
  * Generates a self-signed root CA. A mount's first root becomes its default issuer. The private key is stored
  * encrypted, and is returned only for `exported`.
  */
-export async function generateRoot(call: Call, values: GenerateRootParams): Promise<Decision<PkiFact>> {
+async function generateRoot(call: Call, values: GenerateRootParams): Promise<Decision<PkiFact>> {
   checkSignatureBits(values);
   requireUnusedIssuerName(call.state, values.issuer_name);
   const caNames = buildCaSubjectAndSans(values);
@@ -96,7 +130,7 @@ export async function generateRoot(call: Call, values: GenerateRootParams): Prom
 }
 
 /** Generates a successor root, named `next` unless the request gives a name. */
-export async function rotateRoot(call: Call, values: GenerateRootParams): Promise<Decision<PkiFact>> {
+async function rotateRoot(call: Call, values: GenerateRootParams): Promise<Decision<PkiFact>> {
   return await generateRoot(call, { ...values, issuer_name: values.issuer_name === '' ? 'next' : values.issuer_name });
 }
 

@@ -1,4 +1,4 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, refuseNull, textField, type FieldValues } from '@lockstep/contract/fields';
 import { mapYielding } from '@lockstep/contract/work-budget';
@@ -30,7 +30,7 @@ import { buildSetDefaultIssuerFacts, createIssuerRecord } from './generate-root.
 import { isRoot, resolveTrust } from './trust-anchors.ts';
 
 export type PemBundleParams = FieldValues<typeof pemBundleFields>;
-export const pemBundleFields = {
+const pemBundleFields = {
   pem_bundle: secretField(
     textField({
       display: 'multiline',
@@ -54,7 +54,7 @@ export const pemBundleFields = {
 };
 
 /** Imports certificates and rejects private keys. Handles `set-signed` and `issuers/import/cert`. */
-export async function importCertificates(call: Call, values: PemBundleParams): Promise<Decision<PkiFact>> {
+async function importCertificates(call: Call, values: PemBundleParams): Promise<Decision<PkiFact>> {
   const blocks = parseBundle(values);
   if (blocks.some(isPrivateKey))
     throw new LockstepError(
@@ -64,7 +64,7 @@ export async function importCertificates(call: Call, values: PemBundleParams): P
   return await importBlocks(call, blocks, values.trust_roots);
 }
 
-export async function importBundle(call: Call, values: PemBundleParams): Promise<Decision<PkiFact>> {
+async function importBundle(call: Call, values: PemBundleParams): Promise<Decision<PkiFact>> {
   return await importBlocks(call, parseBundle(values), values.trust_roots);
 }
 
@@ -257,6 +257,49 @@ export const keyImportFields = {
   ),
   key_name: textField({ default: '', max: 128, description: 'name of the key' }),
 };
+
+const route = createRouteFactory<PkiFact>();
+
+export const importBundleRoutes: readonly Route<PkiFact>[] = [
+  route.reviewed({
+    operation: 'write',
+    path: 'intermediate/set-signed',
+    summary: 'Import a signed intermediate CA certificate',
+    fields: pemBundleFields,
+    handle: importCertificates,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'issuers/import/cert',
+    aliasOf: 'intermediate/set-signed',
+    summary: 'Import CA certificates',
+    fields: pemBundleFields,
+    handle: importCertificates,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'issuers/import/bundle',
+    aliasOf: 'config/ca',
+    summary: 'Import CA certificates and keys',
+    fields: pemBundleFields,
+    handle: importBundle,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'config/ca',
+    summary: 'Import CA certificates and keys',
+    fields: pemBundleFields,
+    handle: importBundle,
+  }),
+];
+
+export const importKeyRoute: Route<PkiFact> = route.reviewed({
+  operation: 'write',
+  path: 'keys/import',
+  summary: 'Import a key',
+  fields: keyImportFields,
+  handle: importKey,
+});
 
 /** Imports a private key. If the mount does not have it yet, it gets the ID `newId`, by default a random one. */
 export async function importKey(call: Call, values: KeyImportParams, newId?: string): Promise<Decision<PkiFact>> {

@@ -1,10 +1,10 @@
 // Handlers that list, generate, rename and delete CA keys. A private key is returned only when it is generated as
 // `exported`.
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import { type PageRequest, slicePage } from '@lockstep/contract/list-page';
+import { listPageFields, type PageRequest, slicePage } from '@lockstep/contract/list-page';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { selectSignatureAlgorithm, signBytesAsync } from '@lockstep/x509/sign-der';
 import { getCaPublicKey } from '../external-keys/external-ca-key.ts';
@@ -19,7 +19,7 @@ import { resolveKeyIdentifier } from './key-identifier.ts';
 export interface KeyPathParams {
   readonly key_ref: string;
 }
-export const keyPathFields = {
+const keyPathFields = {
   key_ref: textField({
     required: true,
     max: resourceNameLengthMax,
@@ -27,7 +27,7 @@ export const keyPathFields = {
   }),
 };
 
-export async function listKeys(call: Call, page: PageRequest): Promise<Decision<PkiFact>> {
+async function listKeys(call: Call, page: PageRequest): Promise<Decision<PkiFact>> {
   const keys = slicePage(await loadCaKeys(call.state), page);
   if (keys.length === 0) throw new LockstepError('not-found', '');
   const defaultId = getDefaultKeyId(call.state);
@@ -35,7 +35,7 @@ export async function listKeys(call: Call, page: PageRequest): Promise<Decision<
   return { reply: { data: { keys: keys.map(({ id }) => id), key_info: Object.fromEntries(info) } } };
 }
 
-export async function readKey(call: Call, { key_ref }: KeyPathParams): Promise<Decision<PkiFact>> {
+async function readKey(call: Call, { key_ref }: KeyPathParams): Promise<Decision<PkiFact>> {
   const { id, record } = await requireCaKey(call.state, key_ref);
   const publicKey = getCaPublicKey(record);
   const subjectKeyId = Buffer.from(await resolveKeyIdentifier(call.state, { publicKey })).toString('hex');
@@ -55,7 +55,7 @@ export async function readKey(call: Call, { key_ref }: KeyPathParams): Promise<D
 const describeKeyType = ({ type, external }: CaKey): JsonObject =>
   external === undefined ? { key_type: type } : { key_type: 'external-key', external_key_ref: external.reference };
 
-export async function renameKey(
+async function renameKey(
   call: Call,
   { key_ref, key_name }: KeyPathParams & { readonly key_name: string },
 ): Promise<Decision<PkiFact>> {
@@ -67,7 +67,7 @@ export async function renameKey(
 }
 
 /** Deletes a key. Throws if an issuer still uses it. */
-export async function deleteKey(call: Call, { key_ref }: KeyPathParams): Promise<Decision<PkiFact>> {
+async function deleteKey(call: Call, { key_ref }: KeyPathParams): Promise<Decision<PkiFact>> {
   const before = await loadIssuersAndKeys(call.state);
   const existing = before.keys.find(({ id, record }) => id === key_ref || record.name === key_ref);
   if (existing === undefined && key_ref !== 'default') return { reply: {} };
@@ -80,10 +80,49 @@ export async function deleteKey(call: Call, { key_ref }: KeyPathParams): Promise
 
 type GenerateKeyValues = Omit<CaKeyParams, 'key_ref'>;
 const { key_ref: _, ...generateFields } = caKeyFields;
-export const generateKeyFields: { readonly [K in keyof GenerateKeyValues]: FieldSpec<GenerateKeyValues[K]> } =
-  generateFields;
+const generateKeyFields: { readonly [K in keyof GenerateKeyValues]: FieldSpec<GenerateKeyValues[K]> } = generateFields;
 
-export async function generateCaKey(call: Call, values: GenerateKeyValues): Promise<Decision<PkiFact>> {
+const route = createRouteFactory<PkiFact>();
+
+export const keyRoutes: readonly Route<PkiFact>[] = [
+  route.harmless({
+    operation: 'list',
+    path: 'keys',
+    summary: 'List keys',
+    fields: listPageFields,
+    handle: listKeys,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'key/:key_ref',
+    summary: "Read a key's metadata",
+    fields: keyPathFields,
+    handle: readKey,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'key/:key_ref',
+    summary: 'Rename a key',
+    fields: { ...keyPathFields, key_name: caKeyFields.key_name },
+    handle: renameKey,
+  }),
+  route.reviewed({
+    operation: 'delete',
+    path: 'key/:key_ref',
+    summary: 'Delete an unused key',
+    fields: keyPathFields,
+    handle: deleteKey,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'keys/generate/:exported',
+    summary: 'Generate a key',
+    fields: generateKeyFields,
+    handle: generateCaKey,
+  }),
+];
+
+async function generateCaKey(call: Call, values: GenerateKeyValues): Promise<Decision<PkiFact>> {
   if (values.exported === 'existing')
     throw new LockstepError('invalid-input', 'keys/generate/existing is not supported: use internal, exported or kms');
   const before = await loadIssuersAndKeys(call.state);

@@ -1,14 +1,14 @@
-import type { Call, Decision, Reply } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Reply, type Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
-import { listPage, type PageRequest } from '@lockstep/contract/list-page';
+import { listPage, listPageFields, type PageRequest } from '@lockstep/contract/list-page';
 import { writePkcs7Bundle } from '@lockstep/x509/pkcs12';
 import { formatSerial } from '@lockstep/x509/serials';
 import type { PkiFact } from '../facts.generated.ts';
 import { formatIsoTime } from '../iso-time.ts';
 import { decodeStoredId } from '../apply.ts';
 import { replyIfModified, readLastChangeMs } from '../conditional-read.ts';
-import type { IssuerPathParams } from '../certificates/issue-fields.ts';
+import { issuerPathFields, type IssuerPathParams } from '../certificates/issue-fields.ts';
 import { defaultIssuerStorageKey, issuerPrefix } from '../keys.ts';
 import { issuersPerMountMax } from '../limits.ts';
 import { findSharedUrlIssuer } from '../rotation/mount-urls.ts';
@@ -23,34 +23,132 @@ import {
 } from './load-issuer.ts';
 import { buildDerReply, emptyCertificateReply, buildPemReply } from '../certificates/read-certificates.ts';
 
+const route = createRouteFactory<PkiFact>();
+
+export const defaultIssuerRoutes: readonly Route<PkiFact>[] = [
+  route.harmless({
+    operation: 'read',
+    path: 'ca',
+    summary: "Read the default issuer's certificate in DER",
+    fields: {},
+    isPublic: true,
+    handle: readCaDer,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'ca/pem',
+    summary: "Read the default issuer's certificate in PEM",
+    fields: {},
+    isPublic: true,
+    handle: readCaPem,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'ca_chain',
+    summary: "Read the default issuer's chain in PEM",
+    fields: {},
+    isPublic: true,
+    handle: readCaChain,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'cert/ca',
+    summary: "Read the default issuer's certificate",
+    fields: {},
+    isPublic: true,
+    handle: readCaJson,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'cert/ca_chain',
+    summary: "Read the default issuer's chain",
+    fields: {},
+    isPublic: true,
+    handle: readCaChainJson,
+  }),
+];
+
+export const readIssuerRoutes: readonly Route<PkiFact>[] = [
+  route.harmless({
+    operation: 'list',
+    path: 'issuers',
+    summary: 'List issuers',
+    fields: listPageFields,
+    isPublic: true,
+    handle: listIssuers,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'issuer/:issuer_ref',
+    summary: 'Read an issuer and its settings',
+    fields: issuerPathFields,
+    handle: readIssuer,
+  }),
+];
+
+export const issuerCertificateRoutes: readonly Route<PkiFact>[] = [
+  route.harmless({
+    operation: 'read',
+    path: 'issuer/:issuer_ref/json',
+    summary: "Read an issuer's certificate and chain",
+    fields: issuerPathFields,
+    isPublic: true,
+    handle: readIssuerJson,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'issuer/:issuer_ref/der',
+    summary: "Read an issuer's certificate in DER",
+    fields: issuerPathFields,
+    isPublic: true,
+    handle: readIssuerDer,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'issuer/:issuer_ref/p7c',
+    summary: "Read an issuer's certificate and chain in PKCS #7",
+    fields: issuerPathFields,
+    isPublic: true,
+    handle: readIssuerP7c,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'issuer/:issuer_ref/pem',
+    summary: "Read an issuer's certificate in PEM",
+    fields: issuerPathFields,
+    isPublic: true,
+    handle: readIssuerPem,
+  }),
+];
+
 /** Returns the certificate for a caIssuers URL in DER, or an empty response if there is no issuer. */
-export function readCaDer(call: Call): Decision<PkiFact> {
+function readCaDer(call: Call): Decision<PkiFact> {
   const issuer = findSharedUrlIssuer(call)?.issuer;
   if (issuer === undefined) return { reply: emptyCertificateReply };
   return replyIfIssuerModified(call, issuer, buildDerReply(issuer.record.certificate));
 }
 
-export function readCaPem(call: Call): Decision<PkiFact> {
+function readCaPem(call: Call): Decision<PkiFact> {
   const issuer = findIssuer(call.state, 'default')?.issuer;
   if (issuer === undefined) return { reply: emptyCertificateReply };
   return replyIfIssuerModified(call, issuer, buildPemReply(issuer.pem));
 }
 
-export function readCaChain(call: Call): Decision<PkiFact> {
+function readCaChain(call: Call): Decision<PkiFact> {
   const issuer = findIssuer(call.state, 'default')?.issuer;
   // Vault labels this PEM as it does DER.
   return { reply: issuer === undefined ? emptyCertificateReply : buildDerReply(Buffer.from(joinChain(issuer))) };
 }
 
 /** Returns the default issuer's certificate as JSON. */
-export function readCaJson(call: Call): Decision<PkiFact> {
+function readCaJson(call: Call): Decision<PkiFact> {
   const found = findIssuer(call.state, 'default');
   if (found === undefined) throw createNoDefaultIssuerError();
   return replyIfIssuerModified(call, found.issuer, { data: formatCa(found) });
 }
 
 /** Returns the default issuer's chain as JSON. As in Vault, `certificate` holds the whole chain too. */
-export function readCaChainJson(call: Call): Decision<PkiFact> {
+function readCaChainJson(call: Call): Decision<PkiFact> {
   const found = findIssuer(call.state, 'default');
   if (found === undefined) throw createNoDefaultIssuerError();
   const chain = joinChain(found.issuer);
@@ -73,7 +171,7 @@ function replyIfIssuerModified(call: Call, { certificate }: ParsedIssuer, reply:
   return replyIfModified(call, modifiedMs, () => reply);
 }
 
-export async function listIssuers(call: Call, page: PageRequest): Promise<Decision<PkiFact>> {
+async function listIssuers(call: Call, page: PageRequest): Promise<Decision<PkiFact>> {
   const ids = await listPage(call.state, issuerPrefix, page, issuersPerMountMax);
   if (ids.length === 0) throw new LockstepError('not-found', '');
   const storedDefault = call.state.get(defaultIssuerStorageKey);
@@ -93,7 +191,7 @@ export async function listIssuers(call: Call, page: PageRequest): Promise<Decisi
   return { reply: { data: { keys: ids, key_info: Object.fromEntries(info) } } };
 }
 
-export function readIssuer(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
+function readIssuer(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
   const found = requireIssuer(call.state, issuer_ref);
   const reference = findExternalKeyRef(call.state, found.issuer);
   return {
@@ -102,24 +200,24 @@ export function readIssuer(call: Call, { issuer_ref }: Required<IssuerPathParams
 }
 
 /** Returns an issuer's public fields. Requires no token. */
-export function readIssuerJson(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
+function readIssuerJson(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
   const { id, issuer } = requireIssuer(call.state, issuer_ref);
   const data = { ...formatCertificates(issuer), issuer_id: id, issuer_name: issuer.record.name };
   return replyIfIssuerModified(call, issuer, { data });
 }
 
-export function readIssuerDer(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
+function readIssuerDer(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
   const { issuer } = requireIssuer(call.state, issuer_ref);
   return replyIfIssuerModified(call, issuer, buildDerReply(issuer.record.certificate));
 }
 
-export function readIssuerPem(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
+function readIssuerPem(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
   const { issuer } = requireIssuer(call.state, issuer_ref);
   return replyIfIssuerModified(call, issuer, buildPemReply(`${issuer.pem}\n`));
 }
 
 /** Returns an issuer and its chain as a PKCS #7 bundle, for use at a caIssuers URL (RFC 5280 §4.2.2.1). */
-export function readIssuerP7c(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
+function readIssuerP7c(call: Call, { issuer_ref }: Required<IssuerPathParams>): Decision<PkiFact> {
   const { issuer } = requireIssuer(call.state, issuer_ref);
   const body = writePkcs7Bundle(issuer.chain.map(({ der }) => der));
   return { reply: { raw: { contentType: 'application/pkcs7-mime', body } } };

@@ -1,14 +1,27 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { isSelfIssued, type ParsedCertificate } from '@lockstep/x509/parse-certificate';
-import type { IssuerPathParams } from '../certificates/issue-fields.ts';
+import { issuerPathFields, type IssuerPathParams } from '../certificates/issue-fields.ts';
 import { buildReplyWithWarnings } from './ca-certificate.ts';
 import type { Issuer, PkiFact } from '../facts.generated.ts';
 import { loadIssuersAndKeys, findParentIssuers } from './issuer-chains.ts';
 import { findIssuer, parseIssuerRecord, requireIssuer } from './load-issuer.ts';
 import { formatIssuer } from './read-issuers.ts';
 
+const route = createRouteFactory<PkiFact>();
+
+export const revokeIssuerRoute: Route<PkiFact> = route.reviewed({
+  operation: 'write',
+  path: 'issuer/:issuer_ref/revoke',
+  summary: 'Revoke an issuer',
+  fields: issuerPathFields,
+  allowedWhenDiskFull: true,
+  isPriority: true,
+  lockExemption: 'revocation',
+  handle: revokeIssuer,
+});
+
 /** Revokes an issuer permanently. It stops issuing, and appears in its parent's CRL if the parent is in this mount. */
-export async function revokeIssuer(call: Call, { issuer_ref }: Required<IssuerPathParams>): Promise<Decision<PkiFact>> {
+async function revokeIssuer(call: Call, { issuer_ref }: Required<IssuerPathParams>): Promise<Decision<PkiFact>> {
   const { id, issuer } = requireIssuer(call.state, issuer_ref);
   const { record, certificate } = issuer;
   if (record.revokedAtMs !== undefined) return { reply: { data: formatIssuer({ id, issuer }) } };

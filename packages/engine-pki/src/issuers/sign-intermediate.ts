@@ -1,4 +1,4 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, textField, type FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -21,7 +21,12 @@ import {
   getWarningsForIgnoredNames,
   getWarningsForDroppedCsrFields,
 } from '../certificates/csr-contents.ts';
-import { type OutputFormatParams, type IssuerPathParams, parseRequestedNames } from '../certificates/issue-fields.ts';
+import {
+  type OutputFormatParams,
+  type IssuerPathParams,
+  parseRequestedNames,
+  withIssuerRef,
+} from '../certificates/issue-fields.ts';
 import { formatKeyStore } from '../certificates/reply-format.ts';
 import { computeIntermediateValidity } from '../certificates/validity.ts';
 import type { PkiFact } from '../facts.generated.ts';
@@ -39,6 +44,7 @@ import {
   caCertificateFields,
   getUriConstraintWarnings,
 } from './ca-fields.ts';
+import { expectedIssuerRefFields, withIssuerRefMismatchCheck } from './expected-issuer.ts';
 import { findKeyIdentifier } from './key-identifier.ts';
 import {
   type ResolvedIssuer,
@@ -69,6 +75,28 @@ export const signIntermediateFields = {
     description: 'subject key identifier in hex; by default the one that the key already has, or its SHA-1 hash',
   }),
 };
+
+const route = createRouteFactory<PkiFact>();
+
+export const signIntermediateRoutes: readonly Route<PkiFact>[] = [
+  route.reviewed({
+    operation: 'write',
+    path: 'root/sign-intermediate',
+    issues: 'certificate',
+    summary: "Sign an intermediate CA's CSR",
+    fields: { ...signIntermediateFields, ...expectedIssuerRefFields },
+    handle: withIssuerRefMismatchCheck(signIntermediate),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'issuer/:issuer_ref/sign-intermediate',
+    issues: 'certificate',
+    restrictedBy: ['root/sign-intermediate'],
+    summary: "Sign an intermediate CA's CSR with a specific issuer",
+    fields: withIssuerRef(signIntermediateFields),
+    handle: signIntermediate,
+  }),
+];
 
 /** Signs the CSR of an intermediate CA. */
 export async function signIntermediate(

@@ -1,4 +1,4 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, textField, type FieldValues } from '@lockstep/contract/fields';
 import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
@@ -11,16 +11,17 @@ import { generateSerial } from '@lockstep/x509/serials';
 import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { writeCertificateOffloaded } from '@lockstep/x509/sign-offloaded';
-import type { IssuerPathParams } from '../certificates/issue-fields.ts';
+import { type IssuerPathParams, withIssuerRef } from '../certificates/issue-fields.ts';
 import type { PkiFact } from '../facts.generated.ts';
 import { certificateStorageKey } from '../keys.ts';
+import { expectedIssuerRefFields, withIssuerRefMismatchCheck } from './expected-issuer.ts';
 import { getIssuerUrlExtensions, requireSigningIssuer, getIssuerSigningKey } from './load-issuer.ts';
 import { handOverLinks } from '@lockstep/contract/provenance';
 import { buildLinkExtensions } from '../certificates/links.ts';
 import { applyAccessGrants } from '../certificates/validity.ts';
 
 export type SignSelfIssuedParams = FieldValues<typeof signSelfIssuedFields>;
-export const signSelfIssuedFields = {
+const signSelfIssuedFields = {
   certificate: textField({
     display: 'multiline',
     required: true,
@@ -33,11 +34,32 @@ export const signSelfIssuedFields = {
   }),
 };
 
+const route = createRouteFactory<PkiFact>();
+
+export const signSelfIssuedRoutes: readonly Route<PkiFact>[] = [
+  route.reviewed({
+    operation: 'write',
+    path: 'root/sign-self-issued',
+    issues: 'certificate',
+    summary: 'Cross-sign a self-issued CA certificate',
+    fields: { ...signSelfIssuedFields, ...expectedIssuerRefFields },
+    needsSudo: true,
+    handle: withIssuerRefMismatchCheck(signSelfIssued),
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'issuer/:issuer_ref/sign-self-issued',
+    issues: 'certificate',
+    restrictedBy: ['root/sign-self-issued'],
+    summary: 'Cross-sign a self-issued CA certificate with a specific issuer',
+    fields: withIssuerRef(signSelfIssuedFields),
+    needsSudo: true,
+    handle: signSelfIssued,
+  }),
+];
+
 /** Cross-signs another root's certificate, so that clients that trust this issuer also trust that root. */
-export async function signSelfIssued(
-  call: Call,
-  values: SignSelfIssuedParams & IssuerPathParams,
-): Promise<Decision<PkiFact>> {
+async function signSelfIssued(call: Call, values: SignSelfIssuedParams & IssuerPathParams): Promise<Decision<PkiFact>> {
   const found = requireSigningIssuer(call.state, values.issuer_ref ?? 'default');
   const { id, issuer } = found;
   const original = parseSelfIssued(values.certificate);

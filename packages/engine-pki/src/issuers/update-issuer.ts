@@ -1,8 +1,8 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { listField, textField, type FieldValues } from '@lockstep/contract/fields';
 import { findSignatureAlgorithmByName } from '@lockstep/x509/sign-der';
-import type { IssuerPathParams } from '../certificates/issue-fields.ts';
+import { type IssuerPathParams, withIssuerRef } from '../certificates/issue-fields.ts';
 import { caChainLengthMax } from '../limits.ts';
 import { type Issuer, issuerCodec, type PkiFact, storedUrlsCodec } from '../facts.generated.ts';
 import { mergeUrls, urlTemplatingField, urlFields } from '../settings/urls.ts';
@@ -38,19 +38,32 @@ type Settings = Usage &
   Pick<Issuer, 'name' | 'leafNotAfterBehavior' | 'urls' | 'manualChain' | 'revocationSignatureAlgorithm'>;
 const defaults: Settings = { ...issuerCodec.initial, leafNotAfterBehavior: 'err', mayIssue: true };
 
+const route = createRouteFactory<PkiFact>();
+
+export const updateIssuerRoutes: readonly Route<PkiFact>[] = [
+  route.reviewed({
+    operation: 'write',
+    path: 'issuer/:issuer_ref',
+    summary: "Replace an issuer's settings, resetting omitted fields",
+    fields: withIssuerRef(issuerUpdateFields),
+    handle: updateIssuer,
+  }),
+  route.reviewed({
+    operation: 'patch',
+    path: 'issuer/:issuer_ref',
+    summary: 'Update selected settings of an issuer',
+    fields: withIssuerRef(issuerUpdateFields),
+    handle: patchIssuer,
+  }),
+];
+
 /** Replaces an issuer's settings. Omitted fields are reset to their defaults, as in Vault. */
-export async function updateIssuer(
-  call: Call,
-  values: IssuerUpdate & Required<IssuerPathParams>,
-): Promise<Decision<PkiFact>> {
+async function updateIssuer(call: Call, values: IssuerUpdate & Required<IssuerPathParams>): Promise<Decision<PkiFact>> {
   return await decideIssuerUpdate(call, values, defaults);
 }
 
 /** Updates only the fields present in the request. */
-export async function patchIssuer(
-  call: Call,
-  values: IssuerUpdate & Required<IssuerPathParams>,
-): Promise<Decision<PkiFact>> {
+async function patchIssuer(call: Call, values: IssuerUpdate & Required<IssuerPathParams>): Promise<Decision<PkiFact>> {
   return await decideIssuerUpdate(call, values, requireIssuer(call.state, values.issuer_ref).issuer.record);
 }
 

@@ -1,6 +1,6 @@
 // OCSP responder (RFC 6960) for all issuers of a mount. Any node can respond, because all have the same state and keys.
 import { hash } from 'node:crypto';
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField, type FieldValues } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -35,11 +35,33 @@ import { getCrlSettings } from '../settings/crl-config.ts';
 import { getOcspSignatureAlgorithm } from './revocation-algorithm.ts';
 
 export type OcspPathParams = FieldValues<typeof ocspPathFields>;
-export const ocspPathFields = {
+const ocspPathFields = {
   req: textField({ required: true, max: ocspRequestBytesMax * 2, description: 'base64-encoded OCSP request' }),
 };
 
-export async function handleOcspGet(call: Call, { req }: OcspPathParams): Promise<Decision<PkiFact>> {
+const route = createRouteFactory<PkiFact>();
+
+export const ocspRoutes: readonly Route<PkiFact>[] = [
+  route.harmless({
+    operation: 'read',
+    path: 'ocsp/:req*',
+    summary: 'Query certificate status with an OCSP request in the path (RFC 6960)',
+    fields: ocspPathFields,
+    isPublic: true,
+    handle: handleOcspGet,
+  }),
+  route.harmless({
+    operation: 'write',
+    path: 'ocsp',
+    summary: 'Query certificate status with an OCSP request in the body',
+    fields: {},
+    isPublic: true,
+    takesBody: true,
+    handle: handleOcspPost,
+  }),
+];
+
+async function handleOcspGet(call: Call, { req }: OcspPathParams): Promise<Decision<PkiFact>> {
   // Clients send standard, percent-encoded or URL-safe base64.
   const base64 = restoreSlashes(req, call.from?.sentPath)
     .replaceAll('-', '+')

@@ -3,7 +3,7 @@
 // The Raft log stores individual revocations, because storing the CRL would rewrite a large value for each one. Every
 // node derives the same CRL from the replicated state. A signed CRL is cached until its content or timestamp changes.
 // Only the CRLs of external keys are stored; see `external-keys/sign-stored-crls.ts`.
-import type { Call, Decision, Reply } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Reply, type Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { integerField } from '@lockstep/contract/fields';
 import { memoizeParser } from '@lockstep/contract/state';
@@ -17,7 +17,7 @@ import {
   hasExternalKey,
   requireIssuer,
 } from '../issuers/load-issuer.ts';
-import type { IssuerPathParams } from '../certificates/issue-fields.ts';
+import { issuerPathFields, type IssuerPathParams, withIssuerRef } from '../certificates/issue-fields.ts';
 import { emptyCertificateReply } from '../certificates/read-certificates.ts';
 import { replyIfModified, readLastChangeMs } from '../conditional-read.ts';
 import { type CrlScope, readSignedCrl } from '../external-keys/records.ts';
@@ -36,12 +36,12 @@ type Read = (call: Call, values: IssuerPathParams) => Promise<Decision<PkiFact>>
 export interface ShardPathParams {
   readonly shard: number;
 }
-export const shardPathFields = {
+const shardPathFields = {
   shard: integerField({ required: true, max: crlShardCount - 1, description: 'CRL shard number' }),
 };
 
-export const createCrlDerHandler = (kind: Kind): Read => createRawCrlHandler(kind, toDerReply, findSharedUrlIssuer);
-export const createCrlPemHandler = (kind: Kind): Read =>
+const createCrlDerHandler = (kind: Kind): Read => createRawCrlHandler(kind, toDerReply, findSharedUrlIssuer);
+const createCrlPemHandler = (kind: Kind): Read =>
   createRawCrlHandler(kind, toPemReply, ({ state }) => findIssuer(state, 'default'));
 
 function createRawCrlHandler(
@@ -57,11 +57,11 @@ function createRawCrlHandler(
   };
 }
 
-export async function readCrlShardDer(call: Call, values: ShardValues): Promise<Decision<PkiFact>> {
+async function readCrlShardDer(call: Call, values: ShardValues): Promise<Decision<PkiFact>> {
   return await readCrl(call, requireIssuer(call.state, values.issuer_ref), values.shard, toDerReply);
 }
 
-export async function readCrlShardPem(call: Call, values: ShardValues): Promise<Decision<PkiFact>> {
+async function readCrlShardPem(call: Call, values: ShardValues): Promise<Decision<PkiFact>> {
   return await readCrl(call, requireIssuer(call.state, values.issuer_ref), values.shard, (crl) =>
     toPemReply(crl, values),
   );
@@ -76,7 +76,7 @@ const toPemReply = ({ pem }: Crl, { issuer_ref }: IssuerPathParams): Reply => ({
 });
 
 /** Creates a handler that returns the default issuer's CRL as JSON, as `cert/crl` does. */
-export const createCrlJsonHandler = (kind: Kind): Read => {
+const createCrlJsonHandler = (kind: Kind): Read => {
   return async (call) => {
     const found = requireIssuer(call.state, 'default');
     return await readCrl(call, found, kind, ({ pem }) => ({
@@ -86,7 +86,7 @@ export const createCrlJsonHandler = (kind: Kind): Read => {
 };
 
 /** Creates a handler that returns an issuer's CRL as JSON, as `issuer/:issuer_ref/crl` does. */
-export const createIssuerCrlHandler = (kind: Kind): Read => {
+const createIssuerCrlHandler = (kind: Kind): Read => {
   return async (call, { issuer_ref = 'default' }) => {
     const found = requireIssuer(call.state, issuer_ref);
     return await readCrl(call, found, kind, ({ pem }) => ({
@@ -95,8 +95,137 @@ export const createIssuerCrlHandler = (kind: Kind): Read => {
   };
 };
 
+const route = createRouteFactory<PkiFact>();
+
+export const readCrlRoutes: readonly Route<PkiFact>[] = [
+  route.harmless({
+    operation: 'read',
+    path: 'crl',
+    summary: "Read the default issuer's CRL in DER",
+    fields: {},
+    isPublic: true,
+    handle: createCrlDerHandler('complete'),
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'crl/pem',
+    summary: "Read the default issuer's CRL in PEM",
+    fields: {},
+    isPublic: true,
+    handle: createCrlPemHandler('complete'),
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'crl/delta',
+    summary: "Read the default issuer's delta CRL in DER",
+    fields: {},
+    isPublic: true,
+    handle: createCrlDerHandler('delta'),
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'crl/delta/pem',
+    summary: "Read the default issuer's delta CRL in PEM",
+    fields: {},
+    isPublic: true,
+    handle: createCrlPemHandler('delta'),
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'cert/crl',
+    summary: "Read the default issuer's CRL",
+    fields: {},
+    isPublic: true,
+    handle: createCrlJsonHandler('complete'),
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'cert/delta-crl',
+    summary: "Read the default issuer's delta CRL",
+    fields: {},
+    isPublic: true,
+    handle: createCrlJsonHandler('delta'),
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'issuer/:issuer_ref/crl',
+    summary: "Read an issuer's CRL",
+    fields: issuerPathFields,
+    isPublic: true,
+    handle: createIssuerCrlHandler('complete'),
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'issuer/:issuer_ref/crl/der',
+    summary: "Read an issuer's CRL in DER",
+    fields: issuerPathFields,
+    isPublic: true,
+    handle: createCrlDerHandler('complete'),
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'issuer/:issuer_ref/crl/pem',
+    summary: "Read an issuer's CRL in PEM",
+    fields: issuerPathFields,
+    isPublic: true,
+    handle: createCrlPemHandler('complete'),
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'issuer/:issuer_ref/crl/delta',
+    summary: "Read an issuer's delta CRL",
+    fields: issuerPathFields,
+    isPublic: true,
+    handle: createIssuerCrlHandler('delta'),
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'issuer/:issuer_ref/crl/delta/der',
+    summary: "Read an issuer's delta CRL in DER",
+    fields: issuerPathFields,
+    isPublic: true,
+    handle: createCrlDerHandler('delta'),
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'issuer/:issuer_ref/crl/delta/pem',
+    summary: "Read an issuer's delta CRL in PEM",
+    fields: issuerPathFields,
+    isPublic: true,
+    handle: createCrlPemHandler('delta'),
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'issuer/:issuer_ref/crl/shard/:shard/der',
+    summary: 'Read a CRL shard (see {{crl_shard}}) in DER',
+    fields: withIssuerRef(shardPathFields),
+    isPublic: true,
+    handle: readCrlShardDer,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'issuer/:issuer_ref/crl/shard/:shard/pem',
+    summary: 'Read a CRL shard in PEM',
+    fields: withIssuerRef(shardPathFields),
+    isPublic: true,
+    handle: readCrlShardPem,
+  }),
+];
+
+export const rotateCrlRoutes: readonly Route<PkiFact>[] = [
+  route.harmless({ operation: 'read', path: 'crl/rotate', summary: 'Rotate the CRLs', fields: {}, handle: rotateCrl }),
+  route.harmless({
+    operation: 'read',
+    path: 'crl/rotate-delta',
+    restrictedBy: ['crl/rotate'],
+    summary: 'Rotate the CRLs, including delta CRLs',
+    fields: {},
+    handle: rotateCrl,
+  }),
+];
+
 /** Forces new CRLs with a higher number. */
-export function rotateCrl(_call: Call): Decision<PkiFact> {
+function rotateCrl(_call: Call): Decision<PkiFact> {
   return { facts: [{ type: 'crlRotated' }], reply: { data: { success: true } } };
 }
 

@@ -1,4 +1,4 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField, type FieldValues } from '@lockstep/contract/fields';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -32,11 +32,24 @@ export const revokeFields = {
   }),
 };
 
+const route = createRouteFactory<PkiFact>();
+
+export const revokeRoute: Route<PkiFact> = route.reviewed({
+  operation: 'write',
+  path: 'revoke',
+  summary: 'Revoke a certificate',
+  fields: revokeFields,
+  allowedWhenDiskFull: true,
+  isPriority: true,
+  lockExemption: 'revocation',
+  handle: revokeCertificate,
+});
+
 /**
  * Revokes a certificate permanently. A repeated request returns the original revocation time. Once acknowledged, the
  * revocation is visible on every node.
  */
-export async function revokeCertificate(call: Call, values: RevokeParams): Promise<Decision<PkiFact>> {
+async function revokeCertificate(call: Call, values: RevokeParams): Promise<Decision<PkiFact>> {
   return decideRevocation(call, await resolveRevocationRequest(call, values));
 }
 

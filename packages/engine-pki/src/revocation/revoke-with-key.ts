@@ -1,4 +1,4 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { textField, type FieldValues } from '@lockstep/contract/fields';
 import { secretField } from '@lockstep/contract/secret-fields';
@@ -11,7 +11,7 @@ import { certificateCodec, type PkiFact } from '../facts.generated.ts';
 import { decideRevocation, resolveRevocationRequest, revokeFields } from './revoke-certificate.ts';
 
 export type RevokeWithKeyParams = FieldValues<typeof revokeWithKeyFields>;
-export const revokeWithKeyFields = {
+const revokeWithKeyFields = {
   ...revokeFields,
   private_key: secretField(
     textField({
@@ -23,11 +23,24 @@ export const revokeWithKeyFields = {
   ),
 };
 
+const route = createRouteFactory<PkiFact>();
+
+export const revokeWithKeyRoute: Route<PkiFact> = route.reviewed({
+  operation: 'write',
+  path: 'revoke-with-key',
+  summary: 'Revoke a certificate by presenting its private key',
+  fields: revokeWithKeyFields,
+  allowedWhenDiskFull: true,
+  isPriority: true,
+  lockExemption: 'revocation',
+  handle: revokeWithKey,
+});
+
 /**
  * Revokes a certificate if the caller presents its private key. Operators can therefore grant this endpoint to more
  * clients than `revoke`.
  */
-export async function revokeWithKey(call: Call, values: RevokeWithKeyParams): Promise<Decision<PkiFact>> {
+async function revokeWithKey(call: Call, values: RevokeWithKeyParams): Promise<Decision<PkiFact>> {
   const revoked = await resolveRevocationRequest(call, values);
   const stored = call.state.get(certificateStorageKey(revoked.serial));
   const der = revoked.certificate ?? (stored === undefined ? undefined : certificateCodec.decode(stored).certificate);

@@ -1,6 +1,6 @@
 // Signs CRLs whose entries the caller supplies. This is useful when several clusters share an issuer, or after
 // migrating a CA.
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { parseDuration } from '@lockstep/contract/duration';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { durationField, type FieldSpec, integerField, isObject, textField } from '@lockstep/contract/fields';
@@ -13,7 +13,7 @@ import { decodePem, encodePem } from '@lockstep/x509/pem';
 import { parseSerial } from '@lockstep/x509/serials';
 import { findSignatureAlgorithm, verifySignature } from '@lockstep/x509/sign-der';
 import { type ResolvedIssuer, getIssuerSigningKey, requireIssuerOfField } from '../issuers/load-issuer.ts';
-import type { IssuerPathParams } from '../certificates/issue-fields.ts';
+import { type IssuerPathParams, withIssuerRef } from '../certificates/issue-fields.ts';
 import { parseTime } from '../certificates/validity.ts';
 import type { PkiFact } from '../facts.generated.ts';
 import { crlExpirySecondsDefault, mergedCrlBytesMax, crlsPerResignRequestMax, signedCrlEntriesMax } from '../limits.ts';
@@ -54,13 +54,13 @@ const stringListField = (description: string, max: number): FieldSpec<readonly s
 export interface ResignCrlsParams extends CrlValues {
   readonly crls: readonly string[];
 }
-export const resignCrlsFields: { readonly [K in keyof ResignCrlsParams]: FieldSpec<ResignCrlsParams[K]> } = {
+const resignCrlsFields: { readonly [K in keyof ResignCrlsParams]: FieldSpec<ResignCrlsParams[K]> } = {
   ...crlFields,
   crls: stringListField('PEM-encoded CRLs signed by this issuer', crlsPerResignRequestMax),
 };
 
 /** Merges CRLs and signs the result. A duplicate entry keeps its earliest revocation time. */
-export async function resignCrls(
+async function resignCrls(
   call: Call,
   values: ResignCrlsParams & Required<IssuerPathParams>,
 ): Promise<Decision<PkiFact>> {
@@ -94,7 +94,7 @@ export interface SignCrlParams extends CrlValues {
   readonly revoked_certs: Objects;
   readonly extensions: Objects;
 }
-export const signCrlFields: { readonly [K in keyof SignCrlParams]: FieldSpec<SignCrlParams[K]> } = {
+const signCrlFields: { readonly [K in keyof SignCrlParams]: FieldSpec<SignCrlParams[K]> } = {
   ...crlFields,
   extensions: {
     type: 'list',
@@ -119,11 +119,30 @@ export const signCrlFields: { readonly [K in keyof SignCrlParams]: FieldSpec<Sig
   },
 };
 
+const route = createRouteFactory<PkiFact>();
+
+export const signCrlRoutes: readonly Route<PkiFact>[] = [
+  route.reviewed({
+    operation: 'write',
+    path: 'issuer/:issuer_ref/resign-crls',
+    summary: "Merge and re-sign an issuer's CRLs from several clusters",
+    fields: withIssuerRef(resignCrlsFields),
+    handle: resignCrls,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'issuer/:issuer_ref/sign-revocation-list',
+    summary: 'Sign a CRL with the given entries',
+    fields: withIssuerRef(signCrlFields),
+    handle: signRevocationList,
+  }),
+];
+
 /**
  * Signs a CRL with exactly the given entries. A caller with access can effectively revoke or reinstate any certificate
  * of the issuer.
  */
-export async function signRevocationList(
+async function signRevocationList(
   call: Call,
   values: SignCrlParams & Required<IssuerPathParams>,
 ): Promise<Decision<PkiFact>> {

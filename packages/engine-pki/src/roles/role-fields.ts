@@ -158,6 +158,12 @@ export const unsupportedRoleFields: Fields = Object.fromEntries(
   ]),
 );
 
+export const roleNameField = textField({
+  required: true,
+  max: resourceNameLengthMax,
+  description: "the role's name",
+});
+
 /** Throws `invalid-input` if an unsupported flag is enabled. */
 export function rejectUnsupportedFields(values: FieldValues<Fields>): void {
   for (const [name, feature] of Object.entries(unsupportedFlags)) {

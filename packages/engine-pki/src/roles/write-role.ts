@@ -1,4 +1,4 @@
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import { resolveKeySpec } from '@lockstep/x509/generate-key';
@@ -10,16 +10,42 @@ import { checkRoleForRotation } from '../rotation/rules.ts';
 import { parseOtherName } from './name-rules.ts';
 import { checkResourceName } from './resource-name.ts';
 import { type PkiFact, type Role, roleCodec } from '../facts.generated.ts';
-import { rejectUnsupportedFields, roleFields } from './role-fields.ts';
+import {
+  makeFieldsOptional,
+  roleNameField,
+  rejectUnsupportedFields,
+  roleFields,
+  unsupportedRoleFields,
+} from './role-fields.ts';
 import { buildParsedRole } from './role-profile.ts';
 import { checkTemplates } from './templates.ts';
 import { parseTime } from '../certificates/validity.ts';
+
+const route = createRouteFactory<PkiFact>();
+
+export const writeRoleRoutes: readonly Route<PkiFact>[] = [
+  route.reviewed({
+    operation: 'write',
+    path: 'roles/:name',
+    summary: 'Create or replace a role, resetting omitted fields',
+    fields: { ...unsupportedRoleFields, ...roleFields, name: roleNameField },
+    form: { common: ['allowed_domains', 'allow_subdomains', 'allow_bare_domains', 'ttl', 'max_ttl', 'key_type'] },
+    handle: writeRole,
+  }),
+  route.reviewed({
+    operation: 'patch',
+    path: 'roles/:name',
+    summary: 'Update selected fields of a role',
+    fields: { ...makeFieldsOptional(unsupportedRoleFields), ...makeFieldsOptional(roleFields), name: roleNameField },
+    handle: patchRole,
+  }),
+];
 
 /** Parsed fields of a role write, including the name and unsupported flags. */
 export type RoleValues = Role & { readonly name: string; readonly [unsupported: string]: unknown };
 
 /** Creates or replaces a role. Omitted fields are reset to their defaults, as in Vault. */
-export function writeRole(call: Call, values: RoleValues): Decision<PkiFact> {
+function writeRole(call: Call, values: RoleValues): Decision<PkiFact> {
   rejectUnsupportedFields(values);
   return saveRole(call, checkResourceName('name', values.name), toRole(values));
 }
@@ -30,7 +56,7 @@ export type RolePatch = { readonly [K in keyof Role]: Role[K] | undefined } & {
 };
 
 /** Updates only the fields present in the request. */
-export function patchRole(call: Call, values: RolePatch): Decision<PkiFact> {
+function patchRole(call: Call, values: RolePatch): Decision<PkiFact> {
   rejectUnsupportedFields(values);
   const before = call.state.get(roleKey(values.name));
   if (before === undefined) throw new LockstepError('not-found', '');

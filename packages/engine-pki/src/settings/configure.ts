@@ -1,5 +1,5 @@
 // Mount configuration: default issuer and key, certificate URLs, and the mount's external address.
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, textField, type FieldValues } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -15,14 +15,14 @@ import { buildSharedUrlFacts } from '../rotation/mount-urls.ts';
 import { mergeUrls, urlTemplatingField, urlFields } from './urls.ts';
 
 export type IssuersConfig = FieldValues<typeof issuersConfigFields>;
-export const issuersConfigFields = {
+const issuersConfigFields = {
   default: textField({ max: resourceNameLengthMax, description: 'the default issuer: a name or an id' }),
   default_follows_latest_issuer: booleanField({
     description: 'make each new issuer that has a key the default',
   }),
 };
 
-export function readIssuersConfig(call: Call): Decision<PkiFact> {
+function readIssuersConfig(call: Call): Decision<PkiFact> {
   const storedDefault = call.state.get(defaultIssuerStorageKey);
   return {
     reply: { data: formatIssuersConfig(call, storedDefault === undefined ? '' : decodeStoredId(storedDefault)) },
@@ -34,19 +34,19 @@ const formatIssuersConfig = (call: Call, id: string): JsonObject => ({
   default_follows_latest_issuer: call.state.get(defaultFollowsLatestIssuerStorageKey) !== undefined,
 });
 
-export function writeIssuersConfig(call: Call, values: IssuersConfig): Decision<PkiFact> {
+function writeIssuersConfig(call: Call, values: IssuersConfig): Decision<PkiFact> {
   if (values.default === undefined || values.default === '')
     throw new LockstepError('invalid-input', 'Invalid issuer specification; must be non-empty and can\'t be "default"');
   return setDefaultIssuer(call, values.default, values.default_follows_latest_issuer);
 }
 
 export type ReplaceRootParams = FieldValues<typeof replaceRootFields>;
-export const replaceRootFields = {
+const replaceRootFields = {
   default: textField({ default: 'next', max: resourceNameLengthMax, description: 'the issuer to make the default' }),
 };
 
 /** Completes a root rotation by making the new root the default issuer. */
-export function replaceRoot(call: Call, values: ReplaceRootParams): Decision<PkiFact> {
+function replaceRoot(call: Call, values: ReplaceRootParams): Decision<PkiFact> {
   return setDefaultIssuer(call, values.default, undefined);
 }
 
@@ -67,31 +67,31 @@ function setDefaultIssuer(call: Call, ref: string, follows: boolean | undefined)
 }
 
 export type KeysConfig = FieldValues<typeof keysConfigFields>;
-export const keysConfigFields = {
+const keysConfigFields = {
   default: textField({ required: true, max: resourceNameLengthMax, description: 'the default key: a name or an id' }),
 };
 
-export function readKeysConfig(call: Call): Decision<PkiFact> {
+function readKeysConfig(call: Call): Decision<PkiFact> {
   return { reply: { data: { default: getDefaultKeyId(call.state) ?? '' } } };
 }
 
-export async function writeKeysConfig(call: Call, values: KeysConfig): Promise<Decision<PkiFact>> {
+async function writeKeysConfig(call: Call, values: KeysConfig): Promise<Decision<PkiFact>> {
   const { id } = await requireCaKeyOfField(call.state, values.default);
   return { facts: [{ type: 'defaultKeySet', keyId: id }], reply: { data: { default: id } } };
 }
 
 export type UrlsConfig = FieldValues<typeof urlsConfigFields>;
-export const urlsConfigFields = {
+const urlsConfigFields = {
   ...urlFields,
   enable_templating: urlTemplatingField,
 };
 
-export function readUrlsConfig(call: Call): Decision<PkiFact> {
+function readUrlsConfig(call: Call): Decision<PkiFact> {
   return { reply: { data: formatUrls(getMountUrls(call.state)) } };
 }
 
 /** Updates the URL lists present in the request. The change affects only new certificates. */
-export function writeUrlsConfig(call: Call, values: UrlsConfig): Decision<PkiFact> {
+function writeUrlsConfig(call: Call, values: UrlsConfig): Decision<PkiFact> {
   const urls = mergeUrls(getMountUrls(call.state), values, values.enable_templating);
   if (readRotationConfig(call.state).isEnabled) requireIssuerSpecificUrls(urls);
   return {
@@ -111,7 +111,7 @@ function formatUrls(urls: StoredUrls): JsonObject {
 }
 
 export type ClusterConfig = FieldValues<typeof clusterConfigFields>;
-export const clusterConfigFields = {
+const clusterConfigFields = {
   path: textField({
     max: uriLengthMax,
     description: 'the URL of this mount, such as https://vault.example.com/v1/pki',
@@ -122,6 +122,76 @@ export const clusterConfigFields = {
   }),
 };
 
+const route = createRouteFactory<PkiFact>();
+
+export const replaceRootRoute: Route<PkiFact> = route.reviewed({
+  operation: 'write',
+  path: 'root/replace',
+  restrictedBy: ['config/issuers'],
+  summary: 'Make the successor root the default issuer',
+  fields: replaceRootFields,
+  handle: replaceRoot,
+});
+
+export const configRoutes: readonly Route<PkiFact>[] = [
+  route.harmless({
+    operation: 'read',
+    path: 'config/issuers',
+    summary: 'Read the default issuer configuration',
+    fields: {},
+    handle: readIssuersConfig,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'config/issuers',
+    summary: 'Set the default issuer',
+    fields: issuersConfigFields,
+    handle: writeIssuersConfig,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'config/keys',
+    summary: "Read the default key's ID",
+    fields: {},
+    handle: readKeysConfig,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'config/keys',
+    summary: 'Set the default key',
+    fields: keysConfigFields,
+    handle: writeKeysConfig,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'config/urls',
+    summary: 'Read the AIA and CRL URLs for new certificates',
+    fields: {},
+    handle: readUrlsConfig,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'config/urls',
+    summary: 'Set the AIA and CRL URLs for new certificates',
+    fields: urlsConfigFields,
+    handle: writeUrlsConfig,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'config/cluster',
+    summary: "Read the mount's external URLs",
+    fields: {},
+    handle: readClusterConfig,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'config/cluster',
+    summary: "Set the mount's external URLs",
+    fields: clusterConfigFields,
+    handle: writeClusterConfig,
+  }),
+];
+
 export function getClusterAddress(call: Pick<Call, 'state'>): ClusterAddress {
   const stored = call.state.get(clusterConfigKey);
   return stored === undefined ? clusterAddressCodec.initial : clusterAddressCodec.decode(stored);
@@ -129,11 +199,11 @@ export function getClusterAddress(call: Pick<Call, 'state'>): ClusterAddress {
 
 const formatClusterConfig = ({ path, aiaPath }: ClusterAddress): JsonObject => ({ path, aia_path: aiaPath });
 
-export function readClusterConfig(call: Call): Decision<PkiFact> {
+function readClusterConfig(call: Call): Decision<PkiFact> {
   return { reply: { data: formatClusterConfig(getClusterAddress(call)) } };
 }
 
-export function writeClusterConfig(call: Call, values: ClusterConfig): Decision<PkiFact> {
+function writeClusterConfig(call: Call, values: ClusterConfig): Decision<PkiFact> {
   const before = getClusterAddress(call);
   const address = {
     path: parseClusterUrl('path', values.path) ?? before.path,

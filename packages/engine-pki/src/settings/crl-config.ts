@@ -1,7 +1,7 @@
 // Handlers for `config/crl`, which configures CRLs and OCSP.
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { parseDuration, tryParseDuration } from '@lockstep/contract/duration';
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import {
   booleanField,
@@ -46,7 +46,7 @@ function durationTextField(options: {
 }
 
 export type CrlConfigParams = FieldValues<typeof crlConfigFields>;
-export const crlConfigFields = {
+const crlConfigFields = {
   expiry: durationTextField({
     description: 'validity period of a CRL',
     defaultSeconds: crlExpirySecondsDefault,
@@ -81,11 +81,31 @@ export const crlConfigFields = {
   }),
 };
 
-export function readCrlConfig(call: Call): Decision<PkiFact> {
+const route = createRouteFactory<PkiFact>();
+
+export const crlConfigRoutes: readonly Route<PkiFact>[] = [
+  route.harmless({
+    operation: 'read',
+    path: 'config/crl',
+    summary: 'Read the CRL and OCSP configuration',
+    fields: {},
+    handle: readCrlConfig,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'config/crl',
+    summary: 'Configure CRLs and OCSP',
+    fields: crlConfigFields,
+    form: { common: ['expiry', 'auto_rebuild', 'disable', 'ocsp_disable'] },
+    handle: writeCrlConfig,
+  }),
+];
+
+function readCrlConfig(call: Call): Decision<PkiFact> {
   return { reply: { data: formatCrlConfig(decodeCrlConfig(call.state.get(crlConfigKey))) } };
 }
 
-export function writeCrlConfig(call: Call, values: CrlConfigParams): Decision<PkiFact> {
+function writeCrlConfig(call: Call, values: CrlConfigParams): Decision<PkiFact> {
   const before = decodeCrlConfig(call.state.get(crlConfigKey));
   const old = getCrlSettings(before);
   const texts = {

@@ -1,6 +1,6 @@
 // Tidy deletes expired records on the leader, one page at a time. Its progress is replicated, so a new leader resumes
 // it.
-import type { Call, Decision } from '@lockstep/contract/engine';
+import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { buildReplyWithWarnings } from '../issuers/ca-certificate.ts';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, durationField, type FieldValues } from '@lockstep/contract/fields';
@@ -34,7 +34,7 @@ import {
   formatTidyOptions,
 } from './tidy-fields.ts';
 
-export function startTidy(call: Call, values: TidyParams): Decision<PkiFact> {
+function startTidy(call: Call, values: TidyParams): Decision<PkiFact> {
   const work = mergeTidyOptions(defaultTidyOptions, values);
   const acceptedReply = (warning: string): Decision<PkiFact>['reply'] => ({
     warnings: [warning],
@@ -108,7 +108,7 @@ export async function runTidyStep(call: Call): Promise<Decision<PkiFact>> {
   };
 }
 
-export function cancelTidy(call: Call): Decision<PkiFact> {
+function cancelTidy(call: Call): Decision<PkiFact> {
   const run = getLastRun(call.state);
   if (run?.state !== 'running')
     return { reply: { warnings: ['Tidy operation cannot be cancelled as none is currently running.'] } };
@@ -116,7 +116,7 @@ export function cancelTidy(call: Call): Decision<PkiFact> {
   return { facts: [{ type: 'tidyAdvanced', run: cancelled, serials: [] }], reply: { data: formatStatus(cancelled) } };
 }
 
-export function readTidyStatus(call: Call): Decision<PkiFact> {
+function readTidyStatus(call: Call): Decision<PkiFact> {
   return { reply: { data: formatStatus(getLastRun(call.state)) } };
 }
 
@@ -144,7 +144,7 @@ function formatStatus(run: TidyRun | undefined): JsonObject {
 }
 
 export type AutoTidyParams = FieldValues<typeof autoTidyFields>;
-export const autoTidyFields = {
+const autoTidyFields = {
   ...tidyFields,
   enabled: booleanField({ description: 'enable automatic tidy' }),
   interval_duration: durationField({
@@ -154,11 +154,53 @@ export const autoTidyFields = {
   ...storedOnlyTidyFields,
 };
 
-export function readAutoTidy(call: Call): Decision<PkiFact> {
+const route = createRouteFactory<PkiFact>();
+
+export const tidyRoutes: readonly Route<PkiFact>[] = [
+  route.harmless({
+    operation: 'read',
+    path: 'config/auto-tidy',
+    summary: 'Read the automatic tidy configuration',
+    fields: {},
+    handle: readAutoTidy,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'config/auto-tidy',
+    summary: 'Configure automatic tidy',
+    fields: autoTidyFields,
+    form: { common: ['enabled', 'interval_duration', 'tidy_cert_store', 'tidy_revoked_certs', 'safety_buffer'] },
+    handle: writeAutoTidy,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'tidy',
+    summary: 'Start deleting expired certificates, issuers or ACME accounts',
+    fields: tidyFields,
+    allowedWhenDiskFull: true,
+    handle: startTidy,
+  }),
+  route.reviewed({
+    operation: 'write',
+    path: 'tidy-cancel',
+    summary: 'Cancel the running tidy operation',
+    fields: {},
+    handle: cancelTidy,
+  }),
+  route.harmless({
+    operation: 'read',
+    path: 'tidy-status',
+    summary: 'Read the status of the latest tidy operation',
+    fields: {},
+    handle: readTidyStatus,
+  }),
+];
+
+function readAutoTidy(call: Call): Decision<PkiFact> {
   return { reply: { data: formatAutoTidy(getAutoTidySettings(call.state)) } };
 }
 
-export function writeAutoTidy(call: Call, values: AutoTidyParams): Decision<PkiFact> {
+function writeAutoTidy(call: Call, values: AutoTidyParams): Decision<PkiFact> {
   const before = getAutoTidySettings(call.state);
   const work = mergeTidyOptions(before.options ?? defaultTidyOptions, values);
   const storedOnly = mergeStoredOnlySettings(values, before.storedOnly);
