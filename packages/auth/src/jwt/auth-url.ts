@@ -10,7 +10,7 @@ import { discoverProvider, type ProviderMetadata } from './issuer.ts';
 import { oidcFlowRandomBytes, defaultPollIntervalSeconds } from './limits.ts';
 import { authUrlFields } from './login-fields.ts';
 import { postForm } from './post-form.ts';
-import { jwtRoles } from './write-role.ts';
+import { jwtRoles } from './roles.ts';
 
 const route = createRouteFactory<JwtFact>();
 

@@ -20,7 +20,7 @@ import { discoverProvider } from './issuer.ts';
 import { oidcLoginTimeoutMs } from './limits.ts';
 import { callbackFields } from './login-fields.ts';
 import { createInvalidTokenError, requireAudience, validateTimeClaims, requireBoundSubject } from './validate-token.ts';
-import { jwtRoles } from './write-role.ts';
+import { jwtRoles } from './roles.ts';
 
 const route = createRouteFactory<JwtFact>();
 

@@ -6,7 +6,7 @@ import { parseStoredTokenSettings } from '@lockstep/contract/token-settings';
 import { mapClaimsToMetadata, requireBoundClaims, requireGroupsClaim, requireUserClaim } from './claims.ts';
 import { type JwtConfig, type JwtFact, type JwtLogin, jwtLoginCodec, type JwtRole } from './facts.generated.ts';
 import { renderPolicyNames } from './policy-names.ts';
-import { jwtRoles } from './write-role.ts';
+import { jwtRoles } from './roles.ts';
 import { isObject } from '@lockstep/contract/fields';
 
 /** Derives the user, groups and metadata from verified claims. Throws if the claims do not satisfy the role. */

@@ -7,7 +7,7 @@ import { buildLoginGrant, buildLoginFromClaims } from './grant.ts';
 import { verifyToken } from './issuer.ts';
 import { jwtField, roleField } from './login-fields.ts';
 import { requireAudience, validateTimeClaims, requireBoundSubject, defaultLeeways } from './validate-token.ts';
-import { jwtRoles } from './write-role.ts';
+import { jwtRoles } from './roles.ts';
 
 const route = createRouteFactory<JwtFact>();
 

@@ -8,7 +8,7 @@ import { confirmedLoginCodec, type JwtFact, jwtLoginCodec } from './facts.genera
 import { buildLoginGrant } from './grant.ts';
 import { confirmedOidcLoginStorageKey } from './keys.ts';
 import { callbackFields, clientNonce } from './login-fields.ts';
-import { jwtRoles } from './write-role.ts';
+import { jwtRoles } from './roles.ts';
 
 const route = createRouteFactory<JwtFact>();
 

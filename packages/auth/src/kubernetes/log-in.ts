@@ -28,7 +28,7 @@ import {
   fetchAliasMetadata,
   fetchNamespaceLabels,
 } from './object-metadata.ts';
-import { kubernetesRoles } from './write-role.ts';
+import { kubernetesRoles } from './roles.ts';
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 import { secretField } from '@lockstep/contract/secret-fields';
 
