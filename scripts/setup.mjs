@@ -91,7 +91,11 @@ function install(how = ['--frozen-lockfile']) {
 function describeInstallFailure(run) {
   const registry = process.env.npm_config_registry ?? 'the npm registry';
   const how = run.signal ? `was killed by ${run.signal}` : 'failed; see the output above';
-  return `the installation ${how}. It needs ${registry}: check the network, or npm's proxy setting (npm config set proxy …). If a package.json was changed, update the lock file: node scripts/setup.mjs --change-lock`;
+  return (
+    `the installation ${how}. It needs ${registry}: ` +
+    "check the network, or npm's proxy setting (npm config set proxy …). " +
+    'If a package.json was changed, update the lock file: node scripts/setup.mjs --change-lock'
+  );
 }
 
 /** Returns environment overrides that move the npm and pnpm caches into the checkout if HOME is not writable. */

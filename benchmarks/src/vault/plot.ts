@@ -28,7 +28,9 @@ export function renderSvgPlot({ title, unit, xLabel: across, lines }: Plot): str
   const steps = Array.from({ length: ticks + 1 }, (_, step) => step / ticks);
   const grid = steps.map(
     (step) =>
-      `<path d="M${size.left} ${y(step * yMax)}H${right}" stroke="#ddd"/><text x="${size.left - 6}" y="${y(step * yMax)}" dy="4" text-anchor="end">${formatTick(step * yMax)}${unit}</text><text x="${x(step * xMax)}" y="${foot + 16}" text-anchor="middle">${formatTick(step * xMax)}</text>`,
+      `<path d="M${size.left} ${y(step * yMax)}H${right}" stroke="#ddd"/>` +
+      `<text x="${size.left - 6}" y="${y(step * yMax)}" dy="4" text-anchor="end">${formatTick(step * yMax)}${unit}</text>` +
+      `<text x="${x(step * xMax)}" y="${foot + 16}" text-anchor="middle">${formatTick(step * xMax)}</text>`,
   );
   const paths = lines.map(({ points }, at) => {
     const path = points

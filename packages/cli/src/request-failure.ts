@@ -119,7 +119,11 @@ function explainedDenialHint(lines: readonly string[], subcode: string, settings
 function denialHint(subcode: string, settings: ClientSettings): string {
   const source = describeTokenSource(settings);
   if (settings.upDirectory !== undefined && subcode !== 'policy')
-    return `${source}\nTo get a new administrator's token, stop the node and run lockstep up --dir ${settings.upDirectory}, or restart its systemd unit.\nIf the node was removed from its cluster, use another node instead.`;
+    return (
+      `${source}\nTo get a new administrator's token, ` +
+      `stop the node and run lockstep up --dir ${settings.upDirectory}, or restart its systemd unit.\n` +
+      'If the node was removed from its cluster, use another node instead.'
+    );
   if (settings.token === undefined) return source;
   return subcode === 'policy'
     ? `${source} It is valid, but its policies do not allow this request in this namespace.\nlockstep token lookup shows its policies and namespace. Ask an administrator for access.`

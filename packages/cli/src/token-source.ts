@@ -61,7 +61,11 @@ export function describeTokenSource({ token, tokenSource: source }: TokenSetting
       return `The token came from ${source.name}.`;
     case 'stored':
       if (token !== undefined) return `The token came from ${describeTokenStore(source.context)}.`;
-      return `No token was sent, because the one in ${describeTokenStore(source.context)} is for ${source.address}. Run lockstep login.\nIf this is the same cluster, set LOCKSTEP_TOKEN=$(lockstep print token --context=${source.context ?? ''} --address=${source.address}).`;
+      return (
+        `No token was sent, because the one in ${describeTokenStore(source.context)} is for ${source.address}. ` +
+        'Run lockstep login.\nIf this is the same cluster, ' +
+        `set LOCKSTEP_TOKEN=$(lockstep print token --context=${source.context ?? ''} --address=${source.address}).`
+      );
     default:
       return source satisfies never;
   }

@@ -50,7 +50,9 @@ export function createClockStepError({ clockStepMs }: RequestTime): LockstepErro
   const step = formatGoDuration(Math.round(clockStepMs / 1_000));
   return new LockstepError(
     'unavailable',
-    `the servers' clocks have stepped forward by ${step}, and the validity of a credential in this request or its response depends on whether they are right; an operator must correct the clocks, or run lockstep time accept on a node's machine`,
+    `the servers' clocks have stepped forward by ${step}, ` +
+      'and the validity of a credential in this request or its response depends on whether they are right; ' +
+      "an operator must correct the clocks, or run lockstep time accept on a node's machine",
     { subcode: 'clock-step' },
   );
 }

@@ -210,7 +210,9 @@ async function addGroupPolicies(iam: IamClient, role: Role): Promise<Pick<Role, 
 export function revokeSession(call: Call, session: LeasedCredential, issuedMs: number): Decision<AwssecretsFact> {
   if (issuedMs + session.sessionSeconds * 1_000 <= call.now) return { reply: {} };
   const until = new Date(issuedMs + session.sessionSeconds * 1_000).toISOString();
-  const warning = `STS cannot revoke credentials, so the session "${session.sessionName}" stays valid until ${until}; to end it, revoke the IAM role's sessions in AWS, or deny a federated user in the policy of the mount's user`;
+  const warning =
+    `STS cannot revoke credentials, so the session "${session.sessionName}" stays valid until ${until}; ` +
+    "to end it, revoke the IAM role's sessions in AWS, or deny a federated user in the policy of the mount's user";
   return { reply: { warnings: [warning] } };
 }
 

@@ -11,7 +11,9 @@ import { federationToken, usernameLengthMax } from './limits.ts';
 
 /** Vault's default. Clients compare it with the value that they read. */
 export const defaultUsernameTemplate =
-  '{{ if (eq .Type "STS") }}{{ printf "vault-%s-%s"  (unix_time) (random 20) | truncate 32 }}{{ else }}{{ printf "vault-%s-%s-%s" (printf "%s-%s" (.DisplayName) (.PolicyName) | truncate 42) (unix_time) (random 20) | truncate 64 }}{{ end }}';
+  '{{ if (eq .Type "STS") }}{{ printf "vault-%s-%s"  (unix_time) (random 20) | truncate 32 }}' +
+  '{{ else }}{{ printf "vault-%s-%s-%s" (printf "%s-%s" (.DisplayName) (.PolicyName) | truncate 42) ' +
+  '(unix_time) (random 20) | truncate 64 }}{{ end }}';
 
 /** Has the same result, except that a long name loses part of the display name instead of its tag. */
 const taggedTemplate = defaultUsernameTemplate.replace('truncate 42', 'truncate 26');

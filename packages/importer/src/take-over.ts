@@ -213,7 +213,9 @@ function requireReady({ report }: MigrationContext): void {
   throw new ImportError(
     'remote',
     `not everything could be moved; keep the source Vault running\n\n${report.asText(false)}`,
-    'Resolve the findings and repeat this command. To give up a mount or a restriction, add --accept-loss with its path. To keep the source Vault for other mounts, use --mount with --disable-source-mount.',
+    'Resolve the findings and repeat this command. ' +
+      'To give up a mount or a restriction, add --accept-loss with its path. ' +
+      'To keep the source Vault for other mounts, use --mount with --disable-source-mount.',
   );
 }
 

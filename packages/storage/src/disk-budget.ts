@@ -141,7 +141,9 @@ export class DiskBudget {
     const reserved = reservedBytes === 0 ? '' : ` and ${formatSize(reservedBytes)} are reserved for other operations`;
     throw new LockstepError(
       'disk-full',
-      `not enough disk space for ${claim.purpose}: it needs ${formatSize(neededBytes)}, and this node has ${formatSize(fileSystem.freeBytes)} free, of which ${formatSize(floorBytes)} must stay free${reserved}; ${describeRemedy(claim.area)}`,
+      `not enough disk space for ${claim.purpose}: ` +
+        `it needs ${formatSize(neededBytes)}, and this node has ${formatSize(fileSystem.freeBytes)} free, ` +
+        `of which ${formatSize(floorBytes)} must stay free${reserved}; ${describeRemedy(claim.area)}`,
     );
   }
 

@@ -85,7 +85,10 @@ export const electionMutants: readonly Mutant[] = [
       {
         file: 'packages/core/src/raft/election.ts',
         from: '  if (!core.votes.has(reply.from)) core.votes.set(reply.from, !reply.rejected);',
-        to: '  if (!core.votes.has(reply.from)) core.votes.set(reply.from, !reply.rejected); else if (!reply.rejected) for (const voter of core.voters.incoming) if (!core.votes.has(voter)) { core.votes.set(voter, true); break; }',
+        to:
+          '  if (!core.votes.has(reply.from)) core.votes.set(reply.from, !reply.rejected); ' +
+          'else if (!reply.rejected) for (const voter of core.voters.incoming) if (!core.votes.has(voter)) { ' +
+          'core.votes.set(voter, true); break; }',
       },
     ],
   },

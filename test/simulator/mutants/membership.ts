@@ -44,7 +44,10 @@ export const membershipMutants: readonly Mutant[] = [
       {
         file: 'packages/core/src/raft/quorum.ts',
         from: "  if (incoming === 'lost' || outgoing === 'lost') return 'lost';\n  return incoming === 'won' && outgoing === 'won' ? 'won' : 'pending';",
-        to: "  if (voters.outgoing.length === 0) return incoming;\n  if (incoming === 'lost' && outgoing === 'lost') return 'lost';\n  return incoming === 'won' || outgoing === 'won' ? 'won' : 'pending';",
+        to:
+          '  if (voters.outgoing.length === 0) return incoming;\n' +
+          "  if (incoming === 'lost' && outgoing === 'lost') return 'lost';\n" +
+          "  return incoming === 'won' || outgoing === 'won' ? 'won' : 'pending';",
       },
     ],
   },
@@ -61,7 +64,11 @@ export const membershipMutants: readonly Mutant[] = [
       {
         file: 'packages/core/src/raft/replication.ts',
         from: '  const index = computeQuorumIndex(core.voters, (node) => core.progress.get(node)?.match ?? LogIndex(0));',
-        to: '  const incoming = core.voters.incoming.includes(core.id) ? core.voters.incoming : [...core.voters.incoming, core.id]; const index = computeQuorumIndex({ incoming, outgoing: core.voters.outgoing }, (node) => node === core.id ? core.log.stable : (core.progress.get(node)?.match ?? LogIndex(0)));',
+        to:
+          '  const incoming = core.voters.incoming.includes(core.id) ? core.voters.incoming : ' +
+          '[...core.voters.incoming, core.id]; ' +
+          'const index = computeQuorumIndex({ incoming, outgoing: core.voters.outgoing }, ' +
+          '(node) => node === core.id ? core.log.stable : (core.progress.get(node)?.match ?? LogIndex(0)));',
       },
     ],
   },

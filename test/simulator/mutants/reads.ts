@@ -37,7 +37,11 @@ export const linearizableReadMutants: readonly Mutant[] = [
       {
         file: 'packages/core/src/proposals/reads.ts',
         from: '    this.#waiting.push({ done, deadlineMs: this.#options.clock.nowMs() + this.#options.timings.readDeadlineMs });',
-        to: '    const read = { done, deadlineMs: this.#options.clock.nowMs() + this.#options.timings.readDeadlineMs }; const under = [...this.#rounds.values()][0]; if (under === undefined) this.#waiting.push(read); else { (under.reads as Read[]).push(read); this.#readsInFlight++; }',
+        to:
+          '    const read = { done, deadlineMs: this.#options.clock.nowMs() + ' +
+          'this.#options.timings.readDeadlineMs }; ' +
+          'const under = [...this.#rounds.values()][0]; if (under === undefined) this.#waiting.push(read); ' +
+          'else { (under.reads as Read[]).push(read); this.#readsInFlight++; }',
       },
     ],
   },

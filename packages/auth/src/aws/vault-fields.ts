@@ -14,7 +14,9 @@ export const vaultFields: readonly UndeclaredVaultFieldRule[] = [
   rejectVaultFields('login', 'identity pkcs7 signature', noEc2),
   rejectVaultFields(
     'role/*',
-    'allow_instance_migration bound_account_id bound_ami_id bound_ec2_instance_id bound_iam_instance_profile_arn bound_iam_role_arn bound_region bound_subnet_id bound_vpc_id disallow_reauthentication inferred_aws_region inferred_entity_type role_tag',
+    'allow_instance_migration bound_account_id bound_ami_id bound_ec2_instance_id bound_iam_instance_profile_arn ' +
+      'bound_iam_role_arn bound_region bound_subnet_id bound_vpc_id disallow_reauthentication inferred_aws_region ' +
+      'inferred_entity_type role_tag',
     noEc2,
   ),
   rejectVaultFields(

@@ -165,7 +165,9 @@ function replaceCredentials(connect: SessionFactory): Command {
         replace_credentials: true,
       });
       if (format === 'json') return terminal.print(formatJson(response.body));
-      const done = `Success! Agents replace the credentials of ${name} when they deliver version ${version + 1}. lockstep run needs a restart.\nTo see their progress, run: lockstep service status ${name}`;
+      const done =
+        `Success! Agents replace the credentials of ${name} when they deliver version ${version + 1}. ` +
+        `lockstep run needs a restart.\nTo see their progress, run: lockstep service status ${name}`;
       printResponse(terminal, { ...response, data: undefined }, { format, done });
     });
 }

@@ -71,7 +71,9 @@ export function buildUserCommand(connect: SessionFactory): Command {
     .action(async (name: string, _options: object, cmd: Command) => {
       const { api, format, terminal } = connect(cmd);
       const response = await api.call('write', `sys/users/${requireUsername(name)}/remove`);
-      const done = `Success! Removed ${name}. The user's password, tokens and invitations no longer work.\nSecret IDs and certificates that the user issued stay valid. To end those too: lockstep contain ${name}`;
+      const done =
+        `Success! Removed ${name}. The user's password, tokens and invitations no longer work.\n` +
+        `Secret IDs and certificates that the user issued stay valid. To end those too: lockstep contain ${name}`;
       printResponse(terminal, { ...response, data: undefined }, { format, field: undefined, done });
     });
   return command('user', 'invite, list and remove people, or change and reset passwords', [])

@@ -16,7 +16,10 @@ const consequence =
 export async function checkOwnership(session: SqlSession, username: string): Promise<string | undefined> {
   const [found] = await ignoreIfForbidden(queryCatalog(session, findCreatePrivilegesSql, username));
   if (found === undefined)
-    return `ownership was not checked, because the catalog is unreadable or has no role "${username}"; the connection's user needs SELECT on pg_roles, pg_namespace, pg_database and pg_db_role_setting`;
+    return (
+      `ownership was not checked, because the catalog is unreadable or has no role "${username}"; ` +
+      "the connection's user needs SELECT on pg_roles, pg_namespace, pg_database and pg_db_role_setting"
+    );
   if (found['assumes_role'] === true) return undefined;
   const { granted_schema: granted, usable_schema: usable } = found;
   const describe = (schema: string): string =>

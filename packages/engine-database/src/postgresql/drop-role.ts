@@ -17,7 +17,9 @@ export async function dropRole(sessions: PostgresqlSessionPool, username: string
     if (owning !== undefined)
       throw new LockstepError(
         'failed-precondition',
-        `the account "${username}" owns objects in the database "${String(owning['name'])}", so it was disabled but not dropped: reassign them (REASSIGN OWNED) manually or in the role's revocation_statements`,
+        `the account "${username}" owns objects in the database "${String(owning['name'])}", ` +
+          'so it was disabled but not dropped: ' +
+          "reassign them (REASSIGN OWNED) manually or in the role's revocation_statements",
       );
     // The role owns no data, so DROP OWNED only revokes privileges. It affects one database at a time.
     const revoke = databases.length === 0 ? [] : [`DROP OWNED BY ${role}`];

@@ -29,7 +29,10 @@ describe('a CEL role', () => {
         {
           name: 'output',
           expression: template(
-            ", DNSNames: [request.common_name], KeyUsage: KeyUsage.KeyUsageDigitalSignature, ExtKeyUsage: [ExtKeyUsage.ExtKeyUsageServerAuth], URIs: [url.URL{Scheme: 'spiffe', Host: 'a.b', Path: '/c'}], IPAddresses: [net.IP{IP: b'\\x7f\\x00\\x00\\x01'}]",
+            ', DNSNames: [request.common_name], KeyUsage: KeyUsage.KeyUsageDigitalSignature, ' +
+              'ExtKeyUsage: [ExtKeyUsage.ExtKeyUsageServerAuth], ' +
+              "URIs: [url.URL{Scheme: 'spiffe', Host: 'a.b', Path: '/c'}], " +
+              "IPAddresses: [net.IP{IP: b'\\x7f\\x00\\x00\\x01'}]",
           ),
         },
       ],
@@ -49,7 +52,9 @@ describe('a CEL role', () => {
   it('decides whether to sign from the content of the CSR', async () => {
     const engine = await createMountWithProgram({
       expression:
-        "use_csr && parsed_csr.DNSNames.all(name, name.endsWith('.example.com')) ? ValidationOutput{template: CertTemplate{Subject: PKIX.Name{CommonName: parsed_csr.Subject.CommonName}, DNSNames: parsed_csr.DNSNames}} : false",
+        "use_csr && parsed_csr.DNSNames.all(name, name.endsWith('.example.com')) ? " +
+        'ValidationOutput{template: CertTemplate{Subject: PKIX.Name{CommonName: parsed_csr.Subject.CommonName}, ' +
+        'DNSNames: parsed_csr.DNSNames}} : false',
     });
     const key = await generateTestKeyPair({ type: 'ec', bits: 256 });
     const good = buildCsrPem({ key, commonName: 'a.example.com', names: { dns: ['a.example.com', 'b.example.com'] } });

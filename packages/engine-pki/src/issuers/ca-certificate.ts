@@ -87,6 +87,8 @@ export function buildReplyWithWarnings(data: JsonObject, warnings: readonly stri
 export function getAiaWarnings(call: Pick<Call, 'state'>): readonly string[] {
   if (call.state.get(urlsConfigKey) !== undefined) return [];
   return [
-    "This mount hasn't configured any authority information access (AIA) fields; this may make it harder for systems to find missing certificates in the chain or to validate revocation status of certificates. Consider updating /config/urls or the newly generated issuer with this information.",
+    "This mount hasn't configured any authority information access (AIA) fields; " +
+      'this may make it harder for systems to find missing certificates in the chain or to validate revocation ' +
+      'status of certificates. Consider updating /config/urls or the newly generated issuer with this information.',
   ];
 }

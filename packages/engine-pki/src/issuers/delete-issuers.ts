@@ -46,7 +46,9 @@ async function deleteIssuer(call: Call, { issuer_ref }: Required<IssuerPathParam
     before.issuers.filter((other) => other.id !== id),
   );
   const isDefault = findIssuer(call.state, 'default')?.id === id;
-  const warning = `Deleted issuer ${id} (via issuer_ref ${issuer_ref}); this was configured as the default issuer. Operations without an explicit issuer will not work until a new default is configured.`;
+  const warning =
+    `Deleted issuer ${id} (via issuer_ref ${issuer_ref}); this was configured as the default issuer. ` +
+    'Operations without an explicit issuer will not work until a new default is configured.';
   return {
     facts: await buildIssuerDeletionFacts(before.issuers, [found]),
     reply: isDefault ? { warnings: [warning] } : {},

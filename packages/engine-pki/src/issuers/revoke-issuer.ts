@@ -46,8 +46,12 @@ export function buildCaRevocationFact(issuerId: string, { serial, notAfterMs, de
 }
 
 const selfSignedWarning =
-  "This issuer is a self-signed (potentially root) certificate. This means it may not be considered revoked if there is not an external, cross-signed variant of this certificate. This issuer's serial number will not appear on its own CRL.";
+  'This issuer is a self-signed (potentially root) certificate. ' +
+  'This means it may not be considered revoked if there is not an external, ' +
+  "cross-signed variant of this certificate. This issuer's serial number will not appear on its own CRL.";
 const noParentWarning =
-  "This issuer lacks another parent issuer within the mount. This means it will not appear on any other CRLs and may not be considered revoked by clients. Consider adding this issuer to its issuer's CRL as well if it is not self-signed.";
+  'This issuer lacks another parent issuer within the mount. ' +
+  'This means it will not appear on any other CRLs and may not be considered revoked by clients. ' +
+  "Consider adding this issuer to its issuer's CRL as well if it is not self-signed.";
 const stillDefaultWarning =
   'This issuer is currently configured as the default issuer for this mount; operations such as certificate issuance may not work until a new default issuer is selected.';

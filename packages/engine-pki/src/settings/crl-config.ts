@@ -151,7 +151,8 @@ function checkSettings(expirySeconds: number, settings: CrlSettings): void {
     reject('Delta CRLs cannot be enabled when auto rebuilding is disabled as the complete CRL is always regenerated!');
   if (settings.autoRebuild && graceSeconds >= expirySeconds)
     reject(
-      `CRL auto-rebuilding grace period (${formatShortDuration(graceSeconds)}) must be strictly shorter than CRL expiry (${formatShortDuration(expirySeconds)}) value when auto-rebuilding of CRLs is enabled`,
+      `CRL auto-rebuilding grace period (${formatShortDuration(graceSeconds)}) must be strictly shorter than CRL ` +
+        `expiry (${formatShortDuration(expirySeconds)}) value when auto-rebuilding of CRLs is enabled`,
     );
   if (settings.hasDeltas && deltaSeconds >= expirySeconds)
     reject(

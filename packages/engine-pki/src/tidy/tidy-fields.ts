@@ -96,7 +96,8 @@ export const isAnyTidyOperationEnabled = (work: TidyOptions): boolean =>
 
 /** Vault's hint for a request that enables no tidy operation. */
 export const missingTidyOperationHint =
-  'Enable at least one tidy operation to be run (tidy_cert_store / tidy_revoked_certs / tidy_invalid_certs / tidy_revoked_cert_issuer_associations / tidy_expired_issuers / tidy_move_legacy_ca_bundle / tidy_acme).';
+  'Enable at least one tidy operation to be run (tidy_cert_store / tidy_revoked_certs / tidy_invalid_certs / ' +
+  'tidy_revoked_cert_issuer_associations / tidy_expired_issuers / tidy_move_legacy_ca_bundle / tidy_acme).';
 
 export function formatTidyOptions(work: TidyOptions): JsonObject {
   return {

@@ -3,7 +3,10 @@ import { tableRowsMax } from './limits.ts';
 import { getVerdict, type MigrationStatus, type StatusFinding, type StatusVerdict } from './migration-status.ts';
 
 const conclusions: { readonly [Verdict in StatusVerdict]: string } = {
-  safe: 'The source Vault can be switched off.\nThis check does not see clients that call it directly with a root or batch token, or without one, as for a CRL.\nIt does not compare secrets, roles or users; lockstep import vault --dry-run does.',
+  safe:
+    'The source Vault can be switched off.\n' +
+    'This check does not see clients that call it directly with a root or batch token, or without one, ' +
+    'as for a CRL.\nIt does not compare secrets, roles or users; lockstep import vault --dry-run does.',
   'in-use': 'Do not switch off the source Vault: it is still in use.',
   unknown: 'Do not switch off the source Vault: some checks could not be completed.',
 };

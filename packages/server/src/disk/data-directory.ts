@@ -152,7 +152,10 @@ export class DataDirectory {
   #incompleteError(reason: string): LockstepError {
     return new LockstepError(
       'corrupt',
-      `data directory ${this.#path} is incomplete: ${reason}; put back the missing files as they were when this node last ran; if they are lost, remove this node from the cluster through another node, and let a new node join with an empty directory`,
+      `data directory ${this.#path} is incomplete: ${reason}; ` +
+        'put back the missing files as they were when this node last ran; ' +
+        'if they are lost, remove this node from the cluster through another node, ' +
+        'and let a new node join with an empty directory',
     );
   }
 }
@@ -189,6 +192,8 @@ function parseIdentityFile(stamp: string, path: string): LogIdentity {
 export function createCorruptIdentityError(file: string, problem = 'is damaged'): LockstepError {
   return new LockstepError(
     'corrupt',
-    `${file} ${problem}: put back a copy of that file; if there is none, move the data directory away; then remove this node through another node and let it join again, or restore a snapshot if it was the only node`,
+    `${file} ${problem}: put back a copy of that file; if there is none, move the data directory away; ` +
+      'then remove this node through another node and let it join again, ' +
+      'or restore a snapshot if it was the only node',
   );
 }

@@ -37,7 +37,9 @@ function describeFreeSpace({ freeBytes, stopBytes }: { freeBytes: number; stopBy
 export function createNodeQuarantinedError(reason: string): LockstepError {
   return new LockstepError(
     'unavailable',
-    `this node is quarantined: its disk was rolled back to an earlier state (${reason}); use another node and restart this one; if that does not help, remove it from the cluster and let it join again with an empty data directory`,
+    `this node is quarantined: its disk was rolled back to an earlier state (${reason}); ` +
+      'use another node and restart this one; ' +
+      'if that does not help, remove it from the cluster and let it join again with an empty data directory',
   );
 }
 

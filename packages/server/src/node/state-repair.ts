@@ -216,7 +216,11 @@ export class StateRepair {
     const marginBytes = this.#options.config.disk.stopFreeBytes * criticalFreeSpaceRatio;
     const neededBytes = stateBytes + marginBytes;
     if (freeBytes >= neededBytes) return undefined;
-    return `a rebuild from the log needs ${formatMebibytes(neededBytes)} of free disk space, and ${formatMebibytes(freeBytes)} are free; free some space, and start the node if it has stopped; no data is lost`;
+    return (
+      `a rebuild from the log needs ${formatMebibytes(neededBytes)} of free disk space, ` +
+      `and ${formatMebibytes(freeBytes)} are free; free some space, and start the node if it has stopped; ` +
+      'no data is lost'
+    );
   }
 
   #adviseRestore(): string {

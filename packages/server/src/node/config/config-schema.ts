@@ -237,7 +237,9 @@ function commonKeys(context: ConfigParseOptions) {
       .describe('External database plugins.'),
     ui: booleanSchema.default(true).describe('Serve the web console at `/ui/`.'),
     request_workers: createRequestWorkersSchema(env).describe(
-      `Number of threads that serve connections, from 0 to ${requestWorkersMax}. With 0, the main thread does. Default: \`LOCKSTEP_REQUEST_WORKERS\`, or else up to ${defaultWorkersMax}, depending on the CPUs and memory. In dev mode it is 0.`,
+      `Number of threads that serve connections, from 0 to ${requestWorkersMax}. With 0, the main thread does. ` +
+        `Default: \`LOCKSTEP_REQUEST_WORKERS\`, or else up to ${defaultWorkersMax}, ` +
+        'depending on the CPUs and memory. In dev mode it is 0.',
     ),
     plugin_directory: createFilePathSchema(file).optional().describe('Directory with the files of the plugin catalog.'),
     ...pkcs11Keys,

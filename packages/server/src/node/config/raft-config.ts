@@ -10,7 +10,9 @@ const defaultHeartbeatIntervalMs = heartbeatTicks * tickMs;
 /** Schema of the `raft` section of a node's configuration. */
 export const raftConfigSchema: z.ZodType<RaftTimings> = createConfigSectionSchema({
   election_timeout_ms: createMillisecondsSchema(electionTimeoutMsMin, electionTimeoutMsMax).describe(
-    `Shortest time without a leader before a node starts an election; the longest is twice this. A multiple of ${tickMs} from ${electionTimeoutMsMin} to ${electionTimeoutMsMax}. Default: ${defaultElectionTimeoutMs}.`,
+    'Shortest time without a leader before a node starts an election; the longest is twice this. ' +
+      `A multiple of ${tickMs} from ${electionTimeoutMsMin} to ${electionTimeoutMsMax}. ` +
+      `Default: ${defaultElectionTimeoutMs}.`,
   ),
   heartbeat_interval_ms: createMillisecondsSchema(
     tickMs,

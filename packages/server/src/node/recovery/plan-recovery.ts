@@ -147,5 +147,8 @@ function checkRestoreFilePresent({ controls, state, hasRestoreFile }: DiskStateB
   const later = controls.filter(({ index }) => index > (state.control?.index ?? 0));
   const restore = later.map(({ data }) => decodeControlEntry(data).restore).findLast((found) => found !== undefined);
   if (restore === undefined || hasRestoreFile(restore.savedId)) return undefined;
-  return `the log has a pending restore of the saved snapshot ${restore.savedId}, whose file is not on this disk: put it there as restores/${restore.savedId}.saved; tar -xzOf SNAPSHOT state.lockstep prints it`;
+  return (
+    `the log has a pending restore of the saved snapshot ${restore.savedId}, whose file is not on this disk: ` +
+    `put it there as restores/${restore.savedId}.saved; tar -xzOf SNAPSHOT state.lockstep prints it`
+  );
 }

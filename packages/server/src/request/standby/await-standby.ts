@@ -36,7 +36,8 @@ export async function requireStandby(runtime: StandbyWaiter, nowMs: number): Pro
   const regions = await waitUnlessWaived(runtime, nowMs);
   if (regions.length === 0) return;
   throw new StandbyUnavailableError(
-    `${formatRegions(regions)} is unreachable or lags, so a promotion could lose a new key or password; wait for it (lockstep region status), or accept that risk with lockstep write sys/regions/waiver ttl=1h`,
+    `${formatRegions(regions)} is unreachable or lags, so a promotion could lose a new key or password; ` +
+      'wait for it (lockstep region status), or accept that risk with lockstep write sys/regions/waiver ttl=1h',
   );
 }
 

@@ -89,7 +89,9 @@ function requireForce({ isForced }: RestoreContext, count: number, records: stri
   if (count === 0 || isForced) return;
   throw new LockstepError(
     'failed-precondition',
-    `${count} of the ${records} that followed the snapshot do not fit in the restore's log entry, and are lost if the leader stops; nothing was restored. Use a newer snapshot, or restore with --force, and then check ${command} against the audit log`,
+    `${count} of the ${records} that followed the snapshot do not fit in the restore's log entry, ` +
+      'and are lost if the leader stops; nothing was restored. ' +
+      `Use a newer snapshot, or restore with --force, and then check ${command} against the audit log`,
   );
 }
 
@@ -115,9 +117,17 @@ function encodeCarried(
 /** Says what returns because this cluster has no record of its revocation. */
 function describeUnknownBlocks({ isFromOtherCluster, ageMs }: RestoreContext): string | undefined {
   if (isFromOtherCluster)
-    return 'the snapshot is from another cluster: the principals that it contained, the hosts that it removed and the services that it deleted or moved after the snapshot are back, with their credentials; repeat those commands';
+    return (
+      'the snapshot is from another cluster: the principals that it contained, ' +
+      'the hosts that it removed and the services that it deleted or moved after the snapshot are back, ' +
+      'with their credentials; repeat those commands'
+    );
   if (ageMs <= retirementRetentionDays * 86_400_000) return undefined;
-  return `the snapshot's hosts that were removed more than ${retirementRetentionDays} days ago may log in again, as may the contained principals of namespaces that were deleted then; check lockstep host list, and repeat those commands`;
+  return (
+    `the snapshot's hosts that were removed more than ${retirementRetentionDays} days ago may log in again, ` +
+    'as may the contained principals of namespaces that were deleted then; ' +
+    'check lockstep host list, and repeat those commands'
+  );
 }
 
 /** Returns the containments of the last restore that the state lacks. */

@@ -60,7 +60,9 @@ export function retireLogins(runtime: StateReader, call: Call, mount: MountView,
   if (!replacesEarlier && !hasRoomToRetire(runtime, call, team))
     throw new LockstepError(
       'rate-limited',
-      `too many users were removed or changed their passwords in the last ${retirementRetentionDays} days; an administrator can end the logins of "${name}" with lockstep contain, and write or delete ${mount.path}users/${name}`,
+      `too many users were removed or changed their passwords in the last ${retirementRetentionDays} days; ` +
+        `an administrator can end the logins of "${name}" with lockstep contain, ` +
+        `and write or delete ${mount.path}users/${name}`,
     );
   return {
     record: buildRetirement(runtime, call, { principal, team, createdMs: 0, allowsLaterLinks: true }),
@@ -81,7 +83,9 @@ export function requireRoomToRetire(runtime: StateReader, call: Call, team: Team
   if (hasRoomToRetire(runtime, call, team, reserved)) return;
   throw new LockstepError(
     'rate-limited',
-    `the ${team.kind} "${team.name}" has had too many ${team.kind === 'owner' ? 'services' : 'hosts'} in the last ${retirementRetentionDays} days; add this one later, use another ${team.kind}, or ask an operator of the root namespace`,
+    `the ${team.kind} "${team.name}" has had too many ${team.kind === 'owner' ? 'services' : 'hosts'} in the ` +
+      `last ${retirementRetentionDays} days; ` +
+      `add this one later, use another ${team.kind}, or ask an operator of the root namespace`,
   );
 }
 

@@ -24,7 +24,10 @@ export function requireRoomForBlocks(runtime: Runtime, call: Call, tenant: strin
   if (left < 0)
     throw new LockstepError(
       'failed-precondition',
-      `a cluster has at most ${containmentLimits.blocks.cluster} blocks, and a tenant ${containmentLimits.blocks.tenant}; use a ${isRoot ? 'root token' : 'token of the root namespace'}, or disable the entity and revoke its tokens`,
+      `a cluster has at most ${containmentLimits.blocks.cluster} blocks, ` +
+        `and a tenant ${containmentLimits.blocks.tenant}; ` +
+        `use a ${isRoot ? 'root token' : 'token of the root namespace'}, ` +
+        'or disable the entity and revoke its tokens',
     );
   // Concurrent requests must not exceed the limit, because a restore's log entry holds the blocks.
   const counter = `blocks/${isRoot ? tenant : '*'}` as const;

@@ -11,7 +11,11 @@ const statusMessages: { readonly [status in MembershipStatus]: string } = {
   member: 'this node is a member of its cluster',
   removed: 'this node was removed from its cluster: stop it, and join again as a new node, with an empty directory',
   excluded:
-    'the cluster was forcibly recovered without this node: stop it; after the promotion of a region, run lockstep region failback, which needs this directory; otherwise join again as a new node, with an empty directory; if that recovery was a mistake, keep this directory, which may hold newer writes, and see docs/operations/recovery.md',
+    'the cluster was forcibly recovered without this node: stop it; ' +
+    'after the promotion of a region, run lockstep region failback, which needs this directory; ' +
+    'otherwise join again as a new node, with an empty directory; ' +
+    'if that recovery was a mistake, keep this directory, which may hold newer writes, ' +
+    'and see docs/operations/recovery.md',
   'disk-mismatch':
     'the disk of this node is not the one that its cluster knows: stop it, remove it from the cluster, and join again as a new node, with an empty directory',
 };

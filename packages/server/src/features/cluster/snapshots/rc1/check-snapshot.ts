@@ -100,7 +100,10 @@ export class Rc1SnapshotCheck {
     const more = problems.length > namedProblemsMax ? `; and ${problems.length - namedProblemsMax} more` : '';
     throw new LockstepError(
       'failed-precondition',
-      `this version cannot keep these restrictions in a snapshot of 0.1.0-rc.1: ${problems.slice(0, namedProblemsMax).join('; ')}${more}. Nothing was changed. With 0.1.0-rc.1, delete or confirm each suspended service, undo each edit, and save another snapshot; see "Move from 0.1.0-rc.1" in docs/operations/upgrade.md`,
+      'this version cannot keep these restrictions in a snapshot of 0.1.0-rc.1: ' +
+        `${problems.slice(0, namedProblemsMax).join('; ')}${more}. Nothing was changed. ` +
+        'With 0.1.0-rc.1, delete or confirm each suspended service, undo each edit, and save another snapshot; ' +
+        'see "Move from 0.1.0-rc.1" in docs/operations/upgrade.md',
     );
   }
 

@@ -174,7 +174,9 @@ export class SnapshotRestorer {
     if (behind.length > 0)
       throw new LockstepError(
         'failed-precondition',
-        `the file was saved after an upgrade to fact version ${factVersion}, and these nodes are unreachable or run an older version: ${behind.join(', ')}; upgrade and start them, or restore a snapshot from before the upgrade`,
+        `the file was saved after an upgrade to fact version ${factVersion}, ` +
+          `and these nodes are unreachable or run an older version: ${behind.join(', ')}; ` +
+          'upgrade and start them, or restore a snapshot from before the upgrade',
       );
   }
 
@@ -310,7 +312,9 @@ export class SnapshotRestorer {
       if (!(cause instanceof LockstepError) || cause.code !== 'failed-precondition') throw cause;
       throw new LockstepError(
         'failed-precondition',
-        'the snapshot was modified or has other keys than this cluster; nothing was changed. Check it with its key shares (lockstep snapshot restore --force --verify FILE), or restore it into a new cluster',
+        'the snapshot was modified or has other keys than this cluster; nothing was changed. ' +
+          'Check it with its key shares (lockstep snapshot restore --force --verify FILE), ' +
+          'or restore it into a new cluster',
         { cause },
       );
     }
