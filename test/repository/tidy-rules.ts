@@ -78,6 +78,11 @@ function findAll(file: SourceFile, text: 'bare' | 'code' | 'text', pattern: RegE
   });
 }
 
+/** Returns a global pattern that matches whatever one of `patterns` matches. */
+function matchAny(patterns: readonly RegExp[]): RegExp {
+  return new RegExp(patterns.map(({ source }) => source).join('|'), 'g');
+}
+
 interface SearchRule {
   readonly name: string;
   readonly because: string;
@@ -109,8 +114,10 @@ export const tidyRules: readonly TidyRule[] = [
     name: 'key-parsing',
     because: 'a crafted key can block the event loop while it is parsed: use x509/untrusted-key, or x509/stored-key',
     in: 'code',
-    pattern:
-      /\b(create(Private|Public)Key|createSecureContext|new (\w+\.)?X509Certificate|subtle\.importKey|import(JWK|SPKI|PKCS8|X509)|create(Local|Remote)JWKSet|EmbeddedJWK)\b.*|(from |import\()'openpgp'.*/g,
+    pattern: matchAny([
+      /\b(create(Private|Public)Key|createSecureContext|new (\w+\.)?X509Certificate|subtle\.importKey|import(JWK|SPKI|PKCS8|X509)|create(Local|Remote)JWKSet|EmbeddedJWK)\b.*/,
+      /(from |import\()'openpgp'.*/,
+    ]),
     where: (path) =>
       path.startsWith('packages/') && !isTestFile(path) && !keyParsers.some((parser) => parser.test(path)),
   }),
@@ -171,8 +178,12 @@ export const tidyRules: readonly TidyRule[] = [
     because:
       "a tenant must not reach the node's network, files or identity: use call.network, call.fetch and call.environment",
     in: 'code',
-    pattern:
-      /(from |import\()'(node:(fs|dns|dgram|https?|http2|child_process|os)(\/promises)?|undici|@(aws-sdk|azure|google-cloud)\/.*|@lockstep\/net\/(http-client|ipc-process))'|import \{[^}]*(?<!type )\b(connect|createConnection|Socket)\b[^}]*\} from 'node:(net|tls)'|(?<![.#\w]|async )fetch\(|\bconnectSocket\(/g,
+    pattern: matchAny([
+      /(from |import\()'(node:(fs|dns|dgram|https?|http2|child_process|os)(\/promises)?|undici|@(aws-sdk|azure|google-cloud)\/.*|@lockstep\/net\/(http-client|ipc-process))'/,
+      /import \{[^}]*(?<!type )\b(connect|createConnection|Socket)\b[^}]*\} from 'node:(net|tls)'/,
+      /(?<![.#\w]|async )fetch\(/,
+      /\bconnectSocket\(/,
+    ]),
     where: (path) => /^packages\/(auth|aws-api|policy|engine-\w+)\//.test(path) && !isTestFile(path),
   }),
   {

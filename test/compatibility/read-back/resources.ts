@@ -94,8 +94,16 @@ const formsByRoute: readonly RouteForms[] = [
 ];
 
 /** Routes that store no fields, repeat another engine's, or change the node. */
-const excludedRoutes =
-  /^(?:auth\/oidc|secret|kv-v1|cubbyhole|kv-v2\/data|totp\/code|aws\/(?:creds|sts|static-roles))\/|\/login(?:\/|$)|lookup|callback|ocsp|secret-id$|method\/totp$|^sys\/(?:external-keys|rekey|rotate\/|generate-root|init|storage|wrapping|loggers|internal|audit|plugins)/;
+const excludedRoutes = [
+  /^(?:auth\/oidc|secret|kv-v1|cubbyhole|kv-v2\/data|totp\/code|aws\/(?:creds|sts|static-roles))\//,
+  /\/login(?:\/|$)/,
+  /lookup/,
+  /callback/,
+  /ocsp/,
+  /secret-id$/,
+  /method\/totp$/,
+  /^sys\/(?:external-keys|rekey|rotate\/|generate-root|init|storage|wrapping|loggers|internal|audit|plugins)/,
+];
 /** Routes whose object is read at the parent path. */
 const subresourceRoutes = /^transit\/keys\/\{\w+\}\/config$|^auth\/userpass\/users\/\{\w+\}\/policies$/;
 /** Descriptions of the fields that Lockstep refuses. compatibility.md lists them. */
@@ -106,7 +114,7 @@ const immutableRoutes = /^(?:ssh\/config\/ca|transit\/keys\/\{\w+\}|totp\/keys\/
 export function listResources(routes: readonly Route[], fixture: Fixture): readonly Resource[] {
   return routes
     .filter(({ template, methods }) => methods.includes('GET') || subresourceRoutes.test(template))
-    .filter(({ template }) => !excludedRoutes.test(template))
+    .filter(({ template }) => !excludedRoutes.some((pattern) => pattern.test(template)))
     .flatMap((route) => {
       const [, ...forms] = formsByRoute.find(([pattern]) => pattern.test(route.template)) ?? defaultForms;
       const findForm = ({ name }: Field): Form | undefined =>

@@ -13,15 +13,34 @@ interface Lockstep {
 }
 
 /** Reviewed exceptions, by reason. A pattern matches the end of `method path field`. */
-type Exceptions = { readonly [reason: string]: RegExp };
+type Exceptions = { readonly [reason: string]: RegExp | readonly RegExp[] };
 
 /** Lockstep's fields that need not refuse `null`, although neither reference lists them. */
 const nullableFields: Exceptions = {
   "an import passes on Vault's values, in which null is an empty list": /[/-]import(?:\/\S+)? (?!dry_run)\w+$/,
-  'a reference has the field on a similar path, and clears it':
-    /(?:auth\/\w+\/(?:roles?|certs|users|config)\S* (?:num_uses|period|bound_cidrs|token_strictly_bind_ip)|alias\S* (?:custom_metadata|entity_id)|pki\/\S+ (?:certificate|pem_bundle|format|private_key_format|remove_roots_from_chain)|ssh\/config\/ca set_default|force_no_cache|sync|url_lease_id|rules|sha_256|otp|convergent_encryption|rewrap\S+ \w+|rollback\/\S+ options)$/,
-  'a reference has the field, but omits it from the document of a dev server':
-    /(?:autopilot\/configuration \w+|lease-count\S+ \w+|(?:jwt|oidc)\/role\S+ (?:callback_mode|poll_interval|oauth2_metadata|oidc_disable_confirmation|token_policies_template_claims)|allow_token_displayname|static-roles\S+ (?:skip_import_rotation|password)|pkcs12_\w+)$/,
+  'a reference has the field on a similar path, and clears it': [
+    /auth\/\w+\/(?:roles?|certs|users|config)\S* (?:num_uses|period|bound_cidrs|token_strictly_bind_ip)$/,
+    /alias\S* (?:custom_metadata|entity_id)$/,
+    /pki\/\S+ (?:certificate|pem_bundle|format|private_key_format|remove_roots_from_chain)$/,
+    /ssh\/config\/ca set_default$/,
+    /force_no_cache$/,
+    /sync$/,
+    /url_lease_id$/,
+    /rules$/,
+    /sha_256$/,
+    /otp$/,
+    /convergent_encryption$/,
+    /rewrap\S+ \w+$/,
+    /rollback\/\S+ options$/,
+  ],
+  'a reference has the field, but omits it from the document of a dev server': [
+    /autopilot\/configuration \w+$/,
+    /lease-count\S+ \w+$/,
+    /(?:jwt|oidc)\/role\S+ (?:callback_mode|poll_interval|oauth2_metadata|oidc_disable_confirmation|token_policies_template_claims)$/,
+    /allow_token_displayname$/,
+    /static-roles\S+ (?:skip_import_rotation|password)$/,
+    /pkcs12_\w+$/,
+  ],
   "OpenBao takes the field as a plugin's parameter, which null removes":
     /external-keys\/configs\/\{config\}(?:\/keys\/\{key\})? (?!public_key)\w+$/,
   'Vault Enterprise has the field':
@@ -41,8 +60,14 @@ const harmlessFields: Exceptions = {
   'it only permits more':
     / (?:unsupported_critical_cert_extensions|enable_self_enrollment|absolute_rate_limit_exempt_paths|enable_metadata_on_failures|trim_request_trailing_slashes)$/,
   'it only tunes performance': / (?:role_cache_size|drbg)$/,
-  'it configures an operation that Lockstep refuses':
-    /(?:ldap\/config (?:password_policy|rotation_url|disable_automated_rotation)|aws\/config\/root (?:identity_token_ttl|disable_automated_rotation)|aws\/login nonce|_snapshot_id|mac_length|distributed_claim_access_token)$/,
+  'it configures an operation that Lockstep refuses': [
+    /ldap\/config (?:password_policy|rotation_url|disable_automated_rotation)$/,
+    /aws\/config\/root (?:identity_token_ttl|disable_automated_rotation)$/,
+    /aws\/login nonce$/,
+    /_snapshot_id$/,
+    /mac_length$/,
+    /distributed_claim_access_token$/,
+  ],
   'it tidies data that Lockstep does not have': /tidy \w*(?:revocation_queue|cross_cluster)\w*$/,
   'it guards against cancelling a rekey without a token, which Lockstep never allows': /rekey\/init nonce$/,
 };
@@ -104,7 +129,9 @@ async function requireRefusals(
   const unused = new Set(Object.keys(exceptions));
   const failures: string[] = [];
   for (const { route, name, value } of cases) {
-    const exception = Object.entries(exceptions).find(([, pattern]) => pattern.test(`${route} ${name}`));
+    const exception = Object.entries(exceptions).find(([, patterns]) =>
+      [patterns].flat().some((pattern) => pattern.test(`${route} ${name}`)),
+    );
     unused.delete(exception?.[0] ?? '');
     if (exception !== undefined) continue;
     const [method = '', path = ''] = route.replaceAll(/\{(\w+)\}/g, (_, key: string) => samples[key] ?? 'a').split(' ');

@@ -60,8 +60,13 @@ describe('routes that return a credential', () => {
     [/^ssh\/creds\//, { ip: '127.0.0.1' }],
   ];
   /** These return a credential without links, and the status lists their path for review. */
-  const reviewed =
-    /^(pki\/.*(sign-intermediate|sign-self-issued|cross-sign|:exported)|totp\/keys\/|transit\/(datakey|decrypt|sign|hmac)\/|identity\/mfa\/.*generate|sys\/(cluster\/invite$|hosts\/.*\/invite$|storage\/raft\/snapshot$|(generate-root|rekey|rotate).*\/update$))/;
+  const reviewed = [
+    /^pki\/.*(sign-intermediate|sign-self-issued|cross-sign|:exported)/,
+    /^totp\/keys\//,
+    /^transit\/(datakey|decrypt|sign|hmac)\//,
+    /^identity\/mfa\/.*generate/,
+    /^sys\/(cluster\/invite$|hosts\/.*\/invite$|storage\/raft\/snapshot$|(generate-root|rekey|rotate).*\/update$)/,
+  ];
   const allRoutes = [
     ...features.mounts,
     { path: 'sys/', engine: features.nodeRoutes },
@@ -85,7 +90,8 @@ describe('routes that return a credential', () => {
 
   test('every route that issues a credential passes on its origin, or is listed in the status', () => {
     const unlisted = routes.filter(
-      ({ exposes, issues, full }) => exposes === 'nothing' && (issues !== undefined || reviewed.test(full)),
+      ({ exposes, issues, full }) =>
+        exposes === 'nothing' && (issues !== undefined || reviewed.some((pattern) => pattern.test(full))),
     );
     expect(unlisted.filter(({ full }) => !linked.some(([pattern]) => pattern.test(full)))).toEqual([]);
   });

@@ -308,8 +308,34 @@ test('a tenant is denied every built-in route in a sibling and in the root names
 
 test('routes that expose or change the cluster are refused in a namespace, even to a root token', async () => {
   const available = new Set(tenantEndpoints.map(describeEndpoint));
-  const clusterPaths =
-    / sys\/(?:audit(?!-query)|cluster|storage|plugins|forwarding|events\/webhooks|config|rotate|rekey|seal$|seals|unseal|init|metrics|monitor|loggers|host-info|key-status|ha-status|version-history|generate-root|break-glass|step-down|leases\/resume|quotas\/(?:rate-limit|lease-count|config))/;
+  const clusterPrefixes = [
+    'audit(?!-query)',
+    'cluster',
+    'storage',
+    'plugins',
+    'forwarding',
+    'events/webhooks',
+    'config',
+    'rotate',
+    'rekey',
+    'seal$',
+    'seals',
+    'unseal',
+    'init',
+    'metrics',
+    'monitor',
+    'loggers',
+    'host-info',
+    'key-status',
+    'ha-status',
+    'version-history',
+    'generate-root',
+    'break-glass',
+    'step-down',
+    'leases/resume',
+    'quotas/(?:rate-limit|lease-count|config)',
+  ];
+  const clusterPaths = new RegExp(` sys/(?:${clusterPrefixes.join('|')})`);
   expect([...available].filter((name) => clusterPaths.test(name))).toEqual([]);
   const rootOnly = endpoints.filter((endpoint) => !available.has(describeEndpoint(endpoint)));
   expect(rootOnly.length).toBeGreaterThan(100);

@@ -10,13 +10,14 @@ import { minuteMs, pickRecent, type World } from '../world.ts';
 type Key = { latest_version: number; keys: { [version: number]: { public_key: string } } };
 type Output = { ciphertext: string; plaintext: string; signature: string; key_version: number };
 
+const oldUnderBothContexts = '[{"ciphertext":"$old","context":"YQ=="},{"ciphertext":"$old","context":"Yg=="}]';
 const encryptionScript = `
   write keys/a type=(aes128-gcm96|aes256-gcm96|chacha20-poly1305) derived=true
   write encrypt/a plaintext=YQ== context=YQ== associated_data=YQ==
   ! write decrypt/a ciphertext=$ciphertext context=Yg== associated_data=YQ==
   ! write decrypt/a ciphertext=$ciphertext context=YQ== associated_data=Yg==
   write encrypt/a batch_input=[{"plaintext":"YQ==","context":"YQ=="},{"plaintext":"Yg==","context":"Yg=="}] -> old:batch_results.1.ciphertext
-  write decrypt/a partial_failure_response_code=200 batch_input=[{"ciphertext":"$old","context":"YQ=="},{"ciphertext":"$old","context":"Yg=="}] -> batch_results.0.plaintext= batch_results.1.plaintext=Yg==
+  write decrypt/a partial_failure_response_code=200 batch_input=${oldUnderBothContexts} -> batch_results.0.plaintext= batch_results.1.plaintext=Yg==
   ! write decrypt/a batch_input=[{"ciphertext":"$old","context":"Yg=="},{"ciphertext":"$old"}]
   write datakey/wrapped/a context=YQ== -> plaintext=
   write datakey/plaintext/a context=YQ==

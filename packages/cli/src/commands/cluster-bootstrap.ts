@@ -37,11 +37,12 @@ export function buildBootstrapCommand(terminal: Terminal): Command {
         ...cluster.advertised,
         data_dir: cluster.dataDirectory,
       };
+      const nextStep =
+        options.dryRun === true
+          ? 'Nothing was created. A real run generates different ids.'
+          : 'Next: lockstep server with the same --config, then lockstep init.';
       if (resolveOutputFormat(options, terminal) === 'json') terminal.print(formatJson(summary));
-      else
-        terminal.print(
-          `${formatTable(toSortedRows(summary))}\n${options.dryRun === true ? 'Nothing was created. A real run generates different ids.' : 'Next: lockstep server with the same --config, then lockstep init.'}\n`,
-        );
+      else terminal.print(`${formatTable(toSortedRows(summary))}\n${nextStep}\n`);
     });
 }
 

@@ -102,8 +102,9 @@ function formatMembers(data: JsonObject): string {
   ]);
   const { voters = 0, quorum, failures_tolerated: tolerated, failures_left: left } = getQuorum(data, 'quorum');
   const unhealthy = listUnhealthyMembers(data).map((reason) => `${reason}.\n`);
+  const whenHealthy = left === tolerated ? '' : `, and ${formatValue(tolerated)} when all voters are healthy`;
   return `${formatFittedTable(headings, rows)}
-${formatValue(voters)} voters, ${formatValue(quorum)} are a quorum. Failure tolerance: ${formatValue(left)} now${left === tolerated ? '' : `, and ${formatValue(tolerated)} when all voters are healthy`}.
+${formatValue(voters)} voters, ${formatValue(quorum)} are a quorum. Failure tolerance: ${formatValue(left)} now${whenHealthy}.
 ${unhealthy.join('')}Membership ${formatValue(data['membership_index'])}${data['is_joint'] === true ? ', which is being changed' : ''}, epoch ${formatValue(data['epoch'])}.
 `;
 }

@@ -151,8 +151,11 @@ function CodeBox({
   );
 }
 
-const tokenPattern =
-  /(?<comment>#.*|\/\/.*|\/\*[^]*?\*\/)|(?<template>"(?:[^"\\\n]|\\.)*")|(?<word>\b(?:path|capabilities|policy|allowed_parameters|denied_parameters|required_parameters|min_wrapping_ttl|max_wrapping_ttl)\b)/g;
+const commentPattern = /(?<comment>#.*|\/\/.*|\/\*[^]*?\*\/)/;
+const templatePattern = /(?<template>"(?:[^"\\\n]|\\.)*")/;
+const wordPattern =
+  /(?<word>\b(?:path|capabilities|policy|allowed_parameters|denied_parameters|required_parameters|min_wrapping_ttl|max_wrapping_ttl)\b)/;
+const tokenPattern = new RegExp(`${commentPattern.source}|${templatePattern.source}|${wordPattern.source}`, 'g');
 
 export function HighlightedPolicy({ text }: { readonly text: string }): JSX.Element {
   const pieces: (JSX.Element | string)[] = [];

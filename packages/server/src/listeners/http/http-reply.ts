@@ -112,12 +112,35 @@ function buildErrorReply(response: ErrorReply): HttpReply {
   return buildJsonReply(status, errors.length === 0 ? envelope : { ...envelope, errors }, headers);
 }
 
-/** Returns whether Vault copies `data` to the top level for this path (its `injectDataIntoTopRoutes` list). */
+/** Returns whether Vault copies `data` to the top level for this path. */
 function repeatsDataAtTop(path: string): boolean {
-  return (
-    path.startsWith('sys/') &&
-    /^sys\/(?:audit|audit\/.*|audit-hash\/.*|auth|auth\/.*|config\/cors|config\/auditing\/request-headers|config\/auditing\/request-headers\/.*|capabilities|capabilities-self|capabilities-accessor|ha-status|key-status|mounts|mounts\/.*|policy|policy\/.*|rekey\/backup|rekey\/recovery-key-backup|rotate|rotate\/.*|remount|wrapping\/wrap)$/.test(
-      path,
-    )
-  );
+  return path.startsWith('sys/') && dataAtTopPaths.test(path);
 }
+
+/** Vault's `injectDataIntoTopRoutes` list, as regular expressions for the part of a path after `sys/`. */
+const dataAtTopPatterns = [
+  'audit',
+  'audit/.*',
+  'audit-hash/.*',
+  'auth',
+  'auth/.*',
+  'config/cors',
+  'config/auditing/request-headers',
+  'config/auditing/request-headers/.*',
+  'capabilities',
+  'capabilities-self',
+  'capabilities-accessor',
+  'ha-status',
+  'key-status',
+  'mounts',
+  'mounts/.*',
+  'policy',
+  'policy/.*',
+  'rekey/backup',
+  'rekey/recovery-key-backup',
+  'rotate',
+  'rotate/.*',
+  'remount',
+  'wrapping/wrap',
+];
+const dataAtTopPaths = new RegExp(`^sys/(?:${dataAtTopPatterns.join('|')})$`);
