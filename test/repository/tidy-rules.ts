@@ -17,6 +17,12 @@ export interface RuleViolation {
 /** Tests may not sleep for this long or longer. Fixed sleeps make tests slow and flaky. */
 const waitMsMin = 50;
 
+/** The limit for what the formatter cannot split, such as a string or a regular expression. */
+const lineLengthMax = 200;
+
+/** The `lineWidth` in biome.json. */
+const formatterWidth = 120;
+
 const bannedWords: ReadonlySet<string> = new Set(
   'util utils helper helpers common misc shared base manager managers info stuff handler2'.split(' '),
 );
@@ -109,6 +115,18 @@ export const tidyRules: readonly TidyRule[] = [
       const banned = stem.split('-').find((word) => bannedWords.has(word)) ?? (stem === 'data' ? stem : undefined);
       return banned === undefined ? [] : [{ line: 1, what: `"${banned}" is too generic` }];
     },
+  },
+  createSearchRule({
+    name: 'long-line',
+    because: `a diff hides the end of a line of over ${lineLengthMax} characters: split the string or the expression`,
+    in: 'text',
+    pattern: new RegExp(`^.{${lineLengthMax + 1},}`, 'gm'),
+    where: (path) => !path.endsWith('.generated.ts'),
+  }),
+  {
+    name: 'wide-table',
+    because: `a table may stay unformatted only if its rows fit into ${formatterWidth} columns`,
+    check: findWideRows,
   },
   createSearchRule({
     name: 'key-parsing',
@@ -299,6 +317,18 @@ export const tidyRules: readonly TidyRule[] = [
     pattern: /\bas (unknown|any) as\b.*/g,
   }),
 ];
+
+/** Finds the lines that exceed the formatter's width in code that a comment exempts from formatting. */
+function findWideRows({ text }: SourceFile): readonly RuleViolation[] {
+  // A table consists of the line after the comment, and of the following lines that are empty or indented further.
+  const tables = text.matchAll(/^( *)\/\/ biome-ignore format\b.*\n.*(?:\n(?:\1 .*|$))*/gm);
+  return [...tables].flatMap((table) => {
+    const firstLine = getLineNumber(text, table.index);
+    return table[0]
+      .split('\n')
+      .flatMap((row, index) => (row.length > formatterWidth ? [{ line: firstLine + index, what: row.trim() }] : []));
+  });
+}
 
 /** Finds calls to `setTimeout`, `sleep` or `delay` with a literal duration of at least `waitMsMin`. */
 function findLongWaits({ bare }: SourceFile): readonly RuleViolation[] {

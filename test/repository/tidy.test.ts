@@ -102,6 +102,8 @@ describe('rule detection', () => {
     ['file-name', 'packages/seal/src/data.ts', ''],
     ['peer-certificate', source, 'socket.getPeerX509Certificate();'],
     ['file-name', 'packages/seal/src/LeaseExpiry.ts', ''],
+    ['long-line', source, 'a'.repeat(201)],
+    ['wide-table', source, `// biome-ignore format: a table\nconst rows = [\n  1,\n\n  ${'2'.repeat(119)}\n];`],
     ['key-parsing', source, "import { createPrivateKey as parse } from 'node:crypto';"],
     ['key-parsing', source, 'const certificate = new X509Certificate(pem);'],
     ['key-parsing', 'packages/agent/src/a.ts', 'createPrivateKey(pem);'],
@@ -161,6 +163,7 @@ describe('rule detection', () => {
         'clock.sleep(500);\nsetTimeout(done, 0);\nsetTimeout(() => f(500), 10);\ncontext.skip("no openssl");',
       ),
       parseSourceFile('packages/seal/src/database.ts', ''),
+      parseSourceFile(source, `// biome-ignore format: a table\nf([\n  ${'1'.repeat(118)}\n]);\n${'a'.repeat(200)}`),
     ];
     for (const file of allowed)
       expect(tidyRules.filter(({ check }) => check(file).length > 0).map(({ name }) => name)).toEqual([]);
