@@ -4,9 +4,8 @@ import type { FormHints } from './form-hints.ts';
 import type { TemplateIdentity } from './identity-template.ts';
 import type { LogIndex, MountId, NamespaceId, TimeMs } from './ids.ts';
 import type { ClusterView } from './cluster-view.ts';
-import type { DelegatedRequest, DelegationClient, ParentFact } from './delegation.ts';
+import type { DelegationClient } from './delegation.ts';
 import { type DecisionEncoder, encodeDecision } from './encode-decision.ts';
-import type { EngineGauge } from './engine-gauge.ts';
 import type { LockstepError } from './errors.ts';
 import { oldestFactVersion } from './fact-version.ts';
 import type { EngineEvent } from './engine-event.ts';
@@ -18,7 +17,7 @@ import type { RequestNetworkOrigin } from './network-origin.ts';
 import type { OutboundNetwork } from './outbound-network.ts';
 import type { MfaRequirement } from './login-mfa.ts';
 import type { OutboundRequest } from './outbound-request.ts';
-import { type ScheduledJob, findTimerRule, type TimerRule } from './scheduled-job.ts';
+import { findTimerRule } from './scheduled-job.ts';
 import type { Secret } from './secret.ts';
 import { listSecretFieldNames, type SecretDeclarations } from './secret-fields.ts';
 import type { ReadableState, WritableState } from './state.ts';
@@ -26,16 +25,24 @@ import type { TokenKind, TokenSettings } from './token-settings.ts';
 import type { UndeclaredVaultFieldRule } from './vault-fields.ts';
 import type { Codec } from './wire.ts';
 import type { LoginRoleAndUser } from './login-failure.ts';
-import type { MainThreadTask } from './main-thread-task.ts';
 import type { NamespaceView } from './namespace-view.ts';
 import { hasKeyFact, isRestrictingWrite, type StandbyRules } from './standby-rules.ts';
 import type { BuiltInAction, BuiltInRouteMembers } from './built-in.ts';
-import type { CredentialStore } from './credential-store.ts';
 import type { Link } from './provenance.generated.ts';
-import { type EngineInventory, type RouteDeclaration, type RouteFactory, withShorthands } from './inventory.ts';
-import type { SecretRevision, Validator } from './secret-revision.ts';
-import type { AuditedDelivery, UnsignedSvid } from './implied-login.ts';
+import { type RouteDeclaration, type RouteFactory, withShorthands } from './inventory.ts';
+import type { Validator } from './secret-revision.ts';
+import type { AuditedDelivery } from './implied-login.ts';
 import type { ImpliedRequest } from './implied-request.ts';
+import type { DecisionLoginMembers, DecisionTrackingMembers, DecisionTransactionMembers } from './decision-members.ts';
+import type {
+  EngineConcurrencyMembers,
+  EngineCredentialMembers,
+  EngineCrossMountMembers,
+  EngineLoginMembers,
+  EngineReportingMembers,
+  EngineTimerMembers,
+} from './engine-members.ts';
+import type { RouteAuthorizationMembers, RouteLoadMembers, RouteProtocolMembers } from './route-members.ts';
 
 /**
  * Whether an engine is a secrets engine or an auth method. A secrets engine and an auth method may share a type name.
@@ -114,23 +121,29 @@ export interface AuthReply {
   readonly mfaRequirement?: MfaRequirement;
 }
 
-/** A handler's result: the facts to record, and the reply to send once they are applied. */
-export interface Decision<Fact> {
+/**
+ * A handler's result: the facts to record, and the reply to send once they are applied. Most handlers return only
+ * `facts` and `reply`. The interfaces that this one extends hold the optional members for special cases.
+ */
+export interface Decision<Fact>
+  extends DecisionLoginMembers<Fact>,
+    DecisionTransactionMembers,
+    DecisionTrackingMembers {
   readonly facts?: readonly Fact[];
-  /**
-   * Preconditions that the reads do not imply, such as a counter's bound. The server adds an `unchanged` expectation for
-   * every other key that the handler read.
-   */
-  readonly expects?: readonly Expectation[];
-  /** The reason why the facts are recorded even if a key that the handler read has changed. `expects` still applies. */
-  readonly ignoresConflicts?: string;
-  /** Events sent to subscribers once the facts are applied; see `withEventOnSuccess`. */
-  readonly events?: readonly EngineEvent[];
   /**
    * The reply, or a function that builds the reply from the `apply` result of each fact. The function must return
    * `results[0]` unchanged as `data`, because an idempotent retry is answered with `results[0]`.
    */
   readonly reply: Reply | ((results: readonly (JsonObject | undefined)[]) => Reply);
+  /** Events sent to subscribers once the facts are applied; see `withEventOnSuccess`. */
+  readonly events?: readonly EngineEvent[];
+  /**
+   * True if the reply contains a secret that is not written to the Raft log. The reply cannot be replayed, so a retry
+   * with the same idempotency key is rejected.
+   */
+  readonly isSecret?: boolean;
+  /** Requests a lease. The server creates it and adds it to the reply. */
+  readonly lease?: LeaseGrant;
   /**
    * Callback that changes an external system, for example by creating a database user. It runs at most once, after the
    * facts and the lease (`call.lease`) are committed. The facts that it returns are committed too, and its reply goes
@@ -139,46 +152,6 @@ export interface Decision<Fact> {
   readonly effect?: (call: Call) => Promise<EffectDecision<Fact>>;
   /** An error to return after the facts are recorded, such as a failed login that counts toward a lockout. */
   readonly refusal?: LockstepError;
-  /** The identity that a login authenticated. The server issues a token for it and returns the token to the client. */
-  readonly login?: LoginGrant;
-  /**
-   * Facts that are recorded only when `login` is complete, such as the reset of a lockout counter. The `facts` of a login
-   * are its bookkeeping, such as the use of a secret ID, and are recorded even if a later step refuses the login.
-   */
-  readonly completionFacts?: readonly Fact[];
-  /**
-   * True if the `completionFacts` replace the user's password. The login then ends the earlier logins of its alias. It fails
-   * if the facts become outdated while it awaits MFA; those of another login are dropped.
-   */
-  readonly changesPassword?: boolean;
-  /** Facts of other mounts that are recorded with `facts`. See `Call.delegation`. */
-  readonly parentFacts?: readonly ParentFact[];
-  /** The version of a stored secret that the reply holds. The access inventory records it. */
-  readonly revision?: SecretRevision;
-  /** Requests a lease. The server creates it and adds it to the reply. */
-  readonly lease?: LeaseGrant;
-  /**
-   * True if the reply contains a secret that is not written to the Raft log. The reply cannot be replayed, so a retry
-   * with the same idempotency key is rejected.
-   */
-  readonly isSecret?: boolean;
-  /**
-   * True if the server keeps no record of the issued credential, as with a batch token. Such requests may not use an
-   * idempotency key, because a retry could not find the original credential.
-   */
-  readonly isUntracked?: boolean;
-  /** Applies a namespace's storage quota although the route is `allowedWhenDiskFull`, because the facts store new data. */
-  readonly addsData?: boolean;
-  /**
-   * Skips the dry run in which the server measures the cost of applying the facts. Set it only on a frequent request whose
-   * facts touch a few small records, whatever the state holds. See docs/design/apply-cost.md.
-   */
-  readonly isCheapToApply?: boolean;
-  /**
-   * True if the facts record a right or wrong guess under a lockout. They then never wait behind other writes, where the two
-   * could fail differently without being counted. A login does not need it.
-   */
-  readonly isGuess?: boolean;
 }
 
 /** The result of {@link Decision.effect}. */
@@ -415,39 +388,25 @@ export interface MountView {
   readonly auditNonHmacKeys?: { readonly request: readonly string[]; readonly response: readonly string[] };
 }
 
-/** An API endpoint of an engine. Create routes with {@link createRouteFactory}. */
-export interface Route<Fact> extends RouteDeclaration {
+/**
+ * An API endpoint of an engine. Create routes with {@link createRouteFactory}, which requires only `operation`, `path`,
+ * `summary`, `fields` and `handle`. {@link RouteDeclaration} says what the route uses and exposes. The other interfaces
+ * that this one extends hold the members for special cases.
+ */
+export interface Route<Fact>
+  extends RouteDeclaration,
+    RouteAuthorizationMembers,
+    RouteProtocolMembers,
+    RouteLoadMembers {
   readonly operation: Operation;
   /**
    * Path pattern relative to the mount, such as `issue/:role`. One parameter may have the form `:path*`, which matches
    * several segments. Each parameter must also be declared in `fields`.
    */
   readonly path: string;
-  /**
-   * The path pattern of the route for which this route is another name. A policy's `deny` rules and constraints on any
-   * name bind all of them. Grants do not carry over.
-   */
-  readonly aliasOf?: string | undefined;
-  /**
-   * Path patterns whose `deny` rules and constraints also bind this route, but not the reverse. Declare them on a batch
-   * form, or on any route that can do the work of another. A parameter takes the request's values of the field with
-   * that name, and a pattern with a missing value is skipped. A final slash also selects the rules for `PATH/*`.
-   */
-  readonly restrictedBy?: readonly string[] | undefined;
-  /**
-   * Returns the request that the caller's policies must allow instead of this one. The rules of the route's own path then
-   * only restrict it. If the request is invalid, `fields` has only the path parameters.
-   */
-  readonly authorizedAs?: ((call: Call, fields: never) => ImpliedRequest) | undefined;
-  /**
-   * Returns whether the server may run the handler for several bodies under one admission, and merge the decisions. The handler
-   * must be fast, and the route's authorization must depend only on its path. See docs/reference/batches.md.
-   */
-  readonly isCombinable?: ((call: Call, pathParameters: { readonly [name: string]: string }) => boolean) | undefined;
   readonly summary: string;
   readonly fields: Fields;
-  /** Makes an undeclared field an error instead of a warning. Set it on a route that grants access, unless Vault has it. */
-  readonly rejectsUnknownFields?: boolean | undefined;
+  readonly handle: (call: Call, fields: never) => Decision<Fact> | Promise<Decision<Fact>>;
   /** Hints for the console's form. Only a write route has them. */
   readonly form?: FormHints | undefined;
   /**
@@ -455,48 +414,10 @@ export interface Route<Fact> extends RouteDeclaration {
    * otherwise `create`. Routes without this check always require `update`.
    */
   readonly exists: ((call: Call, fields: never) => boolean) | undefined;
-  /**
-   * Returns the name of the role that a login request selects, or an empty string. Rate limit quotas with a `role` can
-   * be set only on auth methods that have such a route. It runs before the login is verified. `fields` is empty if the
-   * request is invalid. After an empty string, a verified login counts for the role that it passed to `noteLogin`.
-   */
-  readonly findLoginRole: ((state: ReadableState, fields: never) => string) | undefined;
-  /**
-   * Returns the `etag` and `revision` that a read would have now, or throws as the read would. It lets a client ask
-   * `sys/revalidate` instead of repeating the read. The tag must not derive from a secret value.
-   */
-  readonly revalidate: ((call: Call, fields: never) => Validator) | undefined;
-  /** Excludes the route from its engine's {@link EngineSpec.isWorkerSafe}. */
-  readonly needsMainThread: boolean;
   /** Also requires the `sudo` capability. */
   readonly needsSudo: boolean;
   /** Requires no token, and spends no use of one. A route that needs a token but no capability sets `policyCheck` instead. */
   readonly isPublic: boolean;
-  /**
-   * How policies apply, unless the route is public. The token must be valid and spends a use in each case.
-   * - `capability`, the default: a policy must allow the request.
-   * - `deny-only`: the token must reach the namespace, and no rule may deny the path. The handler authorizes each object.
-   * - `none`: no rule applies to the path.
-   */
-  readonly policyCheck: 'capability' | 'deny-only' | 'none';
-  /** How to handle a retry with the same idempotency key: return the first reply again, or replace the first secret. */
-  readonly onRepeat: 'replay' | 'supersede';
-  /** Receives the raw body (`call.body`) if the content type is not JSON. */
-  readonly takesBody: boolean;
-  /** True if the route stays available when disks are almost full. Set it for revocations; deletes have it by default. */
-  readonly allowedWhenDiskFull: boolean;
-  /**
-   * True if an overloaded node serves the route first, to callers with a valid token. The request also runs if its client
-   * has disconnected. Used for revocations, renewals and the operator's remedies.
-   */
-  readonly isPriority: boolean;
-  /**
-   * True if the route exists only to tell callers the correct path. Such routes are omitted from the API documentation.
-   */
-  readonly isPathHint: boolean;
-  /** Why a locked namespace still serves the route. If undefined, the route returns 503 there. */
-  readonly lockExemption: LockExemption | undefined;
-  readonly handle: (call: Call, fields: never) => Decision<Fact> | Promise<Decision<Fact>>;
 }
 
 /**
@@ -586,8 +507,20 @@ export interface FactApplyContext {
   readonly factVersion: number;
 }
 
-/** The definition of a secrets engine or auth method. Pass it to {@link defineEngine}. */
-export interface EngineSpec<Fact> extends SecretDeclarations {
+/**
+ * The definition of a secrets engine or auth method. Pass it to {@link defineEngine}.
+ *
+ * An engine that only stores data needs the members below and {@link SecretDeclarations}. Each other interface that
+ * this one extends serves one purpose, such as leases or timers, and all of its members are optional.
+ */
+export interface EngineSpec<Fact>
+  extends SecretDeclarations,
+    EngineCredentialMembers<Fact>,
+    EngineTimerMembers<Fact>,
+    EngineLoginMembers<Fact>,
+    EngineConcurrencyMembers,
+    EngineReportingMembers,
+    EngineCrossMountMembers<Fact> {
   /** Defaults to `secret`. */
   readonly class?: EngineClass;
   /** Engine type, such as `kv` or `pki`. It appears as `type` in `sys/mounts`. */
@@ -600,107 +533,21 @@ export interface EngineSpec<Fact> extends SecretDeclarations {
   readonly description: string;
   readonly facts: Codec<Fact>;
   readonly routes: readonly Route<Fact>[];
-  /** How to treat fields of Vault's API that the routes do not declare. Any other unknown field causes a warning. */
-  readonly vaultFields?: readonly UndeclaredVaultFieldRule[];
-  /** Which writes wait for the standby region. */
-  readonly standby?: StandbyRules<Fact>;
-  /**
-   * True if the engine's writes depend on the mount's options. A handler is then run again if the mount table changes
-   * before its write commits.
-   */
-  readonly dependsOnOptions?: boolean;
-  /**
-   * True if the engine's authenticated routes may run in a request worker. They must use only the replicated state, and
-   * not `call.keep` or anything else that one node holds in memory. Defaults to false.
-   */
-  readonly isWorkerSafe?: boolean;
-  /**
-   * Lets an auth method's `login` route and its `renew` run in a request worker. They must use `call.keep` and the network
-   * only inside the listed tasks, and must not use `call.offload`, which would bypass the queue of unauthenticated clients.
-   */
-  readonly workerSafeLogin?: { readonly mainThreadTasks: readonly MainThreadTask[] } | undefined;
-  /**
-   * Returns the fact that clears a user's failed logins. Declaring it marks an auth method as one with user lockout: its
-   * mounts accept `user_lockout_config`, and `sys/locked-users` lists and unlocks their users.
-   */
-  readonly buildUnlockFact?: (username: string) => Fact;
-  /**
-   * Maps each path whose list operation shows data that a cluster file cannot recreate to a plural noun for that data, as
-   * in `{ keys: 'private keys' }`. `lockstep apply --prune` keeps the resources below these paths, and a mount that has
-   * any. It also keeps a mount whose configuration has a secret field. If an engine omits this, nothing in it is pruned.
-   */
-  readonly irreplaceableLists?: { readonly [path: string]: string } | undefined;
   /**
    * Applies one fact to the state. Must be deterministic, because every node runs it and must reach the same state. The
    * result is passed to the handler's `reply` function on the requesting node, and is stored for idempotent retries.
    */
   readonly apply: (state: WritableState, fact: Fact, at: FactApplyContext) => JsonObject | undefined;
   /**
-   * Renews a lease or login token. Returns the new settings in the decision's `lease` or `login`. Rejecting a renewal
-   * does not revoke the credential.
-   *
-   * The handler must be idempotent, because it runs before the renewal is committed. A credential extended in an
-   * external system must stay valid until the renewed lease expires.
+   * Maps each path whose list operation shows data that a cluster file cannot recreate to a plural noun for that data, as
+   * in `{ keys: 'private keys' }`. `lockstep apply --prune` keeps the resources below these paths, and a mount that has
+   * any. It also keeps a mount whose configuration has a secret field. If an engine omits this, nothing in it is pruned.
    */
-  readonly renew?: (
-    call: Call,
-    credential: IssuedLeaseOrToken & { readonly incrementSeconds: number },
-  ) => Promise<Decision<Fact>>;
-  /**
-   * Revokes a leased credential. Must succeed if the credential is already gone, because any node may retry the call. Its
-   * facts are recorded even if a key that it read has changed.
-   *
-   * An engine that implements `revoke` is assumed to change external systems. After a snapshot restore, those changes
-   * are paused until an operator runs `lockstep lease resume`.
-   */
-  readonly revoke?: (call: Call, credential: IssuedLeaseOrToken) => Promise<Decision<Fact>>;
-  /** Returns the name by which other systems know a lease's credential, such as a database user's name. */
-  readonly findLeasedName?: ((payload: Uint8Array, state: ReadableState) => string) | undefined;
-  readonly credentials?: CredentialStore<Decision<Fact>> | undefined;
-  readonly inventory?: EngineInventory | undefined;
-  readonly gauges?: readonly EngineGauge[];
-  /**
-   * Response fields that the audit log does not hash, in addition to the mount's `audit_non_hmac_response_keys`. Use it if
-   * the audit line is the only record of an issued credential.
-   */
-  readonly plainAuditFields?: readonly string[];
-  /** Like `plainAuditFields`, for the fields of an admitted request. */
-  readonly plainAuditRequestFields?: readonly string[] | undefined;
-  /**
-   * Selects the facts that `lockstep region failback` records again after a promotion has lost them: revocations, and
-   * records that make a revocation possible. Must return false if the state already has the fact, or if the fact could
-   * undo a later change.
-   */
-  readonly repeatsLostFact?: ((fact: Fact, state: ReadableState) => boolean) | undefined;
-  /** Returns the SPIFFE bundle that a mount holds for a trust domain, as JSON. See `ClusterView.findTrustBundle`. */
-  readonly findTrustBundle?: ((call: Call, trustDomain: string) => Promise<string | undefined>) | undefined;
-  /** Makes the checks of an admitted request for a JWT-SVID, for an implied login. It throws what the route would. */
-  readonly describeSvid?: ((call: Call, fields: never) => UnsignedSvid) | undefined;
-  /** Makes the checks of a login to `role` with that SVID, except for its signature. It throws what the route would. */
-  readonly acceptSvid?: ((call: Call, role: string, svid: UnsignedSvid) => LoginGrant) | undefined;
-  /**
-   * True if the engine implements `revoke` but never changes an external system. After a snapshot restore, Lockstep
-   * pauses the effects and scheduled jobs of engines that implement `revoke`. This flag exempts the engine from that
-   * pause.
-   */
-  readonly isSelfContained?: boolean;
-  /**
-   * Returns the name of the external system that a background job calls, if any. Jobs are grouped by this name, so that
-   * one unresponsive system does not delay jobs for others.
-   */
-  readonly externalSystem?: (job: ScheduledJob, state: ReadableState) => string | undefined;
-  /**
-   * Handles a timer set with `state.wake(key, atMs)`. Runs on the leader at least once, and is retried with backoff if
-   * it throws. The timer is cleared when the returned facts are applied. To run again, the engine must set a new timer.
-   */
-  readonly due?: (call: Call, key: string) => Promise<Decision<Fact>>;
-  /** The first rule whose prefix matches a timer's key applies to the timer. */
-  readonly timers?: readonly TimerRule[];
-  /**
-   * Handles a request from the mount with the accessor `child` (see `Call.delegation`). No policy applies, so the handler
-   * must refuse a child that an operator has not authorized. Only the decision's facts, events and data are used.
-   */
-  readonly handleDelegated?: (call: Call, request: DelegatedRequest, child: string) => Promise<Decision<Fact>>;
+  readonly irreplaceableLists?: { readonly [path: string]: string } | undefined;
+  /** Which writes wait for the standby region. */
+  readonly standby?: StandbyRules<Fact>;
+  /** How to treat fields of Vault's API that the routes do not declare. Any other unknown field causes a warning. */
+  readonly vaultFields?: readonly UndeclaredVaultFieldRule[];
 }
 
 /** An engine as the server sees it. Its facts are encoded as bytes, so that all engines have one type. */

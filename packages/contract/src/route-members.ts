@@ -1,0 +1,77 @@
+// The members of `Route` (engine.ts) that few routes declare, grouped by purpose. Each has a default.
+import type { Call, LockExemption } from './engine.ts';
+import type { ImpliedRequest } from './implied-request.ts';
+import type { Validator } from './secret-revision.ts';
+import type { ReadableState } from './state.ts';
+
+/** The members of a `Route` that change which policy rules and namespace locks apply to it. */
+export interface RouteAuthorizationMembers {
+  /**
+   * The path pattern of the route for which this route is another name. A policy's `deny` rules and constraints on any
+   * name bind all of them. Grants do not carry over.
+   */
+  readonly aliasOf?: string | undefined;
+  /**
+   * Path patterns whose `deny` rules and constraints also bind this route, but not the reverse. Declare them on a batch
+   * form, or on any route that can do the work of another. A parameter takes the request's values of the field with
+   * that name, and a pattern with a missing value is skipped. A final slash also selects the rules for `PATH/*`.
+   */
+  readonly restrictedBy?: readonly string[] | undefined;
+  /**
+   * Returns the request that the caller's policies must allow instead of this one. The rules of the route's own path then
+   * only restrict it. If the request is invalid, `fields` has only the path parameters.
+   */
+  readonly authorizedAs?: ((call: Call, fields: never) => ImpliedRequest) | undefined;
+  /**
+   * How policies apply, unless the route is public. The token must be valid and spends a use in each case.
+   * - `capability`, the default: a policy must allow the request.
+   * - `deny-only`: the token must reach the namespace, and no rule may deny the path. The handler authorizes each object.
+   * - `none`: no rule applies to the path.
+   */
+  readonly policyCheck: 'capability' | 'deny-only' | 'none';
+  /** Why a locked namespace still serves the route. If undefined, the route returns 503 there. */
+  readonly lockExemption: LockExemption | undefined;
+}
+
+/** The members of a `Route` that change which requests it accepts, and how a client repeats one. */
+export interface RouteProtocolMembers {
+  /** Makes an undeclared field an error instead of a warning. Set it on a route that grants access, unless Vault has it. */
+  readonly rejectsUnknownFields?: boolean | undefined;
+  /** Receives the raw body (`call.body`) if the content type is not JSON. */
+  readonly takesBody: boolean;
+  /** How to handle a retry with the same idempotency key: return the first reply again, or replace the first secret. */
+  readonly onRepeat: 'replay' | 'supersede';
+  /**
+   * Returns the `etag` and `revision` that a read would have now, or throws as the read would. It lets a client ask
+   * `sys/revalidate` instead of repeating the read. The tag must not derive from a secret value.
+   */
+  readonly revalidate: ((call: Call, fields: never) => Validator) | undefined;
+  /**
+   * True if the route exists only to tell callers the correct path. Such routes are omitted from the API documentation.
+   */
+  readonly isPathHint: boolean;
+}
+
+/** The members of a `Route` that say where it runs, and how it is served under load or a quota. */
+export interface RouteLoadMembers {
+  /** Excludes the route from its engine's `EngineSpec.isWorkerSafe`. */
+  readonly needsMainThread: boolean;
+  /**
+   * Returns whether the server may run the handler for several bodies under one admission, and merge the decisions. The handler
+   * must be fast, and the route's authorization must depend only on its path. See docs/reference/batches.md.
+   */
+  readonly isCombinable?: ((call: Call, pathParameters: { readonly [name: string]: string }) => boolean) | undefined;
+  /**
+   * True if an overloaded node serves the route first, to callers with a valid token. The request also runs if its client
+   * has disconnected. Used for revocations, renewals and the operator's remedies.
+   */
+  readonly isPriority: boolean;
+  /** True if the route stays available when disks are almost full. Set it for revocations; deletes have it by default. */
+  readonly allowedWhenDiskFull: boolean;
+  /**
+   * Returns the name of the role that a login request selects, or an empty string. Rate limit quotas with a `role` can
+   * be set only on auth methods that have such a route. It runs before the login is verified. `fields` is empty if the
+   * request is invalid. After an empty string, a verified login counts for the role that it passed to `noteLogin`.
+   */
+  readonly findLoginRole: ((state: ReadableState, fields: never) => string) | undefined;
+}
