@@ -175,6 +175,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/service-reports',
     'contract/service-state',
     'contract/standby-rules',
+    'contract/temporary-access',
     'contract/text-table',
     'contract/token-settings',
     'database-plugin',

@@ -1,4 +1,4 @@
-import { temporaryAccessOption } from '@lockstep/contract/access-requests';
+import { temporaryAccessOption } from '@lockstep/contract/temporary-access';
 import { LockstepError } from '@lockstep/contract/errors';
 import { awaitsTakeOver, awaitsTakeOverOption } from '@lockstep/contract/take-over';
 import type { MountOption, MountRecord } from './facts.generated.ts';

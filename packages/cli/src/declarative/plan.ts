@@ -1,6 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { diffFields, type FieldDifference, isEquivalent } from '@lockstep/contract/diff-fields';
-import { temporaryAccessOption } from '@lockstep/contract/access-requests';
+import { temporaryAccessOption } from '@lockstep/contract/temporary-access';
 import type { ApiClient } from '../api.ts';
 import { createLocalError } from '../failure.ts';
 import { diffFieldsIncludingExtraMapKeys, diffFieldsWithoutNormalizing } from './compare.ts';

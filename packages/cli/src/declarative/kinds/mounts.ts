@@ -1,5 +1,5 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
-import { temporaryAccessOption } from '@lockstep/contract/access-requests';
+import { temporaryAccessOption } from '@lockstep/contract/temporary-access';
 import { defaultLockout } from '@lockstep/contract/lockout';
 import { isJsonObject } from '@lockstep/contract/json';
 import { CliError } from '../../failure.ts';

@@ -1,7 +1,7 @@
 // Temporary access obtains only the listed kinds of credential. See "Other credentials" in docs/design/access-grants.md.
 import { getTokenLinks } from '@lockstep/auth/token/links';
 import { isAccessGrantLink } from '@lockstep/contract/access-grant-links';
-import { temporaryAccessOption } from '@lockstep/contract/access-requests';
+import { temporaryAccessOption } from '@lockstep/contract/temporary-access';
 import type { MountView } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Exposure, RouteDeclaration } from '@lockstep/contract/inventory';

@@ -1,4 +1,4 @@
-import { temporaryAccessOption } from '@lockstep/contract/access-requests';
+import { temporaryAccessOption } from '@lockstep/contract/temporary-access';
 import { tryParseDuration } from '@lockstep/contract/duration';
 import { mapField } from '@lockstep/contract/fields';
 import { getObjectField, type JsonObject } from '@lockstep/contract/json';
