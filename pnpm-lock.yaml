@@ -279,6 +279,12 @@ importers:
       '@lockstep/dev-cluster':
         specifier: workspace:*
         version: link:../packages/dev-cluster
+      '@lockstep/reports':
+        specifier: workspace:*
+        version: link:../packages/reports
+      '@lockstep/service':
+        specifier: workspace:*
+        version: link:../packages/service
       '@lockstep/test':
         specifier: workspace:*
         version: link:../test
@@ -297,6 +303,9 @@ importers:
       '@lockstep/net':
         specifier: workspace:*
         version: link:../net
+      '@lockstep/reports':
+        specifier: workspace:*
+        version: link:../reports
       '@lockstep/service':
         specifier: workspace:*
         version: link:../service
@@ -424,6 +433,9 @@ importers:
       '@lockstep/policy':
         specifier: workspace:*
         version: link:../policy
+      '@lockstep/reports':
+        specifier: workspace:*
+        version: link:../reports
       '@lockstep/server':
         specifier: workspace:*
         version: link:../server
@@ -487,9 +499,12 @@ importers:
       '@fontsource-variable/instrument-sans':
         specifier: 'catalog:'
         version: 5.3.0
-      '@lockstep/contract':
+      '@lockstep/reports':
         specifier: workspace:*
-        version: link:../contract
+        version: link:../reports
+      '@lockstep/service':
+        specifier: workspace:*
+        version: link:../service
       preact:
         specifier: 'catalog:'
         version: 11.2.0
@@ -716,6 +731,9 @@ importers:
       '@lockstep/policy':
         specifier: workspace:*
         version: link:../policy
+      '@lockstep/reports':
+        specifier: workspace:*
+        version: link:../reports
       '@lockstep/server':
         specifier: workspace:*
         version: link:../server
@@ -777,6 +795,15 @@ importers:
         version: link:../x509
 
   packages/policy:
+    dependencies:
+      '@lockstep/contract':
+        specifier: workspace:*
+        version: link:../contract
+      '@lockstep/reports':
+        specifier: workspace:*
+        version: link:../reports
+
+  packages/reports:
     dependencies:
       '@lockstep/contract':
         specifier: workspace:*
@@ -891,6 +918,9 @@ importers:
       '@lockstep/protos':
         specifier: workspace:*
         version: link:../../protos
+      '@lockstep/reports':
+        specifier: workspace:*
+        version: link:../reports
       '@lockstep/seal':
         specifier: workspace:*
         version: link:../seal
@@ -940,6 +970,9 @@ importers:
       '@lockstep/policy':
         specifier: workspace:*
         version: link:../policy
+      '@lockstep/reports':
+        specifier: workspace:*
+        version: link:../reports
       '@lockstep/yaml':
         specifier: workspace:*
         version: link:../yaml
@@ -1087,12 +1120,18 @@ importers:
       '@lockstep/policy':
         specifier: workspace:*
         version: link:../packages/policy
+      '@lockstep/reports':
+        specifier: workspace:*
+        version: link:../packages/reports
       '@lockstep/seal':
         specifier: workspace:*
         version: link:../packages/seal
       '@lockstep/server':
         specifier: workspace:*
         version: link:../packages/server
+      '@lockstep/service':
+        specifier: workspace:*
+        version: link:../packages/service
       '@lockstep/spiffe':
         specifier: workspace:*
         version: link:../packages/spiffe

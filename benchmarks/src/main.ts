@@ -1,7 +1,7 @@
 // The load harness: npm run bench -- NAME [options]
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { wrapText } from '@lockstep/contract/text-table';
+import { wrapText } from '@lockstep/reports/text-table';
 import { benchmarks } from './benches.ts';
 import { type Benchmark, BenchmarkError } from './benchmark.ts';
 import { keyExchangeGroup, restrictKeyExchange } from './key-exchange.ts';

@@ -1,6 +1,6 @@
 // Follows the incident guides on a cluster that Mia has prepared by docs/services. The tests run in order.
 // test/sequence has the ordinary cases of a stolen host and a departed colleague.
-import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
+import type { ContainmentStatus } from '@lockstep/reports/containment-reports';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Session } from '../integration/namespaces/tenants.fixture.ts';
 import { logInOnHost, rule } from '../integration/services/team.fixture.ts';

@@ -1,6 +1,6 @@
 // The requests of agents and CI jobs, for the workloads that declare services.
 import { generateKeyPairSync, X509Certificate } from 'node:crypto';
-import type { DeliveredService, DeliveryRequest, RequestedService } from '@lockstep/contract/host-delivery';
+import type { DeliveredService, DeliveryRequest, RequestedService } from '@lockstep/reports/host-delivery';
 import type { RequestOptions, Response } from './client.ts';
 import { createJwtIssuer } from './jwt.ts';
 import { anonymous, type World } from './world.ts';

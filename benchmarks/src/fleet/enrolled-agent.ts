@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type AgentConfig, parseAgentConfig } from '@lockstep/agent/config/agent-config';
 import { startAgent } from '@lockstep/agent/daemon/agent';
-import { parseEnvFile } from '@lockstep/contract/env-file';
+import { parseEnvFile } from '@lockstep/service/env-file';
 import type { Log } from '@lockstep/agent/workload/item-health';
 import type { ClientOptions } from '@lockstep/client/client';
 

@@ -1,5 +1,5 @@
 import { statSync } from 'node:fs';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
+import { formatMultiColumnTable } from '@lockstep/reports/text-table';
 import type { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import { readCpuSeconds } from '@lockstep/test/support/cpu-time';
 import { roundToHundredths } from '@lockstep/test/support/histogram';

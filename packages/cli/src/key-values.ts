@@ -1,4 +1,4 @@
-import { parseEnvFile } from '@lockstep/contract/env-file';
+import { parseEnvFile } from '@lockstep/service/env-file';
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { isJsonObject, parseExactJson } from '@lockstep/contract/json';
 import { createLocalError } from './failure.ts';

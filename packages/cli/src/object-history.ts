@@ -1,5 +1,5 @@
 // Reads `sys/history`, and prints each version as a difference.
-import type { ObjectHistory } from '@lockstep/contract/history-reports';
+import type { ObjectHistory } from '@lockstep/reports/history-reports';
 import { isJsonObject, type JsonObject } from '@lockstep/contract/json';
 import type { Command } from 'commander';
 import { decodeReport } from './access/read-report.ts';

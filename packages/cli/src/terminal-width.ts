@@ -1,7 +1,7 @@
 // Fits text to the terminal. The tables of Vault's commands do not use this module: scripts parse them by line, also
 // through the terminal of `kubectl exec -t`.
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { formatMultiColumnTable, type TableOptions, wrapText } from '@lockstep/contract/text-table';
+import { formatMultiColumnTable, type TableOptions, wrapText } from '@lockstep/reports/text-table';
 import type { Terminal } from './terminal.ts';
 
 /** The width for the running command, so that no formatter between a command and its tables has to pass it on. */

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import type { FieldDifference } from '@lockstep/contract/diff-fields';
+import type { FieldDifference } from '@lockstep/reports/diff-fields';
 import type { ImportReport } from './report.ts';
 import { ResponseError, type MigrationClient } from './migration-client.ts';
 

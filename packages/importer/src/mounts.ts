@@ -1,6 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { getObjectField } from '@lockstep/contract/json';
-import { isBuiltInMountType } from '@lockstep/contract/mount-type';
+import { isBuiltInMountType } from '@lockstep/reports/mount-type';
 import { awaitsTakeOverOption } from '@lockstep/contract/take-over';
 import { isSecretField } from '@lockstep/contract/secret-fields';
 import { importIssuers, importTransitKeys } from './keys.ts';

@@ -1,6 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
 import type { UndeclaredVaultFieldRule } from '@lockstep/contract/vault-fields';
-import { diffFields, withLegacyFieldNames } from '@lockstep/contract/diff-fields';
+import { diffFields, withLegacyFieldNames } from '@lockstep/reports/diff-fields';
 import { reportObjectGains } from './access-gains.ts';
 import type { ImportableObjectKind } from './kinds.ts';
 import { loadEngines } from './load-engines.ts';

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
+import { formatMultiColumnTable } from '@lockstep/reports/text-table';
 import { importReportFindingsMax, importProgressIntervalMs } from './limits.ts';
 
 /**

@@ -1,6 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { getObjectArrayField, getStringArrayField } from '@lockstep/contract/json';
-import { diffFields } from '@lockstep/contract/diff-fields';
+import { diffFields } from '@lockstep/reports/diff-fields';
 import { reportIdentityDifferences } from './compare-identity.ts';
 import { importReportFindingsMax } from './limits.ts';
 import { importMfaEnforcement, importMfaMethod, mfaEnforcementsPath } from './login-mfa.ts';

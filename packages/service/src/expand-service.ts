@@ -5,8 +5,8 @@ import type {
   ServiceDelivery,
   ServiceFile,
   ServiceIdentity,
-} from '@lockstep/contract/service-reports';
-import { listPlaceGroups } from '@lockstep/contract/service-place';
+} from '@lockstep/reports/service-reports';
+import { listPlaceGroups } from '@lockstep/reports/service-place';
 import type { DerivedObject } from './derived-object.ts';
 import type { ServiceEnvironment } from './environment.ts';
 import { deriveLoginRole } from './login-role.ts';

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/contract/json';
-import type { ServicePlace } from '@lockstep/contract/service-reports';
+import type { ServicePlace } from '@lockstep/reports/service-reports';
 import type { DerivedObject } from './derived-object.ts';
 import { findMountType, type ServiceEnvironment } from './environment.ts';
 import { tokenMaxTtlSeconds, tokenTtlSeconds } from './limits.ts';

@@ -4,7 +4,7 @@ import { ConfigError, parseSettings, type Setting, SettingError } from './delive
 import { untrustedCertificatesMax } from './delivery/limits.ts';
 import type { CertificateRequest, FileSource, FileSpec, Mapping } from './delivery/file-spec.ts';
 import { parseServiceVariables } from './delivery/parse-variables.ts';
-import type { ServiceDefinition, ServiceFile, ServiceIdentity, ServicePlace } from '@lockstep/contract/service-reports';
+import type { ServiceDefinition, ServiceFile, ServiceIdentity, ServicePlace } from '@lockstep/reports/service-reports';
 import { definitionBytesMax, entriesMax, peersMax } from './limits.ts';
 import { namePattern, nameRule, pathPattern, pathRule } from './names.ts';
 import { parsePlace } from './places.ts';

@@ -1,4 +1,4 @@
-import type { ServicePlace } from '@lockstep/contract/service-reports';
+import type { ServicePlace } from '@lockstep/reports/service-reports';
 import { expect, test } from 'vitest';
 import { getLoginMount, isPlaceAllowed, parseAllowedPlaces } from './places.ts';
 

@@ -2,8 +2,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ConfigError, parseJsonSettings, type Setting } from './delivery/setting.ts';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import type { ServicePlace, ServiceRepository } from '@lockstep/contract/service-reports';
-import { listPlaceGroups } from '@lockstep/contract/service-place';
+import type { ServicePlace, ServiceRepository } from '@lockstep/reports/service-reports';
+import { listPlaceGroups } from '@lockstep/reports/service-place';
 import { groupsPerServiceMax, ownerPlacesBytesMax } from './limits.ts';
 import { namePattern, nameRule, pathPattern, pathRule, spiffeAuthMount } from './names.ts';
 

@@ -1,5 +1,5 @@
 import type { FieldChange } from '@lockstep/contract/secret-consumers';
-import type { ServiceDefinition } from '@lockstep/contract/service-reports';
+import type { ServiceDefinition } from '@lockstep/reports/service-reports';
 import type { TemplateFormat } from './delivery/file-spec.ts';
 import { listTemplateFields } from './delivery/template-fields.ts';
 import { toVariableName } from './delivery/variables.ts';

@@ -1,6 +1,6 @@
 import { runInNewContext } from 'node:vm';
 import { parseVolumeAttributes } from '@lockstep/agent/csi/volume-attributes';
-import { parseEnvFile } from '@lockstep/contract/env-file';
+import { parseEnvFile } from '@lockstep/service/env-file';
 import { FormatError } from '@lockstep/agent/format/variables';
 import { StatusError } from '@lockstep/agent/grpc-methods';
 import { MappingError, parseMappings } from '@lockstep/agent/run/mappings';

@@ -1,5 +1,5 @@
-import type { PathReport, PrincipalReport, UnusedReport } from '@lockstep/contract/access-reports';
-import type { AccessRequestList } from '@lockstep/contract/access-requests';
+import type { PathReport, PrincipalReport, UnusedReport } from '@lockstep/reports/access-reports';
+import type { AccessRequestList } from '@lockstep/reports/access-requests';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { computePasscode } from '../../support/login-mfa.fixture.ts';

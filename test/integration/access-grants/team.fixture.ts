@@ -1,4 +1,4 @@
-import type { ReportedAccessRequest } from '@lockstep/contract/access-requests';
+import type { ReportedAccessRequest } from '@lockstep/reports/access-requests';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
 import type { Client } from '../containment/fleet.fixture.ts';
 

@@ -4,7 +4,7 @@ import type {
   PathReport,
   PrincipalReport,
   UnusedReport,
-} from '@lockstep/contract/access-reports';
+} from '@lockstep/reports/access-reports';
 import { mountableEngines } from '@lockstep/server/apply/mount-engines';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';

@@ -1,5 +1,5 @@
 // Compares the reports with real requests, for random policies and identities in a namespace and its child.
-import type { ProposedChange } from '@lockstep/contract/access-reports';
+import type { ProposedChange } from '@lockstep/reports/access-reports';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';

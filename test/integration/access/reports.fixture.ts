@@ -1,4 +1,4 @@
-import type { ImpactReport, PathReport, ProposedChange, TightenReport } from '@lockstep/contract/access-reports';
+import type { ImpactReport, PathReport, ProposedChange, TightenReport } from '@lockstep/reports/access-reports';
 import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import type { JsonFields, TestCallOptions, TestNode } from '../../support/cluster/test-node.ts';
 

@@ -5,7 +5,7 @@ import type {
   PrincipalReport,
   ProposedChange,
   UnusedReport,
-} from '@lockstep/contract/access-reports';
+} from '@lockstep/reports/access-reports';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer, request } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { deliveryPath } from '@lockstep/contract/host-delivery';
+import { deliveryPath } from '@lockstep/reports/host-delivery';
 import { readAgentConfig } from '@lockstep/agent/config/agent-config';
 import { startAgent } from '@lockstep/agent/daemon/agent';
 import { afterAll, beforeAll, expect, it } from 'vitest';

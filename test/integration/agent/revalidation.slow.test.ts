@@ -1,7 +1,7 @@
 import { PollSchedule } from '@lockstep/agent/changes/poll-schedule';
 import { Revalidators } from '@lockstep/agent/changes/revalidator';
 import type { Client, JsonObject } from '@lockstep/client';
-import { type Revalidation, revalidatedItemsMax } from '@lockstep/contract/revalidation';
+import { type Revalidation, revalidatedItemsMax } from '@lockstep/reports/revalidation';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { waitUntil } from '../../support/wait.ts';
 import type { SecretsCluster } from './secrets-cluster.fixture.ts';

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { TestCertificate } from '@lockstep/auth/cert/test-certificate.fixture';
-import type { ContainmentPreview } from '@lockstep/contract/containment-reports';
+import type { ContainmentPreview } from '@lockstep/reports/containment-reports';
 import { buildCsrPem, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
 import { buildProvenanceExtension, readCertificateOrigin } from '@lockstep/x509/provenance-extension';
 import { loadSigningKey } from '@lockstep/x509/sign-der';

@@ -1,6 +1,6 @@
 // Identities, roles and imports change between a theft and the end of its containment.
 import { createHmac, X509Certificate } from 'node:crypto';
-import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
+import type { ContainmentStatus } from '@lockstep/reports/containment-reports';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { Client, createCsr, listPaths, setUpFleet } from './fleet.fixture.ts';

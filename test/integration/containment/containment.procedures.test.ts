@@ -1,4 +1,4 @@
-import type { ContainmentList, ContainmentPreview } from '@lockstep/contract/containment-reports';
+import type { ContainmentList, ContainmentPreview } from '@lockstep/reports/containment-reports';
 import { startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import { exportJwk, generateAccountKey, signJws } from '@lockstep/engine-pki/acme/acme-client.fixture';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';

@@ -1,6 +1,6 @@
 // A thief tries to separate its access from the principal that an operator will contain.
 import { createPublicKey, createSign } from 'node:crypto';
-import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
+import type { ContainmentStatus } from '@lockstep/reports/containment-reports';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';

@@ -1,5 +1,5 @@
-import type { Report } from '@lockstep/contract/access-reports';
-import type { ContainmentPreview } from '@lockstep/contract/containment-reports';
+import type { Report } from '@lockstep/reports/access-reports';
+import type { ContainmentPreview } from '@lockstep/reports/containment-reports';
 import { expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { waitUntil } from '../../support/wait.ts';

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { request as requestHttp, type IncomingMessage } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import { buffer } from 'node:stream/consumers';
-import type { ContainmentStatus, ExposedList } from '@lockstep/contract/containment-reports';
+import type { ContainmentStatus, ExposedList } from '@lockstep/reports/containment-reports';
 import type { PostgresqlTestServer } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import { buildCsrPem, generateTestKeyPair, type TestKeyPair } from '@lockstep/x509/csr.fixture';
 import { expect } from 'vitest';

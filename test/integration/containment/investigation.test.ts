@@ -1,6 +1,6 @@
 // What an operator reads before and after containing a host.
-import type { PathReport, PrincipalReport } from '@lockstep/contract/access-reports';
-import type { ContainmentPreview } from '@lockstep/contract/containment-reports';
+import type { PathReport, PrincipalReport } from '@lockstep/reports/access-reports';
+import type { ContainmentPreview } from '@lockstep/reports/containment-reports';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { Client, setUpFleet } from './fleet.fixture.ts';

@@ -1,6 +1,6 @@
 // Containment combined with other operations on the cluster.
-import type { PathReport, PrincipalReport } from '@lockstep/contract/access-reports';
-import type { ContainmentList } from '@lockstep/contract/containment-reports';
+import type { PathReport, PrincipalReport } from '@lockstep/reports/access-reports';
+import type { ContainmentList } from '@lockstep/reports/containment-reports';
 import { withProofFile } from '@lockstep/server/features/cluster/seals/break-glass';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';

@@ -1,5 +1,5 @@
 import { createPublicKey, X509Certificate } from 'node:crypto';
-import type { ContainmentPreview } from '@lockstep/contract/containment-reports';
+import type { ContainmentPreview } from '@lockstep/reports/containment-reports';
 import { registeredEngines } from '@lockstep/server/apply/mount-engines';
 import { findExposed, listUsedRoutes } from '@lockstep/server/request/inventory/used-routes';
 import { rootScope } from '@lockstep/server/request/scope';

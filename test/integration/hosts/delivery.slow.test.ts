@@ -1,4 +1,4 @@
-import type { DeliveredService, DeliveryResponse, RequestedService } from '@lockstep/contract/host-delivery';
+import type { DeliveredService, DeliveryResponse, RequestedService } from '@lockstep/reports/host-delivery';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { requireStringField } from '../../support/require-string-field.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { readAgentConfig } from '@lockstep/agent/config/agent-config';
 import { type Agent, startAgent } from '@lockstep/agent/daemon/agent';
 import { buildLoginFields } from '@lockstep/agent/login/login-methods';
-import type { EnrolledHost } from '@lockstep/contract/service-reports';
+import type { EnrolledHost } from '@lockstep/reports/service-reports';
 import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { createServer, request as sendRequest, type Server } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { join } from 'node:path';
-import { deliveryPath } from '@lockstep/contract/host-delivery';
+import { deliveryPath } from '@lockstep/reports/host-delivery';
 import { deliveryWindow } from '@lockstep/server/request/overload/limits';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';

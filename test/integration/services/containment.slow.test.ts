@@ -1,6 +1,6 @@
 // What a containment does to the services that its principal placed or changed.
-import type { PrincipalReport } from '@lockstep/contract/access-reports';
-import type { ContainmentPreview } from '@lockstep/contract/containment-reports';
+import type { PrincipalReport } from '@lockstep/reports/access-reports';
+import type { ContainmentPreview } from '@lockstep/reports/containment-reports';
 import { afterAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { Client, listPaths } from '../containment/fleet.fixture.ts';

@@ -1,5 +1,5 @@
 // A change names the services and other objects that depend on it, even if they have sent no request yet.
-import type { ImpactReport } from '@lockstep/contract/access-reports';
+import type { ImpactReport } from '@lockstep/reports/access-reports';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';

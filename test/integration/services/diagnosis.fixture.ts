@@ -1,4 +1,4 @@
-import type { HostServiceReport, ServiceCheck, ServiceStatus } from '@lockstep/contract/service-reports';
+import type { HostServiceReport, ServiceCheck, ServiceStatus } from '@lockstep/reports/service-reports';
 import { getAt } from '../../support/login-mfa.fixture.ts';
 import type { Session } from '../namespaces/tenants.fixture.ts';
 

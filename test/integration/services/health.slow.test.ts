@@ -1,4 +1,4 @@
-import type { ServiceHealth } from '@lockstep/contract/service-reports';
+import type { ServiceHealth } from '@lockstep/reports/service-reports';
 import { monitorIntervalMs } from '@lockstep/server/features/workloads/services/health/limits';
 import { afterAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';

@@ -1,4 +1,4 @@
-import type { ObjectHistory } from '@lockstep/contract/history-reports';
+import type { ObjectHistory } from '@lockstep/reports/history-reports';
 import { afterAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';

@@ -1,5 +1,5 @@
 // Several host groups, the conditions of jobs, `allow`, and the lifetime of certificates.
-import type { ImpactReport, PathReport } from '@lockstep/contract/access-reports';
+import type { ImpactReport, PathReport } from '@lockstep/reports/access-reports';
 import { afterAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { Client } from '../containment/fleet.fixture.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { openPromotionFiles } from '@lockstep/server/disk/promotion-files';
 import { readLostEntries } from '@lockstep/server/node/recovery/read-lost-entries';
-import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
+import type { ContainmentStatus } from '@lockstep/reports/containment-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import type { Response } from '../client.ts';
 import { getContext, type Machine } from '../cluster.ts';

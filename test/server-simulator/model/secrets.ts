@@ -1,5 +1,5 @@
 // What tokens give access to: a secret in each namespace, cubbyholes and wrapped responses.
-import type { Revalidation } from '@lockstep/contract/revalidation';
+import type { Revalidation } from '@lockstep/reports/revalidation';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { getHeader, type Response } from '../client.ts';
 import { Register } from '../register.ts';

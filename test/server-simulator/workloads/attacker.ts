@@ -16,7 +16,7 @@ import {
 import { Suspect } from '../suspect.ts';
 import type { Workload } from '../workload.ts';
 import { ignoreFailure, pickRecent, requireOk, type World } from '../world.ts';
-import type { PathReport } from '@lockstep/contract/access-reports';
+import type { PathReport } from '@lockstep/reports/access-reports';
 import { isDurable } from '../script.ts';
 
 interface HeldToken {

@@ -1,5 +1,5 @@
 // Invariant: every response agrees with the model of credentials. Each operation draws its callers and targets from it.
-import type { PathReport } from '@lockstep/contract/access-reports';
+import type { PathReport } from '@lockstep/reports/access-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { logInToRole } from '../approle.ts';
 import { restoreSnapshot, snapshotPath } from '../faults/rollbacks.ts';

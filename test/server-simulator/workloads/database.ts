@@ -4,7 +4,7 @@ import { createScripts, isDurable } from '../script.ts';
 import { SimulatedDatabase } from '../simulated-database.ts';
 import type { Workload } from '../workload.ts';
 import { allow, minuteMs, type World } from '../world.ts';
-import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
+import type { ContainmentStatus } from '@lockstep/reports/containment-reports';
 import { sleep } from '../platform/virtual-time.ts';
 
 type Account = { username: string; password: string };

@@ -1,8 +1,8 @@
 // Invariants: an object's history has each of its changes once, in order and with its author. The health of services agrees
 // with their secrets, and names only those that the client can read. See docs/design/services.md.
 import { isDeepStrictEqual } from 'node:util';
-import type { ObjectHistory } from '@lockstep/contract/history-reports';
-import type { ServiceHealth } from '@lockstep/contract/service-reports';
+import type { ObjectHistory } from '@lockstep/reports/history-reports';
+import type { ServiceHealth } from '@lockstep/reports/service-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { createLogin, type LogIn } from '../approle.ts';
 import { startSequence } from '../model/oracle.ts';

@@ -1,6 +1,6 @@
 // Invariants: a rollback needs only `update`, and restores its version. Only a forced write removes a required field. A move
 // loses no write.
-import type { ServiceCheck } from '@lockstep/contract/service-reports';
+import type { ServiceCheck } from '@lockstep/reports/service-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { startChecks, startSequence } from '../model/oracle.ts';
 import { formatPolicy } from '../model/state.ts';

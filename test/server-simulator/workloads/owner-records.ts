@@ -1,6 +1,6 @@
 // Invariants: under any owner record, a service stays within its policies and places, and its members gain no access.
 // `access` lists each member who can declare a service for a secret. See "Owner records" in docs/design/services.md.
-import type { PathReport } from '@lockstep/contract/access-reports';
+import type { PathReport } from '@lockstep/reports/access-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { createLogin, type LogIn } from '../approle.ts';
 import { startSequence } from '../model/oracle.ts';

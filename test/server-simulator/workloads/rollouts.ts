@@ -2,13 +2,13 @@
 // host, and no host keeps a deleted version. A write after a deletion has a trial, and adding or removing a host group stops no other.
 // A silent host is not ready. See docs/design/rollouts.md.
 import type { JsonObject } from '@lockstep/contract/json';
-import type { RolloutAssignment, RolloutRequest } from '@lockstep/contract/rollout-reports';
+import type { RolloutAssignment, RolloutRequest } from '@lockstep/reports/rollout-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { startChecks, startSequence } from '../model/oracle.ts';
 import { allowTeam, enableServiceMounts, enrollHost, mintSvid } from '../service-client.ts';
 import type { Workload } from '../workload.ts';
 import { RequestFailure, requireOk, type World } from '../world.ts';
-import type { ServiceStatus } from '@lockstep/contract/service-reports';
+import type { ServiceStatus } from '@lockstep/reports/service-reports';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /** What an agent knows from its last assignment. `version` is that of the first secret. */

@@ -1,6 +1,6 @@
 // Invariant: a tenant's own containment and releases do not end an operator's containment of the same principal.
 // A block also returns with a deleted namespace that a restore brings back.
-import type { ContainmentStatus } from '@lockstep/contract/containment-reports';
+import type { ContainmentStatus } from '@lockstep/reports/containment-reports';
 import { restoreAfter } from '../faults/rollbacks.ts';
 import { sleep } from '../platform/virtual-time.ts';
 import type { Operation, Workload } from '../workload.ts';

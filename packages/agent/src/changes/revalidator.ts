@@ -3,7 +3,7 @@ import type { Outcome } from '@lockstep/client/client';
 import { RequestError } from '@lockstep/client/request-error';
 import { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { isTransientFailure } from '@lockstep/client/rotation/responses';
-import { type Revalidation, revalidatedItemsMax } from '@lockstep/contract/revalidation';
+import { type Revalidation, revalidatedItemsMax } from '@lockstep/reports/revalidation';
 import { refreshIntervalsPerTokenCheck } from '../workload/limits.ts';
 import type { Requester } from '../workload/options.ts';
 import { refusedRevalidationDelayMs } from './limits.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
-import type { HostServiceReport } from '@lockstep/contract/service-reports';
+import type { HostServiceReport } from '@lockstep/reports/service-reports';
 import { type AgentConfig, type AgentSettings, privateDirectoryName } from '../config/agent-config.ts';
 import { createTrustedDirectory } from '../directory/open-directory.ts';
 import { DeliveryClient } from '../service/delivery-client.ts';

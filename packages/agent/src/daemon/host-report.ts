@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { JsonObject } from '@lockstep/client/client';
-import type { DeliveryError } from '@lockstep/contract/host-delivery';
-import type { HostReport } from '@lockstep/contract/service-reports';
+import type { DeliveryError } from '@lockstep/reports/host-delivery';
+import type { HostReport } from '@lockstep/reports/service-reports';
 import { agentStoppedError } from '@lockstep/service/names';
 import { type DeliveryClient, toRequestError } from '../service/delivery-client.ts';
 import type { AgentContext } from '../workload/context.ts';

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { parse } from 'dotenv';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { parseEnvFile } from '@lockstep/contract/env-file';
+import { parseEnvFile } from '@lockstep/service/env-file';
 import { formatEnvFile } from './env-file.ts';
 import { toVariables } from './variables.ts';
 

@@ -12,7 +12,7 @@ import {
   type RequestedService,
   type ServiceResult,
   servicesPerDeliveryMax,
-} from '@lockstep/contract/host-delivery';
+} from '@lockstep/reports/host-delivery';
 import type { Log } from '../workload/item-health.ts';
 import type { Requester } from '../workload/options.ts';
 import {

@@ -1,5 +1,5 @@
-import type { DeliveredSecret } from '@lockstep/contract/host-delivery';
-import type { RolloutAssignment } from '@lockstep/contract/rollout-reports';
+import type { DeliveredSecret } from '@lockstep/reports/host-delivery';
+import type { RolloutAssignment } from '@lockstep/reports/rollout-reports';
 import { explainRefusal } from '../sources/read-secret.ts';
 import { secretsBytesMax } from '../workload/limits.ts';
 import type { PinnedSecret } from '../workload/options.ts';

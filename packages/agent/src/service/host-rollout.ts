@@ -1,5 +1,5 @@
 // A host's side of docs/design/rollouts.md.
-import type { RolloutAssignment, RolloutRequest } from '@lockstep/contract/rollout-reports';
+import type { RolloutAssignment, RolloutRequest } from '@lockstep/reports/rollout-reports';
 import { getRolloutPath } from '@lockstep/service/names';
 import type { AgentContext } from '../workload/context.ts';
 import { createLoggedHealth, describeError, type ItemHealth } from '../workload/item-health.ts';

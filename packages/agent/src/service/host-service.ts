@@ -1,6 +1,6 @@
 import { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
-import type { DeliveredService } from '@lockstep/contract/host-delivery';
-import type { RolloutRequest } from '@lockstep/contract/rollout-reports';
+import type { DeliveredService } from '@lockstep/reports/host-delivery';
+import type { RolloutRequest } from '@lockstep/reports/rollout-reports';
 import { parseJsonSettings } from '@lockstep/service/delivery/setting';
 import { Debounce } from '../changes/debounce.ts';
 import { debounceMsMax } from '../changes/limits.ts';

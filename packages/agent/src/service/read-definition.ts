@@ -1,7 +1,7 @@
 // Reads a service's definition. Its owner writes it, and the agent may run as root. So, like a pod's attributes, it selects only what
 // the service's own token reads: no command, user, address, local path or reserved variable.
 import type { JsonObject } from '@lockstep/client/client';
-import type { ServiceIdentity } from '@lockstep/contract/service-reports';
+import type { ServiceIdentity } from '@lockstep/reports/service-reports';
 import { parseFiles, requireFewCertificates } from '@lockstep/service/delivery/parse-files';
 import { parseSpiffeRolePath } from '../config/parse-workloads.ts';
 import { ConfigError, parseJsonSettings, type Setting } from '@lockstep/service/delivery/setting';
@@ -12,7 +12,7 @@ import type { Requester, SpiffeSpec } from '../workload/options.ts';
 import { fetchResponse } from '../workload/send-request.ts';
 import { deliveryBytesMax } from './limits.ts';
 
-/** The parts of `Service` in contract/service-reports.ts that a delivery uses. `delivery` is not checked yet. */
+/** The parts of `Service` in reports/service-reports.ts that a delivery uses. `delivery` is not checked yet. */
 export interface Definition {
   readonly version: number;
   readonly delivery: JsonObject[string];

@@ -10,7 +10,7 @@ import type {
   TightenReport,
   UnusedObject,
   UnusedReport,
-} from '@lockstep/contract/access-reports';
+} from '@lockstep/reports/access-reports';
 import {
   callerColumns,
   type Columns,

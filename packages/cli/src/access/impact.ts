@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import type { ImpactReport, ProposedChange } from '@lockstep/contract/access-reports';
+import type { ImpactReport, ProposedChange } from '@lockstep/reports/access-reports';
 import type { ApiClient } from '../api.ts';
 import { CliConnectionError, CliError } from '../failure.ts';
 import { formatCapability, formatUsedPath } from './format-reports.ts';

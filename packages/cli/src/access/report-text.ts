@@ -1,5 +1,5 @@
 // Other users choose the names in a report, so all of its text passes through `formatLines` or `formatSection`.
-import type { Evidence, ObjectReference, Page, Report, ReportedCaller } from '@lockstep/contract/access-reports';
+import type { Evidence, ObjectReference, Page, Report, ReportedCaller } from '@lockstep/reports/access-reports';
 import { formatPrintable } from '../output.ts';
 import { formatFittedTable } from '../terminal-width.ts';
 

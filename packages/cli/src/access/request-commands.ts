@@ -1,6 +1,6 @@
 // The subcommands of `lockstep access` for temporary access.
 import type { JsonObject } from '@lockstep/client/client';
-import type { AccessRequestList, ReportedAccessRequest } from '@lockstep/contract/access-requests';
+import type { AccessRequestList, ReportedAccessRequest } from '@lockstep/reports/access-requests';
 import { formatGoDuration } from '@lockstep/contract/duration';
 import { type Command, Option } from 'commander';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import type { LookupReport, PathReport, TightenReport, UnusedReport } from '@lockstep/contract/access-reports';
+import type { LookupReport, PathReport, TightenReport, UnusedReport } from '@lockstep/reports/access-reports';
 import { type Command, Option } from 'commander';
 import {
   formatOutdatedReaders,

@@ -24,7 +24,7 @@ import { splitAddresses } from '../token-source.ts';
 import { readVersion } from '../version.ts';
 import { formatFittedTable } from '../terminal-width.ts';
 import { parseWaitMs } from '../wait.ts';
-import { formatServiceState } from '@lockstep/contract/service-state';
+import { formatServiceState } from '@lockstep/reports/service-state';
 
 interface AgentOptions extends GlobalOptions {
   readonly config: string;

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { isJsonObject } from '@lockstep/contract/json';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
+import { formatMultiColumnTable } from '@lockstep/reports/text-table';
 import { command, type SessionFactory } from '../command.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { formatJson, printResponse, formatValue } from '../output.ts';

@@ -1,4 +1,4 @@
-import type { HealthFinding } from '@lockstep/contract/health/finding';
+import type { HealthFinding } from '@lockstep/reports/health/finding';
 import { type Command, Option } from 'commander';
 import { readLocalFiles } from '../bootstrap/node-config-file.ts';
 import { command, type SessionFactory } from '../command.ts';

@@ -1,4 +1,4 @@
-import type { HostInvitation } from '@lockstep/contract/service-reports';
+import type { HostInvitation } from '@lockstep/reports/service-reports';
 import type { Command } from 'commander';
 import { addImpactOptions, approveWrite, type ImpactOptions } from '../access/approve-change.ts';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';
@@ -8,7 +8,7 @@ import { requestInvitation } from '../hosts/invitation.ts';
 import { formatJson, formatPrintable } from '../output.ts';
 import { listHosts } from '../services/requests.ts';
 import { formatFittedTable } from '../terminal-width.ts';
-import { formatServiceState } from '@lockstep/contract/service-state';
+import { formatServiceState } from '@lockstep/reports/service-state';
 
 interface HostOptions extends ImpactOptions {
   readonly group?: string;

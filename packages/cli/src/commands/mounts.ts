@@ -1,7 +1,7 @@
 import type { Json, JsonObject } from '@lockstep/client/client';
 import { type Command, Option } from 'commander';
 import { isJsonObject } from '@lockstep/contract/json';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
+import { formatMultiColumnTable } from '@lockstep/reports/text-table';
 import { addImpactOptions, approveChange, approveWrite, type ImpactOptions } from '../access/approve-change.ts';
 import { command, type SessionFactory } from '../command.ts';
 import { formatDuration } from '../declarative/duration.ts';

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { JsonObject } from '@lockstep/client/client';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
+import { formatMultiColumnTable } from '@lockstep/reports/text-table';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';
 import { listNamespaces, locateNamespace, parseDescendantPath } from '../namespaces.ts';
 import { collectRepeatedOption, parseKeyValueOptions } from '../option-values.ts';

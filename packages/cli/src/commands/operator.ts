@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { getObjectField, isJsonObject } from '@lockstep/contract/json';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
+import { formatMultiColumnTable } from '@lockstep/reports/text-table';
 import { command, connectToRootNamespace, type SessionFactory } from '../command.ts';
 import { formatJson, formatValue } from '../output.ts';
 import type { Terminal } from '../terminal.ts';

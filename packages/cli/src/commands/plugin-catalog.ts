@@ -1,6 +1,6 @@
 // The subcommands of `lockstep plugin` that manage the cluster's catalog. They have the options of Vault's.
 import { getStringArrayField, isJsonObject } from '@lockstep/contract/json';
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
+import { formatMultiColumnTable } from '@lockstep/reports/text-table';
 import { Argument, type Command, Option } from 'commander';
 import { command, type SessionFactory } from '../command.ts';
 import { createLocalError } from '../failure.ts';

@@ -1,5 +1,5 @@
-import type { RolloutStatus } from '@lockstep/contract/rollout-reports';
-import type { ServiceStatus } from '@lockstep/contract/service-reports';
+import type { RolloutStatus } from '@lockstep/reports/rollout-reports';
+import type { ServiceStatus } from '@lockstep/reports/service-reports';
 import { servicesPerNamespaceMax } from '@lockstep/service/limits';
 import type { Command } from 'commander';
 import { addImpactOptions, approveChange, type ImpactOptions } from '../access/approve-change.ts';

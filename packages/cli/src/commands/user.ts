@@ -1,5 +1,5 @@
 import { getObjectField } from '@lockstep/contract/json';
-import type { HostInvitation } from '@lockstep/contract/service-reports';
+import type { HostInvitation } from '@lockstep/reports/service-reports';
 import type { Command } from 'commander';
 import { decodeReport } from '../access/read-report.ts';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';

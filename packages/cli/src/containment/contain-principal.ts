@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import { computeBackoffMs } from '@lockstep/contract/backoff';
-import type { ContainRequest } from '@lockstep/contract/containment-reports';
+import type { ContainRequest } from '@lockstep/reports/containment-reports';
 import { tableRowsDefault } from '../access/read-report.ts';
 import { resolveLimit } from '../access/report-command.ts';
 import { formatCount, formatLines } from '../access/report-text.ts';

@@ -5,7 +5,7 @@ import type {
   CredentialCounts,
   CredentialList,
   ExposedItem,
-} from '@lockstep/contract/containment-reports';
+} from '@lockstep/reports/containment-reports';
 import { formatCount, formatLines, formatSection, formatTime } from '../access/report-text.ts';
 
 /** Formats the status of a containment, with at most `limit` rows in each list. */

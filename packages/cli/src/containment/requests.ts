@@ -7,7 +7,7 @@ import type {
   ContainResponse,
   ReleaseRequest,
   StatusRequest,
-} from '@lockstep/contract/containment-reports';
+} from '@lockstep/reports/containment-reports';
 import { getStringArrayField } from '@lockstep/contract/json';
 import { standbyWarningPrefix } from '@lockstep/contract/standby-rules';
 import { decodeReport, pageItemsMax, readReport } from '../access/read-report.ts';

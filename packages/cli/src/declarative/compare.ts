@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Json, JsonObject } from '@lockstep/client/client';
-import { type FieldDifference, isEquivalent, normalizeList } from '@lockstep/contract/diff-fields';
+import { type FieldDifference, isEquivalent, normalizeList } from '@lockstep/reports/diff-fields';
 import { isJsonObject } from '@lockstep/contract/json';
 import { isGeneratedValue } from './values.ts';
 

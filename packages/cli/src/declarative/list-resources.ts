@@ -1,6 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { getStringArrayField, isJsonObject } from '@lockstep/contract/json';
-import { isBuiltInMountType } from '@lockstep/contract/mount-type';
+import { isBuiltInMountType } from '@lockstep/reports/mount-type';
 import type { ApiClient } from '../api.ts';
 import { CliError } from '../failure.ts';
 import { formatValue } from '../output.ts';

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { diffFields, type FieldDifference, isEquivalent } from '@lockstep/contract/diff-fields';
+import { diffFields, type FieldDifference, isEquivalent } from '@lockstep/reports/diff-fields';
 import { temporaryAccessOption } from '@lockstep/contract/temporary-access';
 import type { ApiClient } from '../api.ts';
 import { createLocalError } from '../failure.ts';

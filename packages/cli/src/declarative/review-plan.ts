@@ -1,4 +1,4 @@
-import type { Containment } from '@lockstep/contract/containment-reports';
+import type { Containment } from '@lockstep/reports/containment-reports';
 import { type Change, type Impact, readImpact } from '../access/impact.ts';
 import { resolveLimit } from '../access/report-command.ts';
 import type { CommandSession } from '../command.ts';

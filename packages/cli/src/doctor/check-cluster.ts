@@ -1,6 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { diagnoseContainments, diagnoseSecretRotations } from '@lockstep/contract/health/checks';
-import { type HealthFinding, createProblemFinding, createWarningFinding } from '@lockstep/contract/health/finding';
+import { diagnoseContainments, diagnoseSecretRotations } from '@lockstep/reports/health/checks';
+import { type HealthFinding, createProblemFinding, createWarningFinding } from '@lockstep/reports/health/finding';
 import { isJsonObject } from '@lockstep/contract/json';
 import type { ApiClient } from '../api.ts';
 import { containmentPath, listContainments } from '../containment/requests.ts';

@@ -1,11 +1,11 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { diagnoseLeases } from '@lockstep/contract/health/checks';
+import { diagnoseLeases } from '@lockstep/reports/health/checks';
 import {
   type HealthFinding,
   createOkFinding,
   createProblemFinding,
   createWarningFinding,
-} from '@lockstep/contract/health/finding';
+} from '@lockstep/reports/health/finding';
 import { getObjectField } from '@lockstep/contract/json';
 import { listUnhealthyMembers } from '../unhealthy-members.ts';
 

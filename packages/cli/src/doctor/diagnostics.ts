@@ -1,11 +1,11 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { diagnoseSnapshots } from '@lockstep/contract/health/checks';
+import { diagnoseSnapshots } from '@lockstep/reports/health/checks';
 import {
   type HealthFinding,
   createOkFinding,
   createProblemFinding,
   createWarningFinding,
-} from '@lockstep/contract/health/finding';
+} from '@lockstep/reports/health/finding';
 import { getObjectArrayField, getObjectField, getStringArrayField } from '@lockstep/contract/json';
 import { formatPrintable, formatValue } from '../output.ts';
 import { diagnoseDisks, diagnoseNode } from './node.ts';

@@ -4,7 +4,7 @@ import {
   createProblemFinding,
   createWarningFinding,
   type HealthFinding,
-} from '@lockstep/contract/health/finding';
+} from '@lockstep/reports/health/finding';
 import { getObjectArrayField, getStringArrayField } from '@lockstep/contract/json';
 import type { ApiClient } from '../api.ts';
 import { formatPrintable, formatValue } from '../output.ts';

@@ -6,7 +6,7 @@ import {
   createOkFinding,
   createProblemFinding,
   createWarningFinding,
-} from '@lockstep/contract/health/finding';
+} from '@lockstep/reports/health/finding';
 import { isJsonObject } from '@lockstep/contract/json';
 
 const auditBytesMin = 1024 ** 3;

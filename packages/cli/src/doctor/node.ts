@@ -5,7 +5,7 @@ import {
   createOkFinding,
   createProblemFinding,
   createWarningFinding,
-} from '@lockstep/contract/health/finding';
+} from '@lockstep/reports/health/finding';
 import type { ApiClient } from '../api.ts';
 import { CliError, CliTlsError } from '../failure.ts';
 import { formatValue } from '../output.ts';

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { createProblemFinding, createWarningFinding, type HealthFinding } from '@lockstep/contract/health/finding';
+import { createProblemFinding, createWarningFinding, type HealthFinding } from '@lockstep/reports/health/finding';
 import { isJsonObject } from '@lockstep/contract/json';
 import type { ApiClient } from '../api.ts';
 import { formatPrintable, formatValue } from '../output.ts';

@@ -1,4 +1,4 @@
-import { createWarningFinding, type HealthFinding } from '@lockstep/contract/health/finding';
+import { createWarningFinding, type HealthFinding } from '@lockstep/reports/health/finding';
 import type { ApiClient, NodeResponse } from '../api.ts';
 import { CliError } from '../failure.ts';
 

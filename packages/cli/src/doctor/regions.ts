@@ -4,7 +4,7 @@ import {
   createOkFinding,
   createProblemFinding,
   createWarningFinding,
-} from '@lockstep/contract/health/finding';
+} from '@lockstep/reports/health/finding';
 import { getObjectArrayField } from '@lockstep/contract/json';
 import type { ApiClient } from '../api.ts';
 import { formatValue } from '../output.ts';

@@ -1,6 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { diagnoseOutageBudget, diagnoseRotation, getNextKeyFix } from '@lockstep/contract/health/authorities';
-import { type HealthFinding, createProblemFinding, createWarningFinding } from '@lockstep/contract/health/finding';
+import { diagnoseOutageBudget, diagnoseRotation, getNextKeyFix } from '@lockstep/reports/health/authorities';
+import { type HealthFinding, createProblemFinding, createWarningFinding } from '@lockstep/reports/health/finding';
 import { getObjectField, isJsonObject } from '@lockstep/contract/json';
 import type { ApiClient, NodeResponse } from '../api.ts';
 import { formatValue } from '../output.ts';

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { createOkFinding, createWarningFinding, type HealthFinding } from '@lockstep/contract/health/finding';
+import { createOkFinding, createWarningFinding, type HealthFinding } from '@lockstep/reports/health/finding';
 import { getObjectArrayField, getStringArrayField } from '@lockstep/contract/json';
 import { formatPrintable, formatValue } from '../output.ts';
 

@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/client/client';
-import { createProblemFinding, type HealthFinding } from '@lockstep/contract/health/finding';
+import { createProblemFinding, type HealthFinding } from '@lockstep/reports/health/finding';
 import { getObjectArrayField } from '@lockstep/contract/json';
 import type { ApiClient } from '../api.ts';
 import { formatValue } from '../output.ts';

@@ -3,8 +3,8 @@ import {
   createProblemFinding,
   createWarningFinding,
   type HealthFinding,
-} from '@lockstep/contract/health/finding';
-import type { ServiceHealth, ServiceSummary } from '@lockstep/contract/service-reports';
+} from '@lockstep/reports/health/finding';
+import type { ServiceHealth, ServiceSummary } from '@lockstep/reports/service-reports';
 import { getOwnerRecordPath } from '@lockstep/service/names';
 import { formatCount } from '../access/report-text.ts';
 import type { ApiClient } from '../api.ts';

@@ -6,7 +6,7 @@ import {
   createProblemFinding,
   createWarningFinding,
   type HealthFinding,
-} from '@lockstep/contract/health/finding';
+} from '@lockstep/reports/health/finding';
 import { CliError } from '../failure.ts';
 import { formatValue } from '../output.ts';
 

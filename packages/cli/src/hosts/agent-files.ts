@@ -4,7 +4,7 @@ import { dirname, parse, resolve } from 'node:path';
 import { parseAgentConfig, readServiceNames } from '@lockstep/agent/config/agent-config';
 import { parseSettings } from '@lockstep/service/delivery/setting';
 import { createTrustedDirectory } from '@lockstep/agent/directory/open-directory';
-import type { HostCredentials } from '@lockstep/contract/service-reports';
+import type { HostCredentials } from '@lockstep/reports/service-reports';
 import { type Document, isMap, isScalar, isSeq, parseDocument } from 'yaml';
 import { createLocalError } from '../failure.ts';
 import { getErrorCode, readOptionalFile } from '../user-files.ts';

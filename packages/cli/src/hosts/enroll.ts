@@ -2,7 +2,7 @@ import { parseAddress } from '@lockstep/client/addresses';
 import type { Client, JsonObject, Outcome } from '@lockstep/client/client';
 import { openHttpClient } from '@lockstep/client/http-client';
 import { isTransientFailure, requireText } from '@lockstep/client/rotation/responses';
-import type { HostCredentials } from '@lockstep/contract/service-reports';
+import type { HostCredentials } from '@lockstep/reports/service-reports';
 import { CliError, remoteErrorExitCode } from '../failure.ts';
 import { replaceControlCharacters } from '../output.ts';
 import { type GlobalOptions, resolveClientSettings } from '../settings.ts';

@@ -1,7 +1,7 @@
 // What the invitations of hosts and users share.
 import { type Address, parseAddress } from '@lockstep/client/addresses';
 import type { JsonObject } from '@lockstep/client/client';
-import type { HostInvitation } from '@lockstep/contract/service-reports';
+import type { HostInvitation } from '@lockstep/reports/service-reports';
 import { decodeReport } from '../access/read-report.ts';
 import type { CommandSession } from '../command.ts';
 import { createLocalError } from '../failure.ts';

@@ -1,7 +1,7 @@
 // Recognizes the policies and roles that belong to a service or host group. A name alone does not show that, because a
 // role such as `service-account` may have been written by hand.
 import { getStringArrayField } from '@lockstep/contract/json';
-import type { HostGroupList } from '@lockstep/contract/service-reports';
+import type { HostGroupList } from '@lockstep/reports/service-reports';
 import { getServicePath, namePattern } from '@lockstep/service/names';
 import { decodeReport } from '../access/read-report.ts';
 import { type ApiClient, listIfAny } from '../api.ts';

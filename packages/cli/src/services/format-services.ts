@@ -6,14 +6,14 @@ import type {
   ServiceInstance,
   ServicePlace,
   ServiceStatus,
-} from '@lockstep/contract/service-reports';
+} from '@lockstep/reports/service-reports';
 import { formatAge } from '@lockstep/service/format-age';
-import { listPlaceGroups } from '@lockstep/contract/service-place';
+import { listPlaceGroups } from '@lockstep/reports/service-place';
 import { formatCount, formatLines, formatSection, formatTime } from '../access/report-text.ts';
 import { formatPrintable, formatTable } from '../output.ts';
 import type { ListedService } from './requests.ts';
 import { formatFittedTable, listResultLines } from '../terminal-width.ts';
-import { formatServiceState } from '@lockstep/contract/service-state';
+import { formatServiceState } from '@lockstep/reports/service-state';
 
 const toPage = <T>(items: readonly T[]) => ({ items, total: items.length });
 

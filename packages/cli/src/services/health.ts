@@ -1,5 +1,5 @@
 import type { JsonObject } from '@lockstep/contract/json';
-import type { ServiceHealth } from '@lockstep/contract/service-reports';
+import type { ServiceHealth } from '@lockstep/reports/service-reports';
 import { decodeReport } from '../access/read-report.ts';
 import { formatCount, formatLines, formatSection } from '../access/report-text.ts';
 import type { ApiClient } from '../api.ts';

@@ -6,7 +6,7 @@ import type {
   ServiceCheckStep,
   ServiceList,
   ServiceSummary,
-} from '@lockstep/contract/service-reports';
+} from '@lockstep/reports/service-reports';
 import { decodeReport } from '../access/read-report.ts';
 import { type ApiClient, listIfAny } from '../api.ts';
 import { createLocalError } from '../failure.ts';

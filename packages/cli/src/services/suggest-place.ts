@@ -1,6 +1,6 @@
 // Converts the bindings of a login role to a service's place.
 import { getObjectField, type Json, type JsonObject } from '@lockstep/contract/json';
-import type { ServicePlace } from '@lockstep/contract/service-reports';
+import type { ServicePlace } from '@lockstep/reports/service-reports';
 import { isEmpty } from '@lockstep/service/derived-object';
 
 /** Removes a binding that has one value and matches `pattern`. Returns the pattern's first group. */

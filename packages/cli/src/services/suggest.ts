@@ -1,7 +1,7 @@
 // Suggests a definition from a login role's bindings and recorded uses.
-import type { PrincipalReport, ReportedUse } from '@lockstep/contract/access-reports';
+import type { PrincipalReport, ReportedUse } from '@lockstep/reports/access-reports';
 import { getObjectField, type JsonObject } from '@lockstep/contract/json';
-import type { ServiceDefinition, ServiceFile } from '@lockstep/contract/service-reports';
+import type { ServiceDefinition, ServiceFile } from '@lockstep/reports/service-reports';
 import { toVariableName } from '@lockstep/service/delivery/variables';
 import { loginAudience, pathPattern } from '@lockstep/service/names';
 import { parseDefinition } from '@lockstep/service/parse-definition';

@@ -12,7 +12,7 @@ import type {
   TightenRequest,
   UnusedReport,
   UnusedRequest,
-} from '@lockstep/contract/access-reports';
+} from '@lockstep/reports/access-reports';
 import { asString } from './fields.ts';
 import type { Permissions } from './permissions.ts';
 import { hasStatus, type Requester } from './request.ts';

@@ -8,7 +8,7 @@ import type {
   ContainResponse,
   ReleaseRequest,
   StatusRequest,
-} from '@lockstep/contract/containment-reports';
+} from '@lockstep/reports/containment-reports';
 import { ApiError, encodePath, type Requester } from './request.ts';
 
 interface Routes {

@@ -10,8 +10,8 @@ import type {
   ServicePlace,
   ServiceStatus,
   ServiceSummary,
-} from '@lockstep/contract/service-reports';
-import { formatRepository, listPlaceGroups } from '@lockstep/contract/service-place';
+} from '@lockstep/reports/service-reports';
+import { formatRepository, listPlaceGroups } from '@lockstep/reports/service-place';
 import { asStringArray } from './fields.ts';
 import { ApiError, type Requester } from './request.ts';
 

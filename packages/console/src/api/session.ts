@@ -1,4 +1,4 @@
-import type { UnusedReport } from '@lockstep/contract/access-reports';
+import type { UnusedReport } from '@lockstep/reports/access-reports';
 import { type Context, createContext } from 'preact';
 import { useContext } from 'preact/hooks';
 import type { Login } from './login.ts';

@@ -1,4 +1,4 @@
-import type { ProposedChange } from '@lockstep/contract/access-reports';
+import type { ProposedChange } from '@lockstep/reports/access-reports';
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { ImpactCheck } from '../reports/impact.tsx';

@@ -1,4 +1,4 @@
-import type { AccessRequestList, ReportedAccessRequest, RequestableGroup } from '@lockstep/contract/access-requests';
+import type { AccessRequestList, ReportedAccessRequest, RequestableGroup } from '@lockstep/reports/access-requests';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Requester } from '../api/request.ts';

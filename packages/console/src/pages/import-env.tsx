@@ -1,4 +1,4 @@
-import { parseEnvFile } from '@lockstep/contract/env-file';
+import { parseEnvFile } from '@lockstep/service/env-file';
 import type { JSX } from 'preact';
 import { ActionForm, Dialog, TextAreaField } from '../components/forms.tsx';
 import type { JsonObject } from '../api/fields.ts';

@@ -1,4 +1,4 @@
-import type { ReportedHolding } from '@lockstep/contract/access-reports';
+import type { ReportedHolding } from '@lockstep/reports/access-reports';
 import { RelativeTime } from '../components/time.tsx';
 import { formatLabel } from '../forms/schema.ts';
 import { PathLink } from './links.tsx';

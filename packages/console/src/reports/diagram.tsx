@@ -1,4 +1,4 @@
-import type { AccessCondition, ObjectReference, PolicyAssignment } from '@lockstep/contract/access-reports';
+import type { AccessCondition, ObjectReference, PolicyAssignment } from '@lockstep/reports/access-reports';
 import type { ComponentChildren, JSX } from 'preact';
 import { formatKind, PrincipalLink } from './links.tsx';
 

@@ -1,4 +1,4 @@
-import type { Report } from '@lockstep/contract/access-reports';
+import type { Report } from '@lockstep/reports/access-reports';
 import type { JSX } from 'preact';
 import { formatCount } from '../components/count.ts';
 import { Tabs } from '../components/navigation.tsx';

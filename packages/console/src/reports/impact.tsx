@@ -1,4 +1,4 @@
-import type { Dependent, ImpactedUse, ImpactReport, ProposedChange } from '@lockstep/contract/access-reports';
+import type { Dependent, ImpactedUse, ImpactReport, ProposedChange } from '@lockstep/reports/access-reports';
 import type { JSX } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
 import { canReadReport } from '../api/access-reports.ts';

@@ -1,4 +1,4 @@
-import type { AccessStep, IndirectGrant } from '@lockstep/contract/access-reports';
+import type { AccessStep, IndirectGrant } from '@lockstep/reports/access-reports';
 import type { JSX } from 'preact';
 import { formatConditions } from './diagram.tsx';
 import { ObjectChain, PathLink } from './links.tsx';

@@ -1,4 +1,4 @@
-import type { ObjectKind, ObjectReference } from '@lockstep/contract/access-reports';
+import type { ObjectKind, ObjectReference } from '@lockstep/reports/access-reports';
 import type { ComponentChildren, JSX } from 'preact';
 import { canReadReport } from '../api/access-reports.ts';
 import { formatNamespace, isWithinNamespace, normalizeNamespace } from '../api/namespace-path.ts';

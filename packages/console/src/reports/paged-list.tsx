@@ -1,4 +1,4 @@
-import type { Page } from '@lockstep/contract/access-reports';
+import type { Page } from '@lockstep/reports/access-reports';
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { toApiError } from '../api/use-query.ts';

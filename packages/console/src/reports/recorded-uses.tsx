@@ -1,4 +1,4 @@
-import type { ReportedCaller, ReportedUse } from '@lockstep/contract/access-reports';
+import type { ReportedCaller, ReportedUse } from '@lockstep/reports/access-reports';
 import type { JSX } from 'preact';
 import { RelativeTime } from '../components/time.tsx';
 import { ObjectChain, PathLink, PrincipalLink } from './links.tsx';

@@ -1,4 +1,4 @@
-import type { Page } from '@lockstep/contract/access-reports';
+import type { Page } from '@lockstep/reports/access-reports';
 import { readReport, type ReportName, type ReportRoutes } from '../api/access-reports.ts';
 import { useSession } from '../api/session.ts';
 import { type QueryState, useQuery } from '../api/use-query.ts';

@@ -1,5 +1,5 @@
 import { isJsonObject } from '@lockstep/contract/json';
-import { isBuiltInMountType } from '@lockstep/contract/mount-type';
+import { isBuiltInMountType } from '@lockstep/reports/mount-type';
 import { mfaEnforcementsPath } from '../login-mfa.ts';
 import { listNames, type Mount } from '../migration.ts';
 import { getStringField } from '../migration-client.ts';

@@ -1,4 +1,4 @@
-import { formatMultiColumnTable } from '@lockstep/contract/text-table';
+import { formatMultiColumnTable } from '@lockstep/reports/text-table';
 import { tableRowsMax } from './limits.ts';
 import { getVerdict, type MigrationStatus, type StatusFinding, type StatusVerdict } from './migration-status.ts';
 

@@ -1,6 +1,6 @@
 // A join token alone gets its holder a membership, and a certificate for any address. A node therefore directs clients
 // only to the members that have proven the cluster's keys to it. See "Joining the cluster" in SECURITY.md.
-import type { HostInvitation } from '@lockstep/contract/service-reports';
+import type { HostInvitation } from '@lockstep/reports/service-reports';
 import type { ConsensusNode } from '@lockstep/core/node-options';
 import type { Member } from '@lockstep/core/raft/types';
 import { invitationMembersMax } from '../limits.ts';

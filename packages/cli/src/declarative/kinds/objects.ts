@@ -1,6 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { isJsonObject } from '@lockstep/contract/json';
-import { withLegacyFieldNames } from '@lockstep/contract/diff-fields';
+import { withLegacyFieldNames } from '@lockstep/reports/diff-fields';
 import type { ApiClient } from '../../api.ts';
 import { createLocalError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';

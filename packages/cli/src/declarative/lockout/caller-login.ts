@@ -1,6 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { getObjectField, isJsonObject } from '@lockstep/contract/json';
-import type { FieldDifference } from '@lockstep/contract/diff-fields';
+import type { FieldDifference } from '@lockstep/reports/diff-fields';
 import { formatValue } from '../../output.ts';
 import { mfaEnforcementFolder } from '../kinds/mfa.ts';
 import type { PlanStep } from '../plan.ts';

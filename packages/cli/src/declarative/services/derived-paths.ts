@@ -8,7 +8,7 @@ import {
   spiffeMount,
 } from '@lockstep/service/names';
 import type { ParsedService } from '@lockstep/service/parse-definition';
-import { listPlaceGroups } from '@lockstep/contract/service-place';
+import { listPlaceGroups } from '@lockstep/reports/service-place';
 import type { ApiClient } from '../../api.ts';
 import { type CliError, createLocalError } from '../../failure.ts';
 import { createDerivationFinder } from '../../services/derivation.ts';

@@ -1,9 +1,9 @@
 // Compares the declared services of one namespace with the stored ones, and with their derived objects.
 import { isDeepStrictEqual } from 'node:util';
 import type { JsonObject } from '@lockstep/client/client';
-import type { FieldDifference } from '@lockstep/contract/diff-fields';
+import type { FieldDifference } from '@lockstep/reports/diff-fields';
 import { isJsonObject } from '@lockstep/contract/json';
-import type { ServiceCheckStep } from '@lockstep/contract/service-reports';
+import type { ServiceCheckStep } from '@lockstep/reports/service-reports';
 import { spiffeMount } from '@lockstep/service/names';
 import type { ApiClient } from '../../api.ts';
 import { CliError } from '../../failure.ts';

@@ -11,7 +11,7 @@ import { getOwnerRecordPath, spiffeMount } from '@lockstep/service/names';
 import type { Need } from '@lockstep/service/needs';
 import type { ParsedService } from '@lockstep/service/parse-definition';
 import { ServiceError } from '@lockstep/service/service-error';
-import { listPlaceGroups } from '@lockstep/contract/service-place';
+import { listPlaceGroups } from '@lockstep/reports/service-place';
 import type { ApiClient } from '../../api.ts';
 import { CliError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';

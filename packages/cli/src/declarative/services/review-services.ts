@@ -1,5 +1,5 @@
 // Finds out, before a service is written, what it derives and whether the server will refuse it.
-import type { ServicePlace } from '@lockstep/contract/service-reports';
+import type { ServicePlace } from '@lockstep/reports/service-reports';
 import { isJsonObject } from '@lockstep/contract/json';
 import {
   hostServicesPerNamespaceMax,
@@ -9,7 +9,7 @@ import {
 import { getLoginMount } from '@lockstep/service/places';
 import { spiffeMount } from '@lockstep/service/names';
 import type { ParsedService } from '@lockstep/service/parse-definition';
-import { listPlaceGroups } from '@lockstep/contract/service-place';
+import { listPlaceGroups } from '@lockstep/reports/service-place';
 import { summarizeFailure } from '../../access/impact.ts';
 import type { ApiClient } from '../../api.ts';
 import type { CommandSession } from '../../command.ts';

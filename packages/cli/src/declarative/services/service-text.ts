@@ -1,5 +1,5 @@
 import type { Json } from '@lockstep/client/client';
-import { listPlaceGroups } from '@lockstep/contract/service-place';
+import { listPlaceGroups } from '@lockstep/reports/service-place';
 import { formatPlanValue } from '../change-text.ts';
 import type { PlanStep } from '../plan.ts';
 import { listHostGroupPaths } from './derived-paths.ts';

@@ -1,4 +1,4 @@
-import type { ContainmentPreview, ContainRequest } from '@lockstep/contract/containment-reports';
+import type { ContainmentPreview, ContainRequest } from '@lockstep/reports/containment-reports';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { callContainment, previewContainment } from '../../api/containment.ts';

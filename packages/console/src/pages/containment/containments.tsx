@@ -1,5 +1,5 @@
-import type { ObjectReference } from '@lockstep/contract/access-reports';
-import type { Containment } from '@lockstep/contract/containment-reports';
+import type { ObjectReference } from '@lockstep/reports/access-reports';
+import type { Containment } from '@lockstep/reports/containment-reports';
 import type { JSX } from 'preact';
 import { listContainments } from '../../api/containment.ts';
 import { normalizeNamespace } from '../../api/namespace-path.ts';

@@ -4,7 +4,7 @@ import type {
   CredentialCounts,
   CredentialList,
   ExposedItem,
-} from '@lockstep/contract/containment-reports';
+} from '@lockstep/reports/containment-reports';
 import type { JSX } from 'preact';
 import { joinNamespace } from '../../api/namespace-path.ts';
 import { useSession } from '../../api/session.ts';

@@ -1,4 +1,4 @@
-import type { Containment, ContainmentStatus } from '@lockstep/contract/containment-reports';
+import type { Containment, ContainmentStatus } from '@lockstep/reports/containment-reports';
 import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { callContainment, readStatusPage, readWholeStatus, rotateAccounts } from '../../api/containment.ts';

@@ -1,5 +1,5 @@
 // The checks on the home page that concern access to secrets.
-import { diagnoseContainments, diagnoseSecretRotations } from '@lockstep/contract/health/checks';
+import { diagnoseContainments, diagnoseSecretRotations } from '@lockstep/reports/health/checks';
 import { canReadReport, readReport } from '../../api/access-reports.ts';
 import { listContainments } from '../../api/containment.ts';
 import type { Requester } from '../../api/request.ts';

@@ -1,7 +1,7 @@
 // The checks on the home page. Each needs its own permissions, so they succeed or fail independently.
-import { diagnoseExpiry, diagnoseOutageBudget, diagnoseRotation } from '@lockstep/contract/health/authorities';
-import { diagnoseLeases, diagnoseSnapshots } from '@lockstep/contract/health/checks';
-import type { HealthFinding } from '@lockstep/contract/health/finding';
+import { diagnoseExpiry, diagnoseOutageBudget, diagnoseRotation } from '@lockstep/reports/health/authorities';
+import { diagnoseLeases, diagnoseSnapshots } from '@lockstep/reports/health/checks';
+import type { HealthFinding } from '@lockstep/reports/health/finding';
 import { ignoreStatus, listIssuers, parseRotation } from '../../api/issuers.ts';
 import { asNumber, asObject, asObjectArray, asString } from '../../api/fields.ts';
 import { type Mount, trimSlashes } from '../../api/mounts.ts';

@@ -1,4 +1,4 @@
-import type { ObjectReference } from '@lockstep/contract/access-reports';
+import type { ObjectReference } from '@lockstep/reports/access-reports';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { canReadReport, readReport } from '../../api/access-reports.ts';

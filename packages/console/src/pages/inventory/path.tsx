@@ -1,4 +1,4 @@
-import type { PathGrant, PathReport } from '@lockstep/contract/access-reports';
+import type { PathGrant, PathReport } from '@lockstep/reports/access-reports';
 import type { JSX } from 'preact';
 import { normalizeNamespace } from '../../api/namespace-path.ts';
 import { useSession } from '../../api/session.ts';

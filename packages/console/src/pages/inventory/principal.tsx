@@ -1,4 +1,4 @@
-import type { ObjectReference, PrincipalReport, ReportedRule } from '@lockstep/contract/access-reports';
+import type { ObjectReference, PrincipalReport, ReportedRule } from '@lockstep/reports/access-reports';
 import type { JSX } from 'preact';
 import { listMounts } from '../../api/mounts.ts';
 import { listAncestors, normalizeNamespace } from '../../api/namespace-path.ts';

@@ -1,4 +1,4 @@
-import type { TightenedRule } from '@lockstep/contract/access-reports';
+import type { TightenedRule } from '@lockstep/reports/access-reports';
 import type { JSX } from 'preact';
 import { formatCount } from '../../components/count.ts';
 import { QueryResult } from '../../components/query-result.tsx';

@@ -1,4 +1,4 @@
-import type { UnusedKind, UnusedObject } from '@lockstep/contract/access-reports';
+import type { UnusedKind, UnusedObject } from '@lockstep/reports/access-reports';
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { useSession } from '../../api/session.ts';

@@ -1,4 +1,4 @@
-import type { ProposedChange } from '@lockstep/contract/access-reports';
+import type { ProposedChange } from '@lockstep/reports/access-reports';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { canReadReport, mayDeny } from '../../api/access-reports.ts';

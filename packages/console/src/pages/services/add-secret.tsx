@@ -1,4 +1,4 @@
-import type { ServiceCheckStep } from '@lockstep/contract/service-reports';
+import type { ServiceCheckStep } from '@lockstep/reports/service-reports';
 import type { JSX } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { addSecretFields, buildKvPolicyPath, type KvMount } from '../../api/kv.ts';

@@ -1,4 +1,4 @@
-import type { ServiceCheck, ServiceCheckStep } from '@lockstep/contract/service-reports';
+import type { ServiceCheck, ServiceCheckStep } from '@lockstep/reports/service-reports';
 import type { JSX } from 'preact';
 import { formatCount } from '../../components/count.ts';
 import { Disclosure } from '../../forms/generated-form.tsx';

@@ -1,4 +1,4 @@
-import type { ServiceDefinition } from '@lockstep/contract/service-reports';
+import type { ServiceDefinition } from '@lockstep/reports/service-reports';
 import type { JSX } from 'preact';
 import { ClusterFile } from '../../forms/generated-form.tsx';
 

@@ -1,6 +1,6 @@
-import type { Service } from '@lockstep/contract/service-reports';
+import type { Service } from '@lockstep/reports/service-reports';
 import type { JSX } from 'preact';
-import { listPlaceGroups } from '@lockstep/contract/service-place';
+import { listPlaceGroups } from '@lockstep/reports/service-place';
 import { formatCommand } from '../../api/command-line.ts';
 import { useSession } from '../../api/session.ts';
 import { CopyButton } from '../../components/masked-value.tsx';

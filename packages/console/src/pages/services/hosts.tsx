@@ -1,4 +1,4 @@
-import type { EnrolledHost, HostServiceReport } from '@lockstep/contract/service-reports';
+import type { EnrolledHost, HostServiceReport } from '@lockstep/reports/service-reports';
 import type { JSX } from 'preact';
 import { formatCommand } from '../../api/command-line.ts';
 import { listHosts } from '../../api/services.ts';
@@ -10,7 +10,7 @@ import { Disclosure } from '../../forms/generated-form.tsx';
 import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
 import { buildLink } from '../../router.ts';
 import { Snippet } from './delivery.tsx';
-import { formatServiceState } from '@lockstep/contract/service-state';
+import { formatServiceState } from '@lockstep/reports/service-state';
 
 const columns: Columns<EnrolledHost> = {
   Host: ({ name, state }) => (

@@ -1,4 +1,4 @@
-import type { ServiceDefinition, ServicePlace } from '@lockstep/contract/service-reports';
+import type { ServiceDefinition, ServicePlace } from '@lockstep/reports/service-reports';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { type CreatedService, createService } from '../../api/services.ts';

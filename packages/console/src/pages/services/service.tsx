@@ -1,4 +1,4 @@
-import type { Service, ServiceCheck, ServiceFile } from '@lockstep/contract/service-reports';
+import type { Service, ServiceCheck, ServiceFile } from '@lockstep/reports/service-reports';
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { asObject, asString, isJsonObject } from '../../api/fields.ts';

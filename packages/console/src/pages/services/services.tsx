@@ -1,4 +1,4 @@
-import type { ServiceResult } from '@lockstep/contract/service-reports';
+import type { ServiceResult } from '@lockstep/reports/service-reports';
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
 import {

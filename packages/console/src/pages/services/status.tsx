@@ -1,5 +1,5 @@
 // The sections of a service's page that come from its status.
-import type { Service, ServiceDenial, ServiceInstance, ServiceStatus } from '@lockstep/contract/service-reports';
+import type { Service, ServiceDenial, ServiceInstance, ServiceStatus } from '@lockstep/reports/service-reports';
 import type { JSX } from 'preact';
 import { formatCount } from '../../components/count.ts';
 import { RelativeTime } from '../../components/time.tsx';

@@ -1,5 +1,5 @@
 import { isObject } from '@lockstep/contract/fields';
-import { deliveryPath } from '@lockstep/contract/host-delivery';
+import { deliveryPath } from '@lockstep/reports/host-delivery';
 import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
 import { getRequestDeadline } from '../../apply/wait.ts';
 import type { ApiRequest, ApiResponse, RequestHandler } from '../api-request.ts';

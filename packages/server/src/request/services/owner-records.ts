@@ -1,7 +1,7 @@
 // Compares the place of a service with the owner records. See "Owner records" in docs/design/services.md.
 import { effectiveGroupsPerEntityMax, membershipsPerEntityMax } from '@lockstep/auth/identity/limits';
 import { findGroupByName, listDirectGroups, readStoredGroupIds } from '@lockstep/auth/identity/read-identity';
-import type { ServiceDefinition, ServicePlace } from '@lockstep/contract/service-reports';
+import type { ServiceDefinition, ServicePlace } from '@lockstep/reports/service-reports';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { getLoginMount, isPlaceAllowed } from '@lockstep/service/places';
 import type { OwnerRecord } from '../../apply/services/facts.generated.ts';

@@ -1,7 +1,7 @@
 // Tells a KV mount which services a write would break. See "Required fields" in docs/design/services.md.
 import type { Caller } from '@lockstep/contract/engine';
 import type { Objection, SecretConsumers } from '@lockstep/contract/secret-consumers';
-import type { ServiceDefinition } from '@lockstep/contract/service-reports';
+import type { ServiceDefinition } from '@lockstep/reports/service-reports';
 import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { getServicePath } from '@lockstep/service/names';

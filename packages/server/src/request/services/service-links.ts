@@ -5,7 +5,7 @@ import type { Block } from '@lockstep/auth/token/facts.generated';
 import type { NamespaceId } from '@lockstep/contract/ids';
 import { createLink, derivePrincipal } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
-import type { ServiceDelivery } from '@lockstep/contract/service-reports';
+import type { ServiceDelivery } from '@lockstep/reports/service-reports';
 import { nameReservationMs } from '@lockstep/service/limits';
 import { getHostGroupRoleName, getServiceIdPath, namePattern } from '@lockstep/service/names';
 import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';

@@ -1,6 +1,6 @@
 import { accessRequestPrefix, needsReview, readAccessRequest } from '@lockstep/auth/identity/access-grants/records';
 import type { AccessRequest } from '@lockstep/auth/identity/facts.generated';
-import type { AccessRequestList, ReportedAccessRequest, RequestableGroup } from '@lockstep/contract/access-requests';
+import type { AccessRequestList, ReportedAccessRequest, RequestableGroup } from '@lockstep/reports/access-requests';
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import { LockstepError } from '@lockstep/contract/errors';
 import { ignoreConflicts } from '@lockstep/contract/read-set';

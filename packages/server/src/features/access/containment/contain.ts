@@ -3,7 +3,7 @@ import { readBlocks, refusesLinks } from '@lockstep/auth/token/containment/block
 import { parseContainmentKey, readContainment } from '@lockstep/auth/token/containment/records';
 import { type Containment, containmentCodec, type TokenFact } from '@lockstep/auth/token/facts.generated';
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
-import type { ContainmentPreview } from '@lockstep/contract/containment-reports';
+import type { ContainmentPreview } from '@lockstep/reports/containment-reports';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import type { EngineEvent } from '@lockstep/contract/engine-event';
 import { LockstepError } from '@lockstep/contract/errors';

@@ -1,6 +1,6 @@
 import { refusesLink, toBlock } from '@lockstep/auth/token/containment/blocks';
 import type { Containment } from '@lockstep/auth/token/facts.generated';
-import type { CredentialList } from '@lockstep/contract/containment-reports';
+import type { CredentialList } from '@lockstep/reports/containment-reports';
 import { truncateText } from '@lockstep/contract/truncate-text';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { isWithin, type Scope } from '../../../request/scope.ts';

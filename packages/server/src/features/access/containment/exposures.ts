@@ -1,6 +1,6 @@
 // Lists what a contained principal has used. The lists come from the record of uses at each request, and nothing is stored.
 import type { Containment } from '@lockstep/auth/token/facts.generated';
-import type { ExposedItem } from '@lockstep/contract/containment-reports';
+import type { ExposedItem } from '@lockstep/reports/containment-reports';
 import type { Call } from '@lockstep/contract/engine';
 import { NamespaceId } from '@lockstep/contract/ids';
 import { type Exposure, unknownTtl } from '@lockstep/contract/inventory';

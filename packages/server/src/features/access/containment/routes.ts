@@ -2,7 +2,7 @@
 import { parseContainmentKey } from '@lockstep/auth/token/containment/records';
 import { type Containment, type TokenFact, tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { batchTokenLengthMax } from '@lockstep/auth/token/limits';
-import type { ContainmentList } from '@lockstep/contract/containment-reports';
+import type { ContainmentList } from '@lockstep/reports/containment-reports';
 import { parseDuration } from '@lockstep/contract/duration';
 import { type Call, createRouteFactory, type Engine, type Route } from '@lockstep/contract/engine';
 import { booleanField, integerField, refuseNulls, textField } from '@lockstep/contract/fields';

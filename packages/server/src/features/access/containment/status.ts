@@ -1,12 +1,12 @@
 import { readAlias, readEntity } from '@lockstep/auth/identity/read-identity';
 import { parseContainmentKey, readContainmentState, readScan } from '@lockstep/auth/token/containment/records';
 import type { Containment, ContainmentScan } from '@lockstep/auth/token/facts.generated';
-import type * as json from '@lockstep/contract/containment-reports';
+import type * as json from '@lockstep/reports/containment-reports';
 import type { Call } from '@lockstep/contract/engine';
 import { parsePrincipal } from '@lockstep/contract/provenance';
 import { mapYielding, withoutWorkBudget } from '@lockstep/contract/work-budget';
-import { formatRepository, listPlaceGroups } from '@lockstep/contract/service-place';
-import type { ServiceDefinition } from '@lockstep/contract/service-reports';
+import { formatRepository, listPlaceGroups } from '@lockstep/reports/service-place';
+import type { ServiceDefinition } from '@lockstep/reports/service-reports';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { getServicePath } from '@lockstep/service/names';
 import { areRequestedCallsAllowed } from '../../../apply/external-calls.ts';

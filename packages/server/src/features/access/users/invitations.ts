@@ -20,7 +20,7 @@ import { listPage, type PageRequest } from '@lockstep/contract/list-page';
 import { parsePolicyName } from '@lockstep/contract/policy-name';
 import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
 import { mapYielding } from '@lockstep/contract/work-budget';
-import type { HostInvitation } from '@lockstep/contract/service-reports';
+import type { HostInvitation } from '@lockstep/reports/service-reports';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { findValidTokenById, resolvePermissions } from '../../../request/authenticate.ts';
 import type { Runtime } from '../../../request/runtime.ts';

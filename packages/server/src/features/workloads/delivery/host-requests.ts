@@ -2,7 +2,7 @@
 import type { StoredHost } from '@lockstep/auth/identity/facts.generated';
 import type { Call, Reply } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
-import type { DeliveryError } from '@lockstep/contract/host-delivery';
+import type { DeliveryError } from '@lockstep/reports/host-delivery';
 import type { ParsedService } from '@lockstep/service/parse-definition';
 import type { ServiceRecord } from '../../../apply/services/facts.generated.ts';
 import type { ApiRequest } from '../../../request/api-request.ts';

@@ -1,9 +1,9 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import type { ServiceResult } from '@lockstep/contract/host-delivery';
+import type { ServiceResult } from '@lockstep/reports/host-delivery';
 import { rootNamespace } from '@lockstep/contract/ids';
 import type { AuditedDelivery } from '@lockstep/contract/implied-login';
-import type { RolloutAssignment } from '@lockstep/contract/rollout-reports';
-import { listPlaceGroups } from '@lockstep/contract/service-place';
+import type { RolloutAssignment } from '@lockstep/reports/rollout-reports';
+import { listPlaceGroups } from '@lockstep/reports/service-place';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { readForwardedMounts } from '@lockstep/engine-system/forwarding/records';
 import { getServicePath } from '@lockstep/service/names';

@@ -3,7 +3,7 @@ import { defineRoutes, noFacts } from '@lockstep/contract/built-in-route';
 import { createRouteFactory, type Engine } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { booleanField, objectField, objectListField, refuseNulls, textField } from '@lockstep/contract/fields';
-import { servicesPerDeliveryMax } from '@lockstep/contract/host-delivery';
+import { servicesPerDeliveryMax } from '@lockstep/reports/host-delivery';
 import type { Runtime } from '../../../request/runtime.ts';
 import { getCallScope } from '../../../request/scope.ts';
 import { requireCallingHost } from '../hosts/host-reports.ts';

@@ -4,7 +4,7 @@ import { defineRoutes } from '@lockstep/contract/built-in-route';
 import { type Call, createRouteFactory, type Engine } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { textField } from '@lockstep/contract/fields';
-import type { ObjectHistory, ObjectVersion } from '@lockstep/contract/history-reports';
+import type { ObjectHistory, ObjectVersion } from '@lockstep/reports/history-reports';
 import type { JsonObject } from '@lockstep/contract/json';
 import { findEquivalentPathRefusal, listRequiredAclChecks } from '@lockstep/policy/policy-path';
 import { decodeStoredPolicy } from '@lockstep/policy/stored-policy';

@@ -1,7 +1,7 @@
 import type { ParentFact } from '@lockstep/contract/delegation';
 import type { Call } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { HostIdentity } from '@lockstep/contract/service-reports';
+import type { HostIdentity } from '@lockstep/reports/service-reports';
 
 /** The policy and roles of a host group, which `features/workloads/services` maintains. Changes join the call's transaction. */
 export interface GroupRequests {

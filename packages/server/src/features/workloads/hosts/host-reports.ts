@@ -13,7 +13,7 @@ import {
 } from '@lockstep/contract/fields';
 import { tryParseJsonObject } from '@lockstep/contract/json';
 import type { StateRollback } from '@lockstep/contract/rollback';
-import type { HostReport } from '@lockstep/contract/service-reports';
+import type { HostReport } from '@lockstep/reports/service-reports';
 import { agentStoppedError } from '@lockstep/service/names';
 import { findValidToken } from '../../../request/authenticate.ts';
 import type { TokenVerifier } from '../../../request/runtime-interfaces.ts';

@@ -8,7 +8,7 @@ import { deriveLoginPathPrincipal, deriveLoginPrincipal } from '@lockstep/auth/t
 import type { ParentFact } from '@lockstep/contract/delegation';
 import type { Call, Decision, MountView } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
-import type { HostCredentials, HostInvitation } from '@lockstep/contract/service-reports';
+import type { HostCredentials, HostInvitation } from '@lockstep/reports/service-reports';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { generateUuid } from '@lockstep/contract/uuid';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';

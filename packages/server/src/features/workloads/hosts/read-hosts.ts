@@ -14,7 +14,7 @@ import { deriveLoginPrincipal } from '@lockstep/auth/token/links';
 import type { Call } from '@lockstep/contract/engine';
 import { derivePrincipal } from '@lockstep/contract/provenance';
 import { scanKeys } from '@lockstep/contract/scan-keys';
-import type { EnrolledHost, HostList, HostReport } from '@lockstep/contract/service-reports';
+import type { EnrolledHost, HostList, HostReport } from '@lockstep/reports/service-reports';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { getCallScope, type Scope } from '../../../request/scope.ts';
 import { getScanState } from '../../../background/credential-scans.ts';

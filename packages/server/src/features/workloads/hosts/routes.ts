@@ -4,7 +4,7 @@ import { groupHostCountPrefix, hostPrefix } from '@lockstep/auth/identity/hosts/
 import { type Call, createRouteFactory, type Engine, type Route } from '@lockstep/contract/engine';
 import { assert, fieldError } from '@lockstep/contract/errors';
 import { integerField, textField } from '@lockstep/contract/fields';
-import type { HostIdentity } from '@lockstep/contract/service-reports';
+import type { HostIdentity } from '@lockstep/reports/service-reports';
 import type { ConsensusNode } from '@lockstep/core/node-options';
 import { nameLengthMax } from '@lockstep/service/limits';
 import { requireName } from '@lockstep/service/names';

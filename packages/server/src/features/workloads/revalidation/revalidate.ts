@@ -12,7 +12,7 @@ import {
   refuseNull,
   textField,
 } from '@lockstep/contract/fields';
-import { type Revalidation, revalidatedItemsMax } from '@lockstep/contract/revalidation';
+import { type Revalidation, revalidatedItemsMax } from '@lockstep/reports/revalidation';
 import { Secret } from '@lockstep/contract/secret';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { chargeWorkBudget, mapYielding } from '@lockstep/contract/work-budget';

@@ -1,4 +1,4 @@
-import type { ServiceIdentity } from '@lockstep/contract/service-reports';
+import type { ServiceIdentity } from '@lockstep/reports/service-reports';
 import { expect, test } from 'vitest';
 import { keepEarlierIdentity, listIdentityWarnings } from './delivered-identity.ts';
 

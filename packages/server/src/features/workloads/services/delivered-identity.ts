@@ -1,5 +1,5 @@
 // A program may use an SVID or a token that its definition does not mention, so no write removes one silently.
-import type { ServiceDefinition, ServiceDelivery } from '@lockstep/contract/service-reports';
+import type { ServiceDefinition, ServiceDelivery } from '@lockstep/reports/service-reports';
 
 interface DeclaredService {
   readonly definition: ServiceDefinition;

@@ -11,7 +11,7 @@ import { getServicePath } from '@lockstep/service/names';
 import { type ParsedService, parseDefinition } from '@lockstep/service/parse-definition';
 import { getNamedRolePath, narrowPkiRole } from '@lockstep/service/pki-role';
 import { ServiceError } from '@lockstep/service/service-error';
-import { listPlaceGroups } from '@lockstep/contract/service-place';
+import { listPlaceGroups } from '@lockstep/reports/service-place';
 import type { DerivedReference } from '../../../apply/services/facts.generated.ts';
 import type { Runtime } from '../../../request/runtime.ts';
 import { createOwnerCheck } from '../../../request/owner-access.ts';

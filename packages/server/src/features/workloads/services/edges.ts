@@ -25,7 +25,7 @@ import {
 import { getLoginMount } from '@lockstep/service/places';
 import { createMountFinder } from '../../../request/mount-finder.ts';
 import { getPkiReportPath, reportCapabilities, spiffeReportPath } from '@lockstep/service/policy-rules';
-import { listPlaceGroups } from '@lockstep/contract/service-place';
+import { listPlaceGroups } from '@lockstep/reports/service-place';
 import { listDelegatingRecords } from '../../../request/services/owner-records.ts';
 
 type Reader = Pick<StateReader, 'state'>;

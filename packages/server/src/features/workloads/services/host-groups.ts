@@ -1,7 +1,7 @@
 // Maintains the AppRole, policy and SPIFFE role of each host group.
 import { isDeepStrictEqual } from 'node:util';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { HostIdentity } from '@lockstep/contract/service-reports';
+import type { HostIdentity } from '@lockstep/reports/service-reports';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { DerivedObject } from '@lockstep/service/derived-object';
 import type { ServiceEnvironment } from '@lockstep/service/environment';

@@ -7,7 +7,7 @@ import type {
   ServiceDefinition,
   ServiceDelivery,
   ServiceList,
-} from '@lockstep/contract/service-reports';
+} from '@lockstep/reports/service-reports';
 import { filterYielding, mapYielding } from '@lockstep/contract/work-budget';
 import { servicesPerNamespaceMax } from '@lockstep/service/limits';
 import { getServicePath } from '@lockstep/service/names';

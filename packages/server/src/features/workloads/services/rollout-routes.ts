@@ -4,9 +4,9 @@ import { type Call, createRouteFactory, type Decision, type Route } from '@locks
 import type { EngineEvent } from '@lockstep/contract/engine-event';
 import { LockstepError } from '@lockstep/contract/errors';
 import { booleanField, refuseNulls, textField } from '@lockstep/contract/fields';
-import type { RolloutAssignment, RolloutRequest } from '@lockstep/contract/rollout-reports';
+import type { RolloutAssignment, RolloutRequest } from '@lockstep/reports/rollout-reports';
 import { getServicePath } from '@lockstep/service/names';
-import { listPlaceGroups } from '@lockstep/contract/service-place';
+import { listPlaceGroups } from '@lockstep/reports/service-place';
 import type { ServiceFact } from '../../../apply/services/facts.generated.ts';
 import type { Runtime } from '../../../request/runtime.ts';
 import { getCallScope } from '../../../request/scope.ts';

@@ -1,7 +1,7 @@
 import { findAliasByName, listDirectGroups, readEntity } from '@lockstep/auth/identity/read-identity';
 import { findAssignment, listNames } from '@lockstep/auth/identity/provider/records';
 import type { Alias } from '@lockstep/auth/identity/facts.generated';
-import type { ServiceDefinition, ServiceDelivery } from '@lockstep/contract/service-reports';
+import type { ServiceDefinition, ServiceDelivery } from '@lockstep/reports/service-reports';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import type { ReadableState } from '@lockstep/contract/state';
 import { filterYielding } from '@lockstep/contract/work-budget';

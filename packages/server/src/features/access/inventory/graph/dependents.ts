@@ -1,4 +1,4 @@
-import type { Dependent } from '@lockstep/contract/access-reports';
+import type { Dependent } from '@lockstep/reports/access-reports';
 import type { MountView } from '@lockstep/contract/engine';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { getServicePath } from '@lockstep/service/names';

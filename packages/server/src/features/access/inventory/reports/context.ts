@@ -1,4 +1,4 @@
-import type { Evidence, Report } from '@lockstep/contract/access-reports';
+import type { Evidence, Report } from '@lockstep/reports/access-reports';
 import type { Call } from '@lockstep/contract/engine';
 import { rootNamespace } from '@lockstep/contract/ids';
 import { readForwardedMounts } from '@lockstep/engine-system/forwarding/records';

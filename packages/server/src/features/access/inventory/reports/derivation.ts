@@ -1,4 +1,4 @@
-import type { ObjectReference } from '@lockstep/contract/access-reports';
+import type { ObjectReference } from '@lockstep/reports/access-reports';
 import { readHostGroup, readServiceRecord } from '../../../../apply/services/records.ts';
 import { resolveMount } from '../../../../request/resolve-mount.ts';
 import type { Scope } from '../../../../request/scope.ts';

@@ -10,7 +10,7 @@ import {
 } from '@lockstep/auth/identity/read-identity';
 import { getTokenLinks } from '@lockstep/auth/token/links';
 import { findTokenByAccessor, type Token } from '@lockstep/auth/token/lookup';
-import type { ObjectReference } from '@lockstep/contract/access-reports';
+import type { ObjectReference } from '@lockstep/reports/access-reports';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import { readMountTable } from '@lockstep/engine-system/mount-table';

@@ -1,5 +1,5 @@
 import { readEntity } from '@lockstep/auth/identity/read-identity';
-import type { Page, ReportedCaller, ReportedUse } from '@lockstep/contract/access-reports';
+import type { Page, ReportedCaller, ReportedUse } from '@lockstep/reports/access-reports';
 import { NamespaceId } from '@lockstep/contract/ids';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { readMountTable } from '@lockstep/engine-system/mount-table';

@@ -1,4 +1,4 @@
-import type { AccessCondition, ObjectReference } from '@lockstep/contract/access-reports';
+import type { AccessCondition, ObjectReference } from '@lockstep/reports/access-reports';
 import type { Group } from '@lockstep/auth/identity/facts.generated';
 import { LockstepError } from '@lockstep/contract/errors';
 import { getHostGroupRoleName } from '@lockstep/service/names';

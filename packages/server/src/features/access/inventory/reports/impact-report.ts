@@ -1,5 +1,5 @@
 import { findAliasByName, readEntity } from '@lockstep/auth/identity/read-identity';
-import type { ImpactedUse, ImpactReport } from '@lockstep/contract/access-reports';
+import type { ImpactedUse, ImpactReport } from '@lockstep/reports/access-reports';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { findMountById } from '@lockstep/engine-system/mount-table';
 import { policyStorageKey } from '@lockstep/policy/keys';

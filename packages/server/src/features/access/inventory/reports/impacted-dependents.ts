@@ -1,5 +1,5 @@
 // Evaluates the `depends-on` edges of the access graph for an impact report.
-import type { Dependent, Page } from '@lockstep/contract/access-reports';
+import type { Dependent, Page } from '@lockstep/reports/access-reports';
 import { type AccessEdge, type AccessNode, getNodeKey } from '../../../../request/access-edges.ts';
 import { AccessGraph } from '../graph/access-graph.ts';
 import { type Failure, findNodeMount, listDependents } from '../graph/dependents.ts';

@@ -6,7 +6,7 @@ import type {
   PathGrant,
   PathReport,
   PrincipalReport,
-} from '@lockstep/contract/access-reports';
+} from '@lockstep/reports/access-reports';
 import { LockstepError } from '@lockstep/contract/errors';
 import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
 import { getTemplateBound } from '@lockstep/policy/pattern-overlap';

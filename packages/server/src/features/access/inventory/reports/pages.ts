@@ -1,4 +1,4 @@
-import type { Page } from '@lockstep/contract/access-reports';
+import type { Page } from '@lockstep/reports/access-reports';
 
 export interface PageRange {
   readonly offset: number;

@@ -1,5 +1,5 @@
 import { getServiceRoleName } from '@lockstep/service/names';
-import type { PathReport } from '@lockstep/contract/access-reports';
+import type { PathReport } from '@lockstep/reports/access-reports';
 import type { Operation } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import type { SecretSummary } from '@lockstep/contract/inventory';
@@ -19,7 +19,7 @@ import { isContained, iteratePathUses, listHostIds, type Use } from './recorded-
 import { findWhoCan } from './who-can.ts';
 import { hasEnded } from './dependents.ts';
 import { readHostReportJson } from '@lockstep/auth/identity/hosts/records';
-import type { HostServiceReport } from '@lockstep/contract/service-reports';
+import type { HostServiceReport } from '@lockstep/reports/service-reports';
 import { parseRetainedVersion, type RetainedVersion } from '@lockstep/service/retained-version';
 import { readRevisions } from '../../../../apply/services/records.ts';
 

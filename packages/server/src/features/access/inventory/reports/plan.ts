@@ -1,4 +1,4 @@
-import type { ImpactReport } from '@lockstep/contract/access-reports';
+import type { ImpactReport } from '@lockstep/reports/access-reports';
 import type { EngineRoute } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { RouteMatch } from '@lockstep/contract/route-table';

@@ -5,7 +5,7 @@ import type {
   PrincipalReport,
   ReportedHolding,
   ReportedRule,
-} from '@lockstep/contract/access-reports';
+} from '@lockstep/reports/access-reports';
 import { derivePrincipal } from '@lockstep/contract/provenance';
 import { defaultPolicyName, rootPolicyName } from '@lockstep/policy/built-in';
 import { readPolicy } from '@lockstep/policy/read-policy';

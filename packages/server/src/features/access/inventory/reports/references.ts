@@ -1,7 +1,7 @@
 // Names objects in a report. Each function returns null for an object that the client may not see.
 import type { Alias, Entity, Group } from '@lockstep/auth/identity/facts.generated';
 import { listDirectGroups, readAlias, readEntity } from '@lockstep/auth/identity/read-identity';
-import type { ObjectReference, PolicyAssignment } from '@lockstep/contract/access-reports';
+import type { ObjectReference, PolicyAssignment } from '@lockstep/reports/access-reports';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { Scope } from '../../../../request/scope.ts';
 import type { Grant } from '../grants.ts';

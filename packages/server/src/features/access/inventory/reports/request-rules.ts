@@ -8,7 +8,7 @@ import { findReservingPolicy } from '../../../../request/pipeline/3-admit/derive
 import type { ReportContext } from './context.ts';
 import { getLayerPrefix, listEffectiveRules, listRulesBelow } from './evaluate-use.ts';
 import type { Access } from './subjects.ts';
-import type { AccessStep } from '@lockstep/contract/access-reports';
+import type { AccessStep } from '@lockstep/reports/access-reports';
 import type { Step } from './steps.ts';
 
 /**

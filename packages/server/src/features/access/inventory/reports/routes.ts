@@ -6,7 +6,7 @@ import type {
   ReportRequest,
   TightenRequest,
   UnusedRequest,
-} from '@lockstep/contract/access-reports';
+} from '@lockstep/reports/access-reports';
 import { createRouteFactory, type Engine, type Route, type RouteDefinition } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import {
@@ -37,7 +37,7 @@ import { reportTightened } from './tighten-report.ts';
 import { reportUnused } from './unused-report.ts';
 import { defineRoutes, noFacts } from '@lockstep/contract/built-in-route';
 
-/** Returns the read-only routes under `sys/access`. `contract/access-reports.ts` declares their responses. */
+/** Returns the read-only routes under `sys/access`. `reports/access-reports.ts` declares their responses. */
 export function createAccessReportRoutes(runtime: Runtime, flushMembers: FlushMembers): Engine {
   const dependencies = {
     runtime,

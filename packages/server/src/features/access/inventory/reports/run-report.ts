@@ -1,4 +1,4 @@
-import type { Evidence, Report } from '@lockstep/contract/access-reports';
+import type { Evidence, Report } from '@lockstep/reports/access-reports';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';

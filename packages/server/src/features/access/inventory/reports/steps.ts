@@ -1,7 +1,7 @@
 // Lists the steps by which one principal can obtain the access of another. See docs/design/access-inventory.md#indirect-access.
 import { readAccessRule } from '@lockstep/auth/identity/access-grants/records';
 import { findGroupByName, readGroup } from '@lockstep/auth/identity/read-identity';
-import type { ObjectReference } from '@lockstep/contract/access-reports';
+import type { ObjectReference } from '@lockstep/reports/access-reports';
 import type { EngineRoute } from '@lockstep/contract/engine';
 import { rootNamespace } from '@lockstep/contract/ids';
 import type { StepRequest } from '@lockstep/contract/inventory';

@@ -1,4 +1,4 @@
-import type { TightenReport } from '@lockstep/contract/access-reports';
+import type { TightenReport } from '@lockstep/reports/access-reports';
 import type { Capability } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { parsePolicyName } from '@lockstep/contract/policy-name';

@@ -1,4 +1,4 @@
-import type { ObjectReference, Page, UnusedKind, UnusedObject, UnusedReport } from '@lockstep/contract/access-reports';
+import type { ObjectReference, Page, UnusedKind, UnusedObject, UnusedReport } from '@lockstep/reports/access-reports';
 import { defaultPolicyName } from '@lockstep/policy/built-in';
 import { hasPolicy, readPolicy } from '@lockstep/policy/read-policy';
 import { canMatchUnderPrefix } from '@lockstep/policy/rule';

@@ -1,4 +1,4 @@
-import type { ObjectReference } from '@lockstep/contract/access-reports';
+import type { ObjectReference } from '@lockstep/reports/access-reports';
 import type { Call, Capability } from '@lockstep/contract/engine';
 import { type NamespaceId, rootNamespace } from '@lockstep/contract/ids';
 import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespaces';

@@ -1,4 +1,4 @@
-import type { AccessCondition, PathGrant, PathReport, ReportedRule } from '@lockstep/contract/access-reports';
+import type { AccessCondition, PathGrant, PathReport, ReportedRule } from '@lockstep/reports/access-reports';
 import { rootPolicyName } from '@lockstep/policy/built-in';
 import type { TemplateRule } from '@lockstep/policy/compile';
 import { fitTemplateToPath, getTemplateBound } from '@lockstep/policy/pattern-overlap';

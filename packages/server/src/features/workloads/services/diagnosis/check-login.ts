@@ -5,7 +5,7 @@ import { readBlocks } from '@lockstep/auth/token/containment/blocks';
 import { encodeNamespaceId } from '@lockstep/contract/ids';
 import { getStringArrayField, type JsonObject } from '@lockstep/contract/json';
 import { derivePrincipal } from '@lockstep/contract/provenance';
-import type { ServiceCheckStep } from '@lockstep/contract/service-reports';
+import type { ServiceCheckStep } from '@lockstep/reports/service-reports';
 import { requireSigningIssuers } from '@lockstep/engine-spiffe/mint';
 import { findConfig } from '@lockstep/engine-spiffe/records';
 import type { Acl } from '@lockstep/policy/acl';
@@ -27,7 +27,7 @@ import { listCallers } from './instances.ts';
 import { fail, failOnError, type Finding, pass, restoreDerived } from './step.ts';
 import { findConfig as findJwtConfig } from '@lockstep/auth/jwt/config';
 import { resolveKubernetesCluster } from '@lockstep/auth/kubernetes/cluster';
-import { listPlaceGroups } from '@lockstep/contract/service-place';
+import { listPlaceGroups } from '@lockstep/reports/service-place';
 
 /** What a login of the service would result in. */
 export interface ServiceLogin {

@@ -3,7 +3,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseFields } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { ServiceCheckStep } from '@lockstep/contract/service-reports';
+import type { ServiceCheckStep } from '@lockstep/reports/service-reports';
 import { requireWorkingConnection } from '@lockstep/engine-database/credentials/check-role';
 import { findRole, findStaticRole } from '@lockstep/engine-database/roles/find-role';
 import { requireSecretVersion } from '@lockstep/engine-kv/read-secret';

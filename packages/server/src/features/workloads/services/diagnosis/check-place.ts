@@ -1,9 +1,9 @@
 // Checks that something runs where the service is declared, and what the agents there report.
-import type { ServiceCheckStep } from '@lockstep/contract/service-reports';
+import type { ServiceCheckStep } from '@lockstep/reports/service-reports';
 import { formatAge } from '@lockstep/service/format-age';
 import { agentStoppedError } from '@lockstep/service/names';
 import { getLoginMount } from '@lockstep/service/places';
-import { listPlaceGroups } from '@lockstep/contract/service-place';
+import { listPlaceGroups } from '@lockstep/reports/service-place';
 import type { ServiceContext } from './context.ts';
 import type { BoundedList, GroupHost } from './instances.ts';
 import { namedHostsMax, scannedHostsMax } from './limits.ts';

@@ -1,6 +1,6 @@
 // Checks the variables that a service gets from KV secrets and databases. Several secrets can supply one, so `check-needs.ts` cannot.
 import type { JsonObject } from '@lockstep/contract/json';
-import type { ServiceCheckStep } from '@lockstep/contract/service-reports';
+import type { ServiceCheckStep } from '@lockstep/reports/service-reports';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { Mapping } from '@lockstep/service/delivery/file-spec';
 import { isReservedVariable } from '@lockstep/service/delivery/reserved-variables';

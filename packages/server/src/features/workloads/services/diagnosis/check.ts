@@ -1,6 +1,6 @@
 // Tests each step of a delivery, without a login and without creating a credential or recording a use.
 import { checkRollout } from './rollout.ts';
-import type { ServiceCheck, ServiceCheckStep } from '@lockstep/contract/service-reports';
+import type { ServiceCheck, ServiceCheckStep } from '@lockstep/reports/service-reports';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { getOwnerRecordPath } from '@lockstep/service/names';
 import type { Need } from '@lockstep/service/needs';

@@ -12,7 +12,7 @@ import { canonicalizePath } from '../../../../request/pipeline/1-resolve/canonic
 import { getCallScope, type Scope } from '../../../../request/scope.ts';
 import { NestedRequests } from '../../../../request/nested-requests.ts';
 import { requireService, type StoredService } from '../read-services.ts';
-import type { EnrolledHost } from '@lockstep/contract/service-reports';
+import type { EnrolledHost } from '@lockstep/reports/service-reports';
 import type { Drift } from '../drift.ts';
 import { fail, type Finding, restoreDerived } from './step.ts';
 import { createMountFinder } from '../../../../request/mount-finder.ts';

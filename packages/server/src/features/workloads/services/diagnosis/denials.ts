@@ -1,7 +1,7 @@
 // Collects a service's denials from the memory of all members.
 import type { NamespaceId } from '@lockstep/contract/ids';
 import type { Call } from '@lockstep/contract/engine';
-import type { ServiceCheckStep, ServiceDenial } from '@lockstep/contract/service-reports';
+import type { ServiceCheckStep, ServiceDenial } from '@lockstep/reports/service-reports';
 import type { Consensus } from '@lockstep/core/port';
 import { formatAge } from '@lockstep/service/format-age';
 import { getLoginMount } from '@lockstep/service/places';

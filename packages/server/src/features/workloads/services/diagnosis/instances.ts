@@ -1,7 +1,7 @@
 // Finds where a service runs: in the reports of its group's hosts, and in the access inventory.
-import type { EnrolledHost, HostServiceReport } from '@lockstep/contract/service-reports';
+import type { EnrolledHost, HostServiceReport } from '@lockstep/reports/service-reports';
 import { getServicePath, getServiceRoleName } from '@lockstep/service/names';
-import { listPlaceGroups } from '@lockstep/contract/service-place';
+import { listPlaceGroups } from '@lockstep/reports/service-place';
 import type { UseCaller } from '../../../../apply/inventory/facts.generated.ts';
 import { iterateUsesOfPath } from '../../../access/inventory/uses/read-uses.ts';
 import { scanGroupHosts } from '../../hosts/read-hosts.ts';

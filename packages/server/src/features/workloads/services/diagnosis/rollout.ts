@@ -1,5 +1,5 @@
-import type { RevisionSummary, RolloutStatus } from '@lockstep/contract/rollout-reports';
-import type { ServiceCheckStep } from '@lockstep/contract/service-reports';
+import type { RevisionSummary, RolloutStatus } from '@lockstep/reports/rollout-reports';
+import type { ServiceCheckStep } from '@lockstep/reports/service-reports';
 import type { Revision } from '../../../../apply/services/facts.generated.ts';
 import type { ServiceContext } from './context.ts';
 import type { BoundedList, GroupHost } from './instances.ts';

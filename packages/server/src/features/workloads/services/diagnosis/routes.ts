@@ -1,4 +1,4 @@
-// The routes that tell an owner why a service fails. `contract/service-reports.ts` declares their responses.
+// The routes that tell an owner why a service fails. `reports/service-reports.ts` declares their responses.
 import { createRouteFactory, type Route } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { listField, textField } from '@lockstep/contract/fields';

@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import type { ServiceCheckStep } from '@lockstep/contract/service-reports';
+import type { ServiceCheckStep } from '@lockstep/reports/service-reports';
 
 /** The result of a step. */
 export type Finding = Omit<ServiceCheckStep, 'kind' | 'subject'>;

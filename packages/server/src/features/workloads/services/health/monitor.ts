@@ -1,5 +1,5 @@
 import { TimeMs } from '@lockstep/contract/ids';
-import type { ServiceHealth } from '@lockstep/contract/service-reports';
+import type { ServiceHealth } from '@lockstep/reports/service-reports';
 import { Gauge, type Registry } from 'prom-client';
 import type { Round } from '../../../../background/leader-tasks.ts';
 import { requestDeadlineMs } from '../../../../limits.ts';

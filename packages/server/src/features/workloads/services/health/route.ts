@@ -1,7 +1,7 @@
 // Serves `sys/service-health`. A request checks for a limited time, beginning with the services whose results are oldest.
 import { type Call, createRouteFactory, type Route } from '@lockstep/contract/engine';
 import { booleanField, type FieldValues, integerField } from '@lockstep/contract/fields';
-import type { ServiceHealth, ServiceResult } from '@lockstep/contract/service-reports';
+import type { ServiceHealth, ServiceResult } from '@lockstep/reports/service-reports';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { createLruCache, type LruCache } from '@lockstep/net/lru-cache';
 import { servicesPerNamespaceMax } from '@lockstep/service/limits';

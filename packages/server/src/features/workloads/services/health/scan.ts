@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { NamespaceId, type TimeMs } from '@lockstep/contract/ids';
 import { scanKeys } from '@lockstep/contract/scan-keys';
-import type { ServiceResult } from '@lockstep/contract/service-reports';
+import type { ServiceResult } from '@lockstep/reports/service-reports';
 import { withWorkBudget } from '@lockstep/contract/work-budget';
 import { internalMountId } from '@lockstep/storage/mounts';
 import { serviceNamespacePrefix } from '../../../../apply/services/namespace-index.ts';

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { StoredHost } from '@lockstep/auth/identity/facts.generated';
 import { readHost } from '@lockstep/auth/identity/hosts/records';
-import type { RolloutRequest } from '@lockstep/contract/rollout-reports';
-import { listPlaceGroups } from '@lockstep/contract/service-place';
+import type { RolloutRequest } from '@lockstep/reports/rollout-reports';
+import { listPlaceGroups } from '@lockstep/reports/service-place';
 import {
   type Revision,
   type RolloutProgress,
@@ -25,7 +25,7 @@ import {
   type RolloutContext,
   withCreationTimes,
 } from './revisions.ts';
-import type { EnrolledHost } from '@lockstep/contract/service-reports';
+import type { EnrolledHost } from '@lockstep/reports/service-reports';
 
 /** Returns the hosts that take part. */
 type ListHosts = () => Promise<readonly Pick<EnrolledHost, 'group' | 'state'>[]>;

@@ -1,4 +1,4 @@
-import type { JsonObject } from './json.ts';
+import type { JsonObject } from '@lockstep/contract/json';
 
 /** `GET sys/history`, with `path`. */
 export type ObjectHistory = {

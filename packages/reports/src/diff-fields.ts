@@ -1,6 +1,6 @@
 // Compares the fields of a read response with those of a write, for `lockstep plan` and the importer.
-import { tryParseDuration } from './duration.ts';
-import { isJsonObject, type Json, type JsonObject } from './json.ts';
+import { tryParseDuration } from '@lockstep/contract/duration';
+import { isJsonObject, type Json, type JsonObject } from '@lockstep/contract/json';
 
 export interface FieldDifference {
   readonly field: string;

@@ -2,7 +2,7 @@
 //
 // Every route needs `sudo`, and acts on the principals of the request's namespace. A time is in RFC 3339 format. In a
 // response, `namespace` is relative to the request's, with a trailing slash, and `path` is relative to `namespace`.
-import type { IrrevocableCredentialKind, StoredSecretKind } from './inventory.ts';
+import type { IrrevocableCredentialKind, StoredSecretKind } from '@lockstep/contract/inventory';
 
 /** Names a principal. An unknown name is an error (404), and so is an ambiguous one (400), which lists the choices. */
 export type ContainmentSelector = {

@@ -1,6 +1,6 @@
 // The API of `sys/hosts/self/deliver`, which the server and the agent share. See docs/design/delivery.md.
-import type { ErrorCode, ErrorSubcode } from './errors.ts';
-import type { JsonObject } from './json.ts';
+import type { ErrorCode, ErrorSubcode } from '@lockstep/contract/errors';
+import type { JsonObject } from '@lockstep/contract/json';
 import type { RolloutAssignment, RolloutRequest } from './rollout-reports.ts';
 import type { HostIdentity, ServiceDelivery } from './service-reports.ts';
 

@@ -1,6 +1,6 @@
 // The health checks that `lockstep doctor` and the console share. Each client sends the requests itself.
 import type { Containment } from '../containment-reports.ts';
-import { isJsonObject } from '../json.ts';
+import { isJsonObject } from '@lockstep/contract/json';
 import {
   createOkFinding,
   createProblemFinding,
