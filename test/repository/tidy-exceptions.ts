@@ -209,6 +209,11 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'inheritance',
+    path: 'packages/cli/src/command-properties.ts',
+    because: "Commander's commands have no field for an application's data, and are extended with a subclass",
+  },
+  {
+    rule: 'inheritance',
     path: 'packages/core/src/peers/pinned-credentials.ts',
     because: 'grpc-js accepts custom connections only from a subclass of its credentials',
   },

@@ -1,5 +1,6 @@
-import { Command } from 'commander';
+import type { Command } from 'commander';
 import { type ApiClient, createApiClient } from './api.ts';
+import { CliCommand, getCommandProperties } from './command-properties.ts';
 import { createLocalError } from './failure.ts';
 import {
   type ClientSettings,
@@ -23,14 +24,10 @@ export interface CommandSession {
 /** Creates a session from the running command's options, of which `overrides` replaces some. */
 export type SessionFactory = (command: Command, overrides?: GlobalOptions) => CommandSession;
 
-/** The commands that change or examine the node that receives them. They never move to another node. */
-const nodeCommands =
-  /^(?:(?:operator )?(?:init|unseal|seal|rekey|generate-root)|status|debug|monitor|cluster (?:join|leave))$/;
-
 export function createSessionFactory(terminal: Terminal, exitWith: (code: number) => void): SessionFactory {
   return (command, overrides) => {
     const options: GlobalOptions = { ...command.optsWithGlobals(), ...overrides };
-    const isPinned = nodeCommands.test(getCommandPath(command));
+    const { isPinned } = getCommandProperties(command);
     const settings = { ...resolveClientSettings(options, terminal), isPinned };
     return {
       api: createApiClient(settings),
@@ -59,8 +56,8 @@ export function connectToRootNamespace(connect: SessionFactory): SessionFactory 
 }
 
 /** Creates a command whose help text ends with the given examples. */
-export function command(name: string, summary: string, examples: readonly string[]): Command {
-  const cmd = new Command(name).summary(summary).description(summary);
+export function command(name: string, summary: string, examples: readonly string[]): CliCommand {
+  const cmd = new CliCommand(name).summary(summary).description(summary);
   return examples.length === 0
     ? cmd
     : cmd.addHelpText('after', `\nExamples:\n${examples.map((item) => `  ${item}`).join('\n')}`);

@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander';
 import { getCommandPath } from './command.ts';
+import { getCommandProperties } from './command-properties.ts';
 import { createLocalError } from './failure.ts';
 import type { GlobalOptions } from './settings.ts';
 
@@ -28,55 +29,15 @@ export function addGlobalOptions(program: Command): Command {
     .option('--output-policy', 'print the policy that the request needs, and do not send it');
 }
 
-const matchCommands = (...patterns: readonly string[]): RegExp => new RegExp(`^(${patterns.join('|')})$`);
-
-/**
- * The commands that consist of one request, and have no local effect before it. Only they can be previewed: for any
- * other, the output would describe a part of the work, or the work would be done.
- */
-const singleRequestCommands = matchCommands(
-  'read|write|patch|list|scan|delete|unwrap|path-help|status|database try',
-  '(kv|token|lease|auth|secrets|pki|spiffe|upgrade) (?!rollback).+',
-  'policy (write|read|list|delete|explain)',
-  'plugin (register|deregister|list|info|reload)',
-  'audit (enable|disable|list|heads)',
-  'namespace (create|list|scan|lookup|patch|lock|unlock)',
-  '(operator )?(unseal|seal|seal .+|rotate|rotate config|key-status|step-down)',
-  'cluster (members|invites?|revoke-invite|join|adopt-ca|promote|demote|remove|transfer|leave|autopilot state)',
-  'region (status|unset-primary)',
-  'operator raft (list-peers|autopilot .+)',
-);
-
-/** The commands that connect to no node, or to the nodes in their own configuration. */
-const commandsWithoutContext = matchCommands(
-  'up|dev|server|break-glass|csi-driver|completion|version|policy (test|fmt)|cluster (bootstrap|recover)|region promote',
-  '(agent|config|context|time)( .+)?|plugin( new| check)?',
-  '(operator raft )?snapshot (list|inspect|test)',
-);
-
-/** The commands whose output has one form, by that form. They ignore the format variables. */
-const commandsByFixedFormat = {
-  table: matchCommands(
-    'up|dev|server|run|csi-driver|completion|version|logout|print token|policy fmt|plugin new',
-    'agent( enroll| add-service| validate| revoke)?|config (new|add-.+|remove-user)|context (set|use|delete)',
-    '(operator raft )?snapshot (backup|test)|user password',
-  ),
-  json: matchCommands('(config )?schema|audit heads|contain export'),
-  yaml: matchCommands('export'),
-};
-
-export function findFixedFormat(cmd: Command): string | undefined {
-  return Object.entries(commandsByFixedFormat).find(([, commands]) => commands.test(getCommandPath(cmd)))?.[0];
-}
-
 /** Returns the global options that a command accepts. */
 export function listGlobalOptions(cmd: Command): readonly Option[] {
   const options = cmd.parent === null ? [] : findProgram(cmd).options;
-  const path = getCommandPath(cmd);
+  const { usesContext, fixedFormat, isSingleRequest } = getCommandProperties(cmd);
   return options.filter(({ long }) => {
-    if (long === '--context') return !commandsWithoutContext.test(path);
-    if (long === '--format') return findFixedFormat(cmd) === undefined;
-    return long?.startsWith('--output-') !== true || singleRequestCommands.test(path);
+    if (long === '--context') return usesContext;
+    if (long === '--format') return fixedFormat === undefined;
+    if (long === '--output-curl-string' || long === '--output-policy') return isSingleRequest;
+    return true;
   });
 }
 
@@ -84,10 +45,11 @@ export function listGlobalOptions(cmd: Command): readonly Option[] {
 export function requireSupportedOptions(cmd: Command): void {
   const program = findProgram(cmd);
   const { format }: GlobalOptions = program.opts();
+  const { fixedFormat } = getCommandProperties(cmd);
   const supported = listGlobalOptions(cmd);
   for (const option of program.options) {
     if (supported.includes(option) || program.getOptionValue(option.attributeName()) === undefined) continue;
-    if (option.long === '--format' && (format === 'table' || format === findFixedFormat(cmd))) continue;
+    if (option.long === '--format' && (format === 'table' || format === fixedFormat)) continue;
     const given = option.long === '--format' ? `--format=${format}` : option.long;
     throw createLocalError(`${getCommandPath(cmd)} does not support ${given}`, 'Nothing was done.');
   }

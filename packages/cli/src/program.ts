@@ -4,6 +4,7 @@ import { Command, CommanderError, Help, type Option } from 'commander';
 import { normalizeBooleanOptions } from './boolean-options.ts';
 import { connectToRootNamespace, createSessionFactory, getCommandPath } from './command.ts';
 import { commandGroups, helpHeadings } from './command-groups.ts';
+import { getCommandProperties } from './command-properties.ts';
 import {
   localErrorExitCode,
   CliError,
@@ -11,7 +12,7 @@ import {
   remoteErrorExitCode,
   RequestPreviewedError,
 } from './failure.ts';
-import { addGlobalOptions, findFixedFormat, listGlobalOptions, requireSupportedOptions } from './global-options.ts';
+import { addGlobalOptions, listGlobalOptions, requireSupportedOptions } from './global-options.ts';
 import { findFormatSetting } from './settings.ts';
 import { shortHelp } from './short-help.ts';
 import type { Terminal } from './terminal.ts';
@@ -112,7 +113,7 @@ export async function buildProgram(
 
 /** A field is printed as it is in every format, even if its value is JSON. */
 function printsYaml(cmd: Command, terminal: Terminal): boolean {
-  const isStructured = findFixedFormat(cmd) === undefined && cmd.getOptionValue('field') === undefined;
+  const isStructured = getCommandProperties(cmd).fixedFormat === undefined && cmd.getOptionValue('field') === undefined;
   return isStructured && findFormatSetting(cmd.optsWithGlobals(), terminal) === 'yaml';
 }
 
@@ -145,7 +146,8 @@ function configureCommand(cmd: Command, terminal: Terminal): void {
       visibleGlobalOptions: () => listGlobalOptions(cmd).filter(({ hidden }) => !hidden),
       formatHelp,
     });
-  if (!vaultCommandPath.test(path))
+  // The program's own options are the global ones, of which the last value always counts.
+  if (cmd.parent !== null && !usesLastOptionValue(cmd))
     for (const option of cmd.options) if (!isRepeatable(option)) rejectSecondValue(cmd, option);
   for (const inner of cmd.commands) configureCommand(inner, terminal);
 }
@@ -155,12 +157,11 @@ function formatHelp(cmd: Command, helper: Help): string {
   return new Help().formatHelp.call(helper, cmd, helper).replace(/(\nGlobal Options:\n(?:.+\n)+)([^]*)/, '$2$1');
 }
 
-/**
- * Matches the program itself, which has the global options, and the client commands of Vault's CLI. There the last
- * value of an option counts, so that a caller can override the options of a shell alias or a wrapper script.
- */
-const vaultCommandPath =
-  /^$|^(read|write|patch|list|delete|unwrap|login|monitor|kv|token|lease|secrets|namespace|audit enable|auth (enable|tune)) /;
+/** Returns true if the command, or a group that contains it, declares `usesLastOptionValue`. */
+function usesLastOptionValue(cmd: Command): boolean {
+  if (getCommandProperties(cmd).usesLastOptionValue) return true;
+  return cmd.parent !== null && usesLastOptionValue(cmd.parent);
+}
 
 /** An option collects its values if it is variadic, or if its parser takes the previous value. */
 function isRepeatable({ variadic, parseArg, argChoices }: Option): boolean {

@@ -28,6 +28,7 @@ export function buildValidateCommand(terminal: Terminal): Command {
     'lockstep config validate /etc/lockstep/cluster.yaml --node node-1',
     'lockstep config validate /etc/lockstep/node.yaml',
   ])
+    .setProperties({ usesContext: false })
     .argument('[file]', 'a node configuration or a cluster file')
     .addOption(createFileOption())
     .addOption(createRecursiveOption())

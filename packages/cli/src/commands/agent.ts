@@ -38,31 +38,33 @@ export function buildAgentCommand({ terminal, exitWith }: CommandContext): Comma
     'show each file, its version and the last error; exit with 2 unless the workloads are ready',
     ['lockstep agent status', 'lockstep agent status --wait=60s orders'],
   )
+    .setProperties({ usesContext: false })
     .argument('[workloads...]', 'the workloads or services to show (default: all)')
     .option('--wait <duration>', 'first wait this long for the files; ignores the reload and health commands')
     .action(withOptions(async (options, names) => exitWith(await printStatus(terminal, options, names))));
-  const validate = command('validate', 'check the configuration, without contacting the cluster', []).action(
-    withOptions(async ({ config }) => {
-      const { workloads, services } = readAgentConfig(config);
-      terminal.print(`${config} is valid. Workloads: ${workloads.length}. Services: ${services.length}.\n`);
-      for (const { name, note } of services) if (note !== undefined) terminal.print(`${name}: ${note}.\n`);
-    }),
-  );
-  const revoke = command(
-    'revoke',
-    "stop the agent, delete the workloads' files, and revoke every lease and token",
-    [],
-  ).action(
-    withOptions(async (options) => {
-      const settings = readAgentSettings(options.config);
-      const { revokeAgent } = await import('@lockstep/agent/daemon/agent');
-      await revokeAgent(settings, buildEnvironment(terminal, options, settings));
-      terminal.print("Success! The agent's leases and tokens are revoked.\n");
-    }),
-  );
+  const validate = command('validate', 'check the configuration, without contacting the cluster', [])
+    .setProperties({ usesContext: false, fixedFormat: 'table' })
+    .action(
+      withOptions(async ({ config }) => {
+        const { workloads, services } = readAgentConfig(config);
+        terminal.print(`${config} is valid. Workloads: ${workloads.length}. Services: ${services.length}.\n`);
+        for (const { name, note } of services) if (note !== undefined) terminal.print(`${name}: ${note}.\n`);
+      }),
+    );
+  const revoke = command('revoke', "stop the agent, delete the workloads' files, and revoke every lease and token", [])
+    .setProperties({ usesContext: false, fixedFormat: 'table' })
+    .action(
+      withOptions(async (options) => {
+        const settings = readAgentSettings(options.config);
+        const { revokeAgent } = await import('@lockstep/agent/daemon/agent');
+        await revokeAgent(settings, buildEnvironment(terminal, options, settings));
+        terminal.print("Success! The agent's leases and tokens are revoked.\n");
+      }),
+    );
   return command('agent', "deliver secrets and certificates to this machine's workloads", [
     'lockstep agent --config agent.yaml',
   ])
+    .setProperties({ usesContext: false, fixedFormat: 'table' })
     .option('--config <file>', 'the configuration; SIGHUP reads it again', '/etc/lockstep/agent.yaml')
     .action(withOptions((options) => runAgent(terminal, options)))
     .addCommand(buildEnrollCommand(terminal))
@@ -77,6 +79,7 @@ function buildEnrollCommand(terminal: Terminal): Command {
     'lockstep agent enroll --service orders',
     'lockstep agent enroll --config agent.yaml @token.txt',
   ])
+    .setProperties({ usesContext: false, fixedFormat: 'table' })
     .argument('[token]', 'the token, or @FILE (default: read it from stdin)')
     .option(
       '--service <name>',
@@ -93,6 +96,7 @@ function buildAddServiceCommand(terminal: Terminal): Command {
     'lockstep agent add-service shop-orders -- /opt/orders/bin/server --port 8000',
     "lockstep agent add-service shop-orders --health='curl -fs localhost:8000' -- python3 /opt/orders/app.py",
   ])
+    .setProperties({ usesContext: false, fixedFormat: 'table' })
     .argument('<name>', 'the service; its unit and its Unix user get the same name')
     .argument('<command...>', 'the program and its arguments, after --')
     .option('--env <name=value>', 'set a variable that is not secret; repeatable', collectRepeatedOption)

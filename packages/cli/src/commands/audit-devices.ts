@@ -21,6 +21,7 @@ function enableCommand(connect: SessionFactory): Command {
     'lockstep audit enable file file_path=/var/log/lockstep/devices/second.log',
     'lockstep audit enable --path=siem socket address=siem.example.com:514',
   ])
+    .setProperties({ isSingleRequest: true, usesLastOptionValue: true })
     .argument('<type>', 'file, http, socket, syslog')
     .argument('[key=value...]', "the device's options")
     .option('--path <name>', 'the device name (default: the type)')
@@ -41,6 +42,7 @@ function enableCommand(connect: SessionFactory): Command {
 
 function disableCommand(connect: SessionFactory): Command {
   return command('disable', 'disable an audit device on every node', ['lockstep audit disable siem'])
+    .setProperties({ isSingleRequest: true })
     .argument('<path>')
     .action(async (input: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
@@ -52,8 +54,9 @@ function disableCommand(connect: SessionFactory): Command {
 }
 
 function listCommand(connect: SessionFactory): Command {
-  return command('list', 'list audit devices', ['lockstep audit list']).action(
-    async (_options: object, self: Command) => {
+  return command('list', 'list audit devices', ['lockstep audit list'])
+    .setProperties({ isSingleRequest: true })
+    .action(async (_options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
       const { data = {} } = await api.call('read', 'sys/audit');
       const rows = Object.entries(data).map(([path, device]) => {
@@ -68,6 +71,5 @@ function listCommand(connect: SessionFactory): Command {
           ? formatJson(data)
           : formatMultiColumnTable(['Path', 'Type', 'Writes to', 'Description'], rows),
       );
-    },
-  );
+    });
 }

@@ -14,10 +14,12 @@ import type { Terminal } from '../terminal.ts';
 export function buildAuditHeadsCommand(connect: SessionFactory): Command {
   return command('heads', 'show the latest audit line of each node and device, for use with audit verify --heads', [
     'lockstep audit heads > heads.json',
-  ]).action(async (_options: object, self: Command) => {
-    const { api, terminal } = connect(self);
-    terminal.print(formatJson((await api.call('read', 'sys/audit-heads')).data ?? {}));
-  });
+  ])
+    .setProperties({ isSingleRequest: true, fixedFormat: 'json' })
+    .action(async (_options: object, self: Command) => {
+      const { api, terminal } = connect(self);
+      terminal.print(formatJson((await api.call('read', 'sys/audit-heads')).data ?? {}));
+    });
 }
 
 export interface AuditChainHeadSourceFlags {

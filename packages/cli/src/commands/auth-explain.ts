@@ -24,6 +24,7 @@ export function buildAuthExplainCommand(connect: SessionFactory): Command {
     'lockstep auth explain --role=web',
     'lockstep auth explain 0b1f6c1e-5a0c-4d53-9d0b-7c1f0e6a2b34',
   ])
+    .setProperties({ isSingleRequest: true })
     .argument('[request-id]', 'show only this login, with all its fields')
     .option('--role <name>', 'only logins with this role')
     .option('--user <name>', 'only logins of this user')

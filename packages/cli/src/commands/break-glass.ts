@@ -3,6 +3,7 @@ import type { StartConfig } from '@lockstep/server/node/config/config';
 import { type Command, Option } from 'commander';
 import { type ApiClient, createApiClient } from '../api.ts';
 import { command } from '../command.ts';
+import type { CliCommand } from '../command-properties.ts';
 import { createLocalError } from '../failure.ts';
 import { formatJson, formatValue } from '../output.ts';
 import { type GlobalOptions, resolveClientSettings, resolveOutputFormat } from '../settings.ts';
@@ -22,19 +23,21 @@ export function buildBreakGlassCommand(terminal: Terminal): Command {
     'break-glass',
     "generate a one-hour root token on a node's machine, if there are no key shares",
     ['lockstep break-glass -f /etc/lockstep/cluster.yaml', 'lockstep break-glass --config /etc/lockstep/node.json'],
-  ).action(async (_options: object, self: Command) => {
-    const options: LocalNodeOptions = self.optsWithGlobals();
-    const format = resolveOutputFormat(options, terminal);
-    const token = await requestToken(options, terminal).catch((error: unknown) => {
-      throw error instanceof LockstepError ? createLocalError(error.message) : error;
+  )
+    .setProperties({ usesContext: false })
+    .action(async (_options: object, self: Command) => {
+      const options: LocalNodeOptions = self.optsWithGlobals();
+      const format = resolveOutputFormat(options, terminal);
+      const token = await requestToken(options, terminal).catch((error: unknown) => {
+        throw error instanceof LockstepError ? createLocalError(error.message) : error;
+      });
+      terminal.print(format === 'json' ? formatJson({ token }) : `${token}\n`);
+      terminal.printError('This root token expires in one hour. Revoke it sooner with: lockstep token revoke --self\n');
     });
-    terminal.print(format === 'json' ? formatJson({ token }) : `${token}\n`);
-    terminal.printError('This root token expires in one hour. Revoke it sooner with: lockstep token revoke --self\n');
-  });
 }
 
 /** Like `command`, with the {@link LocalNodeOptions}. */
-export function localNodeCommand(...definition: Parameters<typeof command>): Command {
+export function localNodeCommand(...definition: Parameters<typeof command>): CliCommand {
   return command(...definition)
     .addOption(new Option('--config <file>', "the running node's configuration").conflicts(['file', 'node']))
     .option('-f, --file <file>', 'the cluster file of the running node')

@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { isJsonObject } from '@lockstep/contract/json';
 import type { NodeResponse } from '../api.ts';
 import { command, type SessionFactory } from '../command.ts';
+import type { CliCommand } from '../command-properties.ts';
 import { formatTable, formatValue, printResponse, type TableRow } from '../output.ts';
 
 interface RotationOptions {
@@ -14,7 +15,7 @@ interface RotationOptions {
 
 /** Builds the `lockstep pki rotation` command. Each subcommand prints the status of the rotation. */
 export function buildPkiRotationCommand(connect: SessionFactory): Command {
-  const subcommand = (name: string, summary: string, examples: readonly string[] = []): Command =>
+  const subcommand = (name: string, summary: string, examples: readonly string[] = []): CliCommand =>
     addMountOptions(command(name, summary, examples), 'pki');
   const run = (self: Command, step: string, fields: JsonObject = {}): Promise<void> =>
     printRotation(connect, self, { step, fields });
@@ -22,10 +23,16 @@ export function buildPkiRotationCommand(connect: SessionFactory): Command {
     'lockstep write pki/config/rotation enabled=true ttl=8760h',
     'lockstep pki rotation status',
   ])
+    .setProperties({ isSingleRequest: true })
     .addCommand(buildStatusCommand(connect, 'pki'))
-    .addCommand(subcommand('start', 'prepare the next CA now').action((_options, self: Command) => run(self, 'start')))
+    .addCommand(
+      subcommand('start', 'prepare the next CA now')
+        .setProperties({ isSingleRequest: true })
+        .action((_options, self: Command) => run(self, 'start')),
+    )
     .addCommand(
       subcommand('activate', 'make the prepared CA the default issuer now')
+        .setProperties({ isSingleRequest: true })
         .option('--force', 'activate a new root early although its predecessor has a max_path_length')
         .action(({ force }: RotationOptions, self: Command) => run(self, 'activate', { force })),
     )
@@ -33,6 +40,7 @@ export function buildPkiRotationCommand(connect: SessionFactory): Command {
       subcommand('taint', 'replace a CA whose key is compromised, and revoke it', [
         'lockstep pki rotation taint default --grace-period=30m',
       ])
+        .setProperties({ isSingleRequest: true })
         .argument('<issuer>', 'a name, an ID, or "default"')
         .option('--grace-period <duration>', 'time for clients to renew before the revocation (default: 10m)')
         .action((issuer: string, { gracePeriod }: RotationOptions, self: Command) =>
@@ -47,24 +55,24 @@ export function buildSpiffeCommand(connect: SessionFactory): Command {
   const taint = addMountOptions(
     command('taint', 'replace all keys at once, which invalidates every SVID', []),
     'spiffe',
-  );
+  )
+    .setProperties({ isSingleRequest: true })
+    .action((_options, self: Command) => printRotation(connect, self, { step: 'taint', fields: {} }));
   return command('spiffe', 'manage the keys of a SPIFFE trust domain', examples).addCommand(
     command('rotation', 'follow and control the automatic rotation of the keys', examples)
+      .setProperties({ isSingleRequest: true })
       .addCommand(buildStatusCommand(connect, 'spiffe'))
-      .addCommand(
-        taint.action((_options, self: Command) => printRotation(connect, self, { step: 'taint', fields: {} })),
-      ),
+      .addCommand(taint),
   );
 }
 
 function buildStatusCommand(connect: SessionFactory, defaultMount: string): Command {
-  return addMountOptions(
-    command('status', 'show the stage, the next step and what delays it', []),
-    defaultMount,
-  ).action((_options, self: Command) => printRotation(connect, self));
+  return addMountOptions(command('status', 'show the stage, the next step and what delays it', []), defaultMount)
+    .setProperties({ isSingleRequest: true })
+    .action((_options, self: Command) => printRotation(connect, self));
 }
 
-const addMountOptions = (subcommand: Command, defaultMount: string): Command =>
+const addMountOptions = (subcommand: CliCommand, defaultMount: string): CliCommand =>
   subcommand
     .option('--mount <path>', 'where the engine is mounted', defaultMount)
     .option('--field <name>', 'print only this field');

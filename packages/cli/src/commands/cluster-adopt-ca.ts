@@ -16,6 +16,7 @@ export function buildAdoptCaCommand(connect: SessionFactory): Command {
   return command('adopt-ca', 'after a restore into a new cluster, use the CA that hosts and clients already trust', [
     'lockstep cluster adopt-ca ca.pem',
   ])
+    .setProperties({ isSingleRequest: true })
     .argument('<file>', "the old cluster's CA certificate; the restored snapshot has its key")
     .action(async (file: string, _options: object, self: Command) => {
       const { api, settings, format, terminal } = connect(self);

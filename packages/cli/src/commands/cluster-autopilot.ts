@@ -32,12 +32,12 @@ export function buildRaftAutopilotCommand(connect: SessionFactory): Command {
 }
 
 function getConfig(connect: SessionFactory): Command {
-  return command('get-config', 'show the settings', ['lockstep operator raft autopilot get-config']).action(
-    async (_options: object, self: Command) => {
+  return command('get-config', 'show the settings', ['lockstep operator raft autopilot get-config'])
+    .setProperties({ isSingleRequest: true })
+    .action(async (_options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
       printResponse(terminal, await api.call('read', configuration), { format, done: '' });
-    },
-  );
+    });
 }
 
 /** API field names, keyed by Commander option name. */
@@ -53,7 +53,7 @@ const settings: { readonly [option: string]: string } = {
 function setConfig(connect: SessionFactory): Command {
   const cmd = command('set-config', 'change the given settings', [
     'lockstep operator raft autopilot set-config --server-stabilization-time=30s',
-  ]);
+  ]).setProperties({ isSingleRequest: true });
   for (const name of Object.values(settings))
     cmd.option(`--${name.replaceAll('_', '-')} <value>`, 'see lockstep cluster autopilot config');
   return cmd.action(async (options: { readonly [option: string]: string }, self: Command) => {
@@ -69,11 +69,13 @@ function state(connect: SessionFactory): Command {
   return command('state', 'show member health as the leader sees it', [
     'lockstep cluster autopilot state',
     'lockstep cluster autopilot state --format=json',
-  ]).action(async (_options: object, self: Command) => {
-    const { api, format, terminal } = connect(self);
-    const { data = {}, body } = await api.call('read', 'sys/storage/raft/autopilot/state');
-    terminal.print(format === 'json' ? formatJson(body) : formatState(data));
-  });
+  ])
+    .setProperties({ isSingleRequest: true })
+    .action(async (_options: object, self: Command) => {
+      const { api, format, terminal } = connect(self);
+      const { data = {}, body } = await api.call('read', 'sys/storage/raft/autopilot/state');
+      terminal.print(format === 'json' ? formatJson(body) : formatState(data));
+    });
 }
 
 function formatState(data: JsonObject): string {

@@ -22,6 +22,7 @@ export function buildBootstrapCommand(terminal: Terminal): Command {
       'lockstep cluster bootstrap --config /etc/lockstep/node.json --dry-run',
     ],
   )
+    .setProperties({ usesContext: false })
     .alias('found')
     .requiredOption('--config <file>', "the node's configuration")
     .option('--dry-run', 'only check whether the cluster can be created')

@@ -33,6 +33,7 @@ export function buildRecoverCommand(terminal: Terminal): Command {
     'lockstep cluster recover -f /etc/lockstep/cluster.yaml --dry-run',
     'lockstep cluster recover --config /etc/lockstep/node.json --yes-lose-unreplicated-writes',
   ])
+    .setProperties({ usesContext: false })
     .option('-f, --file <file>', 'the cluster file')
     .option('--node <name>', "this node's name in the cluster file (default: chosen by hostname)")
     .option('--config <file>', "the node's configuration")

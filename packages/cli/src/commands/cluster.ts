@@ -63,6 +63,7 @@ function members(connect: SessionFactory): Command {
     'lockstep cluster members --format=json',
     'lockstep cluster members --wait=2m --voters=3',
   ])
+    .setProperties({ isSingleRequest: true })
     .addOption(createWaitOption('every member is healthy, or --voters is met; exit with 2 otherwise'))
     .option('--voters <count>', 'exit with 2 unless at least this many voters are healthy', parseWholeNumber)
     .action(async (options: WaitOptions & { readonly voters?: number }, self: Command) => {
@@ -131,6 +132,7 @@ function invite(connect: SessionFactory): Command {
     'lockstep cluster invite --ttl=15m --note="node-4, rack 2"',
     'lockstep cluster invite --dry-run',
   ])
+    .setProperties({ isSingleRequest: true })
     .option(
       '--ttl <duration>',
       'how long the token is valid (default: an hour; maximum: a week); it ends with your own token',
@@ -155,26 +157,29 @@ function invites(connect: SessionFactory): Command {
   return command('invites', 'list invitations, including used ones', [
     'lockstep cluster invites',
     'lockstep cluster invites --format=json',
-  ]).action(async (_options: object, self: Command) => {
-    const { api, format, terminal } = connect(self);
-    const response = await api.call('list', 'sys/cluster/invites');
-    if (format === 'json') {
-      terminal.print(formatJson(response.body));
-      return;
-    }
-    const info = getObjectField(response.data ?? {}, 'key_info') ?? {};
-    const rows = Object.entries(info).map(([id, value]) => {
-      const invitation = isJsonObject(value) ? value : {};
-      const end = invitation['ended'] === true ? 'ended' : formatValue(invitation['expires_at']);
-      const use = invitation['used_by'] === '' ? 'nobody' : formatValue(invitation['used_by']);
-      return [id, end, use, formatValue(invitation['note'])];
+  ])
+    .setProperties({ isSingleRequest: true })
+    .action(async (_options: object, self: Command) => {
+      const { api, format, terminal } = connect(self);
+      const response = await api.call('list', 'sys/cluster/invites');
+      if (format === 'json') {
+        terminal.print(formatJson(response.body));
+        return;
+      }
+      const info = getObjectField(response.data ?? {}, 'key_info') ?? {};
+      const rows = Object.entries(info).map(([id, value]) => {
+        const invitation = isJsonObject(value) ? value : {};
+        const end = invitation['ended'] === true ? 'ended' : formatValue(invitation['expires_at']);
+        const use = invitation['used_by'] === '' ? 'nobody' : formatValue(invitation['used_by']);
+        return [id, end, use, formatValue(invitation['note'])];
+      });
+      terminal.print(formatFittedTable(['Id', 'Ends', 'Used by', 'Note'], rows));
     });
-    terminal.print(formatFittedTable(['Id', 'Ends', 'Used by', 'Note'], rows));
-  });
 }
 
 function revoke(connect: SessionFactory): Command {
   return command('revoke-invite', 'revoke an invitation', ['lockstep cluster revoke-invite 0123456789abcdef'])
+    .setProperties({ isSingleRequest: true })
     .argument('<id>', 'the id from lockstep cluster invites')
     .action(async (id: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
@@ -188,6 +193,7 @@ function join(connect: SessionFactory): Command {
     'lockstep cluster join token --address=https://node-4.example.com:8200 --tls-skip-verify',
     'lockstep cluster join - < token',
   ])
+    .setProperties({ isSingleRequest: true, isPinned: true })
     .argument('<file>', 'the file with the token; - reads stdin')
     .option('--dry-run', 'only check that the members in the token are reachable and belong to the cluster')
     .addOption(createWaitOption('the node has started'))
@@ -230,7 +236,7 @@ export function buildMembershipChangeCommand(
     command(spec.name, spec.summary, [
       `lockstep cluster ${route} node-3`,
       `lockstep cluster ${route} node-3 --dry-run`,
-    ]),
+    ]).setProperties({ isSingleRequest: true }),
   )
     .argument('<node>', "the node's id or name")
     .action(async (node: string, options: ChangeOptions, self: Command) => {
@@ -245,7 +251,7 @@ function leave(connect: SessionFactory): Command {
     command('leave', 'have the addressed node transfer leadership and leave the cluster permanently', [
       'lockstep cluster leave --address=https://node-3.example.com:8200',
       'lockstep cluster leave --dry-run',
-    ]),
+    ]).setProperties({ isSingleRequest: true, isPinned: true }),
   ).action(async (options: ChangeOptions, self: Command) => {
     const session = connect(self);
     const response = await session.api.call('write', 'sys/cluster/leave', changeFields(options));
@@ -258,6 +264,7 @@ function transfer(connect: SessionFactory): Command {
     'lockstep cluster transfer',
     'lockstep cluster transfer node-2',
   ])
+    .setProperties({ isSingleRequest: true })
     .argument('[node]', "the node's id or name")
     .option('--dry-run', 'only show which voters could take over')
     .action(async (node: string | undefined, options: { readonly dryRun?: boolean }, self: Command) => {

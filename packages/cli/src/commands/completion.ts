@@ -10,6 +10,7 @@ export function buildCompletionCommand(terminal: Terminal): Command {
     'source <(lockstep completion zsh)     # in ~/.zshrc, after compinit',
     'lockstep completion fish > ~/.config/fish/completions/lockstep.fish',
   ])
+    .setProperties({ usesContext: false, fixedFormat: 'table' })
     .addArgument(new Argument('<shell>').choices([...completionScripts.keys()]))
     .action((shell: string) => terminal.print(completionScripts.get(shell) ?? ''));
 }

@@ -164,6 +164,7 @@ function exportRecord(connect: SessionFactory): Command {
   return command('export', 'print a containment as an incident record in JSON, with all its items', [
     'lockstep contain export web-1 > incident.json',
   ])
+    .setProperties({ fixedFormat: 'json' })
     .argument('<containment>', selectorHelp)
     .action(async (argument: string, _options: object, self: Command) => {
       const { api, terminal } = connect(self);

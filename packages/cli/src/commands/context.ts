@@ -26,6 +26,7 @@ export function buildContextCommand(terminal: Terminal): Command {
     'lockstep context use prod',
     'lockstep kv get --context=staging secret/app',
   ])
+    .setProperties({ usesContext: false })
     .addCommand(set(terminal))
     .addCommand(use(terminal))
     .addCommand(list(terminal))
@@ -37,6 +38,7 @@ function set({ homeDirectory: home, print, printError }: Terminal): Command {
     'lockstep context set prod --address=https://lockstep.example.com:8200 --ca-cert=ca.pem',
     'lockstep context set prod --namespace=shop',
   ])
+    .setProperties({ usesContext: false, fixedFormat: 'table' })
     .argument('<context>')
     .option('--tls-server-name <name>', "the name in the node's certificate, if it is not that of the address")
     .action((name: string, _options: object, self: Command) => {
@@ -84,6 +86,7 @@ function use({ homeDirectory: home, environment, print, printError }: Terminal):
     'lockstep context use prod',
     'lockstep context use --none',
   ])
+    .setProperties({ usesContext: false, fixedFormat: 'table' })
     .argument('[context]')
     .option('--none', 'use no context')
     .action((name: string | undefined, { none = false }: { readonly none?: boolean }) => {
@@ -99,8 +102,9 @@ function use({ homeDirectory: home, environment, print, printError }: Terminal):
 
 function list(terminal: Terminal): Command {
   const { homeDirectory: home } = terminal;
-  return command('list', 'list the contexts; * marks the one chosen with context use', []).action(
-    (_options: object, self: Command) => {
+  return command('list', 'list the contexts; * marks the one chosen with context use', [])
+    .setProperties({ usesContext: false })
+    .action((_options: object, self: Command) => {
       const contexts = listContextNames(home).map((name) => {
         const { address, namespace = '', token } = readContext(home, name);
         const current = name === readCurrentContextName(home);
@@ -117,14 +121,14 @@ function list(terminal: Terminal): Command {
         hasToken ? 'yes' : 'no',
       ]);
       terminal.print(formatFittedTable(['', 'Name', 'Address', 'Namespace', 'Token'], rows));
-    },
-  );
+    });
 }
 
 function remove({ homeDirectory: home, print }: Terminal): Command {
   return command('delete', 'delete a context and its stored token; run logout first to revoke the token', [
     'lockstep context delete staging',
   ])
+    .setProperties({ usesContext: false, fixedFormat: 'table' })
     .argument('<context>')
     .action((name: string) => {
       deleteContext(home, name);

@@ -14,6 +14,7 @@ export function buildCsiDriverCommand(terminal: Terminal): Command {
   return command('csi-driver', "deliver secrets and certificates to a Kubernetes node's pods; the Helm chart runs it", [
     'lockstep csi-driver --node-name=node-1 --spiffe=spiffe/role/pods',
   ])
+    .setProperties({ usesContext: false, fixedFormat: 'table' })
     .requiredOption('--node-name <name>', "the node's name in Kubernetes")
     .option('--name <name>', 'the name of the CSIDriver object', 'csi.lockstep')
     .option('--kubelet-directory <path>', "the kubelet's root directory", '/var/lib/kubelet')

@@ -13,6 +13,7 @@ export function buildDatabaseCommand(connect: SessionFactory, exitWith: (code: n
       'lockstep database try postgresql app',
       'lockstep database try --mount=db postgresql app',
     ])
+      .setProperties({ isSingleRequest: true })
       .argument('<connection>')
       .argument('<role>')
       .option('--mount <path>', 'where the engine is mounted', 'database')

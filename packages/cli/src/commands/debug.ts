@@ -35,6 +35,7 @@ export function buildDebugCommand(connect: SessionFactory): Command {
     'lockstep debug',
     'journalctl -u lockstep -o cat -n 20000 | lockstep debug -f /etc/lockstep/cluster.yaml --log-file=- --metrics-token-file=metrics-token',
   ])
+    .setProperties({ isPinned: true })
     .option('--output <file>', 'the archive to create (default: lockstep-debug-TIME.tar.gz)')
     .option('--node <url>', 'also collect from this node; repeatable', (url, urls?: readonly string[]) => [
       ...(urls ?? []),

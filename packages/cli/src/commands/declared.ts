@@ -87,17 +87,18 @@ export function buildClusterFileCommands(createSession: SessionFactory): readonl
     command('export', 'print the current configuration as a cluster file, without secrets', [
       'lockstep export > cluster.yaml',
     ])
+      .setProperties({ fixedFormat: 'yaml' })
       .option('--no-recursive', 'omit the contents of child namespaces')
       .action(async ({ recursive }: { readonly recursive: boolean }, self: Command) => {
         const session = connect(self);
         session.terminal.print(await exportClusterFile(session.api, { isRecursive: recursive }));
       }),
-    command('schema', 'print a JSON Schema for cluster files, for editors', [
-      'lockstep schema > cluster.schema.json',
-    ]).action(async (_: object, self: Command) => {
-      const session = connect(self);
-      session.terminal.print(formatJson(await buildClusterFileSchema(session.api)));
-    }),
+    command('schema', 'print a JSON Schema for cluster files, for editors', ['lockstep schema > cluster.schema.json'])
+      .setProperties({ fixedFormat: 'json' })
+      .action(async (_: object, self: Command) => {
+        const session = connect(self);
+        session.terminal.print(formatJson(await buildClusterFileSchema(session.api)));
+      }),
   ];
 }
 

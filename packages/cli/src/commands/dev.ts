@@ -34,6 +34,7 @@ export function buildDevCommand(terminal: Terminal): Command {
     'lockstep dev --json cluster.json',
     'lockstep dev -f cluster.yaml',
   ])
+    .setProperties({ usesContext: false, fixedFormat: 'table' })
     .option('--nodes <number>', 'the number of nodes', parseWholeNumber, 3)
     .option('--dir <folder>', 'the data directory (default: a temporary one, deleted on exit)')
     .option('--base-port <port>', 'the first port; other ports are chosen if it is in use', parseWholeNumber, 8200)

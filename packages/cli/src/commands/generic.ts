@@ -19,6 +19,7 @@ export function buildReadWriteCommands(connect: SessionFactory): readonly Comman
     'lockstep read pki/roles/web',
     'lockstep read --field=ttl auth/token/lookup-self',
   ])
+    .setProperties({ isSingleRequest: true, usesLastOptionValue: true })
     .argument('<path>')
     .argument('[key=value...]', 'parameters')
     .option('--field <name>', 'print only this field')
@@ -32,6 +33,7 @@ export function buildReadWriteCommands(connect: SessionFactory): readonly Comman
     'lockstep write sys/policies/acl/ops policy=@ops.hcl',
     'lockstep write -f sys/seal',
   ])
+    .setProperties({ isSingleRequest: true, usesLastOptionValue: true })
     .argument('<path>')
     .argument('[key=value...]', 'fields; key=@file, key=- (stdin), @file.json')
     .option('-f, --force', 'write without any fields')
@@ -56,7 +58,12 @@ export function buildReadWriteCommands(connect: SessionFactory): readonly Comman
 }
 
 function remove(connect: SessionFactory): Command {
-  return addImpactOptions(command('delete', 'delete any path', ['lockstep delete pki/roles/web']))
+  return addImpactOptions(
+    command('delete', 'delete any path', ['lockstep delete pki/roles/web']).setProperties({
+      isSingleRequest: true,
+      usesLastOptionValue: true,
+    }),
+  )
     .argument('<path>')
     .argument('[key=value...]', 'parameters')
     .action(async (path: string, args: string[], options: ImpactOptions, self: Command) => {
@@ -72,6 +79,7 @@ function remove(connect: SessionFactory): Command {
 function listCommands(connect: SessionFactory): readonly Command[] {
   const listing = (operation: 'list' | 'scan', summary: string, examples: readonly string[]): Command =>
     command(operation, summary, examples)
+      .setProperties({ isSingleRequest: true, usesLastOptionValue: operation === 'list' })
       .argument('<path>')
       .argument('[key=value...]', 'parameters')
       .option('--detailed', 'also print what the response says about each key')
@@ -100,6 +108,7 @@ function listCommands(connect: SessionFactory): readonly Command[] {
 
 function patch(connect: SessionFactory): Command {
   return command('patch', 'change some fields of any path', ['lockstep patch pki/roles/web ttl=1h'])
+    .setProperties({ isSingleRequest: true, usesLastOptionValue: true })
     .argument('<path>')
     .argument('<key=value...>', 'fields; key=@file, key=- (stdin), @file.json')
     .option('--field <name>', 'print only this field')
@@ -118,6 +127,7 @@ function pathHelp(connect: SessionFactory): Command {
     'lockstep path-help pki',
     'lockstep path-help pki/roles/web',
   ])
+    .setProperties({ isSingleRequest: true })
     .argument('<path>')
     .action(async (path: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);

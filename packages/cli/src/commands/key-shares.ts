@@ -42,6 +42,7 @@ function rekey(connect: SessionFactory): Command {
     'lockstep rekey --verify --nonce=$VERIFICATION_NONCE',
     'lockstep rekey --status',
   ])
+    .setProperties({ isPinned: true })
     .argument(...keyArgument)
     .option('--init', 'start a rekey, and print the nonce that each share holder needs')
     .option('--key-shares <number>', 'the number of key shares to generate', parseWholeNumber, 5)
@@ -99,6 +100,7 @@ function generateRoot(connect: SessionFactory): Command {
     'lockstep generate-root --nonce=$NONCE',
     'lockstep generate-root --decode=$ENCODED_TOKEN --otp=$OTP',
   ])
+    .setProperties({ isPinned: true })
     .argument(...keyArgument)
     .option('--init', 'start, and print the nonce for share holders and the one-time password that decodes the token')
     .option('--nonce <nonce>', 'the nonce of the operation (default: the one in progress)')

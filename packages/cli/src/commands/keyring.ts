@@ -13,11 +13,13 @@ function rotate(connect: SessionFactory): Command {
     'lockstep rotate',
     'lockstep rotate config',
     'lockstep rotate config interval=2160h',
-  ]).action(async (_options: object, self: Command) => {
-    const { api, format, terminal } = connect(self);
-    const response = await api.call('write', 'sys/rotate');
-    printResponse(terminal, response, { format, done: 'Success! The keyring has a new key.' });
-  });
+  ])
+    .setProperties({ isSingleRequest: true })
+    .action(async (_options: object, self: Command) => {
+      const { api, format, terminal } = connect(self);
+      const response = await api.call('write', 'sys/rotate');
+      printResponse(terminal, response, { format, done: 'Success! The keyring has a new key.' });
+    });
   return cmd.addCommand(rotateConfig(connect));
 }
 
@@ -26,6 +28,7 @@ function rotateConfig(connect: SessionFactory): Command {
     'lockstep rotate config',
     'lockstep rotate config interval=2160h max_operations=1000000000 enabled=true',
   ])
+    .setProperties({ isSingleRequest: true })
     .argument('[settings...]', 'name=value: enabled, interval (24h at least, or 0), max_operations')
     .action(async (settings: readonly string[], _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
@@ -38,22 +41,22 @@ function rotateConfig(connect: SessionFactory): Command {
 }
 
 function keyStatus(connect: SessionFactory): Command {
-  return command('key-status', 'show the status of the active encryption key', ['lockstep key-status']).action(
-    async (_options: object, self: Command) => {
+  return command('key-status', 'show the status of the active encryption key', ['lockstep key-status'])
+    .setProperties({ isSingleRequest: true })
+    .action(async (_options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
       printResponse(terminal, await api.call('read', 'sys/key-status'), { format, done: '' });
-    },
-  );
+    });
 }
 
 function stepDown(connect: SessionFactory): Command {
-  return command('step-down', 'make the leader transfer leadership to another node', ['lockstep step-down']).action(
-    async (_options: object, self: Command) => {
+  return command('step-down', 'make the leader transfer leadership to another node', ['lockstep step-down'])
+    .setProperties({ isSingleRequest: true })
+    .action(async (_options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
       printResponse(terminal, await api.call('write', 'sys/step-down'), {
         format,
         done: 'Success! The leader stepped down.',
       });
-    },
-  );
+    });
 }

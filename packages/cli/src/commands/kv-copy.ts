@@ -11,6 +11,7 @@ export function buildKvCopyCommand(connect: SessionFactory, verb: 'move' | 'copy
     `lockstep kv ${verb} secret/app/db secret/shop/db`,
     `lockstep kv ${verb} -r --mount=secret app shop`,
   ])
+    .setProperties({ isSingleRequest: true })
     .argument('<target>', 'the new path, in the same mount; it must not exist')
     .option('-r, --recursive', 'treat both paths as folders')
     .action(

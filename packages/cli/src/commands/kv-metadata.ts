@@ -20,6 +20,7 @@ interface PutOptions extends KvMountOption {
 /** Builds the `lockstep kv metadata` command, which manages a secret's versions and settings. */
 export function buildKvMetadataCommand(connect: SessionFactory): Command {
   return command('metadata', "manage a secret's versions and settings", [])
+    .setProperties({ isSingleRequest: true })
     .addCommand(get(connect))
     .addCommand(put(connect))
     .addCommand(patch(connect))
@@ -27,8 +28,9 @@ export function buildKvMetadataCommand(connect: SessionFactory): Command {
 }
 
 function get(connect: SessionFactory): Command {
-  return createKvSubcommand('get', 'show versions and settings', ['lockstep kv metadata get secret/app/db']).action(
-    async (path: string, options: KvMountOption, self: Command) => {
+  return createKvSubcommand('get', 'show versions and settings', ['lockstep kv metadata get secret/app/db'])
+    .setProperties({ isSingleRequest: true })
+    .action(async (path: string, options: KvMountOption, self: Command) => {
       const session = connect(self);
       const response = await session.api.call('read', await resolveKvV2Path(session, 'metadata', path, options));
       if (session.format === 'json' || response.data === undefined) {
@@ -42,8 +44,7 @@ function get(connect: SessionFactory): Command {
           session.terminal.print(
             `\n====== Version ${version} ======\n${formatTable(toSortedRows(flattenAuthor(metadata)))}`,
           );
-    },
-  );
+    });
 }
 
 function flattenAuthor({ created_by: author, ...version }: JsonObject): JsonObject {
@@ -55,14 +56,16 @@ function flattenAuthor({ created_by: author, ...version }: JsonObject): JsonObje
 function put(connect: SessionFactory): Command {
   const base = createKvSubcommand('put', 'change settings', [
     'lockstep kv metadata put --max-versions=5 --custom-metadata=owner=ops secret/app/db',
-  ]);
+  ]).setProperties({ isSingleRequest: true });
   return withSettings(base, connect, 'write');
 }
 
 function patch(connect: SessionFactory): Command {
   const base = createKvSubcommand('patch', 'change the settings of an existing secret, and merge its custom metadata', [
     'lockstep kv metadata patch --rotation-period=90d secret/app/db',
-  ]).option('--remove-custom-metadata <key>', 'can be repeated', collectRepeatedOption);
+  ])
+    .setProperties({ isSingleRequest: true })
+    .option('--remove-custom-metadata <key>', 'can be repeated', collectRepeatedOption);
   return withSettings(base, connect, 'patch');
 }
 
@@ -106,14 +109,16 @@ function buildFields(options: PutOptions): { [name: string]: Json } {
 function remove(connect: SessionFactory): Command {
   return createKvSubcommand('delete', 'permanently delete a secret and all its versions', [
     'lockstep kv metadata delete secret/app/db',
-  ]).action(async (path: string, options: KvMountOption & ImpactOptions, self: Command) => {
-    const session = connect(self);
-    const target = await resolveKvV2Path(session, 'metadata', path, options);
-    if (!(await approveChange(session, { operation: 'delete', path: target }, options))) return;
-    const response = await session.api.call('delete', target);
-    printResponse(session.terminal, response, {
-      format: session.format,
-      done: `Success! Data deleted (if it existed) at: ${path}`,
+  ])
+    .setProperties({ isSingleRequest: true })
+    .action(async (path: string, options: KvMountOption & ImpactOptions, self: Command) => {
+      const session = connect(self);
+      const target = await resolveKvV2Path(session, 'metadata', path, options);
+      if (!(await approveChange(session, { operation: 'delete', path: target }, options))) return;
+      const response = await session.api.call('delete', target);
+      printResponse(session.terminal, response, {
+        format: session.format,
+        done: `Success! Data deleted (if it existed) at: ${path}`,
+      });
     });
-  });
 }

@@ -1,6 +1,6 @@
-import type { Command } from 'commander';
 import { getObjectField, type JsonObject } from '@lockstep/contract/json';
 import { command, type CommandSession } from '../command.ts';
+import type { CliCommand } from '../command-properties.ts';
 import { CliConnectionError, CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { mountHint } from '../request-failure.ts';
 
@@ -26,7 +26,7 @@ export function createKvSubcommand(
   summary: string,
   examples: readonly string[],
   path = '<path>',
-): Command {
+): CliCommand {
   return command(name, summary, examples)
     .argument(path, 'includes the mount path, unless --mount is set')
     .option('--mount <path>', 'where the engine is mounted');

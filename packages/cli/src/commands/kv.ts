@@ -44,6 +44,7 @@ export function buildKvCommand(connect: SessionFactory): Command {
     'lockstep kv get --field=password secret/app/db',
     'lockstep kv get --mount=secret app/db',
   ])
+    .setProperties({ usesLastOptionValue: true })
     .addCommand(put(connect))
     .addCommand(patch(connect))
     .addCommand(get(connect))
@@ -64,6 +65,7 @@ function put(connect: SessionFactory): Command {
     'lockstep kv put --cas=0 secret/new @value.json',
     'lockstep kv put secret/app @.env',
   ])
+    .setProperties({ isSingleRequest: true })
     .argument('<key=value...>', 'the secret; key=@file, key=- (stdin), or @file or - with JSON or .env text')
     .option('--cas <version>', 'write only if this is the current version (0: only if there is none)', parseWholeNumber)
     .option('--force', forceHelp)
@@ -94,6 +96,7 @@ function patch(connect: SessionFactory): Command {
     'lockstep kv patch secret/app/db password=new',
     'lockstep kv patch --remove-data=LOG_LEVEL secret/app',
   ])
+    .setProperties({ isSingleRequest: true })
     .argument('[key=value...]', 'fields to set')
     .option('--remove-data <key>', 'a field to remove; repeatable', collectRepeatedOption)
     .option('--cas <version>', 'only if this is the newest version', parseWholeNumber)
@@ -169,6 +172,7 @@ function get(connect: SessionFactory): Command {
     'lockstep kv get --version=2 --field=password secret/app/db',
     'lockstep kv get --format=env secret/app > .env',
   ])
+    .setProperties({ isSingleRequest: true })
     .option('--version <number>', 'the version to read (default: the latest)', parseWholeNumber)
     .option('--field <name>', 'print only this field of the secret')
     .action(
@@ -227,6 +231,7 @@ function list(connect: SessionFactory): Command {
     ['lockstep kv list secret/app', 'lockstep kv list -r secret'],
     '[path]',
   )
+    .setProperties({ isSingleRequest: true })
     .option('-r, --recursive', 'list recursively (requires the scan capability)')
     .action(
       async (path: string | undefined, options: KvMountOption & { readonly recursive?: boolean }, self: Command) => {
@@ -248,6 +253,7 @@ function remove(connect: SessionFactory): Command {
     'lockstep kv delete secret/app/db',
     'lockstep kv delete --versions=1,2 secret/app/db',
   ])
+    .setProperties({ isSingleRequest: true })
     .option('--versions <numbers>', 'separated by commas', parseVersionList)
     .action(async (path: string, options: VersionOptions, self: Command) => {
       const session = connect(self);
@@ -265,6 +271,7 @@ function remove(connect: SessionFactory): Command {
 
 function versionsCommand(connect: SessionFactory, name: 'undelete' | 'destroy', summary: string): Command {
   return createKvSubcommand(name, summary, [`lockstep kv ${name} --versions=1,2 secret/app/db`])
+    .setProperties({ isSingleRequest: true })
     .requiredOption('--versions <numbers>', 'separated by commas', parseVersionList)
     .action(async (path: string, options: VersionOptions, self: Command) => {
       const session = connect(self);
@@ -280,6 +287,7 @@ function enableVersioning(connect: SessionFactory): Command {
   return command('enable-versioning', 'enable versioning (kv version 2); existing values become version 1', [
     'lockstep kv enable-versioning team/kv',
   ])
+    .setProperties({ isSingleRequest: true })
     .argument('<mount>')
     .action(async (mount: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);

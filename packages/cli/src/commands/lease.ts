@@ -19,6 +19,7 @@ export function buildLeaseCommand(connect: SessionFactory): Command {
     'lockstep lease renew --increment=1h database/creds/web/4pSj…',
     'lockstep lease revoke --prefix database/creds/web',
   ])
+    .setProperties({ usesLastOptionValue: true })
     .addCommand(lookup(connect))
     .addCommand(list(connect))
     .addCommand(renew(connect))
@@ -29,6 +30,7 @@ export function buildLeaseCommand(connect: SessionFactory): Command {
 
 function lookup(connect: SessionFactory): Command {
   return command('lookup', 'show a lease', ['lockstep lease lookup database/creds/web/4pSj…'])
+    .setProperties({ isSingleRequest: true })
     .argument('<lease-id>')
     .action(async (id: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
@@ -38,6 +40,7 @@ function lookup(connect: SessionFactory): Command {
 
 function list(connect: SessionFactory): Command {
   return command('list', 'list leases below a path', ['lockstep lease list database/creds/'])
+    .setProperties({ isSingleRequest: true })
     .argument('[prefix]')
     .action(async (prefix: string | undefined, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
@@ -48,6 +51,7 @@ function list(connect: SessionFactory): Command {
 
 function renew(connect: SessionFactory): Command {
   return command('renew', 'renew a lease', ['lockstep lease renew --increment=1h database/creds/web/4pSj…'])
+    .setProperties({ isSingleRequest: true })
     .argument('<lease-id>')
     .option('--increment <duration>', 'the requested time to live')
     .action(async (id: string, options: { readonly increment?: string }, self: Command) => {
@@ -67,6 +71,7 @@ function revoke(connect: SessionFactory): Command {
     'lockstep lease revoke --prefix database/creds/web',
     'lockstep lease revoke --force --prefix database/creds/gone',
   ])
+    .setProperties({ isSingleRequest: true })
     .argument('<lease-id>', 'the lease id, or a path with --prefix')
     .option('--prefix', 'all leases below a path')
     .option('-f, --force', 'with --prefix: delete the leases even if revocation fails')
@@ -89,20 +94,24 @@ function revoke(connect: SessionFactory): Command {
 function stuck(connect: SessionFactory): Command {
   return command('stuck', 'list leases whose revocation is failing, in this namespace and below', [
     'lockstep lease stuck',
-  ]).action(async (_options: object, self: Command) => {
-    const { api, format, terminal } = connect(self);
-    const { data = {}, body, warnings } = await api.call('read', 'sys/leases', { include_child_namespaces: true });
-    if (format === 'json') return terminal.print(formatJson(body));
-    for (const warning of warnings) terminal.printError(`WARNING! ${warning}\n`);
-    if (data['paused'] === true)
-      terminal.printError('WARNING! Revocations are paused after a restore or recovery: see lockstep lease resume.\n');
-    const leases = [data['leases']].flat().filter(isJsonObject);
-    if (leases.length === 0) return terminal.print('No leases are stuck.\n');
-    const rows = leases.map(({ namespace = '/', lease_id: id, attempts, first_failure: since, error }) =>
-      [namespace, id, attempts, since, error].map(formatPrintable),
-    );
-    terminal.print(formatFittedTable(['Namespace', 'Lease', 'Attempts', 'Since', 'Error'], rows));
-  });
+  ])
+    .setProperties({ isSingleRequest: true })
+    .action(async (_options: object, self: Command) => {
+      const { api, format, terminal } = connect(self);
+      const { data = {}, body, warnings } = await api.call('read', 'sys/leases', { include_child_namespaces: true });
+      if (format === 'json') return terminal.print(formatJson(body));
+      for (const warning of warnings) terminal.printError(`WARNING! ${warning}\n`);
+      if (data['paused'] === true)
+        terminal.printError(
+          'WARNING! Revocations are paused after a restore or recovery: see lockstep lease resume.\n',
+        );
+      const leases = [data['leases']].flat().filter(isJsonObject);
+      if (leases.length === 0) return terminal.print('No leases are stuck.\n');
+      const rows = leases.map(({ namespace = '/', lease_id: id, attempts, first_failure: since, error }) =>
+        [namespace, id, attempts, since, error].map(formatPrintable),
+      );
+      terminal.print(formatFittedTable(['Namespace', 'Lease', 'Attempts', 'Since', 'Error'], rows));
+    });
 }
 
 function resume(connect: SessionFactory): Command {
@@ -110,6 +119,7 @@ function resume(connect: SessionFactory): Command {
     'lockstep lease resume --dry-run',
     'lockstep lease resume',
   ])
+    .setProperties({ isSingleRequest: true })
     .option('--dry-run', 'only show which leases would be revoked')
     .action(async (options: { readonly dryRun?: boolean }, self: Command) => {
       const { api, format, terminal } = connect(self);

@@ -43,6 +43,7 @@ export function buildLoginCommand(connect: SessionFactory): Command {
     'lockstep login --method=aws role=web header_value=lockstep.example.com',
     'lockstep login --method=cert --client-cert=web.pem --client-key=web-key.pem name=web',
   ])
+    .setProperties({ usesLastOptionValue: true })
     .argument(
       '[input...]',
       'an invitation or token (- reads stdin; omit it to be prompted), or key=value fields for another method',

@@ -13,6 +13,7 @@ export function buildMonitorCommand(connect: SessionFactory): Command {
     'lockstep monitor',
     'lockstep monitor --address=https://node-2.example.com:8200 --log-level=debug --log-format=json',
   ])
+    .setProperties({ isPinned: true, usesLastOptionValue: true })
     .option('--log-level <level>', "trace, debug, info, warn or error; independent of the node's own level", 'info')
     .option('--log-format <format>', 'standard or json (default: standard, or json with --format=json)')
     .action(async ({ logLevel, logFormat }: Options, self: Command) => {

@@ -4,6 +4,7 @@ import { isJsonObject } from '@lockstep/contract/json';
 import { formatMultiColumnTable } from '@lockstep/reports/text-table';
 import { addImpactOptions, approveChange, approveWrite, type ImpactOptions } from '../access/approve-change.ts';
 import { command, type SessionFactory } from '../command.ts';
+import type { CliCommand } from '../command-properties.ts';
 import { formatDuration } from '../declarative/duration.ts';
 import { collectRepeatedOption, parseKeyValueOptions } from '../option-values.ts';
 import { formatJson, printResponse, formatValue } from '../output.ts';
@@ -49,7 +50,7 @@ const auth: MountCategory = {
 
 /** Builds the `lockstep secrets` command, which manages secrets engine mounts. */
 export function buildSecretsCommand(connect: SessionFactory): Command {
-  return mountsCommand(connect, secrets, 'manage secrets engines');
+  return mountsCommand(connect, secrets, 'manage secrets engines').setProperties({ usesLastOptionValue: true });
 }
 
 /** Builds the `lockstep auth` command, which manages auth method mounts. */
@@ -57,7 +58,7 @@ export function buildAuthCommand(connect: SessionFactory): Command {
   return mountsCommand(connect, auth, 'manage auth methods');
 }
 
-function mountsCommand(connect: SessionFactory, category: MountCategory, summary: string): Command {
+function mountsCommand(connect: SessionFactory, category: MountCategory, summary: string): CliCommand {
   const examples = category.examples.enable.map((item) => `lockstep ${category.command} enable ${item}`);
   return command(category.command, summary, examples)
     .addCommand(enable(connect, category))
@@ -69,10 +70,9 @@ function mountsCommand(connect: SessionFactory, category: MountCategory, summary
 
 function enable(connect: SessionFactory, category: MountCategory): Command {
   const examples = category.examples.enable.map((item) => `lockstep ${category.command} enable ${item}`);
-  return addEngineOptions(
-    category,
-    command('enable', `mount ${category.label === 'auth method' ? 'an' : 'a'} ${category.label}`, examples),
-  )
+  const summary = `mount ${category.label === 'auth method' ? 'an' : 'a'} ${category.label}`;
+  const cmd = command('enable', summary, examples).setProperties({ isSingleRequest: true, usesLastOptionValue: true });
+  return addEngineOptions(category, cmd)
     .argument('<type>', `such as ${category.types}, or the name of a registered plugin`)
     .option('--path <path>', 'the mount path (default: the type)')
     .option('--description <text>')
@@ -102,10 +102,9 @@ function enable(connect: SessionFactory, category: MountCategory): Command {
 
 function tune(connect: SessionFactory, category: MountCategory): Command {
   const example = `lockstep ${category.command} tune --max-lease-ttl=87600h ${category.examples.at}`;
-  return addEngineOptions(
-    category,
-    command('tune', "change a mount's settings; omitted settings keep their values", [example]),
-  )
+  const summary = "change a mount's settings; omitted settings keep their values";
+  const cmd = command('tune', summary, [example]).setProperties({ isSingleRequest: true, usesLastOptionValue: true });
+  return addEngineOptions(category, cmd)
     .argument('<path>')
     .option('--description <text>')
     .addOption(defaultLease())
@@ -179,7 +178,9 @@ function buildMountConfig(options: EnableOptions): JsonObject {
 
 function disable(connect: SessionFactory, category: MountCategory): Command {
   const example = `lockstep ${category.command} disable ${category.examples.at}`;
-  return addImpactOptions(command('disable', 'disable a mount and delete all its data', [example]))
+  const summary = 'disable a mount and delete all its data';
+  const cmd = command('disable', summary, [example]).setProperties({ isSingleRequest: true });
+  return addImpactOptions(cmd)
     .argument('<path>')
     .action(async (path: string, options: ImpactOptions, self: Command) => {
       const session = connect(self);
@@ -196,6 +197,7 @@ function disable(connect: SessionFactory, category: MountCategory): Command {
 
 function list(connect: SessionFactory, category: MountCategory): Command {
   return command('list', 'list mounts', [`lockstep ${category.command} list --detailed`])
+    .setProperties({ isSingleRequest: true })
     .option('--detailed', 'include TTLs, options and versions')
     .action(async ({ detailed }: { readonly detailed?: boolean }, self: Command) => {
       const { api, format, terminal } = connect(self);
@@ -240,6 +242,7 @@ function formatTtl(config: Json | undefined, name: string): string {
 function moveCommand(connect: SessionFactory, category: MountCategory): Command {
   const example = `lockstep ${category.command} move ${category.examples.at}/ other/`;
   return command('move', 'move a mount to another path, and revoke the leases from the old path', [example])
+    .setProperties({ isSingleRequest: true })
     .argument('<from>')
     .argument('<to>')
     .action(async (from: string, to: string, options: ImpactOptions, self: Command) => {

@@ -23,6 +23,7 @@ export function buildNamespaceCommand(connect: SessionFactory): Command {
     'lockstep secrets enable --namespace=shop kv-v2',
     'lockstep namespace quota shop max_leases=10000',
   ])
+    .setProperties({ usesLastOptionValue: true })
     .addCommand(createCommand(connect))
     .addCommand(listCommand(connect, 'list', 'list the child namespaces'))
     .addCommand(listCommand(connect, 'scan', 'list all namespaces below the current one'))
@@ -37,6 +38,7 @@ export function buildNamespaceCommand(connect: SessionFactory): Command {
 
 function createCommand(connect: SessionFactory): Command {
   return command('create', 'create a namespace', ['lockstep namespace create --custom-metadata=owner=ann shop'])
+    .setProperties({ isSingleRequest: true })
     .argument('<path>', pathHelp)
     .option('--custom-metadata <key=value>', 'describe the namespace; may be repeated', collectRepeatedOption)
     .option('--field <name>', 'print only this field')
@@ -52,6 +54,7 @@ function patchCommand(connect: SessionFactory): Command {
   return command('patch', "change a namespace's custom metadata", [
     'lockstep namespace patch --custom-metadata=owner=bob --remove-custom-metadata=trial shop',
   ])
+    .setProperties({ isSingleRequest: true })
     .argument('<path>', pathHelp)
     .option('--custom-metadata <key=value>', 'set a key; may be repeated', collectRepeatedOption)
     .option('--remove-custom-metadata <key>', 'remove a key; may be repeated', collectRepeatedOption)
@@ -74,6 +77,7 @@ function parseMetadata({ customMetadata = [], removeCustomMetadata = [] }: Metad
 
 function lookupCommand(connect: SessionFactory): Command {
   return command('lookup', 'show a namespace', ['lockstep namespace lookup shop'])
+    .setProperties({ isSingleRequest: true })
     .argument('<path>', pathHelp)
     .option('--field <name>', 'print only this field')
     .action(async (path: string, { field }: MetadataOptions, self: Command) => {
@@ -85,6 +89,7 @@ function lookupCommand(connect: SessionFactory): Command {
 
 function listCommand(connect: SessionFactory, operation: 'list' | 'scan', summary: string): Command {
   return command(operation, summary, [`lockstep namespace ${operation} --detailed`])
+    .setProperties({ isSingleRequest: true })
     .option('--detailed', 'also show ids, states and metadata')
     .action(async ({ detailed }: { readonly detailed?: boolean }, self: Command) => {
       const session = connect(self);
@@ -111,6 +116,7 @@ function lockCommand(connect: SessionFactory): Command {
   return command('lock', 'refuse all requests in a namespace and its descendants; leases still expire', [
     'lockstep namespace lock shop',
   ])
+    .setProperties({ isSingleRequest: true })
     .argument('[path]', `${pathHelp}; defaults to the current namespace`)
     .option('--field <name>', 'print only this field')
     .action(async (path: string | undefined, { field }: MetadataOptions, self: Command) => {
@@ -124,6 +130,7 @@ function lockCommand(connect: SessionFactory): Command {
 
 function unlockCommand(connect: SessionFactory): Command {
   return command('unlock', 'unlock a namespace', ['lockstep namespace unlock --unlock-key=- shop < key.txt'])
+    .setProperties({ isSingleRequest: true })
     .argument('[path]', `${pathHelp}; defaults to the current namespace`)
     .option('--unlock-key <key>', 'the key that lock printed; - reads stdin')
     .action(async (path: string | undefined, { unlockKey }: { readonly unlockKey?: string }, self: Command) => {

@@ -26,8 +26,9 @@ export function buildOperatorCommand(connect: SessionFactory, terminal: Terminal
 }
 
 function listPeers(connect: SessionFactory): Command {
-  return command('list-peers', 'list the Raft peers; cluster members also shows their names and health', []).action(
-    async (_options: object, self: Command) => {
+  return command('list-peers', 'list the Raft peers; cluster members also shows their names and health', [])
+    .setProperties({ isSingleRequest: true })
+    .action(async (_options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
       const { data = {}, body } = await api.call('read', 'sys/storage/raft/configuration');
       const rows = [getObjectField(data, 'config')?.['servers']]
@@ -39,6 +40,5 @@ function listPeers(connect: SessionFactory): Command {
       terminal.print(
         format === 'json' ? formatJson(body) : formatMultiColumnTable(['Node', 'Address', 'State', 'Voter'], rows),
       );
-    },
-  );
+    });
 }

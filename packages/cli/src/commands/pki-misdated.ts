@@ -28,6 +28,7 @@ export function buildMisdatedCommand(connect: SessionFactory): Command {
     'lockstep pki misdated',
     'lockstep pki misdated --mount=pki --revoke',
   ])
+    .setProperties({ isSingleRequest: true })
     .option('--mount <path>', 'search only this mount instead of every PKI mount of the namespace')
     .option('--revoke', 'also revoke them, except CA certificates')
     .action(async (options: MisdatedOptions, self: Command) => {

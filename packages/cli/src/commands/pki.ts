@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { listIfAny } from '../api.ts';
 import { addImpactOptions, approveChange, type ImpactOptions } from '../access/approve-change.ts';
 import { command, type SessionFactory } from '../command.ts';
+import type { CliCommand } from '../command-properties.ts';
 import { getKeySource } from '../declarative/kinds/certificate-authorities.ts';
 import { parseKeyValues } from '../key-values.ts';
 import { printResponse, printKeys } from '../output.ts';
@@ -52,7 +53,7 @@ export function buildPkiCommand(connect: SessionFactory): Command {
     .addCommand(buildPkiRotationCommand(connect));
 }
 
-function pkiSubcommand(name: string, summary: string, examples: readonly string[] = []): Command {
+function pkiSubcommand(name: string, summary: string, examples: readonly string[] = []): CliCommand {
   return command(name, summary, examples).option('--mount <path>', 'where the engine is mounted', 'pki');
 }
 
@@ -62,6 +63,7 @@ function generateRoot(connect: SessionFactory): Command {
     'lockstep pki generate-root "Example CA" key_type=ec ttl=87600h',
     'lockstep pki generate-root "Example CA" external_key_ref=hsm:root ttl=87600h',
   ])
+    .setProperties({ isSingleRequest: true })
     .argument('<common-name>')
     .argument('[key=value...]', 'further fields')
     .option('--field <name>', 'print only this field')
@@ -77,6 +79,7 @@ function role(connect: SessionFactory): Command {
   const put = pkiSubcommand('put', 'create or replace a role', [
     'lockstep pki role put web allow_any_name=true key_type=ec max_ttl=72h',
   ])
+    .setProperties({ isSingleRequest: true })
     .argument('<name>')
     .argument('[key=value...]', "the role's fields")
     .action(async (name: string, args: string[], options: PkiOptions, self: Command) => {
@@ -94,6 +97,7 @@ function role(connect: SessionFactory): Command {
       );
     });
   return command('role', 'manage roles, which restrict the certificates that can be issued', [])
+    .setProperties({ isSingleRequest: true })
     .addCommand(put)
     .addCommand(
       resourceCommand(connect, {
@@ -121,6 +125,7 @@ function issue(connect: SessionFactory): Command {
     'lockstep pki issue web common_name=a.example.com ttl=24h',
     'lockstep pki issue --format=json web common_name=a.example.com > a.json',
   ])
+    .setProperties({ isSingleRequest: true })
     .argument('<role>')
     .argument('<key=value...>', 'common_name, alt_names, ip_sans, uri_sans, ttl, …')
     .option('--field <name>', 'print only this field')
@@ -139,6 +144,7 @@ function sign(connect: SessionFactory): Command {
   return pkiSubcommand('sign', 'sign a certificate signing request (CSR)', [
     'lockstep pki sign web csr=@a.csr common_name=a.example.com',
   ])
+    .setProperties({ isSingleRequest: true })
     .argument('<role>')
     .argument('<key=value...>', 'csr=@file, and the same fields as issue')
     .option('--field <name>', 'print only this field')
@@ -155,6 +161,7 @@ function sign(connect: SessionFactory): Command {
 
 function revoke(connect: SessionFactory): Command {
   return pkiSubcommand('revoke', 'revoke a certificate', ['lockstep pki revoke 3a:01:…'])
+    .setProperties({ isSingleRequest: true })
     .argument('<serial>')
     .action(async (serial: string, options: PkiOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
@@ -178,7 +185,7 @@ function resourceCommand(
   connect: SessionFactory,
   { name, summary, argument, operation, path }: ResourceCommandSpec,
 ): Command {
-  const cmd = pkiSubcommand(name, summary);
+  const cmd = pkiSubcommand(name, summary).setProperties({ isSingleRequest: true });
   return (operation === 'delete' ? addImpactOptions(cmd) : cmd)
     .argument(`<${argument}>`)
     .option('--field <name>', 'print only this field')
@@ -199,20 +206,24 @@ interface FixedPathCommandSpec {
 }
 
 function listCommand(connect: SessionFactory, { name, summary, path }: FixedPathCommandSpec): Command {
-  return pkiSubcommand(name, summary).action(async (options: PkiOptions, self: Command) => {
-    const { api, format, terminal } = connect(self);
-    printKeys(terminal, await listIfAny(api, `${options.mount}/${path}`), format);
-  });
+  return pkiSubcommand(name, summary)
+    .setProperties({ isSingleRequest: true })
+    .action(async (options: PkiOptions, self: Command) => {
+      const { api, format, terminal } = connect(self);
+      printKeys(terminal, await listIfAny(api, `${options.mount}/${path}`), format);
+    });
 }
 
 function pemCommand(
   connect: SessionFactory,
   { name, summary, path, emptyWarning }: FixedPathCommandSpec & { readonly emptyWarning?: string },
 ): Command {
-  return pkiSubcommand(name, summary).action(async (options: PkiOptions, self: Command) => {
-    const { api, format, terminal } = connect(self);
-    const response = await api.call('read', `${options.mount}/${path}`);
-    if (response.raw === undefined && emptyWarning !== undefined) api.warn(emptyWarning);
-    printResponse(terminal, response, { format, done: '' });
-  });
+  return pkiSubcommand(name, summary)
+    .setProperties({ isSingleRequest: true })
+    .action(async (options: PkiOptions, self: Command) => {
+      const { api, format, terminal } = connect(self);
+      const response = await api.call('read', `${options.mount}/${path}`);
+      if (response.raw === undefined && emptyWarning !== undefined) api.warn(emptyWarning);
+      printResponse(terminal, response, { format, done: '' });
+    });
 }

@@ -3,6 +3,7 @@ import { getStringArrayField, isJsonObject } from '@lockstep/contract/json';
 import { formatMultiColumnTable } from '@lockstep/reports/text-table';
 import { Argument, type Command, Option } from 'commander';
 import { command, type SessionFactory } from '../command.ts';
+import type { CliCommand } from '../command-properties.ts';
 import { createLocalError } from '../failure.ts';
 import { collectRepeatedOption } from '../option-values.ts';
 import { formatJson, formatPrintable, printResponse } from '../output.ts';
@@ -18,7 +19,7 @@ function createTypeArgument(usage: string): Argument {
   return new Argument(usage, 'the kind of plugin').choices(['secret', 'auth', 'database']);
 }
 
-function createEntryCommand(name: string, summary: string, example: string): Command {
+function createEntryCommand(name: string, summary: string, example: string): CliCommand {
   return command(name, summary, [`lockstep plugin ${name} ${example}`])
     .addArgument(createTypeArgument('<type>'))
     .argument('<name>')
@@ -40,6 +41,7 @@ function register(connect: SessionFactory): Command {
   return command('register', 'add a file of the plugin directory to the catalog', [
     'lockstep plugin register --sha256=… secret ldap',
   ])
+    .setProperties({ isSingleRequest: true })
     .argument('[type]', 'auth, database or secret; without it, the node starts the plugin to detect its type')
     .argument('[name]')
     .option('--version <version>', 'the version of the plugin, such as v1.2.3')
@@ -61,19 +63,20 @@ function register(connect: SessionFactory): Command {
 }
 
 function deregister(connect: SessionFactory): Command {
-  return createEntryCommand('deregister', 'remove a plugin from the catalog', '--version=v1.2.3 secret ldap').action(
-    async (type: string, name: string, { version }: EntryOptions, self: Command) => {
+  return createEntryCommand('deregister', 'remove a plugin from the catalog', '--version=v1.2.3 secret ldap')
+    .setProperties({ isSingleRequest: true })
+    .action(async (type: string, name: string, { version }: EntryOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
       const response = await api.call('delete', `${catalogPath}/${type}/${name}`, version ? { version } : {});
       // A warning means that no version matched, or that a mount still needs the plugin.
       const done = response.warnings.length > 0 ? '' : `Success! Deregistered plugin (if it was registered): ${name}`;
       printResponse(terminal, response, { format, done });
-    },
-  );
+    });
 }
 
 function info(connect: SessionFactory): Command {
   return createEntryCommand('info', "show a plugin's entry in the catalog", 'secret ldap')
+    .setProperties({ isSingleRequest: true })
     .option('--field <name>', 'print only this field')
     .action(async (type: string, name: string, options: EntryOptions & { readonly field?: string }, self: Command) => {
       const { api, format, terminal } = connect(self);
@@ -85,6 +88,7 @@ function info(connect: SessionFactory): Command {
 
 function list(connect: SessionFactory): Command {
   return command('list', 'list the registered and built-in plugins', ['lockstep plugin list --detailed secret'])
+    .setProperties({ isSingleRequest: true })
     .addArgument(createTypeArgument('[type]'))
     .option('--detailed', 'include the SHA-256 of each file')
     .action(async (type: string | undefined, { detailed }: { readonly detailed?: boolean }, self: Command) => {
@@ -112,6 +116,7 @@ function reload(connect: SessionFactory): Command {
     'lockstep plugin reload --plugin=ldap',
     'lockstep plugin reload --mounts=ldap/,auth/radius/',
   ])
+    .setProperties({ isSingleRequest: true })
     .option('--plugin <name>', 'restart this plugin for all its mounts')
     .option('--mounts <paths>', 'restart the plugins of these mounts (repeatable)', collectRepeatedOption)
     .addOption(new Option('--scope <scope>', 'accepted as in Vault; every reload is global').choices(['global']))

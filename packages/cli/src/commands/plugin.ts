@@ -12,9 +12,10 @@ export function buildPluginCommand(terminal: Terminal, exitWith: (code: number) 
     'lockstep plugin list secret',
     'lockstep plugin new ledger',
     'lockstep plugin check ledger',
-  ]);
+  ]).setProperties({ usesContext: false });
   plugin.addCommand(
     command('new', 'create a directory with a working plugin to adapt to your system', [])
+      .setProperties({ usesContext: false, fixedFormat: 'table' })
       .argument('<folder>')
       .action(async (folder: string) => terminal.print((await import('./plugin-folder.ts')).scaffoldPlugin(folder))),
   );
@@ -28,6 +29,7 @@ function buildCheckCommand(terminal: Terminal, exitWith: (code: number) => void)
     'lockstep plugin check ./vault-plugin-secrets-openldap',
     'lockstep plugin check ledger',
   ])
+    .setProperties({ usesContext: false })
     .description(
       'Run a Vault or OpenBao plugin binary with an empty storage, and show its type, its paths and how to mount it. ' +
         "For a database plugin's folder, run the conformance tests against the system in its check.json. " +

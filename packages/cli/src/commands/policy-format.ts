@@ -13,6 +13,7 @@ export function buildPolicyFormatCommand(terminal: Terminal, exitWith: (code: nu
     'lockstep policy fmt web.hcl',
     'lockstep policy fmt --check policies/*.hcl',
   ])
+    .setProperties({ usesContext: false, fixedFormat: 'table' })
     .argument('<file...>', 'policies in HCL; - formats stdin to stdout')
     .option('--check', 'change nothing; list the files that are not formatted, and exit with 1 if there are any')
     .action(async (files: readonly string[], { check }: { readonly check?: boolean }) => {

@@ -21,6 +21,7 @@ export function buildPolicyTestCommand(terminal: Terminal, exitWith: (code: numb
     'lockstep policy test web.test.hcl',
     'lockstep policy test --format=json policies/*.test.hcl',
   ])
+    .setProperties({ usesContext: false })
     .argument('<file...>', 'expectations, in HCL or JSON: docs/auth/policies.md shows how they are written')
     .action(async (files: readonly string[], _options: object, self: Command) => {
       const options: GlobalOptions = self.optsWithGlobals();

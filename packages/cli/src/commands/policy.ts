@@ -15,6 +15,7 @@ const requestIdPattern = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
 /** Builds the `lockstep policy` command, which manages ACL policies. */
 export function buildPolicyCommand(connect: SessionFactory, test: Command): Command {
   const read = command('read', 'print a policy', ['lockstep policy read web'])
+    .setProperties({ isSingleRequest: true })
     .argument('<name>')
     .action(async (name: string, _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
@@ -24,17 +25,20 @@ export function buildPolicyCommand(connect: SessionFactory, test: Command): Comm
       if (format === 'json' || typeof policy !== 'string') terminal.print(formatJson({ ...response.body, policy }));
       else terminal.print(policy.endsWith('\n') ? policy : `${policy}\n`);
     });
-  const list = command('list', 'list policies', []).action(async (_options: object, self: Command) => {
-    const { api, format, terminal } = connect(self);
-    const response = await api.call('list', 'sys/policies/acl');
-    if (format === 'json' || response.data === undefined) printKeys(terminal, response, format);
-    else for (const name of getStringArrayField(response.data, 'keys')) terminal.print(`${name}\n`);
-  });
+  const list = command('list', 'list policies', [])
+    .setProperties({ isSingleRequest: true })
+    .action(async (_options: object, self: Command) => {
+      const { api, format, terminal } = connect(self);
+      const response = await api.call('list', 'sys/policies/acl');
+      if (format === 'json' || response.data === undefined) printKeys(terminal, response, format);
+      else for (const name of getStringArrayField(response.data, 'keys')) terminal.print(`${name}\n`);
+    });
   const explain = command(
     'explain',
     'explain why a request was denied, and suggest the narrowest rule that would allow it',
     ['lockstep policy explain AQAAAAEo…'],
   )
+    .setProperties({ isSingleRequest: true })
     .argument('<id>', 'the id from the permission error or its audit line, or the request id of a failed login')
     .action(async (id: string, _options: object, self: Command) => {
       if (requestIdPattern.test(id)) return await explainLoginFailures(connect(self), { request: id });
@@ -62,6 +66,7 @@ function write(connect: SessionFactory): Command {
     'lockstep policy write --dry-run web web.hcl',
     'cat web.hcl | lockstep policy write web -',
   ])
+    .setProperties({ isSingleRequest: true })
     .argument('<name>')
     .argument('<file>', 'HCL or JSON; - reads stdin')
     .action(async (name: string, file: string, options: ImpactOptions, self: Command) => {
@@ -77,6 +82,7 @@ function write(connect: SessionFactory): Command {
 
 function remove(connect: SessionFactory): Command {
   return command('delete', 'delete a policy', ['lockstep policy delete web'])
+    .setProperties({ isSingleRequest: true })
     .argument('<name>')
     .action(async (name: string, options: ImpactOptions, self: Command) => {
       const session = connect(self);

@@ -35,6 +35,7 @@ export function buildPromoteCommand(terminal: Terminal): Command {
       'lockstep region promote -f /etc/lockstep/cluster.yaml --yes-primary-is-stopped',
     ],
   )
+    .setProperties({ usesContext: false })
     .option('--dry-run', 'only show the window of loss and the node that would be recovered')
     .option(
       '--yes-primary-is-stopped',

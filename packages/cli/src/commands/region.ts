@@ -25,21 +25,25 @@ function buildStatusCommand(connect: SessionFactory): Command {
   return command('status', "show the primary, and each region's members, lag and seals", [
     'lockstep region status',
     'lockstep region status --format=json',
-  ]).action(async (_options: object, self: Command) => {
-    const { api, format, terminal } = connect(self);
-    const { data = {}, body } = await api.call('read', 'sys/regions');
-    terminal.print(format === 'json' ? formatJson(body) : formatRegionStatus(data));
-    for (const { message, fix } of await findSecondLeaders(api, data))
-      terminal.printError(`WARNING! ${message}; ${fix}\n`);
-  });
+  ])
+    .setProperties({ isSingleRequest: true })
+    .action(async (_options: object, self: Command) => {
+      const { api, format, terminal } = connect(self);
+      const { data = {}, body } = await api.call('read', 'sys/regions');
+      terminal.print(format === 'json' ? formatJson(body) : formatRegionStatus(data));
+      for (const { message, fix } of await findSecondLeaders(api, data))
+        terminal.printError(`WARNING! ${message}; ${fix}\n`);
+    });
 }
 
 function buildUnsetPrimaryCommand(connect: SessionFactory): Command {
   return command('unset-primary', 'let the members of all regions vote, for a layout with three regions', [
     'lockstep region unset-primary',
-  ]).action(async (_options: object, self: Command) => {
-    const { api, format, terminal } = connect(self);
-    const response = await api.call('delete', 'sys/regions/primary');
-    printResponse(terminal, response, { format, done: 'Success! The cluster names no primary region.' });
-  });
+  ])
+    .setProperties({ isSingleRequest: true })
+    .action(async (_options: object, self: Command) => {
+      const { api, format, terminal } = connect(self);
+      const response = await api.call('delete', 'sys/regions/primary');
+      printResponse(terminal, response, { format, done: 'Success! The cluster names no primary region.' });
+    });
 }

@@ -57,6 +57,7 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
     'lockstep run --login generic,mount=corp,path=login/web,env.password=CORP_PASSWORD -- ./server',
     'lockstep run --login github-actions,role=deploy -f .lockstep-env -- ./deploy',
   ])
+    .setProperties({ fixedFormat: 'table' })
     .usage('[options] -- <command...>')
     .argument('<command...>', 'the program and its arguments')
     .option(

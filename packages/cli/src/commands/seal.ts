@@ -27,6 +27,7 @@ function status(connect: SessionFactory, terminal: Terminal): Command {
     'lockstep status --format=json',
     'lockstep status --wait=2m',
   ])
+    .setProperties({ isSingleRequest: true, isPinned: true })
     .option('--field <name>', 'print only this field of the JSON output')
     .addOption(createWaitOption('the node serves reads and writes; exit with 2 if it does not'))
     .action(async (options: WaitOptions & { readonly field?: string }, self: Command) => {
@@ -186,6 +187,7 @@ function init(connect: SessionFactory, terminal: Terminal): Command {
     'lockstep init',
     'lockstep init --key-shares=1 --key-threshold=1 --format=json > keys.json',
   ])
+    .setProperties({ isPinned: true })
     .option('--key-shares <number>', 'the number of key shares to generate', parseWholeNumber, 5)
     .option('--key-threshold <number>', 'the number of shares required to unseal', parseWholeNumber, 3)
     .option(
@@ -287,6 +289,7 @@ function unseal(connect: SessionFactory, terminal: Terminal): Command {
     'lockstep unseal - < share.txt',
     'lockstep unseal --reset',
   ])
+    .setProperties({ isSingleRequest: true, isPinned: true })
     .argument(
       '[key]',
       'a key share in hex or base64; - reads stdin; omit it to be prompted (arguments stay in the shell history)',
@@ -319,16 +322,19 @@ function seal(connect: SessionFactory): Command {
     'seal',
     "seal the node, discarding its keys from memory; subcommands manage the cluster's seals",
     ['lockstep seal', 'lockstep seal list', 'lockstep seal add awskms', 'lockstep seal remove awskms'],
-  ).action(async (_options: object, self: Command) => {
-    const { api, format, terminal } = connect(self);
-    printResponse(terminal, await api.call('write', 'sys/seal'), { format, done: 'Success! The node is sealed.' });
-  });
+  )
+    .setProperties({ isSingleRequest: true, isPinned: true })
+    .action(async (_options: object, self: Command) => {
+      const { api, format, terminal } = connect(self);
+      printResponse(terminal, await api.call('write', 'sys/seal'), { format, done: 'Success! The node is sealed.' });
+    });
   return cmd.addCommand(sealList(connect)).addCommand(sealAdd(connect)).addCommand(sealRemove(connect));
 }
 
 function sealList(connect: SessionFactory): Command {
-  return command('list', 'list the seals; any one of them can unseal the cluster', ['lockstep seal list']).action(
-    async (_options: object, self: Command) => {
+  return command('list', 'list the seals; any one of them can unseal the cluster', ['lockstep seal list'])
+    .setProperties({ isSingleRequest: true })
+    .action(async (_options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
       const { data = {}, body } = await api.call('read', 'sys/seals');
       if (format === 'json') return terminal.print(formatJson(body));
@@ -336,8 +342,7 @@ function sealList(connect: SessionFactory): Command {
       const names = ['name', 'type', 'shares', 'threshold', 'on_this_node'];
       const rows = seals.map((item) => names.map((name) => formatValue(item[name])));
       terminal.print(formatFittedTable(['Name', 'Type', 'Shares', 'Threshold', 'On this node'], rows));
-    },
-  );
+    });
 }
 
 function sealAdd(connect: SessionFactory): Command {
@@ -345,6 +350,7 @@ function sealAdd(connect: SessionFactory): Command {
     'lockstep seal add awskms',
     'lockstep seal add shamir --key-shares=5 --key-threshold=3',
   ])
+    .setProperties({ isSingleRequest: true })
     .argument('<name>', "the seal's name in the node's configuration; shamir for key shares")
     .option('--key-shares <number>', 'the number of key shares to generate', parseWholeNumber, 5)
     .option('--key-threshold <number>', 'the number of shares required to unseal', parseWholeNumber, 3)
@@ -360,6 +366,7 @@ function sealAdd(connect: SessionFactory): Command {
 
 function sealRemove(connect: SessionFactory): Command {
   return command('remove', 'remove a seal from the cluster', ['lockstep seal remove awskms'])
+    .setProperties({ isSingleRequest: true })
     .argument('<name>', 'the name from lockstep seal list')
     .option('--force', 'remove the seal even if it is the last one of a region')
     .action(async (name: string, { force }: { readonly force?: boolean }, self: Command) => {

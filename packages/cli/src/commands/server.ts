@@ -29,6 +29,7 @@ export function buildServerCommand(terminal: Terminal): Command {
     'lockstep server -f /etc/lockstep/cluster.yaml',
     'lockstep server -f /etc/lockstep/cluster.yaml --print-config',
   ])
+    .setProperties({ usesContext: false, fixedFormat: 'table' })
     .option('--config <file>', "the node's configuration, in YAML or JSON")
     .option('-f, --file <file>', 'the cluster file; it is applied when the cluster first starts')
     .option('--node <name>', "this node's name in the cluster file (default: chosen by hostname)")
@@ -65,11 +66,17 @@ export function buildServerCommand(terminal: Terminal): Command {
 export function buildConfigCommand(terminal: Terminal): Command {
   const schema = command('schema', 'print a JSON Schema for node configurations, for editors', [
     'lockstep config schema > node.schema.json',
-  ]).action(async () => {
-    const { buildConfigJsonSchema } = await import('@lockstep/server/node/config/config-schema');
-    terminal.print(`${JSON.stringify(buildConfigJsonSchema(), undefined, 2)}\n`);
-  });
-  const config = command('config', "write a cluster's starting files, add a team, or check the files", []);
+  ])
+    .setProperties({ usesContext: false, fixedFormat: 'json' })
+    .action(async () => {
+      const { buildConfigJsonSchema } = await import('@lockstep/server/node/config/config-schema');
+      terminal.print(`${JSON.stringify(buildConfigJsonSchema(), undefined, 2)}\n`);
+    });
+  const config = command(
+    'config',
+    "write a cluster's starting files, add a team, or check the files",
+    [],
+  ).setProperties({ usesContext: false });
   for (const cmd of buildStartingFileCommands(terminal)) config.addCommand(cmd);
   return config.addCommand(buildValidateCommand(terminal)).addCommand(schema);
 }

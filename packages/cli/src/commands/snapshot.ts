@@ -78,6 +78,7 @@ function backup(connect: SessionFactory, terminal: Terminal): Command {
       'lockstep snapshot backup --last=30 --test-restore=/etc/lockstep/cluster.yaml s3://backups/lockstep',
     ],
   )
+    .setProperties({ fixedFormat: 'table' })
     .argument('<location>', 'a folder, or s3://bucket/prefix')
     .option(
       '--last <number>',
@@ -120,7 +121,9 @@ function backup(connect: SessionFactory, terminal: Terminal): Command {
 function list(terminal: Terminal): Command {
   const cmd = command('list', 'list the snapshots that snapshot backup saved in a directory or bucket', [
     'lockstep snapshot list s3://backups/lockstep',
-  ]).argument('<location>', 'a folder, or s3://bucket/prefix');
+  ])
+    .setProperties({ usesContext: false })
+    .argument('<location>', 'a folder, or s3://bucket/prefix');
   return addS3BucketOptions(cmd).action(async (location: string, options: S3BucketOptions, self: Command) => {
     const format = resolveOutputFormat(self.optsWithGlobals<GlobalOptions>(), terminal);
     const { listBackups } = await import('../snapshots/stores/retention.ts');
@@ -141,6 +144,7 @@ function testCommand(terminal: Terminal): Command {
     'test a snapshot: restore it into a temporary node, and check that it unseals and serves requests',
     ['lockstep snapshot test --config=/etc/lockstep/cluster.yaml backup.snapshot'],
   )
+    .setProperties({ usesContext: false, fixedFormat: 'table' })
     .argument('<file>', fileArgument)
     .requiredOption(
       '--config <file>',
@@ -165,7 +169,9 @@ function inspect(terminal: Terminal): Command {
   const cmd = command('inspect', "show a snapshot's metadata and verify its checksums, without a server", [
     'lockstep snapshot inspect backup.snapshot',
     'lockstep snapshot inspect --format=json backup.snapshot',
-  ]).argument('<file>', fileArgument);
+  ])
+    .setProperties({ usesContext: false })
+    .argument('<file>', fileArgument);
   return addS3BucketOptions(cmd).action(async (location: string, options: S3BucketOptions, self: Command) => {
     const global: GlobalOptions = self.optsWithGlobals();
     const metadata = await withSnapshotFile(

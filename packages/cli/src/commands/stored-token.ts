@@ -43,6 +43,7 @@ export function buildLogoutCommand(connect: SessionFactory): Command {
     'lockstep logout',
     'lockstep logout --context=prod',
   ])
+    .setProperties({ fixedFormat: 'table' })
     .option('--no-revoke', 'only delete the token, so that its child tokens and leases stay valid')
     .action(async ({ revoke }: { readonly revoke: boolean }, self: Command) => {
       const { api, settings, terminal } = connect(self);
@@ -85,10 +86,12 @@ async function revokeToken(api: ApiClient): Promise<string> {
 export function buildPrintCommand(terminal: Terminal): Command {
   const token = command('token', 'print the token that commands use', [
     'LOCKSTEP_TOKEN=$(lockstep print token) lockstep step-down --address=https://node-2.example.com:8200',
-  ]).action((_options: object, self: Command) => {
-    const settings = resolveClientSettings(self.optsWithGlobals(), terminal);
-    if (settings.token === undefined) throw createLocalError('there is no token', describeTokenSource(settings));
-    terminal.print(`${settings.token}\n`);
-  });
+  ])
+    .setProperties({ fixedFormat: 'table' })
+    .action((_options: object, self: Command) => {
+      const settings = resolveClientSettings(self.optsWithGlobals(), terminal);
+      if (settings.token === undefined) throw createLocalError('there is no token', describeTokenSource(settings));
+      terminal.print(`${settings.token}\n`);
+    });
   return command('print', 'print the current token', []).addCommand(token);
 }

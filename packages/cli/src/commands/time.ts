@@ -39,6 +39,7 @@ type Correction = 'accept' | 'rewind';
 export function buildTimeCommand(terminal: Terminal): Command {
   const examples = [...listExamples('accept'), ...listExamples('rewind')];
   return command('time', 'correct the cluster time after a pause or a wrong clock', examples)
+    .setProperties({ usesContext: false })
     .addCommand(buildCorrectionCommand('accept', terminal))
     .addCommand(buildCorrectionCommand('rewind', terminal));
 }
@@ -51,6 +52,7 @@ function listExamples(name: Correction): readonly string[] {
 function buildCorrectionCommand(name: Correction, terminal: Terminal): Command {
   const summary = `set the cluster time ${corrections[name].direction} to the voters' clocks, on a node's machine`;
   return localNodeCommand(name, summary, listExamples(name))
+    .setProperties({ usesContext: false })
     .option('--dry-run', 'only compare the cluster time with the clocks')
     .action(async (_options: object, self: Command) => {
       await correct(name, self.optsWithGlobals(), terminal).catch((error: unknown) => {

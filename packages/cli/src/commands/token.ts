@@ -40,6 +40,7 @@ export function buildTokenCommand(connect: SessionFactory): Command {
     'lockstep token lookup',
     'lockstep token revoke --accessor hvs.acc…',
   ])
+    .setProperties({ usesLastOptionValue: true })
     .addCommand(capabilities(connect))
     .addCommand(create(connect))
     .addCommand(lookup(connect))
@@ -52,6 +53,7 @@ function create(connect: SessionFactory): Command {
     'lockstep token create --orphan --policy=web --policy=metrics --ttl=8h',
     'lockstep token create --orphan --policy=web --field=token',
   ])
+    .setProperties({ isSingleRequest: true })
     .option('--policy <name>', 'can be repeated', collectRepeatedOption)
     .option('--ttl <duration>', "the token's time to live")
     .option('--explicit-max-ttl <duration>', "a maximum lifetime that renewals can't exceed")
@@ -106,6 +108,7 @@ function capabilities(connect: SessionFactory): Command {
     'lockstep token capabilities secret/data/web',
     'lockstep token capabilities hvs.… secret/data/web',
   ])
+    .setProperties({ isSingleRequest: true })
     .argument('<token-or-path>')
     .argument('[path]')
     .option('--accessor', 'treat the argument as an accessor')
@@ -129,6 +132,7 @@ function lookup(connect: SessionFactory): Command {
     'lockstep token lookup',
     'lockstep token lookup --accessor hvs.acc…',
   ])
+    .setProperties({ isSingleRequest: true })
     .argument('[token]', 'the token or, with --accessor, its accessor; - reads it from stdin')
     .option('--accessor', 'treat the argument as an accessor')
     .option('--field <name>', 'print only this field')
@@ -142,6 +146,7 @@ function lookup(connect: SessionFactory): Command {
 
 function renew(connect: SessionFactory): Command {
   return command('renew', 'renew a token (default: your token)', ['lockstep token renew --increment=8h'])
+    .setProperties({ isSingleRequest: true })
     .argument('[token]')
     .option('--accessor', 'treat the argument as an accessor')
     .option('-i, --increment <duration>', 'the requested time to live')
@@ -162,6 +167,7 @@ function revoke(connect: SessionFactory): Command {
     'lockstep token revoke --accessor hvs.acc…',
     'lockstep token revoke --self',
   ])
+    .setProperties({ isSingleRequest: true })
     .argument('[token]', 'the token or, with --accessor, its accessor; - reads it from stdin')
     .option('--accessor', 'treat the argument as an accessor')
     .option('--self', 'revoke your own token')

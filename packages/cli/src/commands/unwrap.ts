@@ -9,6 +9,7 @@ export function buildUnwrapCommand(connect: SessionFactory): Command {
     'lockstep unwrap hvs.…',
     'lockstep unwrap --field=secret_id hvs.…',
   ])
+    .setProperties({ isSingleRequest: true, usesLastOptionValue: true })
     .argument('[token]', 'the wrapping token, or - for stdin (default: your token)')
     .option('--field <name>', 'print only this field')
     .action(async (input: string | undefined, options: { readonly field?: string }, self: Command) => {

@@ -14,6 +14,7 @@ export function buildUpCommand(terminal: Terminal): Command {
     'lockstep up --invite | ssh b.example.com .local/bin/lockstep up --join --host b.example.com --systemd',
     'lockstep up --restore backup/lockstep-20270102T030405Z.snapshot --seal-key seal.key',
   ])
+    .setProperties({ usesContext: false, fixedFormat: 'table' })
     .option('--dir <folder>', "the node's folder (default: lockstep in XDG_DATA_HOME, or in ~/.local/share)")
     .option('--port <number>', 'the first of three consecutive ports (default: as before, or 8200)', parseWholeNumber)
     .option('--host <name>', 'serve other machines under this name or IPv4 address (default: as before, or 127.0.0.1)')

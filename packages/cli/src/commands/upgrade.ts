@@ -20,11 +20,13 @@ function status(connect: SessionFactory): Command {
   return command('status', "show each node's build and the cluster's active data format version", [
     'lockstep upgrade status',
     'lockstep upgrade status --format=json',
-  ]).action(async (_options: object, self: Command) => {
-    const { api, format, terminal } = connect(self);
-    const { data = {}, body } = await api.call('read', path);
-    terminal.print(format === 'json' ? formatJson(body) : formatStatus(data));
-  });
+  ])
+    .setProperties({ isSingleRequest: true })
+    .action(async (_options: object, self: Command) => {
+      const { api, format, terminal } = connect(self);
+      const { data = {}, body } = await api.call('read', path);
+      terminal.print(format === 'json' ? formatJson(body) : formatStatus(data));
+    });
 }
 
 function finish(connect: SessionFactory): Command {
@@ -32,6 +34,7 @@ function finish(connect: SessionFactory): Command {
     'lockstep upgrade finish --dry-run',
     'lockstep upgrade finish',
   ])
+    .setProperties({ isSingleRequest: true })
     .option('--dry-run', 'only show the upgrade status')
     .action(async (options: { readonly dryRun?: boolean }, self: Command) => {
       const { api, format, terminal } = connect(self);

@@ -53,6 +53,7 @@ export function buildUserCommand(connect: SessionFactory): Command {
     'lockstep user password',
     'lockstep user password username=mia password=@old.txt new_password=@new.txt',
   ])
+    .setProperties({ fixedFormat: 'table' })
     .argument('[fields...]', 'username (default: that of your token), password and new_password (default: prompt)')
     .option('--path <mount>', "the auth method's mount path (default: that of your token, or userpass)")
     .option('--mfa <method:code>', 'a one-time code (repeatable; default: prompt)', collectRepeatedOption)

@@ -5,7 +5,7 @@ import { describeVersion } from '../version.ts';
 
 /** Builds the `lockstep version` command. */
 export function buildVersionCommand(terminal: Terminal): Command {
-  return command('version', 'print the version and its commit', []).action(() =>
-    terminal.print(`Lockstep ${describeVersion()}\n`),
-  );
+  return command('version', 'print the version and its commit', [])
+    .setProperties({ usesContext: false, fixedFormat: 'table' })
+    .action(() => terminal.print(`Lockstep ${describeVersion()}\n`));
 }

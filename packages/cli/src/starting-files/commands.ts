@@ -32,6 +32,7 @@ export function buildStartingFileCommands(terminal: Terminal): readonly Command[
     'lockstep config new --nodes=a.example.com,b.example.com,c.example.com',
     'lockstep config new --no-cluster --team=shop --members=ann --hosts=web',
   ])
+    .setProperties({ usesContext: false, fixedFormat: 'table' })
     .option('--nodes <names>', "the nodes' host names, separated by commas or spaces")
     .option('--load-balancer <name>', "a further DNS name for the nodes' certificates")
     .option('--seal <settings>', 'a seal, such as type=awskms,kms_key_id=alias/lockstep (default: a new key file)')
@@ -51,6 +52,7 @@ export function buildStartingFileCommands(terminal: Terminal): readonly Command[
   const team = command('add-team', "write a team's policy, group and owner record, and the entities of new members", [
     'lockstep config add-team shop --members=ann,mia --hosts=web --github=acme/shop@main',
   ])
+    .setProperties({ usesContext: false, fixedFormat: 'table' })
     .argument('<name>', 'the team, which gets secret/NAME/ and the services NAME-*')
     .action(async (name: string, options: TeamOptions & FolderOption) => {
       const answers = await askForTeam(createAsk(terminal, hasPlace(options)), name, options);
@@ -63,6 +65,7 @@ export function buildStartingFileCommands(terminal: Terminal): readonly Command[
     "write a person's entity, which teams can list; lockstep user invite then creates the login",
     ['lockstep config add-user lee'],
   )
+    .setProperties({ usesContext: false, fixedFormat: 'table' })
     .argument('<name>', 'the login name')
     .action((name: string, options: FolderOption) => {
       extendFolder(terminal, options, (folder) => addUser(folder, parseAnswer('user', name)));
@@ -80,6 +83,7 @@ function buildRemoveUserCommand({ print }: Terminal): Command {
   return command('remove-user', "delete a person's file, and remove the name from the members of every group", [
     'lockstep config remove-user mia',
   ])
+    .setProperties({ usesContext: false, fixedFormat: 'table' })
     .argument('<name>', 'the login name')
     .option('--folder <path>', "the folder of the cluster's files", '.')
     .action((name: string, { folder }: FolderOption) => {
