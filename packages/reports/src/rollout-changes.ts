@@ -1,4 +1,4 @@
-import type { RolloutStatus } from './rollout-reports.ts';
+import type { RolloutStatus } from './rollout-status.ts';
 
 export interface RolloutChange {
   /** The secret's path as the definition writes it. Absent for a change of the definition. */

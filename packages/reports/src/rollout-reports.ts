@@ -1,30 +1,5 @@
-// The JSON of `sys/services/NAME/rollout`. docs/design/rollouts.md explains the protocol.
+// The JSON that a host exchanges with `sys/services/NAME/rollout`. docs/design/rollouts.md explains the protocol.
 import type { ServiceDelivery } from './service-reports.ts';
-
-/** The response to a GET, and to a POST with `now`. */
-export type RolloutStatus = {
-  /** `none` means that no agent with a reload command has delivered the service. */
-  readonly state: 'none' | 'complete' | 'in-progress' | 'halted';
-  readonly newest: RevisionSummary;
-  /** What a starting host receives. */
-  readonly starting: RevisionSummary;
-  readonly halt: { readonly host: string; readonly reason: string } | null;
-  /** The hosts that have a slot. */
-  readonly updating: readonly string[];
-  /** The other hosts, by their last reports. */
-  readonly updated: readonly string[];
-  readonly waiting: readonly string[];
-  /** False if there were too many hosts to read. */
-  readonly has_all_hosts: boolean;
-};
-
-export type RevisionSummary = {
-  readonly id: string;
-  /** The version of the definition. */
-  readonly version: number;
-  /** The version of each KV secret by its path, or 0 if it is missing or deleted. */
-  readonly secrets: { readonly [path: string]: number };
-};
 
 /** The body of a host's POST. It describes the host's state, so it can be repeated. */
 export type RolloutRequest = {

@@ -2,7 +2,7 @@
 // the console can share it.
 //
 // Each route acts on the request's namespace, and paths are relative to it. A time is in RFC 3339 format.
-import type { RolloutStatus } from './rollout-reports.ts';
+import type { RolloutStatus } from './rollout-status.ts';
 import type { JsonObject } from '@lockstep/contract/json';
 
 /** The body of `POST sys/services/NAME`, which replaces the whole definition. It is also an entry of the cluster file. */

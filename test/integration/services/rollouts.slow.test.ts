@@ -1,5 +1,6 @@
 // The server's side of a rollout. The tests send the requests of the agents.
-import type { RolloutAssignment, RolloutRequest, RolloutStatus } from '@lockstep/reports/rollout-reports';
+import type { RolloutAssignment, RolloutRequest } from '@lockstep/reports/rollout-reports';
+import type { RolloutStatus } from '@lockstep/reports/rollout-status';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';

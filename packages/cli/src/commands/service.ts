@@ -1,4 +1,4 @@
-import type { RolloutStatus } from '@lockstep/reports/rollout-reports';
+import type { RolloutStatus } from '@lockstep/reports/rollout-status';
 import type { ServiceStatus } from '@lockstep/reports/service-reports';
 import { servicesPerNamespaceMax } from '@lockstep/service/limits';
 import type { Command } from 'commander';

@@ -1,5 +1,5 @@
 import { describeRolloutChange, listRolloutChanges } from '@lockstep/reports/rollout-changes';
-import type { RolloutStatus } from '@lockstep/reports/rollout-reports';
+import type { RolloutStatus } from '@lockstep/reports/rollout-status';
 import { formatLines } from '../access/report-text.ts';
 
 const namedHostsMax = 10;

@@ -1,5 +1,5 @@
 import { describeRolloutChange, listRolloutChanges, type RolloutChange } from '@lockstep/reports/rollout-changes';
-import type { RolloutStatus } from '@lockstep/reports/rollout-reports';
+import type { RolloutStatus } from '@lockstep/reports/rollout-status';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { asObjectArray, isJsonObject } from '../../api/fields.ts';

@@ -1,4 +1,4 @@
-import type { RevisionSummary, RolloutStatus } from '@lockstep/reports/rollout-reports';
+import type { RevisionSummary, RolloutStatus } from '@lockstep/reports/rollout-status';
 import type { ServiceCheckStep } from '@lockstep/reports/service-reports';
 import type { Revision } from '../../../../apply/services/facts.generated.ts';
 import type { ServiceContext } from './context.ts';
