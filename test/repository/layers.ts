@@ -312,7 +312,6 @@ export const serverFilesThatTestEngineKinds: readonly string[] = [
   'features/access/inventory/resolve-principal.ts',
   'features/access/inventory/uses/read-uses.ts',
   'features/api/plugins/plugin-routes.ts',
-  'features/cluster/snapshots/rc1/finish-move.ts',
   'features/workloads/services/diagnosis/check-needs.ts',
   'features/workloads/services/host-groups.ts',
   'features/workloads/services/rollouts/revisions.ts',

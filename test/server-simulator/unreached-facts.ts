@@ -9,7 +9,7 @@ export const unreachedFacts: { readonly [reason: string]: readonly string[] } = 
     'awssecrets: userDeleted',
     'awssecrets: userLeased',
   ],
-  'needs a snapshot of 0.1.0-rc.1': ['host: obsoleteKeysDeleted'],
+  'is recorded only by 0.1.0-rc.2': ['host: obsoleteKeysDeleted'],
   'needs a connection to an LDAP server': ['ldap: failuresReset', 'ldap: loginFailed'],
   'needs a connection to an OIDC provider': ['jwt: confirmedLoginDeleted', 'jwt: loginConfirmed'],
   'needs a connection to a source Vault': [

@@ -298,6 +298,8 @@ async function openMachine(options: RecordReplayNodeOptions, clock: Clock): Prom
     onSealConfiguration,
     restores,
     onDivergence: () => undefined,
+    // The node is the only voter, so it leads the term that follows the one in its stored log.
+    isLeaderInTerm: (term) => term > options.image.hardState.term,
   });
   const onUnsealed = (run: () => void): void => void (resume = run);
   return { state, sealController, pendingWrites, machine, restores, folder, failures, onUnsealed };

@@ -21,7 +21,6 @@ import { SnapshotReader } from '@lockstep/storage/snapshot-file';
 import { decryptStateValue } from '@lockstep/storage/stored-value';
 import { decodeTransaction, type Transaction } from '@lockstep/server/apply/transaction';
 import type { RecordedRequest } from './recorded-node.fixture.ts';
-import { rc1FactVersion } from '@lockstep/contract/fact-version';
 
 // Files in a recording's directory:
 // - recording.json: keys and expected results
@@ -45,8 +44,7 @@ export interface Recording {
 }
 
 export const recordingsFolder: string = join(import.meta.dirname, '../integration/recordings/testdata');
-/** The oldest recording. This build cannot apply the log of 0.1.0-rc.1. */
-export const oldestRecording: string = join(recordingsFolder, `v${rc1FactVersion + 1}`);
+export const oldestRecording: string = join(recordingsFolder, 'v13');
 export const getRecordedSnapshotPath = (folder: string): string => join(folder, 'snapshot.snap');
 
 /** Writes a recording, and replaces the one in `folder`. */

@@ -7,10 +7,13 @@ import { LockstepError } from './errors.ts';
  */
 export const newestFactVersion = 14;
 
-/** The oldest fact version that this build reads. A node refuses a data directory, a state or a saved snapshot below it. */
+/** The oldest fact version that this build applies. A node refuses a state or a log entry below it. */
 export const oldestFactVersion = 12;
 
-/** The fact version of 0.1.0-rc.1. This build restores its snapshots, but cannot apply its log. */
+/**
+ * The fact version of 0.1.0-rc.1. This build does not restore, join or lead a cluster at this version. It still applies
+ * such facts, because 0.1.0-rc.2 wrote them between its restore of a snapshot of 0.1.0-rc.1 and the end of that move.
+ */
 export const rc1FactVersion = 12;
 
 /**

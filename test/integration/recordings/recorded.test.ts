@@ -2,7 +2,6 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { rc1FactVersion } from '@lockstep/contract/fact-version';
 import { decodeControlEntry } from '@lockstep/server/apply/control-entry';
 import * as engines from '@lockstep/server/engines';
 import type { StateDb } from '@lockstep/storage/state-db';
@@ -24,8 +23,7 @@ import {
   decodeLogTransactions,
 } from '../../support/recording.fixture.ts';
 
-// No later build opens the log of 0.1.0-rc.1. releases/frozen.test.ts restores the snapshot of its recording.
-const names = readdirSync(recordingsFolder).filter((name) => name !== `v${rc1FactVersion}`);
+const names = readdirSync(recordingsFolder);
 const recordings = names.map((name) => join(recordingsFolder, name));
 const readStaticKey = (folder: string): Buffer => Buffer.from(readRecording(folder).staticKey, 'hex');
 

@@ -10,26 +10,6 @@ import { listSavedSnapshots, readRecording, recordingsFolder } from '../../suppo
 import { describeBuild, findIncompatibleOperations, hashRecording } from './describe-build.fixture.ts';
 
 const releases = readFrozenReleases();
-/** The changes that the second exception in docs/operations/releases.md allows, by release. The changelog lists each. */
-const announcedChanges: { readonly [version: string]: readonly string[] } = {
-  '0.1.0-rc.1': [
-    'post sys/containment/dismiss was removed',
-    'post sys/containment/rotate was removed',
-    'post sys/services/{name}/confirm was removed',
-    // These routes were declared public, but their handlers already required a token.
-    'get sys/access-requests requires (token)!',
-    'post sys/access-requests requires (token)!',
-    'get sys/access-requests/{id} requires (token)!',
-    'post sys/access-requests/{id}/approve requires (token)!',
-    'post sys/access-requests/{id}/deny requires (token)!',
-    'post sys/access-requests/{id}/end requires (token)!',
-    'get sys/history requires (token)!',
-    'get sys/internal/help/{path} requires (token)!',
-    'post sys/revalidate requires (token)!',
-    'get sys/service-health requires (token)!',
-    'get sys/services requires (token)!',
-  ],
-};
 let build: FrozenRelease;
 beforeAll(async () => {
   build = await describeBuild();
@@ -53,16 +33,14 @@ it("describes an operation's access, and its fields' allowed and default values"
   expect(build.operations['post sys/services/{name}']).toContain(' dry_run?=false');
 });
 
-describe.each(releases)('release $version', ({ version, factVersion, recordingHash, operations }) => {
+describe.each(releases)('release $version', ({ factVersion, recordingHash, operations }) => {
   it('has a supported fact version, and its original recording', () => {
     expect(oldestFactVersion).toBeLessThanOrEqual(factVersion);
     expect(hashRecording(factVersion)).toBe(recordingHash);
   });
 
   it('has no operation or request field that this build lacks', () => {
-    expect(new Set(findIncompatibleOperations(operations, build.operations))).toEqual(
-      new Set(announcedChanges[version]),
-    );
+    expect(findIncompatibleOperations(operations, build.operations)).toEqual([]);
   });
 
   it('has a snapshot whose token, secret and CA work in a new cluster 20 years later', async () => {

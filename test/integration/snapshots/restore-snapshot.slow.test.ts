@@ -1,4 +1,4 @@
-import { newestFactVersion, oldestFactVersion, rc1FactVersion } from '@lockstep/contract/fact-version';
+import { newestFactVersion, oldestFactVersion } from '@lockstep/contract/fact-version';
 import { createHash, randomBytes } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -222,7 +222,7 @@ describe('a restore is rejected without changes', () => {
       await expect(restore(Buffer.concat([body, sha256(body)]))).rejects.toThrow(/was modified/);
     }
     expect(await captureState(restoring)).toEqual(before);
-    await expect(restore(file)).resolves.toMatchObject({ saved: { factVersion: rc1FactVersion + 1 } });
+    await expect(restore(file)).resolves.toMatchObject({ saved: { factVersion: 13 } });
   });
 
   test('for a modified record count in the trailer', async () => {

@@ -32,7 +32,7 @@ test('a node refuses an older cluster and its data directory, and changes no fil
   const joiner = await cluster.createNode('node-2');
   await joiner.startWithToken(String((await node.data('POST', 'sys/cluster/invite', {}))['token']));
   expect(await joiner.waitForExit()).toBe(1);
-  expect(joiner.logged).toContain('uses a fact version below');
+  expect(joiner.logged).toMatch(/not finished its move from 0\.1\.0-rc\.1.*0\.1\.0-rc\.2 first/);
   expect(existsSync(join(joiner.folder, 'data/log'))).toBe(false);
 
   await node.process.kill();
@@ -53,6 +53,21 @@ test('a node refuses an older cluster and its data directory, and changes no fil
   await expectRefusal();
 });
 
+test('a node that leads a cluster with an unfinished move exits, and the earlier build still serves the data', async () => {
+  await using cluster = await TestCluster.create({ nodes: 0, hasKv: true });
+  const node = await cluster.bootstrap('node-1', {
+    nodeArguments: ['--import', join(import.meta.dirname, 'older-build.fixture.ts')],
+  });
+  await node.data('POST', 'secret/data/a', { data: { b: 'c' } });
+  await node.stop();
+  await node.open({ nodeArguments: [] });
+  expect(await node.waitForExit()).toBe(exitCodeOutdatedBuild);
+  expect(node.logged).toMatch(/not finished its move from 0\.1\.0-rc\.1.*run 0\.1\.0-rc\.2 first/);
+
+  await node.start();
+  expect(await node.data('GET', 'secret/data/a')).toMatchObject({ data: { b: 'c' } });
+});
+
 test('every command that opens a data directory of 0.1.0-rc.1 says how to move the data, and changes no file', async () => {
   await using cluster = await TestCluster.create({ nodes: 0 });
   const node = await cluster.bootstrap('node-1');
@@ -71,7 +86,7 @@ test('every command that opens a data directory of 0.1.0-rc.1 says how to move t
       env,
       timeout: waitTimeoutMs,
     });
-    expect(stderr).toMatch(/has format 12.*nothing was changed.*0\.1\.0-rc\.1.*snapshot/);
+    expect(stderr).toMatch(/has format 12.*nothing was changed.*0\.1\.0-rc\.1.*snapshot.*0\.1\.0-rc\.2 first/);
     expect(status).toBe(exitCodeOutdatedBuild);
     expect(readContents(directory)).toEqual(before);
   };

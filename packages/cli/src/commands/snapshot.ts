@@ -1,7 +1,6 @@
 import { stat } from 'node:fs/promises';
 import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
-import { rc1FactVersion } from '@lockstep/contract/fact-version';
 import type { InspectedSnapshot } from '@lockstep/storage/snapshot-archive/inspect-snapshot';
 import { type Command, Option } from 'commander';
 import { command, connectToRootNamespace, type SessionFactory, type CommandSession } from '../command.ts';
@@ -228,7 +227,7 @@ function restore(connect: SessionFactory): Command {
       throw createLocalError('--verify requires --force', 'Other restores always verify the snapshot.');
     await withSnapshotFile({ terminal, at: location, options }, async (file) => {
       // Validate the file before uploading it.
-      const { file_bytes: bytes, fact_version: factVersion } = await inspectFile(terminal, file, location);
+      const { file_bytes: bytes } = await inspectFile(terminal, file, location);
       if (options.path !== undefined)
         return await restoreSelectedPaths(session, { file, options, self, paths: options.path });
       if ([options.config, options.dryRun, options.overwrite].some((input) => input !== undefined))
@@ -238,19 +237,18 @@ function restore(connect: SessionFactory): Command {
           terminal,
           `replace the cluster's whole state with ${location}, and lose all later writes`,
         );
-      await restoreFull(session, { file, bytes: Number(bytes), isRc1: factVersion === rc1FactVersion }, options);
+      await restoreFull(session, { file, bytes: Number(bytes) }, options);
     });
   });
 }
 
 async function restoreFull(
   { api, format, terminal }: CommandSession,
-  { file, bytes, isRc1 }: { readonly file: string; readonly bytes: number; readonly isRc1: boolean },
+  { file, bytes }: { readonly file: string; readonly bytes: number },
   { force = false, verify = false, rewindTime = false }: RestoreOptions,
 ): Promise<void> {
   const headers = {
-    ...(verify && { 'X-Lockstep-Verified-Snapshot': await verifyFile(terminal, file, isRc1) }),
-    ...(verify && isRc1 && { 'X-Lockstep-Skip-Rc1-Check': 'true' }),
+    ...(verify && { 'X-Lockstep-Verified-Snapshot': await verifyFile(terminal, file) }),
     ...(rewindTime && { 'X-Lockstep-Rewind-Time': 'true' }),
   };
   const nextStep = 'waiting for the cluster to verify, copy and install the snapshot';
@@ -272,19 +270,10 @@ async function restoreFull(
 }
 
 /** Authenticates a snapshot with key shares from the terminal, and returns its SHA-256. The shares stay in this process. */
-async function verifyFile(terminal: Terminal, file: string, isRc1: boolean): Promise<string> {
+async function verifyFile(terminal: Terminal, file: string): Promise<string> {
   const { verifySnapshotWithShares } = await import('@lockstep/storage/snapshot-archive/verify-with-shares');
-  // The leader cannot decrypt this file, so the CLI checks the services of 0.1.0-rc.1 in its place.
-  const rc1 = isRc1 ? await import('@lockstep/server/features/cluster/snapshots/rc1/check-snapshot') : undefined;
-  const check = rc1 && new rc1.Rc1SnapshotCheck();
   try {
-    const id = await verifySnapshotWithShares(
-      () => readFileChunks(file),
-      createShareReader(terminal),
-      (chunk, barrier) => check?.push(chunk, barrier),
-    );
-    await check?.finish();
-    return id;
+    return await verifySnapshotWithShares(() => readFileChunks(file), createShareReader(terminal));
   } catch (error) {
     throw error instanceof LockstepError ? createLocalError(error.message, 'Nothing was changed.') : error;
   }

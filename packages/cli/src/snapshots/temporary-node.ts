@@ -97,12 +97,10 @@ async function initializeAndRestore(
 
 /** Uploads the snapshot with retries, because a newly bootstrapped node rejects restores for a short time. */
 async function upload(api: ApiClient, file: string): Promise<void> {
-  // No service can log in to this node, so it may open a snapshot of 0.1.0-rc.1 that has suspended ones.
-  const headers = { 'X-Lockstep-Skip-Rc1-Check': 'true' };
   for (let left = uploadTriesMax; ; left--) {
     const data = readFileChunks(file);
     try {
-      await api.upload('sys/storage/raft/snapshot-force', { bytes: statSync(file).size, data, headers });
+      await api.upload('sys/storage/raft/snapshot-force', { bytes: statSync(file).size, data });
       return;
     } catch (failure) {
       const isRetryable = failure instanceof CliError && failure.status === 400;

@@ -4,6 +4,7 @@ import { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync } f
 import { open } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Secret } from '@lockstep/contract/secret';
+import type { InspectedSnapshot } from '@lockstep/storage/snapshot-archive/inspect-snapshot';
 import type { ApiClient } from '../api.ts';
 import { createLocalError } from '../failure.ts';
 import { formatJson } from '../output.ts';
@@ -80,11 +81,17 @@ export async function saveConfig({ file, content }: PlannedConfig): Promise<void
   await writeDurably(file, formatJson(content));
 }
 
-/** Verifies a snapshot's checksums and its seal key, so that a wrong file changes nothing in the folder. */
+/** Verifies a snapshot's checksums, fact version and seal key, so that a wrong file changes nothing in the folder. */
 async function checkSnapshot(folder: NodeFolder, { parsed }: PlannedConfig, file: string, key: Buffer): Promise<void> {
   const { inspectSnapshotStream } = await import('@lockstep/storage/snapshot-archive/inspect-snapshot');
   const { checkSealKey } = await import('@lockstep/server/features/cluster/snapshots/check-seal-key');
-  const snapshot = await inspectSnapshotStream(readFileChunks(file)).catch((error: Error) => {
+  const { checkFactVersion } = await import('@lockstep/server/features/cluster/snapshots/check-fact-version');
+  const readHeader = async (): Promise<InspectedSnapshot> => {
+    const header = await inspectSnapshotStream(readFileChunks(file));
+    checkFactVersion(header);
+    return header;
+  };
+  const snapshot = await readHeader().catch((error: Error) => {
     throw createLocalError(`cannot restore ${file}: ${error.message}`, 'Nothing was changed. Choose another snapshot.');
   });
   await checkSealKey(snapshot, parsed.seals, { keyFile: folder.sealKey, key: new Secret(key) }).catch(

@@ -31,6 +31,7 @@ export function applyHostFact(writer: LogEntryWriteBuffer, fact: HostFact, at: E
       return undefined;
     }
     case 'obsoleteKeysDeleted':
+      // This build records no such fact. It is in the log of a cluster that 0.1.0-rc.2 moved from 0.1.0-rc.1.
       for (const key of fact.keys) writer.mount(MountId(fact.mount)).delete(key);
       return undefined;
     case 'mountPurged':

@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { type LogIndex, LogIndex as toLogIndex, type MountId, TimeMs } from '@lockstep/contract/ids';
+import { type LogIndex, LogIndex as toLogIndex, type MountId, type Term, TimeMs } from '@lockstep/contract/ids';
 import type { CommittedEntry, StateMachine } from '@lockstep/core/port';
 import type { SnapshotMeta } from '@lockstep/core/raft/types';
 import { readFactVersion } from '@lockstep/engine-system/fact-version';
@@ -17,7 +17,7 @@ import { applyStepWorkMax, dryRunWorkMax, earlyRefusalWorkMin, logEntriesWithPre
 import type { EventRecord } from './facts.generated.ts';
 import { writeLastRecovery } from './last-rollback.ts';
 import { internalMountId, rootNamespaceMounts, getSiblingMounts } from '@lockstep/storage/mounts';
-import { rejectOutdatedState } from './outdated-data.ts';
+import { rejectOutdatedState, rejectUnfinishedMove } from './outdated-data.ts';
 import type { PendingWrites } from './pending-writes.ts';
 import { recordRecovery, writeCarriedRecoveries } from './recoveries.ts';
 import type { SealController } from './seal-controller.ts';
@@ -65,6 +65,7 @@ export class NodeStateMachine implements StateMachine {
   readonly #onSealConfiguration: () => void;
   readonly #restores: SnapshotRestoreInstaller;
   readonly #onDivergence: () => void;
+  readonly #isLeaderInTerm: (term: Term) => boolean;
   /** Committed seal configuration changes that are stored only after an earlier snapshot restore has completed. */
   #deferredControl: CommittedEntry[] = [];
   #lastTimeMs = 0;
@@ -85,6 +86,8 @@ export class NodeStateMachine implements StateMachine {
     readonly restores: SnapshotRestoreInstaller;
     /** Called if another node's state differs and no majority shows which state is correct. */
     readonly onDivergence: () => void;
+    /** Returns true if this node is the leader now, and `term` is its current term. */
+    readonly isLeaderInTerm: (term: Term) => boolean;
   }) {
     this.#state = options.state;
     this.#sealController = options.sealController;
@@ -94,6 +97,7 @@ export class NodeStateMachine implements StateMachine {
     this.#onSealConfiguration = options.onSealConfiguration;
     this.#restores = options.restores;
     this.#onDivergence = options.onDivergence;
+    this.#isLeaderInTerm = options.isLeaderInTerm;
   }
 
   readonly encoder = (): ReturnType<StateMachine['encoder']> => this.#barrier.entryEncoder();
@@ -228,6 +232,9 @@ export class NodeStateMachine implements StateMachine {
         // Skip entries that were already applied before a restart, or whose changes a snapshot restore has replaced.
         if (entry.index <= this.#state.appliedIndex) continue;
         if (this.#resumeRestore(entry)) return false;
+        // A leader's term begins with a no-op entry, so here its state has all that earlier leaders committed.
+        if (entry.type === 'noop' && this.#isLeaderInTerm(entry.term))
+          rejectUnfinishedMove(this.#state.mountState(rootNamespaceMounts.system));
         const current = unfinished?.index === entry.index ? unfinished : this.#beginEntry(entry);
         if (!this.#continueEntry(current)) return { appliedCount: entries.indexOf(entry) };
       }

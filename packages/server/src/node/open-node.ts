@@ -146,7 +146,13 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
   const repair = new StateRepair({ ...logParts, log: log.named('storage'), raftLog: existingLog });
   // These callbacks do nothing until consensus has started.
   const ignore = (): void => {};
-  const callbacks = { unsealed: ignore, resumeApply: ignore, corrupt: ignore, differs: ignore };
+  const callbacks: StateCallbacks = {
+    unsealed: ignore,
+    resumeApply: ignore,
+    corrupt: ignore,
+    differs: ignore,
+    isLeaderInTerm: () => false,
+  };
   const components = await openMachine(dependencies, { directory, repair }, callbacks);
   const { state, sealController, unsealer, machine, snapshots } = components;
   const raftLog = existingLog ?? (await openRaftLog(logParts, directory.canCreateLog(state), driverResources));
@@ -173,6 +179,10 @@ async function openComponents(dependencies: NodeDependencies): Promise<RunningNo
   const promoter = startPromotion({ ...dependencies, ...handlers, consensus, machine });
   callbacks.resumeApply = () => consensus.resumeApply();
   callbacks.corrupt = () => consensus.refetchState();
+  callbacks.isLeaderInTerm = (term) => {
+    const { raft } = consensus.status();
+    return raft.role === 'leader' && raft.term === term;
+  };
   callbacks.unsealed = () => {
     machine.restoreTime();
     log.named('seal').info('unsealed');
@@ -220,11 +230,13 @@ interface StateStorage {
   readonly repair: StateRepair;
 }
 
+/** Calls from the state to consensus. The members are replaced once consensus has started. */
 interface StateCallbacks {
-  readonly unsealed: () => void;
-  readonly resumeApply: () => void;
-  readonly corrupt: () => void;
-  readonly differs: () => void;
+  unsealed: () => void;
+  resumeApply: () => void;
+  corrupt: () => void;
+  differs: () => void;
+  isLeaderInTerm: (term: number) => boolean;
 }
 
 /** Opens the state database and the components that apply committed entries. */
@@ -282,6 +294,7 @@ async function openMachine(
     onSealConfiguration,
     restores,
     onDivergence: onDiffers,
+    isLeaderInTerm: (term) => callbacks.isLeaderInTerm(term),
   });
   return { state, pendingWrites, sealController, unsealer, snapshots, machine };
 }

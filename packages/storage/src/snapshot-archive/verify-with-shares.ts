@@ -17,14 +17,12 @@ type NextShare = (submitted: number, threshold: number) => Promise<string>;
  *
  * @param openFile - Returns the file's bytes from the start. Called twice.
  * @param nextShare - Returns one key share, in hexadecimal or base64.
- * @param onChunk - Receives each decrypted chunk, and the snapshot's keys. Both are valid only during the call.
  * @returns The snapshot's SHA-256, in hexadecimal.
  * @throws {LockstepError} If a share is wrong, the file was modified, or its seal has no key shares.
  */
 export async function verifySnapshotWithShares(
   openFile: () => AsyncIterable<Uint8Array>,
   nextShare: NextShare,
-  onChunk?: (chunk: Uint8Array, barrier: Barrier) => void,
 ): Promise<string> {
   const seal = decodeSealConfiguration((await inspectSnapshotStream(openFile())).seal);
   const rootKey = await recoverRootKey(seal, nextShare);
@@ -34,11 +32,7 @@ export async function verifySnapshotWithShares(
     const sealer = barrier.snapshots();
     assert(sealer !== undefined);
     const parser = new SavedSnapshotParser({
-      onChunk: (ciphertext, associatedData) => {
-        const chunk = sealer.open(associatedData, ciphertext);
-        onChunk?.(chunk, barrier);
-        chunk.fill(0);
-      },
+      onChunk: (ciphertext, associatedData) => sealer.open(associatedData, ciphertext).fill(0),
     });
     for await (const data of extractSnapshotArchive(openFile())) parser.push(data);
     return parser.finish().id;

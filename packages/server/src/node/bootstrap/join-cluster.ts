@@ -139,7 +139,12 @@ async function requestAdmission(
   const { certificate, ca, members, fact_version: factVersion } = data;
   if (typeof certificate !== 'string' || typeof ca !== 'string' || !Array.isArray(members))
     throw invalidResponseError(address);
-  if (typeof factVersion !== 'number' || factVersion <= rc1FactVersion)
+  if (factVersion === rc1FactVersion)
+    throw new LockstepError(
+      'failed-precondition',
+      `the cluster at ${address} has not finished its move from 0.1.0-rc.1: remove ${claim.name} from its members, and finish the move with 0.1.0-rc.2 first`,
+    );
+  if (typeof factVersion !== 'number' || factVersion < rc1FactVersion)
     throw new LockstepError(
       'failed-precondition',
       `the cluster at ${address} uses a fact version below ${rc1FactVersion + 1}, which this build cannot read: join with the build that its members run, or remove ${claim.name} from its members`,

@@ -1,7 +1,5 @@
 import type { Feature } from '../../feature.ts';
 import { type SnapshotContext, snapshotRoutes } from './snapshot-routes.ts';
-import { expirySweepIntervalMs } from '../../../limits.ts';
-import { finishMoveFromRc1 } from './rc1/finish-move.ts';
 import { type SnapshotDependencies, createSnapshotServices } from './open-snapshots.ts';
 import { timeFeature } from '../time/feature.ts';
 
@@ -14,7 +12,4 @@ export const snapshotsFeature: Feature<Pick<SnapshotContext, 'saver' | 'restorer
     surveyClocks: node.use(timeFeature).surveyClocks,
   }),
   nodeRoutes: snapshotRoutes,
-  leaderTasks: ({ runtime }) => [
-    { name: 'the move from 0.1.0-rc.1', intervalMs: expirySweepIntervalMs, run: () => finishMoveFromRc1(runtime) },
-  ],
 };

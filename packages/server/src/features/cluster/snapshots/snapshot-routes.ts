@@ -100,7 +100,6 @@ async function restore(node: SnapshotContext, request: ApiRequest, force: boolea
     expectedBytes: Number(length ?? 0),
     force,
     verifiedId,
-    skipsRc1Check: request.headerValues?.('x-lockstep-skip-rc1-check')[0] === 'true',
     measureRewindMs: rewindsTime ? async () => planRewindMs(await node.surveyClocks(signal)) : undefined,
     signal,
   });

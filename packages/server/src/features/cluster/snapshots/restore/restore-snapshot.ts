@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
-import { newestFactVersion, oldestFactVersion, rc1FactVersion } from '@lockstep/contract/fact-version';
 import { LogIndex } from '@lockstep/contract/ids';
 import type { ConsensusNode } from '@lockstep/core/node';
 import type { SnapshotDownloader } from '@lockstep/core/peers/snapshot-transfer';
@@ -25,7 +24,7 @@ import { awaitedMemberUpdatesMax, restoreInstallTimeoutMs, restoreReplicationTim
 import { type MemberSpaceOptions, releaseMemberSpace, reserveMemberSpace } from './reserve-member-space.ts';
 import type { RestoreFile, RestoreFileStore } from './restore-file-store.ts';
 import type { RestoreInstaller } from './restore-installer.ts';
-import { Rc1SnapshotCheck } from '../rc1/check-snapshot.ts';
+import { checkFactVersion } from '../check-fact-version.ts';
 import { replicateRestoreFile } from './replicate-restore-file.ts';
 import type { Carryover, RestoreCapture, RestoreContext } from '../../../../request/record-rules.ts';
 
@@ -57,8 +56,6 @@ export interface RestoreRequest {
   readonly force: boolean;
   /** SHA-256 of a snapshot that the caller has authenticated with its key shares, in hexadecimal. */
   readonly verifiedId?: string | undefined;
-  /** True if the client has run `Rc1SnapshotCheck` itself, or restores into a temporary node that serves nobody else. */
-  readonly skipsRc1Check?: boolean;
   /** Returns by how many milliseconds the restore sets the cluster time back. It never goes back beyond the snapshot. */
   readonly measureRewindMs?: (() => Promise<number>) | undefined;
   /** Aborted when the client disconnects. Cancels the restore if it has not been proposed yet. */
@@ -192,20 +189,13 @@ export class SnapshotRestorer {
   async #prepare(file: RestoreFile, request: RestoreRequest): Promise<PreparedRestore> {
     const { force, verifiedId, signal } = request;
     const { id, saved } = file;
-    const needsRc1Check = saved.factVersion === rc1FactVersion && request.skipsRc1Check !== true;
     await this.#deps.restores.retainFile(id);
     this.#requireReady();
     await reserveMemberSpace(this.#getMembers(), file);
     const seal = force ? this.#buildRestoredSeal(saved) : undefined;
-    const needsShares = seal !== undefined && !(await this.#verifyWithSeal(id, seal, needsRc1Check));
+    const needsShares = seal !== undefined && !(await this.#verifyWithSeal(id, seal));
     if (seal === undefined) await this.#requireDecrypts(id, this.#deps.sealController.barrier);
     else if (needsShares && verifiedId !== id) await this.#verifyWithoutShares(id, saved);
-    if (needsRc1Check && seal === undefined) await this.#checkRc1Snapshot(id, this.#deps.sealController.barrier);
-    if (needsRc1Check && needsShares)
-      throw new LockstepError(
-        'failed-precondition',
-        "the services in a snapshot of 0.1.0-rc.1 must be checked with its key shares; nothing was changed. Run lockstep snapshot restore --force --verify FILE from this version's server archive",
-      );
     await this.#replicate(id, signal);
     const members = this.#describeMembers();
     // Replication takes a while, in which a disk may have filled or a member may have been replaced.
@@ -262,7 +252,7 @@ export class SnapshotRestorer {
    *
    * @returns False if the check is impossible without key shares.
    */
-  async #verifyWithSeal(id: string, seal: SealConfiguration, needsRc1Check: boolean): Promise<boolean> {
+  async #verifyWithSeal(id: string, seal: SealConfiguration): Promise<boolean> {
     const { clusterId, sealController } = this.#deps;
     const signal = AbortSignal.timeout(requestDeadlineMs);
     const rootKey = await unwrapRootKeyWithAutoSeals(seal, sealController.autoSeals, signal).catch((cause: unknown) => {
@@ -275,26 +265,17 @@ export class SnapshotRestorer {
     });
     if (rootKey === undefined) return false;
     const barrier = new Barrier({ clusterId, random: randomBytes });
-    using keys = new DisposableStack();
-    keys.defer(() => barrier.seal());
     try {
       barrier.unseal(seal, rootKey);
       await this.#requireDecrypts(id, barrier);
+      return true;
     } catch (cause) {
       if (!(cause instanceof LockstepError)) throw cause;
       throw new LockstepError('invalid-input', "the file was modified: its own keys don't decrypt it", { cause });
     } finally {
+      barrier.seal();
       rootKey.wipe();
     }
-    if (needsRc1Check) await this.#checkRc1Snapshot(id, barrier);
-    return true;
-  }
-
-  async #checkRc1Snapshot(id: string, barrier: Barrier): Promise<void> {
-    const check = new Rc1SnapshotCheck();
-    const path = this.#deps.folder.savedPath(id);
-    for await (const chunk of decryptSnapshotFile(path, () => barrier.snapshots())) check.push(chunk, barrier);
-    await check.finish();
   }
 
   /**
@@ -458,16 +439,7 @@ export class SnapshotRestorer {
  * unless the restore is forced.
  */
 function validateHeader(saved: SavedSnapshot, to: { readonly clusterId: string; readonly force: boolean }): void {
-  if (saved.factVersion > newestFactVersion)
-    throw new LockstepError(
-      'failed-precondition',
-      `the file was saved by version ${saved.program}, with facts of version ${saved.factVersion}; this version knows ${newestFactVersion}`,
-    );
-  if (saved.factVersion < oldestFactVersion)
-    throw new LockstepError(
-      'failed-precondition',
-      `the file uses fact version ${saved.factVersion}, but this build needs at least ${oldestFactVersion}: restore it with the build that saved it`,
-    );
+  checkFactVersion(saved);
   if (!to.force && saved.clusterId !== to.clusterId)
     throw new LockstepError(
       'failed-precondition',
