@@ -69,9 +69,10 @@ export class AuditTrail {
   readonly #runJson: string;
   /** Pending lines, ordered by deadline. */
   readonly #waiting = new Set<PendingLine>();
+  /** Sequence numbers of the lines that could not be written. The next line reports them. */
   #lost: LostRange[] = [];
   #sequence = 0;
-  #previous = initialChainHash;
+  #previousHash = initialChainHash;
   #cancelTimer: (() => void) | undefined;
   #isClosed = false;
   #head: AuditChainHead | undefined;
@@ -127,31 +128,28 @@ export class AuditTrail {
   }
 
   #append(type: AuditLineType, members: string, original: string | undefined): Promise<void> {
-    if (this.#isClosed || this.#waiting.size >= pendingAuditLinesMax)
-      return Promise.reject(
-        createAuditError(
-          type,
-          this.#isClosed ? 'the audit log is closed' : `${pendingAuditLinesMax} lines are waiting`,
-        ),
-      );
+    if (this.#isClosed) return Promise.reject(createAuditError(type, 'the audit log is closed'));
+    if (this.#waiting.size >= pendingAuditLinesMax)
+      return Promise.reject(createAuditError(type, `${pendingAuditLinesMax} lines are waiting`));
+
     const wallMs = this.#options.wallMs();
     const sequence = this.#sequence + 1;
     const lost = this.#lost.length === 0 ? '' : `"lost":${JSON.stringify(this.#lost)},`;
-    const chain = `{"run":${this.#runJson},"sequence":${sequence},${lost}"previous":"${this.#previous}"}`;
+    const chain = `{"run":${this.#runJson},"sequence":${sequence},${lost}"previous":"${this.#previousHash}"}`;
     const start = `{"time":"${this.#formatTime(wallMs)}","type":"${type}",`;
     const end = `,"chain":${chain}}\n`;
     const line = start + this.#fitToDevice(members, start, end) + end;
     if (line.length > auditLineCharsMax) return Promise.reject(createTooLargeError(type));
+
     this.#sequence = sequence;
-    this.#previous = hash('sha256', line, 'base64url');
+    this.#previousHash = hash('sha256', line, 'base64url');
     return new Promise((resolve, reject) => {
       const deadlineMs = wallMs + deviceWriteDeadlineMs;
-      const lineHash = this.#previous;
       const waiting = {
         type,
         original,
         sequence,
-        hash: lineHash,
+        hash: this.#previousHash,
         timeMs: wallMs,
         lost: this.#lost,
         deadlineMs,
@@ -210,12 +208,18 @@ export class AuditTrail {
     waiting.reject(createAuditError(waiting.type, reason, cause));
   }
 
-  #declareLost(waiting: PendingLine): void {
-    this.#lost.push(...waiting.lost);
-    const last = this.#lost.at(-1);
-    if (last !== undefined && last[1] + 1 === waiting.sequence)
-      this.#lost[this.#lost.length - 1] = [last[0], waiting.sequence];
-    else this.#lost.push([waiting.sequence, waiting.sequence]);
+  /** Makes the next line report this line as lost, together with the losses that this line was to report. */
+  #declareLost({ sequence, lost }: PendingLine): void {
+    this.#lost.push(...lost);
+    const lastRange = this.#lost.at(-1);
+    if (lastRange !== undefined) {
+      const [from, to] = lastRange;
+      if (to + 1 === sequence) {
+        this.#lost[this.#lost.length - 1] = [from, sequence];
+        return;
+      }
+    }
+    this.#lost.push([sequence, sequence]);
   }
 
   /** Starts the shared timer that fails pending lines past their deadline. */
@@ -238,15 +242,12 @@ export class AuditTrail {
 export const initialChainHash = '';
 
 export function createAuditError(type: AuditLineType, reason: string, cause?: unknown): LockstepError {
-  return type === 'request'
-    ? new LockstepError('unavailable', `the request was refused because it could not be audited: ${reason}`, { cause })
-    : new LockstepError(
-        'internal',
-        `the response is withheld because it could not be audited: ${reason}; the request may have been applied`,
-        {
-          cause,
-        },
-      );
+  if (type === 'request') {
+    const message = `the request was refused because it could not be audited: ${reason}`;
+    return new LockstepError('unavailable', message, { cause });
+  }
+  const message = `the response is withheld because it could not be audited: ${reason}; the request may have been applied`;
+  return new LockstepError('internal', message, { cause });
 }
 
 function createTooLargeError(type: AuditLineType): LockstepError {

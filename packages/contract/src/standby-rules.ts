@@ -38,9 +38,8 @@ export function isRestrictingWrite(
 ): boolean {
   if (isReadOperation(route.operation)) return false;
   const matches = (glob: string): boolean => matchesGlob(glob, route.aliasOf ?? route.path);
-  return route.isPublic && route.operation !== 'delete'
-    ? publicRevocations.some(matches)
-    : !ordinaryWrites.some(matches);
+  if (route.isPublic && route.operation !== 'delete') return publicRevocations.some(matches);
+  return !ordinaryWrites.some(matches);
 }
 
 /** Reports whether any of the facts is one of {@link StandbyRules.keyFacts}. */

@@ -127,9 +127,11 @@ export class DevCluster {
   /** Waits until the cluster names a primary region, and only that region votes. */
   async waitForPrimaryRegion(): Promise<void> {
     await pollUntil('a primary region', async () => {
-      const { body } = await this.call(await this.waitForLeader(), 'GET', 'sys/regions');
+      const leader = await this.waitForLeader();
+      const { body } = await this.call(leader, 'GET', 'sys/regions');
       const { data } = body;
-      return (isObject(data) && data['primary'] !== '' && data['is_switching'] === false) || undefined;
+      const hasPrimary = isObject(data) && data['primary'] !== '' && data['is_switching'] === false;
+      return hasPrimary ? true : undefined;
     });
   }
 

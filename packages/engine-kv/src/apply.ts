@@ -24,11 +24,15 @@ import { putLineage, removeLineage } from './lineage.ts';
 /** Applies a KV fact. For `secretWritten`, returns the new version's metadata for the response. */
 export function applyKvFact(state: WritableState, fact: KvFact, at: FactApplyContext): JsonObject | undefined {
   if (fact.type === 'configWritten') return applyChange(state, fact, at);
-  const before = findRotationIndexKey(state, fact.path);
+
+  // Any change to a secret can change when it is due for rotation, and thus its key in the rotation index.
+  const oldIndexKey = findRotationIndexKey(state, fact.path);
   const result = applyChange(state, fact, at);
-  const after = findRotationIndexKey(state, fact.path);
-  if (before !== undefined && before !== after) state.delete(before);
-  if (after !== undefined && before !== after) state.put(after, emptyValue);
+  const newIndexKey = findRotationIndexKey(state, fact.path);
+  if (newIndexKey !== oldIndexKey) {
+    if (oldIndexKey !== undefined) state.delete(oldIndexKey);
+    if (newIndexKey !== undefined) state.put(newIndexKey, emptyValue);
+  }
   return result;
 }
 
@@ -52,7 +56,7 @@ function applyChange(state: WritableState, fact: KvFact, at: FactApplyContext): 
     case 'metadataWritten':
       return writeSettings(state, fact, at.timeMs);
     case 'secretRemoved':
-      return remove(state, fact.path);
+      return removeSecret(state, fact.path);
     case 'configWritten':
       state.put(configKey, kvConfigCodec.encode(fact));
       return undefined;
@@ -61,7 +65,7 @@ function applyChange(state: WritableState, fact: KvFact, at: FactApplyContext): 
     case 'versionsImported':
       return importVersions(state, fact);
     case 'secretCopied':
-      return copy(state, fact, at);
+      return copySecret(state, fact, at);
     default:
       return fact satisfies never;
   }
@@ -143,7 +147,7 @@ function updateVersions(
 function writeSettings(state: WritableState, update: MetadataWritten, timeMs: number): undefined {
   const before = readSecretSettings(state, update.path);
   const metadata = readOrInitMetadata(state, update.path, timeMs);
-  const { rotateByMs = before.rotateByMs } = update;
+  const rotateByMs = update.rotateByMs ?? before.rotateByMs;
   const after = {
     maxVersions: update.maxVersions ?? before.maxVersions,
     isCasRequired: update.isCasRequired ?? before.isCasRequired,
@@ -151,14 +155,15 @@ function writeSettings(state: WritableState, update: MetadataWritten, timeMs: nu
     customMetadata: update.hasCustomMetadata ? update.customMetadata : before.customMetadata,
     rotationPeriodSeconds: update.rotationPeriodSeconds ?? before.rotationPeriodSeconds,
     rotateByMs,
-    // Tools write unchanged settings again. That must not make a rotated secret due.
+    // The deadline covers the versions that exist when it is set. Tools write unchanged settings again, and that must
+    // not extend the deadline to a version that has been rotated since.
     rotateByVersion: rotateByMs === before.rotateByMs ? before.rotateByVersion : Math.max(1, metadata.currentVersion),
   };
   state.put(settingsKey(update.path), secretSettingsCodec.encode(after));
   putMetadata(state, update.path, { ...metadata, updatedMs: timeMs });
 }
 
-function copy(state: WritableState, fact: SecretCopied, at: FactApplyContext): undefined {
+function copySecret(state: WritableState, fact: SecretCopied, at: FactApplyContext): undefined {
   const { source, path } = fact;
   const copyKey = (getKey: (name: string) => string): void => {
     const stored = state.get(getKey(source));
@@ -170,10 +175,11 @@ function copy(state: WritableState, fact: SecretCopied, at: FactApplyContext): u
   putMetadata(state, path, { ...metadata, fieldLoss: undefined });
   if (fact.isMove) applyKvFact(state, { type: 'secretRemoved', path: source }, at);
   putLineage(state, fact, at.timeMs);
+  // Every copy and move depends on this key, so a log entry applies at most one of them to a mount.
   state.put(lastCopyKey, emptyValue);
 }
 
-function remove(state: WritableState, path: string): undefined {
+function removeSecret(state: WritableState, path: string): undefined {
   for (const { version } of readMetadata(state, path)?.versions ?? [])
     state.delete(secretVersionStorageKey(path, version));
   state.delete(metadataKey(path));

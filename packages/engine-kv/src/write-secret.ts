@@ -29,7 +29,8 @@ export interface WriteRequest {
  * not conflict. If `options.cas` is set, it must equal the current version (0 if none exists).
  */
 export function writeSecret(call: Call, request: WriteRequest): WriteDecision {
-  // After a move, the write needs `create`. The existence check alone notices only the first move from a path.
+  // If the secret is moved away meanwhile, this write needs the `create` capability and must be authorized again. The
+  // existence check alone notices only the first move from a path.
   dependOnMoves(call.state, requireSecretPath(request.path));
   return decideWrite(call, request, requireData(request), 'update');
 }
@@ -41,7 +42,8 @@ export function patchSecret(call: Call, request: WriteRequest): WriteDecision {
   // Check the patch against the size and depth limits before merging it recursively.
   encodeSecret(patch);
   const before = requireSecretVersion(call, { path, version: 0, replyName: undefined });
-  return decideWrite(call, request, request.data === null ? {} : mergePatch(before.data, patch), 'patch');
+  const patched = request.data === null ? {} : mergePatch(before.data, patch);
+  return decideWrite(call, request, patched, 'patch');
 }
 
 export interface RollbackRequest extends Omit<WriteRequest, 'data'> {
@@ -52,10 +54,16 @@ export interface RollbackRequest extends Omit<WriteRequest, 'data'> {
 export function rollBackSecret(call: Call, request: RollbackRequest): WriteDecision {
   const { path, version } = request;
   const data = findReadableData(call, requireSecretPath(path), version);
-  if (data !== undefined) return writeSecret(call, { ...request, data });
-  throw new LockstepError('not-found', `version ${version} of ${call.mount.path}${path} is deleted or does not exist`, {
-    hint: 'lockstep kv metadata get shows the versions, and lockstep kv undelete restores a deleted one',
-  });
+  if (data === undefined) {
+    throw new LockstepError(
+      'not-found',
+      `version ${version} of ${call.mount.path}${path} is deleted or does not exist`,
+      {
+        hint: 'lockstep kv metadata get shows the versions, and lockstep kv undelete restores a deleted one',
+      },
+    );
+  }
+  return writeSecret(call, { ...request, data });
 }
 
 /** Returns the write that has the same effect as a rollback. */
@@ -71,7 +79,8 @@ export function describeRollback(
 }
 
 function findReadableData({ state, now }: Call, path: string, version: number): JsonObject | undefined {
-  const found = version === 0 ? undefined : readMetadata(state, path)?.versions.find((one) => one.version === version);
+  if (version === 0) return undefined;
+  const found = readMetadata(state, path)?.versions.find((candidate) => candidate.version === version);
   if (found === undefined || isDeletedOrDestroyed(found, now)) return undefined;
   const stored = state.get(secretVersionStorageKey(path, version));
   return stored && decodeSecret(stored);
@@ -100,13 +109,19 @@ function decideWrite(
       },
     ],
     isCheapToApply: isCheapToWrite(call, path),
-    reply: ([version]) => (version === undefined ? {} : { data: version, ...check?.reply }),
+    // Apply assigns the version number, so the reply is built from the result of applying the fact.
+    reply: ([metadata]) => (metadata === undefined ? {} : { data: metadata, ...check?.reply }),
   });
   const isForced = forceField.parse('options.force', options['force'] ?? false);
-  return checkRequiredFields(call, { path, data, isForced })?.then(decide) ?? decide();
+  const pendingCheck = checkRequiredFields(call, { path, data, isForced });
+  // A write that needs no check is decided without a promise.
+  return pendingCheck === undefined ? decide() : pendingCheck.then(decide);
 }
 
-/** Apply rewrites the list of versions and prunes it. With a rotation setting, it also reads their data. */
+/**
+ * Reports whether a write is cheap to apply. Apply rewrites and prunes the secret's list of versions, so the list must
+ * be short. The secret must also have no rotation setting, with which apply reads the data of the versions.
+ */
 function isCheapToWrite(call: Call, path: string): boolean {
   const state = ignoreConflicts(call.state, 'the result affects only when the write is proposed');
   const count = readMetadata(state, path)?.versions.length ?? 0;
@@ -128,8 +143,10 @@ function parseCas(options: JsonObject): number | undefined {
   if (Object.keys(options).some((name) => name !== 'cas' && name !== 'force'))
     throw new LockstepError('invalid-input', 'options may contain only cas and force');
   const given = options['cas'];
+  if (given === undefined) return undefined;
   // As in Vault, an empty value is 0, so it cannot turn a conditional write into one that overwrites the secret.
-  return given === undefined ? undefined : casField.parse('options.cas', given === null || given === '' ? 0 : given);
+  const isEmpty = given === null || given === '';
+  return casField.parse('options.cas', isEmpty ? 0 : given);
 }
 
 /** Validates a write's check-and-set (`cas`) value. Reads the current version only if there is one to compare. */

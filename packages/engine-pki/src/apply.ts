@@ -26,7 +26,6 @@ import {
   storedUrlsCodec,
   tidyRunCodec,
 } from './facts.generated.ts';
-import { autoTidyKey, certificateStorageKey, tidyStatusKey } from './keys.ts';
 
 const textDecoder = new TextDecoder();
 const textEncoder = new TextEncoder();
@@ -86,6 +85,7 @@ export function applyPkiFact(state: WritableState, fact: PkiFact, at: FactApplyC
       noteCrlChange(state, at);
       return applyRotationFact(state, fact);
     default:
+      // The remaining facts change an issuer or a key.
       wakeRotation(state, at);
       noteCrlChange(state, at);
       return applyCaFact(state, fact);
@@ -158,7 +158,8 @@ function applyCaFact(state: WritableState, fact: CaFact): undefined {
 }
 
 function incrementCaVersion(state: WritableState): undefined {
-  state.put(key.caChangeCounterStorageKey, encodeCounter(readCounter(state.get(key.caChangeCounterStorageKey)) + 1));
+  const version = readCounter(state.get(key.caChangeCounterStorageKey));
+  state.put(key.caChangeCounterStorageKey, encodeCounter(version + 1));
   return undefined;
 }
 
@@ -241,25 +242,29 @@ export const decodeStoredId = (value: Uint8Array): string => textDecoder.decode(
 
 function applyTidy(state: WritableState, fact: TidyFact, at: FactApplyContext): undefined {
   if (fact.type === 'certificateRetained') {
-    state.wake(certificateStorageKey(fact.serial), fact.untilMs);
+    state.wake(key.certificateStorageKey(fact.serial), fact.untilMs);
     return undefined;
   }
-  if (fact.type === 'certificateDeleted') return void removeCertificate(state, fact.serial);
+  if (fact.type === 'certificateDeleted') {
+    removeCertificate(state, fact.serial);
+    return undefined;
+  }
   const { run, serials } = fact;
   assert(run !== undefined, 'the tidy run must be present');
   for (const serial of serials) removeCertificate(state, serial);
-  state.put(tidyStatusKey, tidyRunCodec.encode(run));
+  state.put(key.tidyStatusKey, tidyRunCodec.encode(run));
   if (run.state !== 'running') return scheduleTidy(state, at);
-  state.wake(tidyStatusKey, at.timeMs + (run.options?.pauseSeconds ?? 0) * 1000);
+  state.wake(key.tidyStatusKey, at.timeMs + (run.options?.pauseSeconds ?? 0) * 1000);
   return undefined;
 }
 
 /** Schedules the next automatic tidy one interval from now. Does nothing while a tidy is running. */
 function scheduleTidy(state: WritableState, at: FactApplyContext): undefined {
-  const last = state.get(tidyStatusKey);
+  const last = state.get(key.tidyStatusKey);
   if (last !== undefined && tidyRunCodec.decode(last).state === 'running') return undefined;
-  const stored = state.get(autoTidyKey);
+  const stored = state.get(key.autoTidyKey);
   const settings = stored === undefined ? undefined : autoTidyCodec.decode(stored);
-  state.wake(tidyStatusKey, settings?.isEnabled === true ? at.timeMs + settings.intervalSeconds * 1000 : undefined);
+  const dueMs = settings?.isEnabled === true ? at.timeMs + settings.intervalSeconds * 1000 : undefined;
+  state.wake(key.tidyStatusKey, dueMs);
   return undefined;
 }

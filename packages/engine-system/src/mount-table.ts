@@ -62,12 +62,13 @@ export function findMountByPath(state: TableState, path: string): MountEntry | u
 
 export function findMountRecordByPath(state: TableState, path: string): MountRecord | undefined {
   const { byPath } = readMountTable(state);
-  let end = path.indexOf('/');
-  for (;;) {
-    const mount = byPath.get(end < 0 ? `${path}/` : path.slice(0, end + 1));
-    if (mount !== undefined || end < 0) return mount;
-    end = path.indexOf('/', end + 1);
+  // Try each prefix that ends with a slash, shortest first.
+  for (let slashAt = path.indexOf('/'); slashAt >= 0; slashAt = path.indexOf('/', slashAt + 1)) {
+    const mount = byPath.get(path.slice(0, slashAt + 1));
+    if (mount !== undefined) return mount;
   }
+  // The path may be the mount's own, without the final slash.
+  return byPath.get(`${path}/`);
 }
 
 /** Returns the mount with this ID, even while it is being unmounted. Returns undefined once it is removed. */
@@ -78,14 +79,15 @@ export function findMountById(state: TableState, id: string): MountEntry | undef
 
 /**
  * Returns a recently disabled mount, which clients can no longer see. Its record is kept so that credentials whose
- * creation overlapped the unmount can still be revoked.
+ * creation overlapped the unmount can still be revoked. `leftMs` is the time at which it left the mount table.
  */
 export function findRecentlyDisabledMount(
   state: Pick<ReadableState, 'get' | 'rewoundMs'>,
   id: string,
 ): (MountEntry & { readonly leftMs: number }) | undefined {
   const stored = readTimedRecord(state, recentlyDisabledMountStorageKey(id), parseDetachedMount, ['detachedMs']);
-  return stored?.mount && { ...resolveMount(stored.mount), leftMs: stored.detachedMs };
+  if (stored?.mount === undefined) return undefined;
+  return { ...resolveMount(stored.mount), leftMs: stored.detachedMs };
 }
 
 const parseDetachedMount = memoizeParser(storedDetachedMountCodec.decode);

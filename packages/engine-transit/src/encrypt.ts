@@ -57,19 +57,11 @@ export async function encrypt(call: Call, request: EncryptRequest): Promise<Deci
   if (key === undefined) throw new LockstepError('invalid-input', 'encryption key not found');
   const processItem = (item: PlaintextItem): JsonObject => encryptItem(call, key, item);
   const { batch_input: items, partial_failure_response_code: failureCode } = request;
-  const reply =
-    items === undefined
-      ? { data: processItem(request) }
-      : buildBatchReply(
-          await runBatch({
-            signal: call.signal,
-            items,
-            fields: { ...plaintextFields, reference: batchItemReferenceField },
-            processItem,
-          }),
-          failureCode,
-        );
-  return { ...created?.decision, reply };
+  if (items === undefined) return { ...created?.decision, reply: { data: processItem(request) } };
+
+  const fields = { ...plaintextFields, reference: batchItemReferenceField };
+  const results = await runBatch({ signal: call.signal, items, fields, processItem });
+  return { ...created?.decision, reply: buildBatchReply(results, failureCode) };
 }
 
 async function upsertKey(call: Call, request: EncryptRequest) {
@@ -77,6 +69,7 @@ async function upsertKey(call: Call, request: EncryptRequest) {
   const type = findKeyType(request.type);
   if (type?.family !== 'aead')
     throw new LockstepError('invalid-input', `key type ${request.type} not supported for this operation`);
+  // The new key is a derived key if the request, or the first item of its batch, has a context.
   const context = request.batch_input === undefined ? request.context : request.batch_input[0]?.['context'];
   const isDerived = typeof context === 'string' && context !== '';
   const settings = createDefaultKeySettings({ type, isDerived, isConvergent: request.convergent_encryption });
@@ -90,21 +83,22 @@ function encryptItem(call: Call, key: UsableKey, item: PlaintextItem): JsonObjec
   return encryptPlaintext(call, key, { ...item, plaintext });
 }
 
-interface SealRequest {
+/** One item to encrypt. `context` and `associated_data` are still in base64. */
+interface ItemToEncrypt {
   readonly plaintext: Buffer;
   readonly context: string;
   readonly associated_data: string;
   readonly key_version: number;
 }
 
-export function encryptPlaintext(call: Call, key: UsableKey, request: SealRequest): JsonObject {
+export function encryptPlaintext(call: Call, key: UsableKey, request: ItemToEncrypt): JsonObject {
   requireEncryptionSupport(key);
   const context = requireBase64('context', request.context);
   const associatedData = requireBase64('associated_data', request.associated_data);
   const chosen = selectEncryptionVersion(key, request.key_version);
   requireDerivationContext(key.settings, context);
-  const sealed = sealWith(call, key, chosen, { plaintext: request.plaintext, context, associatedData });
-  return { ciphertext: formatVersionPrefixedValue(chosen.number, sealed), key_version: chosen.number };
+  const ciphertext = encryptWithVersion(call, key, chosen, { plaintext: request.plaintext, context, associatedData });
+  return { ciphertext: formatVersionPrefixedValue(chosen.number, ciphertext), key_version: chosen.number };
 }
 
 export function requireEncryptionSupport({ type }: UsableKey): void {
@@ -112,13 +106,18 @@ export function requireEncryptionSupport({ type }: UsableKey): void {
     throw new LockstepError('invalid-input', `message encryption not supported for key type ${type.name}`);
 }
 
-interface Input {
+interface DecodedInput {
   readonly plaintext: Buffer;
   readonly context: Buffer;
   readonly associatedData: Buffer;
 }
 
-function sealWith(call: Call, { type, settings }: UsableKey, { version }: SelectedKeyVersion, input: Input): Buffer {
+function encryptWithVersion(
+  call: Call,
+  { type, settings }: UsableKey,
+  { version }: SelectedKeyVersion,
+  input: DecodedInput,
+): Buffer {
   if (type.family === 'aead') {
     const { name, bytes } = type;
     const key = settings.isDerived
@@ -129,6 +128,8 @@ function sealWith(call: Call, { type, settings }: UsableKey, { version }: Select
       : call.random(getNonceLength(name));
     return aeadEncrypt(input.plaintext, nonce, { name, key, associatedData: input.associatedData });
   }
+
+  // The only other keys that can encrypt are RSA keys.
   requireNoAssociatedData(type.name, input.associatedData);
   try {
     return publicEncrypt(

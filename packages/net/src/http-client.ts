@@ -53,20 +53,27 @@ export class HttpClient {
     for (const connection of [...this.#active, ...this.#idle.splice(0)]) connection.destroy();
   }
 
+  /** Returns an idle connection with the request's settings, or else a new one. */
   #acquire({ origin, hostname }: URL, request: HttpRequest): Connection {
     const { ca, clientCertificate, serverName = hostname, localAddress, socket, network } = request;
     const key = JSON.stringify([origin, localAddress, ca, network?.id, clientCertificate?.cert, serverName]);
     const idle = socket === undefined ? this.#takeIdle((each) => each.key === key) : undefined;
     if (idle !== undefined) return idle;
+
     const closed = new AbortController();
-    const secureContext = (ca ?? clientCertificate) !== undefined && this.#contexts.get({ ca, ...clientCertificate });
-    const tls = secureContext ? { secureContext } : { ciphers: outboundCiphers };
+    const hasCustomTls = ca !== undefined || clientCertificate !== undefined;
+    const tls = hasCustomTls
+      ? { secureContext: this.#contexts.get({ ca, ...clientCertificate }) }
+      : { ciphers: outboundCiphers };
     // undici would verify the certificate for the name in the Host header, which a client of the node may have chosen.
     const verifyName: typeof checkServerIdentity = (_, certificate) =>
       checkServerIdentity(serverName.replace(/^\[|\]$/g, ''), certificate);
     const options = { signal: closed.signal, checkServerIdentity: verifyName, ...tls };
     const allowance = { bytes: 0 };
     const UndiciClient = loadClient();
+    let connect: Client.Options['connect'] = options;
+    if (socket !== undefined) connect = createOpenSocketConnector(socket, allowance);
+    else if (network !== undefined) connect = createNetworkConnector(network, options, allowance);
     const client = new UndiciClient(origin, {
       allowH2: false,
       // Disable undici's own timeouts, so that only the request's abort signal sets a deadline.
@@ -75,17 +82,7 @@ export class HttpClient {
       bodyTimeout: 0,
       keepAliveMaxTimeout: idleMsMax,
       ...(localAddress === undefined ? {} : { localAddress }),
-      connect:
-        socket === undefined
-          ? network === undefined
-            ? options
-            : createConnector(network, options, allowance)
-          : (_, done) =>
-              queueMicrotask(() => {
-                if (socket.destroyed) return done(new Error('connection closed'), null);
-                done(null, socket);
-                enforceAllowance(socket, allowance);
-              }),
+      connect,
     });
     client.on('disconnect', () => this.#takeIdle((each) => each.client === client)?.destroy());
     const destroy = (): void => {
@@ -149,7 +146,7 @@ const idleConnectionsMax = 256;
 const idleMsMax = 4_000;
 /** Allowance for a response's headers. The body counts twice, to allow for the framing of its chunks. */
 const overheadBytesMax = 128 * 1024;
-/** The number of values as which a chunk or an interim response counts in a tenant's budget. */
+/** A tenant's budget counts parsed values. Each chunk or interim response is charged as this many values. */
 const valuesPerPart = 4;
 
 interface Connection {
@@ -174,8 +171,19 @@ const requireClient: (specifier: string) => typeof Client = createRequire(import
 
 const requireConnector: (specifier: string) => typeof buildConnector = createRequire(import.meta.url);
 
+/** Returns a connector that hands undici a socket that is already open. */
+function createOpenSocketConnector(socket: Socket, allowance: Connection['allowance']): buildConnector.connector {
+  return (_target, done) => {
+    queueMicrotask(() => {
+      if (socket.destroyed) return done(new Error('connection closed'), null);
+      done(null, socket);
+      enforceAllowance(socket, allowance);
+    });
+  };
+}
+
 /** Returns a connector that opens the socket through `network`, and leaves the TLS handshake to undici. */
-function createConnector(
+function createNetworkConnector(
   network: OutboundNetwork,
   options: buildConnector.BuildOptions & { readonly signal: AbortSignal },
   allowance: Connection['allowance'],
@@ -184,7 +192,8 @@ function createConnector(
   return (target, onConnected) => {
     const done: buildConnector.Callback = (...result) => {
       onConnected(...result);
-      if (result[0] === null) enforceAllowance(result[1], allowance);
+      const [error, socket] = result;
+      if (error === null) enforceAllowance(socket, allowance);
     };
     const isSecure = target.protocol === 'https:';
     const port = Number(target.port || (isSecure ? 443 : 80));
@@ -202,7 +211,10 @@ function createConnector(
   };
 }
 
-/** Counts all bytes, because undici reads interim responses, reason phrases and chunk extensions without a limit. */
+/**
+ * Destroys the socket once the server has sent more than the allowance. Every byte counts, because undici reads interim
+ * responses, reason phrases and chunk extensions without a limit.
+ */
 function enforceAllowance(socket: Socket, allowance: Connection['allowance']): void {
   let counted = 0;
   socket.on('readable', () => {
@@ -220,12 +232,15 @@ function dispatch(connection: Connection, url: URL, request: HttpRequest): Promi
     let head: Omit<HttpResponse, 'body'> | undefined;
     const chunks: Buffer[] = [];
     let bytes = 0;
-    const finish = (): void =>
-      head === undefined ? reject(new Error('invalid HTTP status')) : resolve({ ...head, body: Buffer.concat(chunks) });
+    const finish = (): void => {
+      if (head === undefined) reject(new Error('invalid HTTP status'));
+      else resolve({ ...head, body: Buffer.concat(chunks) });
+    };
     const meter = request.network?.budget?.createMeter();
     let parts = 0;
     const chargePart = (controller: Dispatcher.DispatchController): void => {
-      const error = meter?.(0, ++parts * valuesPerPart);
+      parts++;
+      const error = meter?.(0, parts * valuesPerPart);
       if (error !== undefined) controller.abort(error);
     };
     const handler: Dispatcher.DispatchHandler = {
@@ -251,12 +266,14 @@ function dispatch(connection: Connection, url: URL, request: HttpRequest): Promi
     const headers = buildHeaders(url, request.headers ?? {});
     const { serverName: name = url.hostname } = request;
     // The TLS server name does not follow the Host header. It must not be an IP address (RFC 6066, section 3).
-    const serverName = /^(?:\[|[\d.]+$)/.test(name) ? {} : { servername: name };
+    const isIpAddress = /^(?:\[|[\d.]+$)/.test(name);
+    const serverName = isIpAddress ? {} : { servername: name };
     connection.client.dispatch({ method, path: `${url.pathname}${url.search}`, headers, body, ...serverName }, handler);
   });
 }
 
 function buildHeaders({ username, password }: URL, given: HttpHeaders): Map<string, string | string[] | undefined> {
+  // The key is the lower-case name, so that a later header replaces one that differs only in case.
   const headers = new Map<string, [name: string, value: string | string[] | undefined]>();
   if (username !== '' || password !== '') {
     const credentials = Buffer.from(decodeURIComponent(`${username}:${password}`)).toString('base64');

@@ -37,7 +37,10 @@ export interface Acl {
    * `subscribe_event_types`.
    */
   readonly allowsEvent: (path: string, type: string) => boolean;
-  /** Returns paths at or below which all events lie that `allowsEvent` allows. The empty path is above all others. */
+  /**
+   * Returns the paths to watch for events. Every event that `allowsEvent` allows is at or below one of them. The empty
+   * path covers all events.
+   */
   readonly listEventPaths: () => readonly string[];
   /** Whether `sudo` is granted on the path. */
   readonly allowsSudo: (path: string) => boolean;
@@ -68,11 +71,8 @@ export function buildAcl(policies: readonly CompiledPolicy[]): Acl {
   if (policies.some((policy) => policy.isRoot)) return rootAcl;
   const table = new RuleTable(policies.flatMap(({ rules }) => rules));
   const templates = policies.flatMap((policy) => policy.templates);
-  return buildAclFromTables(
-    [table],
-    templates,
-    policies.reduce((sum, { size }) => sum + size, 0),
-  );
+  const size = policies.reduce((sum, policy) => sum + policy.size, 0);
+  return buildAclFromTables([table], templates, size);
 }
 
 const rootAcl: Acl = {
@@ -113,26 +113,23 @@ function buildAclFromTables(tables: readonly RuleTable[], templates: readonly Te
     rules: () => new RuleMatcher(tables.flatMap((table) => table.matcher.rules)).rules,
     findEffectiveRule: (path) => findEffectiveRule(tables, path, path.endsWith('/')),
     findRulesOfEquivalentPath: (path, requestedPath) => findRulesOfEquivalentPath(tables, path, requestedPath),
-    inLowerCase: () =>
-      buildAclFromTables(
-        tables.map((table) => table.inLowerCase),
-        [],
-        size,
-      ),
+    inLowerCase: () => {
+      const lowerCaseTables = tables.map((table) => table.inLowerCase);
+      return buildAclFromTables(lowerCaseTables, [], size);
+    },
     forIdentity: (identity) => {
+      const expandedRules: Rule[] = [];
       let expandedSize = size;
-      const rules = templates.flatMap((template) => {
-        const expanded = expandTemplateRule(template, identity);
-        for (const { pattern } of expanded) expandedSize += pattern.text.length + estimateRuleOverheadBytes(pattern);
+      for (const template of templates) {
+        for (const rule of expandTemplateRule(template, identity)) {
+          expandedRules.push(rule);
+          expandedSize += rule.pattern.text.length + estimateRuleOverheadBytes(rule.pattern);
+        }
         requireAclSizeWithinLimit(expandedSize);
-        return expanded;
-      });
-      const expandedTables = rules.length === 0 ? [] : [new RuleTable(rules)];
-      return buildAclFromTables(
-        [...tables, ...expandedTables, ...buildUnresolvedRestrictions(templates, identity)],
-        [],
-        expandedSize,
-      );
+      }
+      const expandedTables = expandedRules.length === 0 ? [] : [new RuleTable(expandedRules)];
+      const restrictions = buildUnresolvedRestrictions(templates, identity);
+      return buildAclFromTables([...tables, ...expandedTables, ...restrictions], [], expandedSize);
     },
   };
 }
@@ -146,23 +143,27 @@ function buildUnresolvedRestrictions(
   identity: TemplateIdentity,
 ): readonly RuleTable[] {
   if (identity.isPartial !== true) return [];
-  const rules = templates
+  const unresolved = templates
     .filter((rule) => expandTemplateRule(rule, identity).length === 0)
-    .map((rule) => ({
-      rule,
-      deny: { ...denyPermissions, pattern: parsePathPattern(pathTemplateToGlob(rule.template, identity)) },
-    }));
-  if (rules.length === 0) return [];
-  const matching = (test: (rule: TemplateRule) => boolean) =>
-    rules.filter(({ rule }) => test(rule)).map(({ deny }) => deny);
-  const withheld = capabilityNames.map((name) => {
-    const lacking = matching(
-      (rule) => !rule.isDeny && (rule.constraints !== undefined || !rule.capabilities.has(name)),
-    );
-    return [name, new RuleTable(lacking)] as const;
-  });
-  const denies = matching((rule) => rule.isDeny);
-  return [new RuleTable(denies, { overrides: true }), new RuleTable([], { withheld: new Map(withheld) })];
+    .map((rule) => {
+      const pattern = parsePathPattern(pathTemplateToGlob(rule.template, identity));
+      return { rule, denial: { ...denyPermissions, pattern } };
+    });
+  if (unresolved.length === 0) return [];
+
+  // An unresolved rule could be the most specific one for a path. So a capability is withheld on the rule's possible
+  // paths, unless the rule grants that capability without constraints.
+  const withheld = new Map<Capability, RuleTable>();
+  for (const capability of capabilityNames) {
+    const denials = unresolved
+      .filter(({ rule }) => !rule.isDeny && (rule.constraints !== undefined || !rule.capabilities.has(capability)))
+      .map(({ denial }) => denial);
+    withheld.set(capability, new RuleTable(denials));
+  }
+
+  // An unresolved `deny` rule denies everything on its possible paths.
+  const overridingDenials = unresolved.filter(({ rule }) => rule.isDeny).map(({ denial }) => denial);
+  return [new RuleTable(overridingDenials, { overrides: true }), new RuleTable([], { withheld })];
 }
 
 /** Expands a templated rule for an identity. Returns an empty list if a value is missing or unsafe. */
@@ -181,7 +182,7 @@ function getPermissions(tables: readonly RuleTable[], path: string, isList: bool
   const withheld = tables.find((table) => table.withheld !== undefined)?.withheld;
   if (withheld === undefined) return rule;
   const remaining = [...rule.capabilities].filter(
-    (name) => withheld.get(name)?.folded.matchWildcard(path.toLowerCase()) === undefined,
+    (name) => withheld.get(name)?.lowerCaseMatcher.matchWildcard(path.toLowerCase()) === undefined,
   );
   return { ...rule, capabilities: new Set(remaining) };
 }
@@ -196,9 +197,12 @@ function findEffectiveRule(tables: readonly RuleTable[], path: string, isList: b
   const spellings = isList ? [stripTrailingSlash(path), `${stripTrailingSlash(path)}/`] : [path];
   const overriding = tables.find((table) => table.overrides);
   for (const spelling of spellings) {
-    const rules = [isList ? matchPath(tables, spelling) : undefined, matchIgnoringCase(tables, spelling)];
-    const denial =
-      rules.find((rule) => rule?.isDeny === true) ?? overriding?.folded.matchWildcard(spelling.toLowerCase());
+    // A request other than a list has only its own spelling, which `found` has already matched.
+    const sameCase = isList ? matchPath(tables, spelling) : undefined;
+    const anyCase = matchIgnoringCase(tables, spelling);
+    if (sameCase?.isDeny === true) return sameCase;
+    if (anyCase?.isDeny === true) return anyCase;
+    const denial = overriding?.lowerCaseMatcher.matchWildcard(spelling.toLowerCase());
     if (denial !== undefined) return denial;
   }
   return found;
@@ -207,13 +211,14 @@ function findEffectiveRule(tables: readonly RuleTable[], path: string, isList: b
 function findRulesOfEquivalentPath(tables: readonly RuleTable[], path: string, requestedPath: string): readonly Rule[] {
   // Unlike a request's own path, this path needs no grant, so a `deny` for another spelling counts even without one.
   const spellings = path.endsWith('/') ? [path, stripTrailingSlash(path)] : [path];
-  const denials = spellings.map((one) => matchIgnoringCase(tables, one)).filter((rule) => rule?.isDeny === true);
+  const denials = spellings
+    .map((spelling) => matchIgnoringCase(tables, spelling))
+    .filter((rule): rule is Rule => rule?.isDeny === true);
   const effective = findEffectiveRule(tables, path, path.endsWith('/'));
-  return (effective === undefined ? denials : [effective])
-    .filter((rule) => rule !== undefined)
-    .filter(
-      ({ pattern }) => !matchesPath(pattern, requestedPath) && !matchesPath(pattern, requestedPath.toLowerCase()),
-    );
+  const rules = effective === undefined ? denials : [effective];
+  return rules.filter(
+    ({ pattern }) => !matchesPath(pattern, requestedPath) && !matchesPath(pattern, requestedPath.toLowerCase()),
+  );
 }
 
 function matchIgnoringCase(tables: readonly RuleTable[], path: string): Rule | undefined {
@@ -221,7 +226,9 @@ function matchIgnoringCase(tables: readonly RuleTable[], path: string): Rule | u
   // Skip the case-insensitive lookup if the path and all rules are lower case, because it would find the same rule.
   if (lowerCase === path && !tables.some((table) => table.hasUpperCase)) return undefined;
   return selectMostSpecific(
-    tables.map((table) => table.folded.matchExact(lowerCase) ?? table.folded.matchWildcard(lowerCase)),
+    tables.map(
+      (table) => table.lowerCaseMatcher.matchExact(lowerCase) ?? table.lowerCaseMatcher.matchWildcard(lowerCase),
+    ),
   );
 }
 
@@ -285,7 +292,7 @@ class RuleTable {
   }
 
   /** A matcher over lower-case rule paths, used to apply `deny` rules case-insensitively. */
-  get folded(): RuleMatcher {
+  get lowerCaseMatcher(): RuleMatcher {
     return this.inLowerCase.matcher;
   }
 
@@ -302,9 +309,12 @@ class RuleTable {
   get eventPaths(): readonly string[] {
     this.#eventPaths ??= this.#rules
       .filter(({ capabilities }) => capabilities.has('subscribe'))
-      .map(({ pattern: { text, firstWildcardAt } }) =>
-        firstWildcardAt < text.length ? text.slice(0, Math.max(0, text.lastIndexOf('/', firstWildcardAt))) : text,
-      );
+      .map(({ pattern: { text, firstWildcardAt } }) => {
+        const hasWildcard = firstWildcardAt < text.length;
+        if (!hasWildcard) return text;
+        const slashAt = text.lastIndexOf('/', firstWildcardAt);
+        return slashAt < 0 ? '' : text.slice(0, slashAt);
+      });
     return this.#eventPaths;
   }
 

@@ -63,13 +63,14 @@ export function compilePolicy(
       throw createPolicySyntaxError(text, at, `the path ${quoteTruncated(path)} ${rule}`);
     };
     const template = parseIdentityTemplate(path, refuse);
-    // ACLs are cached for each entity, and a child token would escape such a deny rule.
-    if (path.split('{{').slice(1).some(isLoginPlaceholder))
-      refuse('uses identity.login, which only the templates of roles can use');
+    // A policy cannot depend on the login: ACLs are cached for each entity, and a child token would escape a `deny`
+    // rule that named the login.
+    const placeholders = path.split('{{').slice(1);
+    if (placeholders.some(isLoginPlaceholder)) refuse('uses identity.login, which only the templates of roles can use');
     const sample = template === undefined ? path : renderSamplePath(template);
     requirePath(sample, refuse);
     const permissions = parsePermissions(text, body);
-    if (sample.slice(0, -1).includes('*') || literalPlus.test(sample)) {
+    if (hasLiteralWildcard(sample)) {
       if (permissions.isDeny && !allowsIneffectiveDeny)
         refuse(`would not deny the paths that it seems to: ${wildcardSyntax}`);
       literalWildcardRules.push({ path, isDeny: permissions.isDeny });
@@ -83,23 +84,27 @@ export function compilePolicy(
       'invalid-input',
       `policy: the paths with "+" have ${segments} segments together, but may have at most ${wildcardPathSegmentsPerPolicyMax}`,
     );
-  const overhead = rules.reduce(
-    (sum, { pattern }) => sum + estimateRuleOverheadBytes(pattern),
-    ruleOverheadBytes * templates.length,
-  );
-  const constraints = [...rules, ...templates].reduce((sum, rule) => sum + estimateConstraintOverheadBytes(rule), 0);
-  return {
-    isRoot: false,
-    rules,
-    templates,
-    literalWildcardRules,
-    size: Buffer.byteLength(text) + overhead + constraints,
-  };
+  const size = Buffer.byteLength(text) + estimateOverheadBytes(rules, templates);
+  return { isRoot: false, rules, templates, literalWildcardRules, size };
+}
+
+/** Returns the bytes that a policy's rules count toward `aclSizeMax`, beyond the policy's text. */
+function estimateOverheadBytes(rules: readonly Rule[], templates: readonly TemplateRule[]): number {
+  let bytes = 0;
+  for (const rule of rules) bytes += estimateRuleOverheadBytes(rule.pattern) + estimateConstraintOverheadBytes(rule);
+  for (const template of templates) bytes += ruleOverheadBytes + estimateConstraintOverheadBytes(template);
+  return bytes;
 }
 
 /** Explains why a rule is among `literalWildcardRules`. */
 export const wildcardSyntax = '"*" is a wildcard only at the end of a path, and "+" only as a whole segment';
+/** Matches a `+` that is not a whole segment. */
 const literalPlus = /[^/]\+|\+[^/]/;
+
+function hasLiteralWildcard(path: string): boolean {
+  const hasStarBeforeEnd = path.slice(0, -1).includes('*');
+  return hasStarBeforeEnd || literalPlus.test(path);
+}
 
 /** Sums the segments of the paths that have a `+` wildcard. */
 export function countWildcardPathSegments(rules: readonly Rule[]): number {
@@ -157,6 +162,6 @@ function requirePath(path: string, refuse: (rule: string) => never): void {
   // If a segment starts with `+`, Vault ranks the rule by its first `+`, even if that one is literal.
   if (literalPlus.test(path) && /^\+\/|\/\+/.test(path)) refuse('may contain "+" only as a whole segment');
   if (/(?:^|\/)\.\.?(?:\/|$)/.test(path)) refuse('must not contain "." or ".." as a segment');
-  if (!path.isWellFormed() || /[^ -~\u0080-\uffff]/.test(path))
-    refuse('contains a character that is invalid in request paths');
+  const hasAsciiControlCharacter = /[^ -~\u0080-\uffff]/.test(path);
+  if (!path.isWellFormed() || hasAsciiControlCharacter) refuse('contains a character that is invalid in request paths');
 }

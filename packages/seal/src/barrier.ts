@@ -73,9 +73,9 @@ export class Barrier {
    */
   adopt(configuration: SealConfiguration): void {
     if (this.#state.state === 'sealed' || this.#rootKey === undefined) return;
-    const { configuration: before, keyring: old, ...sealers } = this.#state;
-    if (configuration.version <= before.version) return;
-    const newRootKey = this.#decryptNewRootKey(configuration, old);
+    const { configuration: oldConfiguration, keyring: oldKeyring, ...sealers } = this.#state;
+    if (configuration.version <= oldConfiguration.version) return;
+    const newRootKey = this.#decryptNewRootKey(configuration, oldKeyring);
     let keyring: Keyring;
     try {
       keyring = this.#openKeyring(configuration, newRootKey ?? this.#rootKey);
@@ -92,7 +92,7 @@ export class Barrier {
     const { log, values, snapshots, members } = sealers;
     for (const sealer of [log, values, snapshots, members]) sealer.setKeyring(keyring);
     this.#state = { ...sealers, configuration, keyring };
-    old.wipe();
+    oldKeyring.wipe();
   }
 
   /** Wipes all keys. Nothing can be decrypted until the next `unseal`. */
@@ -155,8 +155,10 @@ export class Barrier {
     const { configuration, keyring } = this.#requireUnsealed();
     const next = nextConfiguration(configuration);
     const sealedKeyring = sealKeyring({ keyring, rootKey, random: this.#random });
-    const newRootKey = this.#rootKeySealer(keyring).startBatch().seal(getHandoverLocation(next), rootKey.reveal());
-    return { ...next, sealedKeyring, encryptedNewRootKey: newRootKey, seals: await buildSeals(configuration) };
+    const batch = this.#rootKeySealer(keyring).startBatch();
+    const encryptedNewRootKey = batch.seal(getHandoverLocation(next), rootKey.reveal());
+    const seals = await buildSeals(configuration);
+    return { ...next, sealedKeyring, encryptedNewRootKey, seals };
   }
 
   /**
@@ -229,10 +231,10 @@ export class Barrier {
 
   /** Returns the configuration's replacement root key, or undefined if there is none or this node cannot decrypt it. */
   #decryptNewRootKey(configuration: SealConfiguration, keyring: Keyring): Secret | undefined {
-    const { encryptedNewRootKey: newRootKey } = configuration;
-    if (newRootKey.length === 0) return undefined;
+    const { encryptedNewRootKey } = configuration;
+    if (encryptedNewRootKey.length === 0) return undefined;
     try {
-      return new Secret(this.#rootKeySealer(keyring).open(getHandoverLocation(configuration), newRootKey));
+      return new Secret(this.#rootKeySealer(keyring).open(getHandoverLocation(configuration), encryptedNewRootKey));
     } catch (error) {
       if (error instanceof LockstepError) return undefined;
       throw error;

@@ -8,7 +8,10 @@ if (config === undefined) {
   process.stderr.write('usage: main.ts --config FILE\n');
   process.exit(2);
 }
+const stopsWithStdin = values['stop-with-stdin'] === true;
+
+// The server is imported dynamically, because a static import would load it before the resolver is registered.
 registerModuleResolver();
 void import('./run-server.ts').then(({ exitAfterFailedStart, runServer }) =>
-  runServer(config, { stopsWithStdin: values['stop-with-stdin'] === true }).catch(exitAfterFailedStart),
+  runServer(config, { stopsWithStdin }).catch(exitAfterFailedStart),
 );

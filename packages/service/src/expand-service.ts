@@ -66,57 +66,67 @@ export function expandService(
   const place = definition.runs_on;
   const needs = listNeeds(service, environment);
   const spiffe = requireSpiffeIfUsed(service, environment);
-  const role = getSpiffeRolePath(name, listPlaceGroups(place)[0]);
-  const minting: readonly DerivedObject[] =
-    spiffe === undefined || 'hosts' in place
-      ? []
-      : [
-          {
-            kind: 'spiffe-role',
-            path: role,
-            data: { template: getServiceIdPath(name), ...spiffe.lifetimes },
-            keyPath: [],
-          },
-        ];
+  const runsOnHosts = 'hosts' in place;
+
+  // A pod or job mints its SVIDs itself, with a role of its own. On a host, the role of the host group mints them.
+  const spiffeRolePath = getSpiffeRolePath(name, listPlaceGroups(place)[0]);
+  const mintsOwnSvids = spiffe !== undefined && !runsOnHosts;
+  const spiffeRoles = mintsOwnSvids ? [deriveSpiffeRole(name, spiffeRolePath, spiffe)] : [];
+
   const certificates = needs.filter((need) => need.kind === 'certificate');
   const pkiRoles = new Map(certificates.map((need) => [need, derivePkiRole(name, need, certificates, environment)]));
   const pkiMounts = certificates.map(({ mount }) => mount);
-  const wanted = [...minting.map(() => spiffeReportPath), ...pkiMounts.map(getPkiReportPath)];
-  const reports = wanted.filter((path) => listReportAccess(path).every(hasOwnerAccess));
+
+  // A service may report a trust bundle only if its owner may.
+  const wantedReportPaths = [...(mintsOwnSvids ? [spiffeReportPath] : []), ...pkiMounts.map(getPkiReportPath)];
+  const reportPaths = wantedReportPaths.filter((path) => listReportAccess(path).every(hasOwnerAccess));
+  const omittedReports = wantedReportPaths.filter((path) => {
+    if (reportPaths.includes(path)) return false;
+    // A pod or job gets a SPIFFE role even if its definition needs no SVID. It then misses no report.
+    return path !== spiffeReportPath || findSpiffeUse(service) !== undefined;
+  });
+
   const policy = [
     `# Derived from the service ${name}. Change its definition instead of this policy.\n`,
     formatEventRules({ apiPath: getServicePath(name), isListable: false }, ['read']),
     subscribeRule,
     ...needs.map((need) => formatNeedRules(name, need)),
-    ...minting.map(({ path }) => formatMintRules(path) + spiffeBundleEventRules),
-    ...('hosts' in place ? [] : reports.map(formatReportRule)),
+    ...(mintsOwnSvids ? [formatMintRules(spiffeRolePath), spiffeBundleEventRules] : []),
+    ...(runsOnHosts ? [] : reportPaths.map(formatReportRule)),
   ].join('');
-  const toId = (one: string): string => `spiffe://${spiffe?.trustDomain}${getServiceIdPath(one)}`;
-  const peers = (definition.peers ?? []).map(toId);
+
+  const formatSpiffeId = (serviceName: string): string =>
+    `spiffe://${spiffe?.trustDomain}${getServiceIdPath(serviceName)}`;
+  const peers = (definition.peers ?? []).map(formatSpiffeId);
   const files = Object.entries(definition.files ?? {}).map(([key, file]) => [key, deliverFile(name, file, pkiRoles)]);
   return {
     needs,
     objects: [
       { kind: 'policy', path: `sys/policies/acl/${getServicePolicyName(name)}`, data: { policy }, keyPath: [] },
       deriveLoginRole(service, environment),
-      ...minting,
+      ...spiffeRoles,
       ...pkiRoles.values(),
     ],
     delivery: {
       ...selectVariables(definition),
       files: Object.fromEntries(files),
-      spiffe: spiffe === undefined ? null : { id: toId(name), role, peers, ...selectIdentity(service, needs) },
+      spiffe:
+        spiffe === undefined
+          ? null
+          : { id: formatSpiffeId(name), role: spiffeRolePath, peers, ...selectIdentity(service, needs) },
     },
     watched: needs.flatMap((need) => findWatchedPath(need) ?? []),
-    pkiMounts: pkiMounts.filter((mount) => reports.includes(getPkiReportPath(mount))),
-    reports: reports.flatMap(listReportAccess),
-    omittedReports: wanted.filter(
-      (path) => !reports.includes(path) && (path !== spiffeReportPath || findSpiffeUse(service) !== undefined),
-    ),
+    pkiMounts: pkiMounts.filter((mount) => reportPaths.includes(getPkiReportPath(mount))),
+    reports: reportPaths.flatMap(listReportAccess),
+    omittedReports,
   };
 }
 
-/** Omits the keys that a definition does not use, because an earlier agent refuses those that it does not know. */
+function deriveSpiffeRole(name: string, path: string, { lifetimes }: SpiffeSettings): DerivedObject {
+  return { kind: 'spiffe-role', path, data: { template: getServiceIdPath(name), ...lifetimes }, keyPath: [] };
+}
+
+/** Omits the keys that a definition does not use, because an agent of an older release refuses unknown keys. */
 function selectVariables({
   env = {},
   env_from,
@@ -125,7 +135,10 @@ function selectVariables({
   return { env, ...(env_from && { env_from }), ...(require && { require }) };
 }
 
-/** A host receives KV secrets without the service's token. Every other need is a request with that token. */
+/**
+ * Selects the credentials that a host obtains for a service: those that the definition lists or needs. A host receives
+ * KV secrets without the service's token. Every other need is a request with that token.
+ */
 function selectIdentity(
   { definition: { runs_on: place, peers, identity = [] }, sources }: ParsedService,
   needs: readonly Need[],
@@ -144,14 +157,16 @@ const listReportAccess = (apiPath: string): readonly DelegatedAccess[] =>
 /** Returns the first entry of a definition that needs an SVID. */
 function findSpiffeUse({ definition: { runs_on: place, peers }, sources }: ParsedService): KeyPath | undefined {
   if ('hosts' in place) return ['runs_on', 'hosts'];
-  return peers === undefined ? sources.find(({ source }) => source.kind === 'svid')?.keyPath : ['peers'];
+  if (peers !== undefined) return ['peers'];
+  return sources.find(({ source }) => source.kind === 'svid')?.keyPath;
 }
 
 function requireSpiffeIfUsed(service: ParsedService, environment: ServiceEnvironment): SpiffeSettings | undefined {
   const spiffe = findSpiffeSettings(environment);
-  const user = findSpiffeUse(service);
-  if (spiffe !== undefined || user === undefined) return spiffe;
-  throw new ServiceError(service.name, user, missingSpiffeRule, 'failed-precondition');
+  const usedAt = findSpiffeUse(service);
+  if (spiffe === undefined && usedAt !== undefined)
+    throw new ServiceError(service.name, usedAt, missingSpiffeRule, 'failed-precondition');
+  return spiffe;
 }
 
 function derivePkiRole(
@@ -179,13 +194,14 @@ function derivePkiRole(
 function formatNeedRules(name: string, need: Need): string {
   const watched = findWatchedPath(need);
   if (need.kind === 'certificate') {
-    const issue = (action: string): string =>
+    const formatIssueRule = (action: string): string =>
       formatRule(
         `${need.mount}${action}/${getServiceRoleName(name)}`,
         ['update'],
         'denied_parameters = { "alt_names" = ["*@*"] }',
       );
-    return issue('issue') + issue('sign') + (watched === undefined ? '' : formatEventRules(watched));
+    const eventRules = watched === undefined ? '' : formatEventRules(watched);
+    return formatIssueRule('issue') + formatIssueRule('sign') + eventRules;
   }
   if (watched !== undefined) return formatEventRules(watched, ['read']);
   const leases =
@@ -195,7 +211,7 @@ function formatNeedRules(name: string, need: Need): string {
 
 /** Replaces the PKI roles of a file, or of one of its `sources`, and selects a key type that the role accepts. */
 function deliverFile(name: string, file: ServiceFile, roles: ReadonlyMap<Need, DerivedObject>): ServiceFile {
-  const { from, sources, key_type: given } = file;
+  const { from, sources, key_type: requestedKeyType } = file;
   if (isMapping(sources)) {
     const entries = Object.entries(sources).map(([key, one]) => [
       key,
@@ -203,10 +219,12 @@ function deliverFile(name: string, file: ServiceFile, roles: ReadonlyMap<Need, D
     ]);
     return { ...file, sources: Object.fromEntries(entries) };
   }
-  const [need, role] = [...roles].find(([{ path }]) => path === from) ?? [];
-  if (need === undefined || role === undefined) return file;
+  const found = [...roles].find(([need]) => need.path === from);
+  if (found === undefined) return file;
+  const [need, role] = found;
   const accepted = listAcceptedKeyTypes(role.data);
-  const keyType = accepted.find((one) => one === (given ?? one));
+  const wantedKeyType = requestedKeyType ?? accepted[0];
+  const keyType = accepted.find((type) => type === wantedKeyType);
   if (keyType === undefined)
     throw new ServiceError(
       name,

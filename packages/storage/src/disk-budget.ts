@@ -104,10 +104,12 @@ export class DiskBudget {
   /** Records the log's disk usage, and returns its share of the space that is neither reserved nor must stay free. */
   planLogSpace({ sizeBytes, reclaimableBytes }: LogSpaceUsage): LogSpaceLimits {
     this.#reclaimableLogBytes = Math.max(0, Math.min(reclaimableBytes, sizeBytes - retainedLogBytesMin));
-    const { areas = [], freeBytes = Number.POSITIVE_INFINITY } = this.#findFileSystem('log') ?? {};
+    const fileSystem = this.#findFileSystem('log');
+    const areas = fileSystem?.areas ?? [];
+    const freeBytes = fileSystem?.freeBytes ?? Number.POSITIVE_INFINITY;
     const reservedBytes = sumUnwrittenBytes([...this.#claims].filter(({ area }) => areas.includes(area)));
     const spareBytes = freeBytes + sizeBytes - this.#getFloorBytes('log') - reservedBytes;
-    // Beyond the size of the state, a snapshot is cheaper than the entries.
+    // A log that is larger than the state is not worth keeping, because a snapshot is then cheaper to send.
     const wantedBytes = Math.max(wantedLogBytesMin, this.#stateBytes);
     return {
       retainedBytes: Math.max(retainedLogBytesMin, Math.min(wantedBytes, spareBytes * retainedLogSpaceRatio)),
@@ -137,7 +139,9 @@ export class DiskBudget {
     const others = [...this.#claims].filter((other) => other !== claim && fileSystem.areas.includes(other.area));
     const reservedBytes = sumUnwrittenBytes(others);
     const reclaimableBytes = fileSystem.areas.includes('log') ? this.#reclaimableLogBytes : 0;
-    if (neededBytes <= fileSystem.freeBytes + reclaimableBytes - floorBytes - reservedBytes) return;
+    const availableBytes = fileSystem.freeBytes + reclaimableBytes - floorBytes - reservedBytes;
+    if (neededBytes <= availableBytes) return;
+
     const reserved = reservedBytes === 0 ? '' : ` and ${formatSize(reservedBytes)} are reserved for other operations`;
     throw new LockstepError(
       'disk-full',
@@ -147,6 +151,7 @@ export class DiskBudget {
     );
   }
 
+  /** Aborts each reservation whose file system has less free space than bulk writers must leave. */
   #abortAtFloor(): void {
     for (const { purpose, area, controller } of this.#claims) {
       const freeBytes = this.#findFileSystem(area)?.freeBytes ?? Number.POSITIVE_INFINITY;
@@ -155,7 +160,8 @@ export class DiskBudget {
       controller.abort(
         new LockstepError(
           'disk-full',
-          `not enough disk space to continue with ${purpose}: this node has ${formatSize(freeBytes)} free, and ${formatSize(floorBytes)} must stay free; ${describeRemedy(area)}`,
+          `not enough disk space to continue with ${purpose}: this node has ${formatSize(freeBytes)} free, ` +
+            `and ${formatSize(floorBytes)} must stay free; ${describeRemedy(area)}`,
         ),
       );
     }

@@ -210,6 +210,7 @@ export class StateDb {
   applyEntry(index: LogIndex, apply: (writer: LogEntryWriteBuffer) => void): void {
     const writer = this.beginEntry(index);
     apply(writer);
+    // `Array.from` runs the generator to its end, without pausing at its yield points.
     Array.from(this.storeEntry(index, writer));
   }
 
@@ -251,12 +252,16 @@ export class StateDb {
       writer.countWork(value ?? change.before?.value);
       if (writer.takeYieldPoint()) yield;
     }
+
+    // The node may have been sealed or have failed during a yield. From here on, nothing yields.
     this.#requireWritable(index);
     writes.forEach(({ value }, fullKey) => {
       this.#values.onWrite(fullKey, value && { value, version });
-      this.operations[value === undefined ? 'delete' : 'put']++;
+      if (value === undefined) this.operations.delete++;
+      else this.operations.put++;
     });
-    // Otherwise a node that runs no handlers would search the database for the same optional records in every entry.
+    // Cache the absence of keys. Otherwise a node that runs no handlers would search the database for the same optional
+    // records in every entry.
     for (const fullKey of writer.listAbsentKeys()) this.#values.markAbsent(fullKey);
     this.#applied = index;
     this.integrity.finishEntry(index);
@@ -307,7 +312,8 @@ export class StateDb {
    */
   async compact(scope: CompactionScope): Promise<void> {
     this.integrity.throwIfCorrupt();
-    // RocksDB rewrites only the tables that newer writes overlap. With the batch's metadata, this key spans them all.
+    // RocksDB rewrites only the tables that newer writes overlap. So delete the last possible key: a batch also writes
+    // metadata, which sorts before the state, and the two together span every table.
     this.#queue.add(this.#applied, new Map([[lastStorageKey, undefined]]), this.integrity.digest);
     await this.#queue.flush();
     const database = this.#database;
@@ -341,10 +347,8 @@ export class StateDb {
 
   /** Adds a chunk of a peer's snapshot to a new database. Calls `done(false)` on failure, such as a lack of space. */
   receiveSnapshot(chunk: ReceivedChunk, done: (ok: boolean) => void): void {
-    this.#runWithCallback(
-      this.#receiver.receive(chunk).then(() => true),
-      (ok) => done(ok ?? false),
-    );
+    const receiving = this.#receiver.receive(chunk).then(() => true);
+    this.#runWithCallback(receiving, (isReceived) => done(isReceived ?? false));
   }
 
   receivedBytes(id: string): number {
@@ -392,7 +396,9 @@ export class StateDb {
     await Promise.all([this.#views.close(), this.#receiver.close()]);
     // RocksDB cannot flush after a failed write, which has already been reported.
     const isBroken = this.#queue.hasFailed || this.integrity.corruption !== undefined;
-    await this.#database.close().catch((error: unknown) => (isBroken ? undefined : Promise.reject(error)));
+    await this.#database.close().catch((error: unknown) => {
+      if (!isBroken) throw error;
+    });
   }
 
   /** Returns the keys with which to store the entry. Also detects a read error that an engine's apply has swallowed. */
@@ -485,6 +491,7 @@ export class StateDb {
       // A failure here is fatal, because the new database may already be recorded on disk as the active one.
       this.#swapping = this.#swap(number).catch((error: unknown) => this.#queue.fail(error));
       await this.#swapping;
+      // The process exits after a failure. Until then, the caller must see neither success nor an unchanged state.
       if (this.#queue.hasFailed) return new Promise<never>(() => undefined);
       return true;
     });
@@ -516,9 +523,12 @@ export class StateDb {
     if (hasNewerKeyring) this.#control = metadata.control;
     else if (this.#control !== undefined) this.#queue.addControl(this.#control);
     if (this.#replicas.length === 0 && !hasNewerKeyring) return await removeOld();
-    // Do not wait. The caller adopts a newer keyring only afterwards, and a read until then would report corruption.
+
+    // Remove the old database in the background. The caller adopts a newer keyring only after this method returns, and
+    // a read of the new state before then would report corruption.
     const position = { applied: metadata.applied, restored: metadata.restored };
-    this.#removing = Promise.all([this.#removing, ...this.#replicas.map((replica) => replica.activate(position))])
+    const activations = this.#replicas.map((replica) => replica.activate(position));
+    this.#removing = Promise.all([this.#removing, ...activations])
       .then(removeOld)
       .catch((error: unknown) => this.#queue.fail(error));
   }

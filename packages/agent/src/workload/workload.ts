@@ -48,7 +48,7 @@ export interface StartedWorkload extends Workload {
   readonly session: HostSession | undefined;
   /** Replaces the values of `WorkloadOptions.pinned` together. Their paths must stay the same. */
   readonly pin: (secrets: readonly PinnedSecret[]) => void;
-  /** Says whether the program has received those values. */
+  /** Reports whether the program has received the pinned values. */
   readonly getOutcome: () => DeliveryOutcome;
   /** Returns the KV versions that the program has last received. For any other secret, it returns the version in the files. */
   readonly listRetained: () => readonly string[];
@@ -86,14 +86,19 @@ class RunningWorkload implements StartedWorkload {
   #delivery: Delivery | undefined;
   /** True until the first files of a workload without a saved state are about to be written. */
   #isNew: boolean;
+  /** Digest of the files that the program has loaded. Empty while the reload command runs, and after it fails. */
   #reloadedDigest: string;
+  /** The KV versions in the files that the program has last loaded. */
   #loadedSecrets: readonly string[];
   /** Digest of the files for which the reload command has last failed, unless it has run for others since. */
   #failedDigest = '';
   #pinned: readonly PinnedSecret[] = [];
-  /** The workload is not ready before this time, or its first reload would restart a service that waited for it. */
+  /**
+   * The workload is not reported as ready until its first reload ends or this time passes. Otherwise that reload would
+   * restart a service that had waited for the workload.
+   */
   #firstReloadDeadlineMs = 0;
-  /** `Infinity` while the reload command runs. */
+  /** Monotonic time at which the reload command last ended, or `Infinity` while it runs. */
   #reloadEndMs = -Infinity;
 
   constructor(context: AgentContext, options: WorkloadOptions) {
@@ -103,6 +108,7 @@ class RunningWorkload implements StartedWorkload {
     this.#files = listWorkloadFiles(options);
     this.#delivered = new DeliveredFiles(options);
     this.ready = new Promise((resolve) => (this.#setReady = resolve));
+
     this.#stateFile = new StateFile(options.stateDirectory);
     const saved = this.#stateFile.read((message) => context.log('warn', message, { workload: options.name }));
     this.#reloadedDigest = saved?.reloadedDigest ?? '';
@@ -130,11 +136,13 @@ class RunningWorkload implements StartedWorkload {
       getHealth: (key) => this.#getHealth(`value ${key}`),
       runStep: this.#runStep,
     });
+
     const { spiffe, apiProxy, directory } = options;
     const session = this.#credentials.getOwnSession();
     const proxy = apiProxy && session && new ApiProxy(context, { ...apiProxy, directory, session });
     this.#apiProxy = proxy;
     this.session = session;
+
     const startLoop = (key: string, action: string, run: (signal: AbortSignal) => Promise<number>): RefreshLoop =>
       this.#getHealth(key).startLoop(action, (signal) => run(signal).finally(options.onStatusChange));
     this.#loops = {
@@ -164,17 +172,21 @@ class RunningWorkload implements StartedWorkload {
   readonly getOutcome = (): DeliveryOutcome => {
     if (this.#delivery?.pinned !== this.#pinned) return { kind: 'pending' };
     const { digest, isComplete } = this.#delivery;
-    const isRelevant = (key: string): boolean =>
-      /^(file|value) /.test(key) || (key === 'reload' && digest === this.#failedDigest);
-    for (const [key, { error }] of this.#health)
-      if (error !== undefined && isRelevant(key)) return { kind: 'failed', error };
-    return { kind: isComplete && digest === this.#reloadedDigest ? 'reloaded' : 'pending' };
+    const hasReloadFailed = digest === this.#failedDigest;
+    for (const [key, { error }] of this.#health) {
+      if (error === undefined) continue;
+      const isRenderError = key.startsWith('file ') || key.startsWith('value ');
+      if (isRenderError || (key === 'reload' && hasReloadFailed)) return { kind: 'failed', error };
+    }
+    const isReloaded = isComplete && digest === this.#reloadedDigest;
+    return { kind: isReloaded ? 'reloaded' : 'pending' };
   };
 
   readonly listRetained = (): readonly string[] => {
-    const loaded = new Set(this.#loadedSecrets.map((one) => parseRetainedVersion(one).path));
+    const loadedPaths = new Set(this.#loadedSecrets.map((version) => parseRetainedVersion(version).path));
     const rendered = new Set(this.#renderer.save().flatMap(({ secrets = [] }) => secrets));
-    return [...this.#loadedSecrets, ...[...rendered].filter((one) => !loaded.has(parseRetainedVersion(one).path))];
+    const renderedOnly = [...rendered].filter((version) => !loadedPaths.has(parseRetainedVersion(version).path));
+    return [...this.#loadedSecrets, ...renderedOnly];
   };
 
   readonly getLastReloadMs = (): number => Math.min(this.#reloadEndMs, performance.now());
@@ -186,27 +198,22 @@ class RunningWorkload implements StartedWorkload {
     const tokenExpiresMs = hasTokenFile
       ? expiries.get(builtInNames.token)
       : this.#credentials.getValue({ kind: 'token' })?.expiresMs;
-    const sources = [
-      ...(spiffe === undefined
-        ? []
-        : [this.#describeItem('svid', [{ kind: 'svid' }], expiries.get(builtInNames.svidChain))]),
-      ...(this.#health.has('token') ? [this.#describeItem('token', [{ kind: 'token' }], tokenExpiresMs)] : []),
-      ...files.map((file) => this.#describeItem(file.name, file.sources, expiries.get(file.name))),
-    ];
-    const tasks = [
-      'directory',
-      ...(spiffe ? ['socket'] : []),
-      ...(this.#apiProxy ? ['api_proxy'] : []),
-      ...(reload ? ['reload'] : []),
-      'revocation',
-    ].map((task) => {
-      const { error, failures } = this.#getHealth(task);
-      return { name: task, expiresMs: undefined, error, failures };
-    });
+
+    const items: ItemStatus[] = [];
+    if (spiffe !== undefined)
+      items.push(this.#describeItem('svid', [{ kind: 'svid' }], expiries.get(builtInNames.svidChain)));
+    if (this.#health.has('token')) items.push(this.#describeItem('token', [{ kind: 'token' }], tokenExpiresMs));
+    for (const file of files) items.push(this.#describeItem(file.name, file.sources, expiries.get(file.name)));
+    items.push(this.#describeTask('directory'));
+    if (spiffe !== undefined) items.push(this.#describeTask('socket'));
+    if (this.#apiProxy !== undefined) items.push(this.#describeTask('api_proxy'));
+    if (reload !== undefined) items.push(this.#describeTask('reload'));
+    items.push(this.#describeTask('revocation'));
+
     const awaitsReload = this.#context.now() < this.#firstReloadDeadlineMs;
     const isReady = this.#isDelivered() && !awaitsReload && delivered.every(({ state }) => state === 'current');
     const spiffeId = this.#credentials.getSpiffeIdentity()?.spiffeId;
-    return { name, directory, isReady, spiffeId, files: delivered, items: [...sources, ...tasks] };
+    return { name, directory, isReady, spiffeId, files: delivered, items };
   };
 
   readonly stop = async ({ revoke }: { readonly revoke: boolean }): Promise<void> => {
@@ -216,7 +223,8 @@ class RunningWorkload implements StartedWorkload {
     await this.#socket?.close();
     this.#socket = undefined;
     await this.#apiProxy?.close();
-    // A pod does not return, and its report would make every rotation wait for a day.
+    // A stopped pod never starts again, so its report of the trust bundle is withdrawn. Otherwise every CA rotation
+    // would wait a day for the pod.
     await this.#credentials.bundleHolder.close({ withdraw: revoke || login.kind === 'own' });
     if (!revoke) return;
     try {
@@ -228,7 +236,11 @@ class RunningWorkload implements StartedWorkload {
     }
   };
 
-  /** Saves the state and writes the files. The state comes first, so that no crash loses a lease that is in use. */
+  /**
+   * Saves the state and writes the files. The state comes first, so that no crash loses a lease that is in use.
+   *
+   * @returns The delay before the next run, in milliseconds.
+   */
   async #deliver(signal: AbortSignal): Promise<number> {
     // The credentials can change while the files are rendered, so everything about this delivery is read first.
     const replaced = this.#credentials.retired.entries;
@@ -236,22 +248,29 @@ class RunningWorkload implements StartedWorkload {
     this.#credentials.bundleHolder.register(sequences.keys());
     const waitMs = this.#getFirstDeliveryWaitMs();
     const pinned = this.#pinned;
-    const rendered = await this.#renderer.render(await this.#lastGood.select(signal), this.#runStep, signal);
+    const values = await this.#lastGood.select(signal);
+    const rendered = await this.#renderer.render(values, this.#runStep, signal);
+
     // The files are written even if the state cannot be, because it may be on another, full disk.
     const [saving] = await Promise.allSettled([this.#saveState()]);
     if (waitMs > 0) return waitMs;
     if (this.#isNew) {
       this.#isNew = false;
-      if (await this.#credentials.snapshot.prepareFirstStart(signal)) return 0;
+      const hasWaited = await this.#credentials.snapshot.prepareFirstStart(signal);
+      // The secrets may have changed during the wait, so the files are rendered again.
+      if (hasWaited) return 0;
     }
-    if ((await this.#delivered.write(rendered)) && rendered.files.length > 0)
+
+    const hasWritten = await this.#delivered.write(rendered);
+    if (hasWritten && rendered.files.length > 0)
       this.#context.log('info', 'wrote the files', { workload: this.#options.name });
-    // Earlier settings with an SVID have left their socket behind.
+    // An earlier configuration of this workload may have had an SVID, and left its socket behind.
     if (this.#delivery === undefined && this.#options.spiffe === undefined)
       rmSync(join(this.#options.directory, builtInNames.socket), { force: true });
+
     const needsReload = this.#options.reload !== undefined && rendered.digest !== this.#reloadedDigest;
-    if (needsReload && rendered.isComplete && this.#delivery?.isComplete !== true)
-      this.#firstReloadDeadlineMs = this.#context.now() + firstReloadWaitMsMax;
+    const hasBecomeComplete = rendered.isComplete && this.#delivery?.isComplete !== true;
+    if (needsReload && hasBecomeComplete) this.#firstReloadDeadlineMs = this.#context.now() + firstReloadWaitMsMax;
     const isChanged = rendered.digest !== this.#delivery?.digest;
     this.#delivery = { ...rendered, replaced, sequences, pinned };
     // An unrelated event must not cut short the backoff of a failing reload command.
@@ -274,6 +293,7 @@ class RunningWorkload implements StartedWorkload {
     return this.#startedMs + firstDeliveryWaitMsMax - performance.now();
   }
 
+  /** Runs the reload command if the files have changed. Returns `Infinity`, because only `#deliver` wakes this loop. */
   async #reload(signal: AbortSignal): Promise<number> {
     const delivery = this.#delivery;
     if (delivery === undefined) return Infinity;
@@ -346,7 +366,7 @@ class RunningWorkload implements StartedWorkload {
   }
 
   async #saveState(): Promise<void> {
-    // The step serializes the state. It must not wait for the disk.
+    // The step only serializes the state, and must not wait for the disk. So it returns the promise inside an object.
     const { writing } = await this.#runStep(() => ({ writing: this.#stateFile.write(this.#buildState()) }));
     await writing;
   }
@@ -372,19 +392,31 @@ class RunningWorkload implements StartedWorkload {
     };
   }
 
+  #describeTask(name: string): ItemStatus {
+    const { error, failures } = this.#getHealth(name);
+    return { name, expiresMs: undefined, error, failures };
+  }
+
   #listRenderHealths(name: string, sources: readonly ValueSource[]): readonly ItemHealth[] {
     const keys = new Set([`file ${name}`, ...sources.map((source) => `value ${getSourceKey(source)}`)]);
     return [...keys].flatMap((key) => this.#health.get(key) ?? []);
   }
 
-  /** @param key - A task's name, a source's key, `value KEY` for a source's last good value, or `file NAME` for the rendering of a file. */
+  /**
+   * Returns the health of an item, and creates it on first use.
+   *
+   * @param key - A task's name, a source's key, `value KEY` for a source's last good value, or `file NAME` for the
+   * rendering of a file.
+   */
   #getHealth(key: string): ItemHealth {
     const known = this.#health.get(key);
     if (known !== undefined) return known;
-    const hasKey = (source: ValueSource): boolean =>
-      source.kind !== 'svid' && getSourceKey(source) === key.replace(/^value /, '');
-    const item = this.#options.files.find(({ sources }) => sources.some(hasKey))?.name;
-    const fields = { workload: this.#options.name, item: item ?? key.replace(/^file /, '') };
+
+    // The log names a source by the first file that uses it.
+    const sourceKey = key.replace(/^value /, '');
+    const isThisSource = (source: ValueSource): boolean => source.kind !== 'svid' && getSourceKey(source) === sourceKey;
+    const file = this.#options.files.find(({ sources }) => sources.some(isThisSource));
+    const fields = { workload: this.#options.name, item: file?.name ?? key.replace(/^file /, '') };
     const health = createLoggedHealth(this.#context.log, fields, () => {
       this.#options.onStatusChange?.();
       if (this.#delivery === undefined) this.#loops.directory?.wake(deliveryDelayMs);

@@ -89,16 +89,23 @@ function validateRecord(state: TokenState, token: Token, nowMs: number): TokenLo
   const reason = getInvalidReason(state, token, nowMs);
   if (reason !== undefined) return { kind: 'refused', reason };
   if (isBlocked(state, () => getTokenLinks(token))) return { kind: 'refused', reason: 'blocked' };
+  if (!hasValidAncestors(state, token, nowMs)) return { kind: 'refused', reason: 'ancestor' };
+  return { kind: 'alive', token };
+}
+
+function hasValidAncestors(state: TokenState, token: Token, nowMs: number): boolean {
   let child = token;
   for (let generation = 0; child.parentId !== ''; generation++) {
     const parent = readRecord(state, child.parentId);
-    const isGone = parent === undefined || parent.accessor !== child.parentAccessor || generation >= tokenAncestorsMax;
-    if (isGone || (!parent.isReleased && getInvalidReason(state, parent, nowMs) !== undefined))
-      return { kind: 'refused', reason: 'ancestor' };
-    if (parent.isReleased) break;
+    if (parent === undefined || generation >= tokenAncestorsMax) return false;
+    // A different accessor means that the record belongs to another token with the parent's ID.
+    if (parent.accessor !== child.parentAccessor) return false;
+    // A released parent was revoked with `revoke-orphan`, so its children no longer depend on it or its ancestors.
+    if (parent.isReleased) return true;
+    if (getInvalidReason(state, parent, nowMs) !== undefined) return false;
     child = parent;
   }
-  return { kind: 'alive', token };
+  return true;
 }
 
 /** Returns a valid token followed by the ancestors that its validity depends on. */
@@ -124,11 +131,13 @@ export function mayTokenUseCountBeRolledBack({ numUses, createdMs }: Token, roll
 
 function getInvalidReason(state: TokenState, token: Token, nowMs: number): 'expired' | 'used-up' | undefined {
   if (token.expiresMs > 0 && nowMs >= token.expiresMs) return 'expired';
-  return token.numUses > 0 && getRemainingUses(state, token) === 0 ? 'used-up' : undefined;
+  if (token.numUses > 0 && getRemainingUses(state, token) === 0) return 'used-up';
+  return undefined;
 }
 
 const decodeRecord = memoizeParser(decodeTokenRecord);
 
+/** Reads a stored record, even a released one. Its times are corrected for rewinds of the cluster time. */
 function readRecord(state: TokenState, id: string): TokenRecord | undefined {
   const bytes = state.get(tokenStorageKey(id));
   return bytes === undefined ? undefined : shiftTokenBack(decodeRecord(bytes), readTotalRewoundMs(state));

@@ -65,13 +65,14 @@ export class ProposalQueue {
    * Commit index at the time that Raft last rejected a proposal. The proposal is not retried until the commit index
    * advances or the next tick occurs, because each attempt has to encrypt the entry again.
    */
-  #fullAt: LogIndex | undefined;
+  #commitAtLastDrop: LogIndex | undefined;
   /**
    * Node that most recently refused a proposal because it could not act as leader. Proposals to it are retried only on
    * the next tick, to avoid a busy loop.
    */
   #refusedBy: NodeId | undefined;
   #isClosed = false;
+  /** Number of callers of `hold` that have not released it. The leader appends no transactions until it is 0. */
   #holds = 0;
   unknownCount = 0;
   forwardedTotal = 0;
@@ -166,24 +167,25 @@ export class ProposalQueue {
   /** Appends queued transactions or forwards them to the leader. Called in every loop iteration. */
   drain(): void {
     if (this.#waiting.length === 0) return;
-    const { core, leadership, id } = this.#options;
+    const { core, disk, machine, leadership, id } = this.#options;
     if (leadership.isLeader()) {
-      if (this.#options.disk.isExhausted) this.#refuseAll('disk-full');
+      if (disk.isExhausted) return this.#refuseAll('disk-full');
       // Append nothing while the disk is stalled, because new entries would only wait behind the stalled write.
-      else if (this.#options.disk.isStalled) return;
-      else if (this.#options.machine.encoder() === undefined) this.#refuseAll('sealed');
-      else if (leadership.isReady() && this.#holds === 0) this.#append();
+      if (disk.isStalled) return;
+      if (machine.encoder() === undefined) return this.#refuseAll('sealed');
+      if (leadership.isReady() && this.#holds === 0) this.#append();
       return;
     }
     this.#refusePeers('no-leader');
     const { leader } = core;
-    if (leader !== 0 && leader !== id && leader !== this.#refusedBy) this.#forward(leader);
+    const hasRemoteLeader = leader !== 0 && leader !== id;
+    if (hasRemoteLeader && leader !== this.#refusedBy) this.#forward(leader);
   }
 
   /** Fails proposals that are past their deadline. Call once per tick. */
   expire(): void {
     const nowMs = this.#options.clock.nowMs();
-    this.#fullAt = undefined;
+    this.#commitAtLastDrop = undefined;
     this.#refusedBy = undefined;
     if (this.#waiting.some((waiting) => waiting.deadlineMs <= nowMs)) {
       const reason = this.#options.leadership.isLeader() ? 'busy' : 'no-leader';
@@ -204,7 +206,7 @@ export class ProposalQueue {
   #append(): void {
     const { core, machine, time } = this.#options;
     const encoder = machine.encoder();
-    if (encoder === undefined || core.commit === this.#fullAt) return;
+    if (encoder === undefined || core.commit === this.#commitAtLastDrop) return;
     const taken = this.#takeForEntry();
     const transactions = taken.flatMap((waiting) =>
       waiting.from === 'here' ? [waiting.transaction] : waiting.transactions,
@@ -241,7 +243,7 @@ export class ProposalQueue {
     for (const waiting of [...taken, ...later]) this.#push(waiting);
     // Fail the proposals if this node is no longer a member. Otherwise keep them queued for a retry.
     if (dropped.reason === 'not-member') this.#refuseAll('no-leader');
-    else this.#fullAt = this.#options.core.commit;
+    else this.#commitAtLastDrop = this.#options.core.commit;
   }
 
   #forward(leader: NodeId): void {
@@ -283,21 +285,23 @@ export class ProposalQueue {
       if (items > 0 && (bytes > entryPlaintextBytesMax || transactions > transactionsPerEntryMax)) break;
       items++;
     }
-    return this.#remove(this.#waiting.splice(0, items));
+    const taken = this.#waiting.splice(0, items);
+    this.#subtractFromTotals(taken);
+    return taken;
   }
 
   #takeAll(): QueuedProposal[] {
     const all = this.#waiting;
     this.#waiting = [];
-    return this.#remove(all);
+    this.#subtractFromTotals(all);
+    return all;
   }
 
-  #remove(taken: QueuedProposal[]): QueuedProposal[] {
+  #subtractFromTotals(taken: readonly QueuedProposal[]): void {
     for (const waiting of taken) {
       this.#waitingCount -= countTransactions(waiting);
       this.#waitingBytes -= waiting.bytes;
     }
-    return taken;
   }
 
   #push(waiting: QueuedProposal): void {

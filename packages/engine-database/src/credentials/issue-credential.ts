@@ -50,7 +50,8 @@ async function createAccount(
   const expiresMs = requireLease(call).expiresMs + accountExpiryGracePeriodMs;
   const { creationStatements: statements, rollbackStatements } = role;
   const params = { username, credential: generated.credential, expiresMs, statements, rollbackStatements };
-  // There are two attempts during a root rotation.
+  // The number of attempts that may have sent a statement. During a root rotation, `withDatabase` can make a second
+  // attempt with the pending password, and the error of that attempt says nothing about the first.
   let sentAttempts = 0;
   try {
     const assignedName = await withDatabase(call, connection, async (database) => {
@@ -60,11 +61,12 @@ async function createAccount(
         throw error;
       });
     });
-    const given = typeof assignedName === 'string' ? assignedName : username;
+    // A plugin may create the account under another name than the requested one.
+    const actualUsername = typeof assignedName === 'string' ? assignedName : username;
     return {
-      facts: given === username ? [] : [{ type: 'userRenamed', username, actualUsername: given }],
+      facts: actualUsername === username ? [] : [{ type: 'userRenamed', username, actualUsername }],
       ignoresConflicts: 'the database has already changed',
-      reply: { data: { username: given, ...generated.reply() } },
+      reply: { data: { username: actualUsername, ...generated.reply() } },
     };
   } catch (error) {
     if (sentAttempts > 0 || !(error instanceof LockstepError)) throw error;

@@ -90,19 +90,20 @@ export async function issueCertificate(call: Call, values: IssueParams): Promise
     warnings,
   };
   const decision = await decideLeafIssuance(call, role, values, request);
-  return { ...decision, facts: [...revokeCertificatesOfEarlierAttempt(call), ...(decision.facts ?? [])] };
+  const revocations = revokeCertificatesOfEarlierAttempt(call);
+  return { ...decision, facts: [...revocations, ...(decision.facts ?? [])] };
 }
 
 /** Returns the role's key type and size. If the role allows any type, uses the request's, which defaults to P-256. */
 function selectKeySpec(role: Role, values: IssueParams): { spec: KeySpec; warnings: readonly string[] } {
   if (role.key_type === 'any')
     return { spec: resolveKeySpec(parseKeyType(values.key_type), values.key_bits), warnings: [] };
-  const isIgnored =
+  const isRequestIgnored =
     (values.key_type !== '' && values.key_type !== role.key_type) ||
     (values.key_bits !== 0 && values.key_bits !== role.key_bits);
   return {
     spec: resolveKeySpec(parseKeyType(role.key_type), role.key_bits),
-    warnings: isIgnored ? ['parameters key_type and key_bits ignored as role had specific values'] : [],
+    warnings: isRequestIgnored ? ['parameters key_type and key_bits ignored as role had specific values'] : [],
   };
 }
 
@@ -114,20 +115,23 @@ export function parseKeyType(name: string): KeyType {
 export function revokeCertificatesOfEarlierAttempt(call: Call): readonly PkiFact[] {
   return (call.supersedes ?? []).flatMap((result) => {
     const serial = result?.['issued'];
-    return typeof serial === 'string' ? (buildRevocationFact(call.state, serial) ?? []) : [];
+    if (typeof serial !== 'string') return [];
+    return buildRevocationFact(call.state, serial) ?? [];
   });
 }
 
 /** Requested names and key of a leaf certificate. */
 export interface LeafRequest {
   readonly names: RequestedNames;
+  /** The subject's `serialNumber` attribute. It is unrelated to the certificate's serial number. */
   readonly serialNumber: string | undefined;
   readonly userIds: readonly string[];
   readonly publicKey: PublicKey;
+  /** The key pair, if the server generated it. */
   readonly key: KeyPair | undefined;
   /** If set, the reply warns about the parts of this CSR that the certificate omits. */
   readonly csr?: VerifiedCsr;
-  /** The links of a requester that has no token. */
+  /** The provenance of a requester that has no token. By default, the certificate gets that of the caller's token. */
   readonly links?: readonly Link[];
   readonly warnings: readonly string[];
 }
@@ -143,23 +147,24 @@ type LeafOptions = ValidityParams & OutputFormatParams & IssuerPathParams;
  */
 export async function decideLeafIssuance(
   call: Call,
-  found: ResolvedRole,
+  resolvedRole: ResolvedRole,
   values: LeafOptions,
   request: LeafRequest,
 ): Promise<Decision<PkiFact>> {
-  const { profile } = found;
+  const { profile } = resolvedRole;
   const { role } = profile;
-  const { signer, names, serialNumber, userIds, validity } = validateLeafRequest(call, found, values, request);
+  const { signer, names, serialNumber, userIds, validity } = validateLeafRequest(call, resolvedRole, values, request);
   const { issuer } = signer;
+
   const serialBytes = generateSerial(call.random);
   const links = request.links ?? handOverLinks(call);
-  const linked = { serial: serialBytes.toString('hex'), names: listCommonNameAndSans(names), links };
+  const provenance = { serial: serialBytes.toString('hex'), names: listCommonNameAndSans(names), links };
   const certificate = await signLeafCertificate(call, {
     issuer,
     signingKey: getIssuerSigningKey(call, issuer),
     profile,
     urlExtensions: getIssuerUrlExtensions(call.state, signer, serialBytes),
-    linkExtensions: buildLinkExtensions(call, linked, request.publicKey.spki),
+    linkExtensions: buildLinkExtensions(call, provenance, request.publicKey.spki),
     names,
     serialNumber,
     userIds,
@@ -168,39 +173,50 @@ export async function decideLeafIssuance(
     publicKey: request.publicKey,
     serial: serialBytes,
   });
-  const omissions =
+
+  const csrWarnings =
     request.csr === undefined ? [] : getWarningsForDroppedCsrFields(request.csr, certificate, roleControlledExtensions);
   const decision = buildIssuanceDecision(
     {
       certificate,
-      ...linked,
+      ...provenance,
       signer,
-      validity: { ...validity, warnings: [...request.warnings, ...omissions, ...validity.warnings] },
+      validity: { ...validity, warnings: [...request.warnings, ...csrWarnings, ...validity.warnings] },
       key: request.key,
-      role: found.name,
+      role: resolvedRole.name,
       isStored: !role.no_store,
       isLeased: role.generate_lease && !role.no_store,
     },
     values,
   );
-  return withServiceRetention(call, decision);
+  return withServiceDeletionTimer(call, decision);
 }
 
 type LeafSubject = Pick<LeafRequest, 'names' | 'links' | 'serialNumber' | 'userIds'>;
 
+/** The parts of a subject that the role allows. */
+interface ValidatedSubject extends Pick<LeafRequest, 'serialNumber' | 'userIds'> {
+  readonly names: ValidatedNames;
+}
+
+interface ValidatedLeafRequest extends ValidatedSubject {
+  readonly signer: ResolvedIssuer;
+  readonly validity: Validity;
+}
+
 /** Selects the issuer, and checks the names and the validity period against the role. It signs nothing. */
 export function validateLeafRequest(
   call: Call,
-  found: ResolvedRole,
+  resolvedRole: ResolvedRole,
   values: ValidityParams & IssuerPathParams,
   request: LeafSubject,
-): ReturnType<typeof checkSubject> & Pick<SignedLeaf, 'signer' | 'validity'> {
-  const { role } = found.profile;
+): ValidatedLeafRequest {
+  const { role } = resolvedRole.profile;
   const signer = requireSigningIssuer(call.state, values.issuer_ref ?? role.issuer_ref);
   const requested = { links: request.links, ttl: values.ttl, notAfter: values.not_after, notBefore: values.not_before };
-  return withRoleInErrors(found.name, () => ({
+  return withRoleInErrors(resolvedRole.name, () => ({
     signer,
-    ...checkSubject(call, request, found),
+    ...checkSubject(call, request, resolvedRole),
     validity: computeLeafValidity(call, role, signer.issuer, requested),
   }));
 }
@@ -221,6 +237,7 @@ export interface SignedLeaf {
   readonly links: readonly Link[];
 }
 
+/** Returns the reply for a signed certificate and, if the certificate is stored, the fact that records it. */
 export function buildIssuanceDecision(leaf: SignedLeaf, request: OutputFormatParams): Decision<PkiFact> {
   const { certificate, serial, signer, validity, role, names, links } = leaf;
   const { warnings, notAfterMs } = validity;
@@ -248,7 +265,8 @@ function buildLease({ serial, validity }: SignedLeaf): LeaseGrant {
 /** Revokes the certificate of a revoked lease. Does nothing if the certificate has expired. */
 export function revokeLeasedCertificate(call: Call, { payload }: IssuedLeaseOrToken): Promise<Decision<PkiFact>> {
   const fact = buildRevocationFact(call.state, Buffer.from(payload).toString('hex'));
-  // With the stable time, a wrong clock would revoke every leased certificate, because it ends their leases.
+  // This check uses `call.now` instead of the stable time (docs/design/time.md). A clock that jumps ahead ends every
+  // lease, and by the stable time all their certificates would be unexpired, and so be revoked.
   const isUnexpired = fact !== undefined && fact.notAfterSeconds * 1000 > call.now;
   return Promise.resolve({ facts: isUnexpired ? [fact] : [], reply: {} });
 }
@@ -260,11 +278,7 @@ export function listCommonNameAndSans({ commonName, alternatives }: ValidatedNam
   return [...new Set(commonName === undefined ? all : [commonName, ...all])];
 }
 
-function checkSubject(
-  call: Call,
-  request: LeafSubject,
-  { profile }: ResolvedRole,
-): Pick<LeafRequest, 'serialNumber' | 'userIds'> & { names: ReturnType<typeof checkNames> } {
+function checkSubject(call: Call, request: LeafSubject, { profile }: ResolvedRole): ValidatedSubject {
   const { role } = profile;
   const serialNumber = request.serialNumber === '' ? undefined : request.serialNumber;
   if (serialNumber !== undefined && !role.allowed_serial_numbers.some((pattern) => matchesGlob(pattern, serialNumber)))
@@ -290,12 +304,20 @@ function withRoleInErrors<T>(role: string, check: () => T): T {
   }
 }
 
-/** Adds the timer to an issuance if a service uses its derived role. An ordinary role may have a similar name. */
-function withServiceRetention({ caller }: Call, issuance: Decision<PkiFact>): Decision<PkiFact> {
+/**
+ * Adds a timer that deletes the stored certificate after it expires, if the certificate belongs to a service. See
+ * `tidy/service-certificates.ts`.
+ */
+function withServiceDeletionTimer({ caller }: Call, issuance: Decision<PkiFact>): Decision<PkiFact> {
   const { facts = [] } = issuance;
   const [fact] = facts;
   if (fact?.type !== 'certificateIssued' || !fact.role.startsWith('service-')) return issuance;
-  if (caller?.policies.includes(fact.role.replace('service-', 'service/')) !== true) return issuance;
+
+  // The service NAME has the role `service-NAME` and the policy `service/NAME`. The role's name alone proves nothing,
+  // because an ordinary role may have such a name too.
+  const servicePolicy = fact.role.replace('service-', 'service/');
+  if (caller === undefined || !caller.policies.includes(servicePolicy)) return issuance;
+
   const untilMs = 1_000 * (fact.notAfterSeconds + defaultTidyOptions.safetySeconds + 1);
   return { ...issuance, facts: [...facts, { type: 'certificateRetained', serial: fact.serial, untilMs }] };
 }

@@ -21,7 +21,8 @@ import { revokeTaintedIssuers, startGracePeriods, taintAddedIssuers } from './ta
 export async function runScheduledRotation(call: Call): Promise<Decision<PkiFact>> {
   const draft = await loadRotationDraft(call);
   await advanceRotation(draft);
-  return { ...(await draft.decide()), reply: {} };
+  const changes = await draft.decide();
+  return { ...changes, reply: {} };
 }
 
 /**
@@ -40,54 +41,72 @@ export async function advanceRotation(draft: RotationDraft): Promise<readonly Lo
       errors.push(error);
     }
   };
+
   taintAddedIssuers(draft);
-  if (isEnabled && hasParentMount(draft.config)) await attempt(followParent);
   if (isEnabled) {
+    if (hasParentMount(draft.config)) await attempt(followParent);
     discardUnusableSuccessor(draft);
     await attempt(returnToValidIssuer);
     correctStartTimes(draft);
     await attempt(adoptSignedSuccessor);
-    // A prepared successor is activated even if the parent has gone since.
+    // Activation comes first, so that a prepared successor is activated even if the parent has gone since.
     await attempt(activateIfDue);
     await attempt(prepareIfDue);
+    // The successor that was just prepared may be due at once, for example if it replaces a compromised issuer.
     await attempt(activateIfDue);
     await attempt(retireIssuers);
   }
   startGracePeriods(draft);
   await attempt(revokeTaintedIssuers);
+
   const problem = errors[0]?.message;
   if (problem !== undefined && draft.progress.problem === undefined) draft.publish('blocked', {});
   const awaitsKey = await isAwaitingKey(draft);
   if (awaitsKey && !draft.progress.awaitsKey) draft.publish('key', {});
-  draft.change({ problem, awaitsKey, dueMs: await computeDueTime(draft, problem !== undefined) });
+  const dueMs = await computeDueTime(draft, { hasFailed: problem !== undefined });
+  draft.change({ problem, awaitsKey, dueMs });
   return errors;
 }
 
-/** Forgets a successor that is deleted, expired, misdated or compromised, or whose predecessor is no longer the default issuer. */
+/**
+ * Forgets a successor that is deleted, expired, misdated or compromised, or whose predecessor is no longer the default
+ * issuer. Also schedules the default issuer's retirement, if the mount has its key.
+ */
 export function discardUnusableSuccessor(draft: RotationDraft): void {
-  const { current, next, progress, call, config } = draft;
+  const { current, next, progress, config } = draft;
   if (current !== undefined && current.issuer.record.keyId !== '') draft.scheduleRetirement(current);
   if (progress.next === undefined) return;
+
   const { stage, keyId, predecessorId } = progress.next;
   const isUsable =
     stage === 'awaiting-signature'
       ? config.parent === 'external' && draft.hasKey(keyId)
-      : next !== undefined &&
-        next.issuer.record.mayIssue &&
-        next.issuer.certificate.notAfterMs > call.now &&
-        (config.parent === 'external' || !isMisdated(call, next.issuer.certificate.notBeforeMs)) &&
-        !isCompromised(draft, next);
-  // Without a default issuer, the successor is the mount's only way to issue.
-  if (isUsable && (current === undefined ? next !== undefined : current.id === predecessorId)) return;
+      : hasUsableSignedSuccessor(draft);
+  // Without a default issuer, a signed successor is the mount's only way to issue.
+  const isWanted = current === undefined ? next !== undefined : current.id === predecessorId;
+  if (isUsable && isWanted) return;
+
   draft.change({ next: undefined });
   if (stage === 'awaiting-signature') draft.deleteUnusedKey(keyId);
+}
+
+function hasUsableSignedSuccessor(draft: RotationDraft): boolean {
+  const { next, call, config } = draft;
+  if (next === undefined) return false;
+  const { record, certificate } = next.issuer;
+  if (!record.mayIssue || certificate.notAfterMs <= call.now) return false;
+  // A misdated certificate from an external CA is kept, because only an operator could obtain another.
+  if (config.parent !== 'external' && isMisdated(call, certificate.notBeforeMs)) return false;
+  return !isCompromised(draft, next);
 }
 
 async function prepareIfDue(draft: RotationDraft): Promise<void> {
   // The check runs long before a successor is due, so that operators learn of a problem early.
   await checkRotation(draft);
   const { current, call } = draft;
-  if (draft.progress.next !== undefined && draft.next === undefined) return;
+  const hasUnsignedSuccessor = draft.progress.next !== undefined && draft.next === undefined;
+  if (hasUnsignedSuccessor) return;
+  // A mount without a default issuer has no plan, and prepares its first issuer at once.
   const plan = current === undefined ? undefined : await planNextStep(draft, current);
   if (plan === undefined || (plan.nextStep === 'prepare' && plan.dueMs <= call.now)) await prepareSuccessor(draft);
 }
@@ -95,6 +114,7 @@ async function prepareIfDue(draft: RotationDraft): Promise<void> {
 async function activateIfDue(draft: RotationDraft): Promise<void> {
   const { current, next, call } = draft;
   if (next === undefined) return;
+  // A mount without a default issuer has no plan, and activates its first issuer at once.
   const plan = current === undefined ? undefined : await planNextStep(draft, current);
   if (plan === undefined || (plan.nextStep === 'activate' && plan.dueMs <= call.now)) activateSuccessor(draft, next);
 }
@@ -114,15 +134,21 @@ async function returnToValidIssuer(draft: RotationDraft): Promise<void> {
   if (current === undefined || call.cluster.time().rewinds.length === 0) return;
   const { certificate, record } = current.issuer;
   // An expired issuer has a valid predecessor if the rewind was the error, and the clocks have been corrected since.
-  if (!isMisdated(call, certificate.notBeforeMs) && (certificate.notAfterMs > call.now || next !== undefined)) return;
+  const isExpiredWithoutSuccessor = certificate.notAfterMs <= call.now && next === undefined;
+  if (!isMisdated(call, certificate.notBeforeMs) && !isExpiredWithoutSuccessor) return;
+
   for (const { issuerId } of progress.retirements.toReversed()) {
     const entry = draft.find(issuerId);
     if (entry === undefined || !(await canReplace(draft, entry, current))) continue;
     activateSuccessor(draft, entry);
-    // Only an operator could obtain another certificate from an external CA.
-    const successor = progress.next ?? ({ stage: 'prepared', issuerId: current.id, keyId: record.keyId } as const);
-    if (config.parent === 'external') draft.change({ next: { ...successor, predecessorId: entry.id } });
-    return discardUnusableSuccessor(draft);
+    if (config.parent === 'external') {
+      // Only an operator could obtain another certificate from an external CA. So the earlier successor, or else the
+      // replaced issuer, becomes the successor.
+      const successor = progress.next ?? ({ stage: 'prepared', issuerId: current.id, keyId: record.keyId } as const);
+      draft.change({ next: { ...successor, predecessorId: entry.id } });
+    }
+    discardUnusableSuccessor(draft);
+    return;
   }
 }
 
@@ -142,29 +168,43 @@ async function canReplace(draft: RotationDraft, entry: IssuerEntry, current: Iss
 /** Starts the schedule of a valid issuer now if it would start in the future, as after an import under a wrong time. */
 function correctStartTimes(draft: RotationDraft): void {
   const { call, current, next } = draft;
-  for (const { id, issuer } of [current, next].filter((entry) => entry !== undefined))
-    if (isMisdated(call, issuer.record.rotationStartMs) && issuer.certificate.notBeforeMs <= call.now)
-      draft.updateIssuer(id, { rotationStartMs: call.now });
+  for (const entry of [current, next]) {
+    if (entry === undefined) continue;
+    const { record, certificate } = entry.issuer;
+    if (isMisdated(call, record.rotationStartMs) && certificate.notBeforeMs <= call.now)
+      draft.updateIssuer(entry.id, { rotationStartMs: call.now });
+  }
 }
 
-async function computeDueTime(draft: RotationDraft, hasFailed: boolean): Promise<number | undefined> {
+/** Returns the time at which the rotation must run again, or undefined if it has nothing to wait for. */
+async function computeDueTime(
+  draft: RotationDraft,
+  { hasFailed }: { readonly hasFailed: boolean },
+): Promise<number | undefined> {
   const { call, config, current, progress } = draft;
-  const intervalMs = Math.min(Math.max(config.ttlSeconds * 50, rotationIntervalMsMin), rotationIntervalMsMax);
+  const twentiethOfTtlMs = (config.ttlSeconds * 1000) / 20;
+  const pollIntervalMs = Math.min(Math.max(twentiethOfTtlMs, rotationIntervalMsMin), rotationIntervalMsMax);
+  const nextPollMs = call.now + pollIntervalMs;
   const isAwaitingSignature = progress.next?.stage === 'awaiting-signature';
   const plan = current === undefined || isAwaitingSignature ? undefined : await planNextStep(draft, current);
-  const keyNoticeMs = (await getKeyNoticeMs(draft)) ?? 0;
-  const steps = [
-    ...(keyNoticeMs > call.now ? [keyNoticeMs] : []),
-    ...(plan === undefined ? [] : [plan.dueMs]),
-    ...planRetirements(draft).dueTimesMs,
-    ...(hasParentMount(config) || plan?.isAwaitingReporters === true ? [call.now + intervalMs] : []),
-  ];
-  const times = [
-    ...(config.isEnabled ? steps : []),
-    ...progress.taints.filter((taint) => taint.stage === 'replaced').map(({ revokeAtMs }) => revokeAtMs),
-  ];
-  if (hasFailed) return Math.min(call.now + intervalMs, ...times.filter((ms) => ms > call.now));
-  return times.length === 0
-    ? undefined
-    : Math.min(...times.map((ms) => (ms > call.now ? ms : call.now + rotationIntervalMsMin)));
+  const keyNoticeMs = await getKeyNoticeMs(draft);
+  const retirements = planRetirements(draft);
+
+  const dueTimesMs: number[] = [];
+  if (config.isEnabled) {
+    if (keyNoticeMs !== undefined && keyNoticeMs > call.now) dueTimesMs.push(keyNoticeMs);
+    if (plan !== undefined) dueTimesMs.push(plan.dueMs);
+    dueTimesMs.push(...retirements.dueTimesMs);
+    if (hasParentMount(config) || plan?.isAwaitingReporters === true) dueTimesMs.push(nextPollMs);
+  }
+  // Tainted issuers are revoked even if rotation is disabled.
+  for (const taint of progress.taints) {
+    if (taint.stage === 'replaced') dueTimesMs.push(taint.revokeAtMs);
+  }
+
+  // After a failure, an overdue step waits for the next poll. Otherwise it runs after the shortest interval.
+  if (hasFailed) return Math.min(nextPollMs, ...dueTimesMs.filter((dueMs) => dueMs > call.now));
+  if (dueTimesMs.length === 0) return undefined;
+  const soonMs = call.now + rotationIntervalMsMin;
+  return Math.min(...dueTimesMs.map((dueMs) => (dueMs > call.now ? dueMs : soonMs)));
 }

@@ -13,8 +13,16 @@ export type WriteOutcome =
 
 interface Waiter {
   readonly term: Term;
+  /** Position of the transaction in its log entry. */
   readonly ordinal: number;
-  readonly done: (recorded: WriteOutcome) => void;
+  readonly done: (outcome: WriteOutcome) => void;
+}
+
+/** A caller that waits for a control entry to be committed. */
+interface ControlWaiter {
+  readonly index: LogIndex;
+  readonly term: Term;
+  readonly done: (isOurs: boolean) => void;
 }
 
 interface AppliedEntry {
@@ -31,11 +39,13 @@ export class PendingWrites {
   readonly events: EventNotifier = {};
   /** Deadlines of all operations that wait for the log on this node. */
   readonly waits: DeadlineTracker = new DeadlineTracker();
+  /** The writes that wait for an entry, by its log index. */
   readonly #waiting = new Map<number, Waiter[]>();
+  /** The last applied entries, by log index. An entry can be applied before the leader's response names its index. */
   readonly #recent = new Map<number, AppliedEntry>();
   /** Pending reads, sorted by log index. */
   readonly #readers: { readonly index: LogIndex; readonly done: () => void }[] = [];
-  #controls: { readonly index: LogIndex; readonly term: Term; readonly done: (isOurs: boolean) => void }[] = [];
+  #controls: ControlWaiter[] = [];
   #applied: number;
 
   constructor(applied: LogIndex) {
@@ -58,18 +68,19 @@ export class PendingWrites {
     this.#readers.splice(at + 1, 0, { index, done });
   }
 
+  /** Calls `done` once with the outcome of the transaction that the leader appended at `position`. */
   wait(
     position: { readonly index: LogIndex; readonly term: Term; readonly ordinal: number },
-    done: (recorded: WriteOutcome) => void,
+    done: (outcome: WriteOutcome) => void,
   ): void {
     const { index, term, ordinal } = position;
     const entry = this.#recent.get(index);
     if (entry !== undefined) return done(resolveOutcome(entry, term, ordinal));
     if (index <= this.#applied)
       return done({ kind: 'unknown', reason: 'the leader responded after the result was evicted' });
-    const list = this.#waiting.get(index);
-    if (list === undefined) this.#waiting.set(index, [{ term, ordinal, done }]);
-    else list.push({ term, ordinal, done });
+    const waiters = this.#waiting.get(index);
+    if (waiters === undefined) this.#waiting.set(index, [{ term, ordinal, done }]);
+    else waiters.push({ term, ordinal, done });
   }
 
   /** Calls `done` once `index` is committed, passing true if the committed entry has the given term. */
@@ -88,21 +99,25 @@ export class PendingWrites {
     for (const control of passed) control.done(control.index === index && control.term === term);
   }
 
+  /** Gives the writes of an applied entry their results, and releases the reads that waited for the entry. */
   entryApplied(index: LogIndex, term: Term, results: readonly TransactionResult[]): void {
     this.#applied = index;
     const entry = { term, results };
     this.#recent.set(index, entry);
     this.#recent.delete(index - cachedApplyResultsMax);
-    const list = this.#waiting.get(index) ?? [];
+    const waiters = this.#waiting.get(index) ?? [];
     this.#waiting.delete(index);
-    for (const waiter of list) waiter.done(resolveOutcome(entry, waiter.term, waiter.ordinal));
+    for (const waiter of waiters) waiter.done(resolveOutcome(entry, waiter.term, waiter.ordinal));
     this.#releaseReaders(index);
   }
 
   #releaseReaders(applied: LogIndex): void {
-    let released = 0;
-    while ((this.#readers[released]?.index ?? Number.POSITIVE_INFINITY) <= applied) released++;
-    for (const reader of this.#readers.splice(0, released)) reader.done();
+    let dueCount = 0;
+    for (const reader of this.#readers) {
+      if (reader.index > applied) break;
+      dueCount++;
+    }
+    for (const reader of this.#readers.splice(0, dueCount)) reader.done();
   }
 
   /** Resolves pending writes up to `index` as unknown, because the installed snapshot may or may not include them. */
@@ -110,10 +125,10 @@ export class PendingWrites {
     this.#applied = index;
     this.#recent.clear();
     this.events.listener?.onSnapshot();
-    for (const [at, list] of this.#waiting) {
-      if (at > index) continue;
-      this.#waiting.delete(at);
-      for (const waiter of list)
+    for (const [waitedIndex, waiters] of this.#waiting) {
+      if (waitedIndex > index) continue;
+      this.#waiting.delete(waitedIndex);
+      for (const waiter of waiters)
         waiter.done({ kind: 'unknown', reason: 'a snapshot replaced the log entry of the write' });
     }
     this.#releaseReaders(index);
