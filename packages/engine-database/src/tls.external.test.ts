@@ -103,7 +103,8 @@ const servers: { readonly [name: string]: (tls: ServerTls) => Promise<TlsTestSer
 };
 
 describe.each(Object.entries(servers))('%s', (name, start) => {
-  let [trustedCa, untrustedCa]: readonly TestCa[] = [];
+  let trustedCa: TestCa;
+  let untrustedCa: TestCa;
   let server: TlsTestServer | undefined;
   let engine: EngineHarness;
   let client: KeyWithCertificate;

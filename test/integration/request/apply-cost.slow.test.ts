@@ -243,7 +243,7 @@ test('replays in bounded steps to the same state, although unfinished entries st
   for (const entry of entries) if (entry.type === 'control') replica.machine.control(entry);
   await waitUntil(() => !replica.sealController.isSealed, 'the replica is unsealed');
   // An entry starts again as after a seal. Its index selects the step.
-  for (let [index, steps] = [0, 0]; index < appliedIndex; steps++) {
+  for (let index = 0, steps = 0; index < appliedIndex; steps++) {
     const before = countWrites(replica);
     expect(replica.machine.apply(entries)).not.toBe(false);
     expect(countWrites(replica) - before).toBeLessThan(8_000);

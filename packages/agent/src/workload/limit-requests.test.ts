@@ -8,7 +8,11 @@ it('queues the requests for a mount that hangs, and serves other mounts meanwhil
   const database = Promise.withResolvers<Outcome>();
   let started = 0;
   const client = limitRequests({
-    request: (_, path) => (path.startsWith('pki/') ? Promise.resolve(applied) : (started++, database.promise)),
+    request: (_, path) => {
+      if (path.startsWith('pki/')) return Promise.resolve(applied);
+      started++;
+      return database.promise;
+    },
   });
   const hung = Array.from({ length: requestsPerMountMax }, () => [
     client.request('read', 'database/creds/a', {}, { idempotencyKey: 'key' }),

@@ -57,7 +57,9 @@ function diffLines(before: readonly string[], after: readonly string[]): readonl
       lengths[i * stride + j] =
         old[i] === next[j] ? countCommon(i + 1, j + 1) + 1 : Math.max(countCommon(i + 1, j), countCommon(i, j + 1));
   const lines: string[] = [];
-  for (let [i, j] = [0, 0]; i < old.length || j < next.length; ) {
+  let i = 0;
+  let j = 0;
+  while (i < old.length || j < next.length) {
     if (old[i] === next[j]) {
       lines.push(`  ${after[j++]}`);
       i++;

@@ -78,7 +78,11 @@ export function ChoicePicker({ field, items, onChange }: ChoicePickerProps): JSX
         value={text}
         onFocus={() => setFocused(true)}
         onInput={(event) => setText(event.currentTarget.value)}
-        onKeyDown={(event) => event.key === 'Enter' && (event.preventDefault(), addTyped(event.currentTarget.value))}
+        onKeyDown={(event) => {
+          if (event.key !== 'Enter') return;
+          event.preventDefault();
+          addTyped(event.currentTarget.value);
+        }}
       />
       <Matches matching={matching} onSelect={(key) => change([...items, key])} />
     </>

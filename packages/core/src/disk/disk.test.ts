@@ -221,7 +221,8 @@ describe('a stalled disk', () => {
     nodes.partitioned.delete(nodes.get(1).id);
     nodes.stalledDisks.delete(nodes.get(2).id);
     // The simulated disk never completes the stalled write, so restart the node.
-    const { image, machine } = { image: nodes.get(2).log.durableImage(), machine: nodes.get(2).machine };
+    const image = nodes.get(2).log.durableImage();
+    const { machine } = nodes.get(2);
     nodes.network.leave(nodes.get(2).id);
     const again = restart(nodes, 2, { image, machine });
     nodes.time.pass(6 * electionMs);
@@ -288,7 +289,7 @@ describe('a disk that was rolled back', () => {
     expect(again.events).toContain('quarantined');
     expect(again.events.at(-1)).toMatch(/^must be kept: /);
     expect(again.errors).toEqual([]);
-    const { image } = { image: again.log.durableImage() };
+    const image = again.log.durableImage();
     propose(nodes.get(1), 'd');
     nodes.time.pass(2_000);
     expect(again.log.durableImage()).toEqual(image);

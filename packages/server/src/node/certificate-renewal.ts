@@ -34,9 +34,12 @@ export function startCertificateRenewal(node: NodeContext, opened: AsyncDisposab
   };
   const follow = createCaFollower(node);
   const renew = (): Promise<void> => follow().then(() => renewIfDue(node));
+  const followIfIdle = (): void => {
+    if (pending === undefined && node.readiness.isCaughtUp) void run(follow);
+  };
   const timers = [
     setInterval(() => void run(renew), certificateRenewalIntervalMs).unref(),
-    setInterval(() => void (pending ?? (node.readiness.isCaughtUp && run(follow))), clusterCaPollIntervalMs).unref(),
+    setInterval(followIfIdle, clusterCaPollIntervalMs).unref(),
   ];
   opened.defer(async () => {
     for (const timer of timers) clearInterval(timer);

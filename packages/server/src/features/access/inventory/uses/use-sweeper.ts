@@ -70,8 +70,9 @@ export class UseSweeper {
     const runtime = this.#runtime;
     const nowMs = await runtime.confirmRead(deadline);
     const build = (keys: readonly string[]): Pick<Transaction, 'facts' | 'expects'> => this.#buildRemoval(keys, nowMs);
+    let keys = page;
     // The next scan is hours away, so retry now, until the attempts suffice for the failure to be reported.
-    for (let [keys, attempt] = [page, 0]; keys.length > 0 && attempt < reportedJobAttemptsMin; attempt++) {
+    for (let attempt = 0; keys.length > 0 && attempt < reportedJobAttemptsMin; attempt++) {
       const errors = await tryRecordInBatches(runtime, keys, { build, decidedMs: nowMs, deadline });
       for (const [key, error] of errors) runtime.jobFailures.add('the removal of a recorded use', error, key);
       keys = [...errors.keys()];
