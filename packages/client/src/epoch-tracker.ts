@@ -8,7 +8,10 @@ export const epochHeader = 'x-lockstep-epoch';
  * of an earlier epoch may serve replaced secrets. Clients that share a tracker accept no response from such a node.
  *
  * @example
- * const epochs = new EpochTracker({ saved: readFileSync(file, 'utf8'), onChange: (text) => writeFileSync(file, text) });
+ * const epochs = new EpochTracker({
+ *   saved: readFileSync(file, 'utf8'),
+ *   onChange: (text) => writeFileSync(file, text),
+ * });
  * const client = openClient({ addresses, epochs });
  */
 export class EpochTracker {

@@ -25,7 +25,10 @@ export interface EngineEvent {
  *
  * @param event - Builds the event from the request.
  * @example
- * const handle = withEventOnSuccess(({ name }: NoteRequest) => ({ type: 'notes/write', path: `notes/${name}` }), writeNote);
+ * const handle = withEventOnSuccess(
+ *   ({ name }: NoteRequest) => ({ type: 'notes/write', path: `notes/${name}` }),
+ *   writeNote,
+ * );
  */
 export function withEventOnSuccess<Fact, Input>(
   event: (fields: Input, call: Call) => EngineEvent,

@@ -3,8 +3,9 @@
 //   data/KEY     stores the body. It has an existence check, and `data/` can be listed
 //   creds/NAME   writes a WAL entry, creates a user, deletes the entry and returns a lease, like Vault's AWS plugin.
 //                It takes `ttl` and `max_ttl` in seconds. `rollback` deletes the users of the remaining entries
-//   login/NAME   needs no token. It accepts the password `correct`, and takes `policies`, `groups`, `ttl` and `renewable`.
-//                Its error quotes a password that has a space. Like `script`, it demands wrapping if given `wrap_ttl`
+//   login/NAME   needs no token. It accepts the password `correct`, and takes `policies`, `groups`, `ttl` and
+//                `renewable`. Its error quotes a password that has a space. Like `script`, it demands wrapping if
+//                given `wrap_ttl`
 //   echo/…       returns the request
 //   sudo         requires `sudo`
 //   script       runs `steps` (see `ScriptStep`), and returns `results` or, if given, `reply` (see `ScriptReply`)

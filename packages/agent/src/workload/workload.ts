@@ -36,7 +36,8 @@ import { parseRetainedVersion } from '@lockstep/service/retained-version';
  *
  * @throws {TypeError} If the options contradict each other.
  * @example
- * const workload = startWorkload(context, { name, directory, stateDirectory, access, login, files, hasTokenFile: true });
+ * const options = { name, directory, stateDirectory, access, login, files, hasTokenFile: true };
+ * const workload = startWorkload(context, options);
  * await workload.ready;
  */
 export function startWorkload(context: AgentContext, options: WorkloadOptions): StartedWorkload {

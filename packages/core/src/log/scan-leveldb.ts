@@ -47,7 +47,8 @@ async function readCurrentManifestName(directory: string, names: readonly string
 
 /*
  * LevelDB's log format (doc/log_format.md): blocks of 32 KiB, filled with fragments of records.
- *   fragment := masked crc32c of type and payload:u32 length:u16 type:u8 payload     type: 1 full, 2 first, 3 middle, 4 last
+ *   fragment := masked crc32c of type and payload:u32 length:u16 type:u8 payload
+ *   type: 1 full, 2 first, 3 middle, 4 last
  * A block's last six bytes or fewer stay zero. A payload of a write-ahead log begins: sequence:u64 operations:u32.
  */
 const blockBytes = 32 * 1024;

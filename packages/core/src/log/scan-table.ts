@@ -9,7 +9,8 @@ import { LevelDbFieldReader } from './leveldb-manifest.ts';
  *   table := block* footer(48)        block := contents type:u8 masked crc32c of contents and type:u32
  *   footer := handle of the index of meta blocks, handle of the index, padding to 40 bytes, magic:u64
  *   handle := offset:varint size:varint, of the contents
- *   an index's contents := entry* restarts:u32* count:u32      entry := shared:varint unshared:varint length:varint key value
+ *   an index's contents := entry* restarts:u32* count:u32
+ *   entry := shared:varint unshared:varint length:varint key value
  */
 const footerBytes = 48;
 const handlesBytes = 40;

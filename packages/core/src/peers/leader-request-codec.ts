@@ -11,8 +11,8 @@ import { readMembership, writeMembership } from './snapshot-meta-codec.ts';
 /*
  *   request := 1 change:bytes ifMembershipIndex:u53 votersMin:u53 | 2 data:bytes | 3 to:u53 | 4 | 5 | 6 data:bytes
  *              | 7 data:bytes | 8 data:bytes
- *   response := 1 index:u53 | 2 index:u53 term:u53 | 3 to:u53 term:u53 | 4 view | 5 reason:u8 text:str | 6 view condition | 7 data:bytes
- *               | 8 data:bytes
+ *   response := 1 index:u53 | 2 index:u53 term:u53 | 3 to:u53 term:u53 | 4 view | 5 reason:u8 text:str
+ *               | 6 view condition | 7 data:bytes | 8 data:bytes
  *   view   := leader:u53 term:u53 commit:u53 lastIndex:u53 isReady:u8 isChangePending:u8 membership
  *             hasMemberList:u8 memberList:bytes?
  *             count:u16 (node:u53 match:u53 wasHeard:u8 silentMs:u53? isBehindLog:u8)*

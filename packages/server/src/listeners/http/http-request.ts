@@ -256,10 +256,8 @@ function rejectUnsupportedHeaders(headers: IncomingMessage['headers']): void {
 export const parseMediaType = (header: string | undefined): string =>
   header?.split(';', 1)[0]?.trim().toLowerCase() ?? '';
 
-/** Returns true for a URL-encoded form. Throws if a PATCH request is not a JSON merge patch (RFC 7396), as in Vault. */ function checkContentType(
-  operation: Operation,
-  header: string | undefined,
-): boolean {
+/** Returns true for a URL-encoded form. Throws if a PATCH request is not a JSON merge patch (RFC 7396), as in Vault. */
+function checkContentType(operation: Operation, header: string | undefined): boolean {
   const type = parseMediaType(header);
   if (operation === 'patch' && type !== 'application/merge-patch+json')
     throw new LockstepError('unsupported-media-type', 'a patch needs content type application/merge-patch+json');
