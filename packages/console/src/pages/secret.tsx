@@ -143,7 +143,10 @@ function useSecret(mount: KvMount, name: string, version: number | undefined): S
   return {
     history,
     value,
-    refresh: () => (refreshHistory(), refreshValue()),
+    refresh: () => {
+      refreshHistory();
+      refreshValue();
+    },
     reload: () => setReloadCount(reloadCount + 1),
   };
 }
