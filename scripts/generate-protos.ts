@@ -9,7 +9,7 @@ import { join, posix } from 'node:path';
 import protobuf from 'protobufjs';
 import { writeApiFiles } from './generate-api.ts';
 import { loadProtos, listProtoFiles } from './proto-lock.ts';
-import { repositoryRoot } from './source-tree.ts';
+import { lineWidth, repositoryRoot } from './source-tree.ts';
 
 /** Maps each supported protobuf scalar type to [suffix of its codec function in `wire.ts`, TypeScript type]. */
 const scalars: { readonly [type: string]: readonly [string, string] } = {
@@ -157,7 +157,8 @@ function specifier(importer: string, target: string): string {
 function docComment({ comment }: protobuf.ReflectionObject, indent: string): string {
   if (!comment) return '';
   const lines = comment.replaceAll('*/', '*\\/').split('\n');
-  if (lines.length === 1) return `${indent}/** ${lines[0]} */\n`;
+  const oneLine = `${indent}/** ${lines[0]} */`;
+  if (lines.length === 1 && oneLine.length <= lineWidth) return `${oneLine}\n`;
   return ['/**', ...lines.map((line) => ` * ${line}`.trimEnd()), ' */'].map((line) => `${indent}${line}\n`).join('');
 }
 

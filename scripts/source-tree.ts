@@ -4,6 +4,9 @@ import { replaceCommentsWithSpaces } from './blank-comments.ts';
 
 export const repositoryRoot: string = join(import.meta.dirname, '..');
 
+/** The formatter's line width, as set in biome.json. */
+export const lineWidth = 120;
+
 export interface SourceFile {
   /** Path relative to the repository root, with forward slashes. */
   readonly path: string;

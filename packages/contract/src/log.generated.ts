@@ -85,8 +85,8 @@ export interface Transaction {
    */
   readonly restoredIndex: number;
   /**
-   * Cluster time at which the transaction was decided, or 0 if its facts do not depend on it. The transaction is rejected
-   * if the time has been set back since.
+   * Cluster time at which the transaction was decided, or 0 if its facts do not depend on it.
+   * The transaction is rejected if the time has been set back since.
    */
   readonly decidedMs: number;
   /** Who sent the request. Absent for a background job, or if no fact can change an object that has a history. */
@@ -258,7 +258,9 @@ export interface SealConfiguration {
   readonly wrappedRootKey: Uint8Array;
   /** The keyring, encrypted with the root key. */
   readonly sealedKeyring: Uint8Array;
-  /** Set only after a snapshot was force-restored into a different cluster. Holds the ID of that destination cluster. */
+  /**
+   * Set only after a snapshot was force-restored into a different cluster. Holds the ID of that destination cluster.
+   */
   readonly restoredInto: string;
   /** Unique name of the seal. Defaults to the seal type. */
   readonly name: string;

@@ -9,7 +9,10 @@ export interface Link {
   readonly timeMs: number;
   /** Whether a secret ID, an orphan token or a stored certificate lies between the principal and the credential. */
   readonly isHandedOver: boolean;
-  /** Hash that is the same for credentials that replace each other, or empty. That of a token without an entity starts with `.`. */
+  /**
+   * Hash that is the same for credentials that replace each other, or empty.
+   * That of a token without an entity starts with `.`.
+   */
   readonly series: string;
 }
 export const linkCodec: wire.MessageCodec<Link> = wire.message({

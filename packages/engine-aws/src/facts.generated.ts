@@ -113,7 +113,9 @@ export interface Role {
   readonly sessionTags: readonly Tag[];
   readonly externalId: string;
   readonly setsSourceIdentity: boolean;
-  /** True if the role was written with `arn` or `policy`. Then `creds/` issues only IAM users, and `sts/` only sessions. */
+  /**
+   * True if the role was written with `arn` or `policy`. Then `creds/` issues only IAM users, and `sts/` only sessions.
+   */
   readonly isLegacy: boolean;
 }
 export const roleCodec: wire.MessageCodec<Role> = wire.message({
@@ -187,7 +189,10 @@ export const keyCreatedCodec: wire.MessageCodec<KeyCreated> = wire.message({
   key: wire.embed(3, accessKeyCodec),
 });
 
-/** Sets the secret for the tags in usernames, unless the mount has one, and schedules the scan for users without a lease. */
+/**
+ * Sets the secret for the tags in usernames, unless the mount has one, and schedules the scan for users without a
+ * lease.
+ */
 export interface TagSecretGenerated {
   readonly secret: Secret;
 }

@@ -1008,7 +1008,9 @@ export const crlSignedCodec: wire.MessageCodec<CrlSigned> = wire.message({
   lastOrdinals: wire.repeatedUint(8),
 });
 
-/** The state of the timer that signs CRLs with external keys. Stored at `crl-signing`, if the mount ever had such a key. */
+/**
+ * The state of the timer that signs CRLs with external keys. Stored at `crl-signing`, if the mount ever had such a key.
+ */
 export interface CrlSigning {
   /** The value of the counter `crl-changes` that the last run has seen. */
   readonly changeCount: number;

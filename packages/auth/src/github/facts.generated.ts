@@ -6,7 +6,9 @@ import type { Secret } from '@lockstep/contract/secret';
 /** Configuration of a GitHub auth mount. Used both in the log and in the state. */
 export interface GithubConfig {
   readonly organization: string;
-  /** Logins are checked against this id, because the name of a renamed or deleted organization can be registered again. */
+  /**
+   * Logins are checked against this id, because the name of a renamed or deleted organization can be registered again.
+   */
   readonly organizationId: number;
   /** URL of the REST API with a final slash. Empty for github.com. */
   readonly baseUrl: string;

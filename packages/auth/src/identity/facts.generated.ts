@@ -352,7 +352,10 @@ export interface DeferredChanges {
   /** Encoded facts of the auth method. They are dropped if one of `method_reads` has changed. */
   readonly methodFacts: readonly Uint8Array[];
   readonly methodReads: readonly KeyRead[];
-  /** True if `method_facts` change a password. The login then fails instead of dropping them, and ends the earlier logins. */
+  /**
+   * True if `method_facts` change a password.
+   * The login then fails instead of dropping them, and ends the earlier logins.
+   */
   readonly needsMethodFacts: boolean;
 }
 export const deferredChangesCodec: wire.MessageCodec<DeferredChanges> = wire.message({
@@ -365,7 +368,9 @@ export const deferredChangesCodec: wire.MessageCodec<DeferredChanges> = wire.mes
   needsMethodFacts: wire.bool(7),
 });
 
-/** A login that its auth method has accepted and that awaits `sys/mfa/validate`. Used both in the log and in the state. */
+/**
+ * A login that its auth method has accepted and that awaits `sys/mfa/validate`. Used both in the log and in the state.
+ */
 export interface PendingLogin {
   /** SHA-256 hash of the MFA request ID, in hexadecimal. */
   readonly id: string;
@@ -411,7 +416,10 @@ export interface StoredHost {
   readonly group: string;
   /** The entity that the invitation created. */
   readonly entityId: string;
-  /** The ID and accessor of the AppRole mount, the unique ID of the group's role, and the accessor of the host's secret ID. */
+  /**
+   * The ID and accessor of the AppRole mount, the unique ID of the group's role, and the accessor of the host's secret
+   * ID.
+   */
   readonly mount: string;
   readonly mountAccessor: string;
   readonly roleUid: string;
@@ -554,8 +562,8 @@ export const oidcResourceDeletedCodec: wire.MessageCodec<OidcResourceDeleted> = 
 });
 
 /**
- * One authorization of a client by an entity: its code, and then its current tokens. Used both in the log and in the state.
- * Each hash is SHA-256 in base64url.
+ * One authorization of a client by an entity: its code, and then its current tokens.
+ * Used both in the log and in the state. Each hash is SHA-256 in base64url.
  */
 export interface OidcGrant {
   readonly id: string;
@@ -581,7 +589,9 @@ export interface OidcGrant {
   readonly accessTokenHash: string;
   readonly accessScopes: readonly string[];
   readonly accessExpiresMs: number;
-  /** Hash of the current refresh token, and of the part that it shares with its predecessors. Empty if there is none. */
+  /**
+   * Hash of the current refresh token, and of the part that it shares with its predecessors. Empty if there is none.
+   */
   readonly refreshTokenHash: string;
   readonly familyHash: string;
   readonly refreshExpiresMs: number;
@@ -734,8 +744,8 @@ export interface UserInvitation {
   readonly groups: readonly string[];
   readonly policies: readonly string[];
   /**
-   * For a password reset, the version of the user's record, which must not change before the acceptance. 0 invites a new
-   * user. Since fact version 14.
+   * For a password reset, the version of the user's record, which must not change before the acceptance.
+   * 0 invites a new user. Since fact version 14.
    */
   readonly userVersion: number;
 }

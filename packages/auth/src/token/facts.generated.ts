@@ -65,7 +65,9 @@ export interface IssuedToken {
   readonly links: readonly Link[];
   /** The login's role, or its user if the auth method has no roles. */
   readonly loginRole: string;
-  /** One element for each MFA constraint that the entity's login satisfied: the IDs of its methods, separated by spaces. */
+  /**
+   * One element for each MFA constraint that the entity's login satisfied: the IDs of its methods, separated by spaces.
+   */
   readonly satisfiedMfa: readonly string[];
 }
 export const issuedTokenCodec: wire.MessageCodec<IssuedToken> = wire.message({
@@ -126,7 +128,9 @@ export const tokenUsedCodec: wire.MessageCodec<TokenUsed> = wire.message({
   id: wire.text(1),
 });
 
-/** Records that a token has a lease or cubbyhole data, which must be cleaned up when the token expires or is revoked. */
+/**
+ * Records that a token has a lease or cubbyhole data, which must be cleaned up when the token expires or is revoked.
+ */
 export interface TokenDependentAdded {
   readonly id: string;
   /** ID of the namespace that stores the lease or the data. Empty for root. */
@@ -222,7 +226,9 @@ export interface Containment {
   /** Log time up to which handovers are spared, or 0. */
   readonly sparedUntilMs: number;
   readonly kind: string;
-  /** A restore's log entry omits this field and the following ones, except `tenant`, `operator_level` and `is_archived`. */
+  /**
+   * A restore's log entry omits this field and the following ones, except `tenant`, `operator_level` and `is_archived`.
+   */
   readonly name: string;
   /** ID of the top-level namespace whose limits apply: that of the operator. */
   readonly tenant: string;

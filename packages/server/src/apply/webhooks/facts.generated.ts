@@ -66,7 +66,9 @@ export interface Progress {
   readonly delivered: number;
   /** Number of events dropped after all delivery attempts failed. */
   readonly dropped: number;
-  /** Number of times that the webhook missed events because they were removed from the event history before delivery. */
+  /**
+   * Number of times that the webhook missed events because they were removed from the event history before delivery.
+   */
   readonly gaps: number;
   /** Number of failed attempts to deliver the next event. */
   readonly attempts: number;
