@@ -23,7 +23,8 @@ export function isolateNetwork(): void {
 
 function buildIsolationArgs(): readonly string[] {
   const enableLoopback = ['sh', '-c', 'PATH=$PATH:/usr/sbin:/sbin ip link set lo up && exec "$@"', 'sh'];
-  const [user, group] = [process.getuid?.(), process.getgid?.()];
+  const user = process.getuid?.();
+  const group = process.getgid?.();
   if (user === 0) return ['unshare', '--net', ...enableLoopback];
   // The second user namespace restores the user's ids and drops the capabilities, so that file permissions apply as usual.
   const restoreUser = ['unshare', `--map-user=${user}`, `--map-group=${group}`];

@@ -24,7 +24,8 @@ const server = await preview({
 process.stdout.write(`The documentation is at ${server.resolvedUrls.local[0]} until you press Ctrl-C.\n`);
 
 function installDependencies() {
-  const [lock, installed] = [join(site, 'package-lock.json'), join(site, 'node_modules/.lockstep-setup')];
+  const lock = join(site, 'package-lock.json');
+  const installed = join(site, 'node_modules/.lockstep-setup');
   if (existsSync(installed) && readFileSync(installed).equals(readFileSync(lock))) return;
   const args = ['ci', '--include=dev', '--prefer-offline', '--no-audit', '--no-fund'];
   if (spawnSync('npm', args, { cwd: site, stdio: 'inherit' }).status !== 0) {

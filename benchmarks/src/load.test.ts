@@ -3,7 +3,8 @@ import { expect, test } from 'vitest';
 import { runLoad } from './load.ts';
 
 test('keeps one request in flight per worker in a closed loop', async () => {
-  let [inFlight, most] = [0, 0];
+  let inFlight = 0;
+  let most = 0;
   const { counts, latencies } = await runLoad({
     workers: 3,
     ms: 40,

@@ -53,7 +53,8 @@ export async function runLoad(options: LoadOptions): Promise<LoadResult> {
   const { ms, perSecond, workers, send, signal } = options;
   const started = performance.now();
   const tally = new Tally(started, ms);
-  const [delays, loopBefore] = [new Histogram(), performance.eventLoopUtilization()];
+  const delays = new Histogram();
+  const loopBefore = performance.eventLoopUtilization();
   let begun = 0;
   const work = async (worker: number): Promise<void> => {
     while (performance.now() - started < ms) {

@@ -57,7 +57,8 @@ export class CertificateLoad {
    * @returns Their rate, and the longest time without a certificate.
    */
   async measure(count: number): Promise<{ readonly perSecond: number; readonly longestGapMs: number }> {
-    const [first, startMs] = [this.#acknowledgedMs.length, performance.now()];
+    const first = this.#acknowledgedMs.length;
+    const startMs = performance.now();
     for (let seen = first; seen < first + count; seen = this.#acknowledgedMs.length)
       if (!(await pollUntil(() => this.#acknowledgedMs.length > seen))) throw new Error('no write succeeds');
     const times = this.#acknowledgedMs.slice(first);

@@ -65,7 +65,8 @@ export async function startDatabaseUsers(
 }
 
 async function setUpAppRole(admin: Client): Promise<LoginConfig> {
-  const [role_id, secret_id] = ['app', 'known-on-this-machine-alone'];
+  const role_id = 'app';
+  const secret_id = 'known-on-this-machine-alone';
   for (const [path, data] of [
     ['database/roles/app', { default_ttl: `${ttlSeconds}s` }],
     ['sys/policies/acl/app', { policy }],
@@ -86,7 +87,8 @@ async function useNewUser(
   const expiryMs = performance.now() + ttlSeconds * 1_000;
   const outcome = await service.request('read', credentialsPath);
   if (outcome.kind !== 'applied' || outcome.lease === undefined) return [];
-  const [username, password] = [toText(outcome.data['username']), toText(outcome.data['password'])];
+  const username = toText(outcome.data['username']);
+  const password = toText(outcome.data['password']);
   const user: User = { username, password, leaseId: outcome.lease.id, lease: 'ended' };
   const turn = users.push(user) % 3;
   const loginFailures = await checkLogin(postgresql, user);

@@ -21,14 +21,20 @@ export function buildLineTable(mappings: string): Uint32Array {
     return value & 1 ? -(value >>> 1) : value >>> 1;
   };
   const rows: number[] = [];
-  let [line, column, source, sourceLine] = [0, 0, 0, 0];
+  let line = 0;
+  let column = 0;
+  let source = 0;
+  let sourceLine = 0;
   while (offset < mappings.length) {
     column += readNumber();
     source += readNumber();
     sourceLine += readNumber();
     if (source !== rows.at(-2) || sourceLine !== rows.at(-1)) rows.push(line, column, source, sourceLine);
     while (isAtNumber()) offset += 1;
-    if (mappings[offset++] === ';') [line, column] = [line + 1, 0];
+    if (mappings[offset++] === ';') {
+      line = line + 1;
+      column = 0;
+    }
   }
   return Uint32Array.from(rows);
 }

@@ -90,7 +90,8 @@ function findSourceLine(name, line, column) {
   if (!lineTables.has(name)) lineTables.set(name, readFileSync(`${base}.bin`));
   const table = lineTables.get(name);
   const read = (row, field) => table.readUInt32LE(16 * row + 4 * field);
-  let [low, high] = [0, table.length / 16];
+  let low = 0;
+  let high = table.length / 16;
   while (high - low > 1) {
     const middle = (low + high) >>> 1;
     if ((read(middle, 0) - line || read(middle, 1) - column) <= 0) low = middle;
@@ -100,12 +101,10 @@ function findSourceLine(name, line, column) {
 }
 
 function formatFrame(frame) {
-  const [text, file, line, column] = [
-    String(frame),
-    frame.getFileName(),
-    frame.getLineNumber(),
-    frame.getColumnNumber(),
-  ];
+  const text = String(frame);
+  const file = frame.getFileName();
+  const line = frame.getLineNumber();
+  const column = frame.getColumnNumber();
   if (!file || dirname(file) !== chunksFolder) return text;
   try {
     return text.replace(`${file}:${line}:${column}`, () => findSourceLine(basename(file), line - 1, column - 1));

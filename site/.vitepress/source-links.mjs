@@ -9,7 +9,8 @@ import { listFilesByExtension, repositoryRoot } from '../../scripts/source-tree.
 export function rewriteLinks({ renderer: { rules } }, sources) {
   const renderLink = rules.link_open;
   rules.link_open = (tokens, index, ...rest) => {
-    const [token, [, { relativePath }]] = [tokens[index], rest];
+    const token = tokens[index];
+    const [, { relativePath }] = rest;
     const [, link, anchor] = /^([^#:]+)(#.*|)$/.exec(token.attrGet('href')) ?? [];
     if (link === undefined) return renderLink(tokens, index, ...rest);
     const target = posix.join(posix.dirname(relativePath), link).replace(/\/$/, '');
@@ -26,7 +27,8 @@ export function rewriteLinks({ renderer: { rules } }, sources) {
 /** Copies each source file into the site. A folder becomes the list of its files. */
 export function writeSources(sources, outDir) {
   for (const path of sources) {
-    const [from, to] = [join(repositoryRoot, path), join(outDir, getSourceUrl(path))];
+    const from = join(repositoryRoot, path);
+    const to = join(outDir, getSourceUrl(path));
     const content = statSync(from).isFile() ? readFileSync(from) : listFilesByExtension([''], [path]).join('\n');
     mkdirSync(dirname(to), { recursive: true });
     // The byte order mark selects UTF-8, whatever headers the web server sends.

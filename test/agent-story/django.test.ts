@@ -86,7 +86,8 @@ function get(port: number): Promise<string> {
 
 /** Sends requests until the test ends, and collects the responses. */
 function startLoad(port: number): readonly string[] {
-  const [responses, stop] = [new Array<string>(), new AbortController()];
+  const responses = new Array<string>();
+  const stop = new AbortController();
   const run = async (): Promise<void> => {
     for (; !stop.signal.aborted; await pause(50)) responses.push(await get(port));
   };
@@ -113,8 +114,10 @@ test('Django serves every request through a typo, a wrong value, a rollback and 
   const env = { DATABASE_URL: { from, template } };
   await declareService(node, 'shop', { env_from: ['secret/shop/django'], env, require: ['SECRET_KEY', 'API_KEY'] });
   writeFileSync(join(folder, 'app.py'), application);
-  const [first, second] = [await reservePorts(), await reservePorts()];
-  const [proxy, ports] = [first.http, [first.grpc, second.http, second.grpc]];
+  const first = await reservePorts();
+  const second = await reservePorts();
+  const proxy = first.http;
+  const ports = [first.grpc, second.http, second.grpc];
   const machines = await Promise.all(ports.map((port) => startReplica(node, port)));
   const waitForReplicas = (key: string) =>
     expect.poll(() => Promise.all(ports.map(get))).toEqual(ports.map(() => expect.stringMatching(`^200 ${key} v-`)));

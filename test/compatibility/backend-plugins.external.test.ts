@@ -81,7 +81,8 @@ function canBind(uid: string, password: string): boolean {
 
 async function issueLdapUser(mount: string): Promise<Credential> {
   const issued = await send('GET', `${mount}/creds/temporary`);
-  const [username, secret] = [getString(issued, 'data', 'username'), getString(issued, 'data', 'password')];
+  const username = getString(issued, 'data', 'username');
+  const secret = getString(issued, 'data', 'password');
   return { leaseId: getString(issued, 'lease_id'), secret, isAccepted: async () => canBind(username, secret) };
 }
 
@@ -213,7 +214,8 @@ test("revokes a plugin's lease with the token of a plugin's login", async () => 
 });
 
 test('renews and revokes what a killed leader issued, and issues more', async () => {
-  const [before, token] = [await issueAll(), await logInAsAnn()];
+  const before = await issueAll();
+  const token = await logInAsAnn();
   await rotateStaticPasswords();
   const killed = await cluster.waitForLeader();
   await killed.process.kill();
@@ -235,8 +237,10 @@ test('renews and revokes what a killed leader issued, and issues more', async ()
 });
 
 test('serves the state of a restored snapshot, once leases are resumed', async () => {
-  const [before, token] = [await issueAll(), await logInAsAnn()];
-  const [url, headers] = [`${node.http}/v1/sys/storage/raft/snapshot`, { 'X-Vault-Token': node.rootToken }];
+  const before = await issueAll();
+  const token = await logInAsAnn();
+  const url = `${node.http}/v1/sys/storage/raft/snapshot`;
+  const headers = { 'X-Vault-Token': node.rootToken };
   const snapshot = await (await fetch(url, { headers })).arrayBuffer();
   await send('POST', 'auth/staff/users/ann/password', { password: 'a-later-password' });
   await send('DELETE', 'kubernetes/roles/viewer');

@@ -28,7 +28,8 @@ beforeAll(async () => {
     await root.write(`identity/group/name/${group}`, { member_entity_ids: [entityId] });
     return { session, ...(await openSeparateConsolePage(browser, node.http)) };
   };
-  [ann, ben] = [await addMember('ann', 'shop'), await addMember('ben', 'leads')];
+  ann = await addMember('ann', 'shop');
+  ben = await addMember('ben', 'leads');
   const parties = { requesters: ['shop'], approvers: ['leads'], emergency: ['shop'] };
   await root.write('sys/access-rules/shop-production', { ...parties, auth_mount: 'userpass', max_ttl: '4h' });
 });

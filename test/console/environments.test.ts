@@ -32,7 +32,8 @@ function browserTest(name: string, test: (page: Page, urls: string[]) => Promise
     if (executable === undefined) context.skip('chromium is not installed');
     const { page, errors } = await openSeparateConsolePage(browser, node.http);
     context.onTestFinished(() => page.context().close());
-    const [urls, bodies]: [string[], Promise<string>[]] = [[], []];
+    const urls: string[] = [];
+    const bodies: Promise<string>[] = [];
     page.on('request', (request) => urls.push(request.url()));
     page.on('requestfinished', (request) =>
       bodies.push(

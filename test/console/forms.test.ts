@@ -180,9 +180,10 @@ describe('editing', () => {
         const changes = { ...collectChanges(editForm, before, draft), ...extra };
         const isAccepted = await editResource(request, resource, changes).then(
           () => true,
-          (error: ApiError) => (
-            expect(error.status, error.message).toBe(error.message.includes('see config/cluster') ? 500 : 400), false
-          ),
+          (error: ApiError) => {
+            expect(error.status, error.message).toBe(error.message.includes('see config/cluster') ? 500 : 400);
+            return false;
+          },
         );
         if (!isAccepted) continue;
         edits += 1;

@@ -40,7 +40,8 @@ it('decides like the server for every pair of rules', () => {
       ['list', '/'],
     ] as const) {
       const rules = { [other]: 'update', [granted]: capability };
-      const [acl, { can }] = [compile(rules), parse(rules)];
+      const acl = compile(rules);
+      const { can } = parse(rules);
       for (const path of ['a', 'ab', 'a/b', 'a/bc', 'x/b', 'a/b/c', 'a/x/c', 'x/b/c/d'].map((name) => name + suffix))
         expect(can(path, capability), `${path} with ${JSON.stringify(rules)}`).toBe(
           acl.allows(path, capability, given),

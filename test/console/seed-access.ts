@@ -57,7 +57,8 @@ export async function seedAccess(node: TestNode): Promise<SeededAccess> {
   });
   await write('auth/spiffe/role/payments', { workload_id_patterns: 'payments', token_policies: 'payments' });
   await write('auth/approle/role/reports', { token_policies: 'paymnets' });
-  const [grace, linus] = [await enroll('grace'), await enroll('linus')];
+  const grace = await enroll('grace');
+  const linus = await enroll('linus');
   const team = await write('identity/group', { name: 'treasury', member_entity_ids: [grace.id] });
   await write('identity/group', {
     name: 'accounting',

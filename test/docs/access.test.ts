@@ -78,7 +78,8 @@ test('trace-a-credential.md finds the host of an SVID, and of a revoked database
   );
   await node.data('POST', 'sys/policies/acl/web', { policy: 'path "database/creds/app" { capabilities = ["read"] }' });
   const issue = async (token: string) => JSON.parse((await node.call('GET', 'database/creds/app', { token })).text);
-  const [leased] = [await issue(tokens.ordersOnWeb2), await issue(tokens.ordersOnWeb1)];
+  const leased = await issue(tokens.ordersOnWeb2);
+  await issue(tokens.ordersOnWeb1);
   await node.data('POST', 'sys/leases/revoke', { lease_id: leased.lease_id });
   const { secret_id } = await node.data('POST', 'auth/approle/role/web-1/secret-id', {});
   const login = await node.call('POST', 'auth/approle/login', { token: '', body: { role_id: 'web-1', secret_id } });

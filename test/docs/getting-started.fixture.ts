@@ -48,7 +48,9 @@ export function readGuides(root: string, name = 'first-secret.md'): readonly str
  */
 export async function followGuides(root: string, pages: string, path: string): Promise<void> {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'lockstep-start-'));
-  const [home, temporary, script] = [join(folder.path, 'home'), join(folder.path, 'tmp'), join(folder.path, 'script')];
+  const home = join(folder.path, 'home');
+  const temporary = join(folder.path, 'tmp');
+  const script = join(folder.path, 'script');
   for (const directory of [home, temporary]) mkdirSync(directory, 0o700);
   // PostgreSQL may run as another user.
   chmodSync(folder.path, 0o711);

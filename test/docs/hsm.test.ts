@@ -41,7 +41,8 @@ test('every command and the cluster file of the HSM guide do what the page says'
     pkcs11_environment: { SOFTHSM2_CONF: join(folder, 'softhsm2.conf') },
   };
   const start = async (): Promise<TestNode> => resources.adopt(await startTestNode({ settings }), (one) => one.close());
-  const [node, other] = [await start(), await start()];
+  const node = await start();
+  const other = await start();
   const moto = resources.adopt(await startMoto(motoCommand), (one) => one.close());
   const { KeyMetadata: kmsKey } = await moto.request('CreateKey', {
     KeyUsage: 'SIGN_VERIFY',

@@ -125,7 +125,8 @@ test("nginx gets a certificate that names its issuer's CRL", async () => {
 });
 
 test('PgBouncer serves a client with its own account, and follows a changed password', async () => {
-  const [{ http: port }, directory] = [await reservePorts(), join(web.folder, 'run/shop-pgbouncer')];
+  const { http: port } = await reservePorts();
+  const directory = join(web.folder, 'run/shop-pgbouncer');
   const config = join(web.folder, 'pgbouncer.ini');
   const settings = [
     'user = daemon',

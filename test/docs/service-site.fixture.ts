@@ -128,7 +128,8 @@ export class ServiceSite {
 
   /** Enrolls web-1, and gives it Python with psycopg, and nginx with a unit. It needs root. */
   async installHost(): Promise<void> {
-    const [nginx, psycopg] = [findTool('nginx') ?? findTool('../sbin/nginx'), findTool('../share/psycopg')];
+    const nginx = findTool('nginx') ?? findTool('../sbin/nginx');
+    const psycopg = findTool('../share/psycopg');
     if (nginx === undefined || psycopg === undefined) throw new Error('run .ci/install-tools FOLDER nginx psycopg');
     await this.runOnHost('ln -s /opt/lockstep/bin/lockstep /usr/local/bin/ && mkdir /etc/nginx /var/lib/nginx');
     const root = join(this.folder, 'web-1');

@@ -13,7 +13,9 @@ beforeAll(async () => {
   await buildImage(folder);
   await bash(`${buildah} from --pull-never --name node localhost/lockstep`, folder);
 });
-afterAll(async () => void (await bash(`${sudo} rm -rf --one-file-system ${folder}`, tmpdir())));
+afterAll(async () => {
+  await bash(`${sudo} rm -rf --one-file-system ${folder}`, tmpdir());
+});
 
 /** Runs a script in the container. Its network has only loopback, and its processes end with the script. */
 async function runInContainer(script: string, options = ''): Promise<string> {

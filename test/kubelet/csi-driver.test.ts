@@ -43,7 +43,9 @@ beforeAll(async () => {
   cleanup.defer(await startKubelet(plane));
   database = cleanup.adopt(await startPostgresql(), (server) => server.stop());
   lockstep = cleanup.adopt(await startTestNode({ hasTls: true }), (node) => node.close());
-  driver = cleanup.adopt(new DriverProcess(plane), async (process) => void (await process.stop('SIGKILL')));
+  driver = cleanup.adopt(new DriverProcess(plane), async (process) => {
+    await process.stop('SIGKILL');
+  });
   const setup = {
     'sys/auth/kubernetes': { type: 'kubernetes' },
     'auth/kubernetes/config': {
@@ -264,7 +266,8 @@ test.for([
     /other\.json.*apps\/.*other/,
   ],
 ] as const)('refuses the pod "%s", tells its author why, and leaves nothing', async ([name, given, reason]) => {
-  const [accounts, volumes] = [await listAccounts(), readdirSync(volumesDirectory)];
+  const accounts = await listAccounts();
+  const volumes = readdirSync(volumesDirectory);
   const volume = await createPod(name, given);
   expect(await waitForMountFailure(name)).toMatch(reason);
   expect(existsSync(volume)).toBe(false);

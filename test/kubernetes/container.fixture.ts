@@ -83,7 +83,8 @@ export async function startContainer(plane: ControlPlane, placement: Placement):
   const sandbox = await prepareSandbox(plane, placement, folder);
   const quoted = sandbox.map((word) => `'${word.replaceAll("'", `'\\''`)}'`).join(' ');
   writeFile(join(folder, 'exec'), `exec bwrap ${quoted} "$@"`);
-  const [log, info] = [openSync(join(folder, 'log'), 'w'), openSync(join(folder, 'info'), 'w')];
+  const log = openSync(join(folder, 'log'), 'w');
+  const info = openSync(join(folder, 'info'), 'w');
   const child = spawn('bwrap', [...sandbox, '--info-fd', '3', ...command, ...args], {
     stdio: ['ignore', log, log, info],
   });

@@ -103,7 +103,8 @@ async function waitForSecret(name: string, revision: number): Promise<(key: stri
 async function waitForCertificate(name: string, revision = 1): Promise<X509Certificate> {
   const read = await waitForSecret(name, revision);
   const [leafPem = '', intermediatePem = ''] = read('tls.crt').split(/(?=-----BEGIN)/);
-  const [leaf, intermediate] = [new X509Certificate(leafPem), new X509Certificate(intermediatePem)];
+  const leaf = new X509Certificate(leafPem);
+  const intermediate = new X509Certificate(intermediatePem);
   expect(leaf.checkPrivateKey(createPrivateKey(read('tls.key')))).toBe(true);
   expect([leaf.verify(intermediate.publicKey), intermediate.verify(root.publicKey)]).toEqual([true, true]);
   expect(read('ca.crt')).toBe(root.toString());
@@ -138,7 +139,8 @@ test('keeps renewing while an intermediate CA and its root rotate', async ({ ann
   const name = await createCertificate({ dnsNames, renewBefore: '10s' }, 'rotating');
 
   const samples: ChainSample[] = [];
-  const [intermediates, secretRoots] = [new Set<string>(), new Set<string>()];
+  const intermediates = new Set<string>();
+  const secretRoots = new Set<string>();
   // `ca.crt` changes only after the first root has expired.
   while (secretRoots.size < 2) {
     // The consumer's roots are older than the certificate.

@@ -21,7 +21,8 @@ test('every certificate still verifies after a promotion in each stage of a rota
     const { data } = await requestOrThrow(client, ['write', 'pki/issue/web', { common_name: 'a.example.com' }]);
     chains.push([data['certificate'], data['ca_chain']].flat().map(String).join('\n'));
   };
-  let [lost, survivor] = [cluster.getNode('east-1'), cluster.getNode('west-1')];
+  let lost = cluster.getNode('east-1');
+  let survivor = cluster.getNode('west-1');
   for (const { stage, next, roots } of stages) {
     const [path, fields] = next;
     const old = cluster.openClient(lost.region, { fallbackAddresses: [], attemptsMax: 1, deadlineMs: 30_000 });

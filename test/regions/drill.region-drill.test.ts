@@ -48,7 +48,9 @@ afterAll(() => resources.disposeAsync());
 
 beforeEach(({ onTestFailed }) => {
   if (hasFailed) throw new Error('an earlier step has failed');
-  onTestFailed(() => void (hasFailed = true));
+  onTestFailed(() => {
+    hasFailed = true;
+  });
 });
 
 test('switches to the standby and back', async () => {
@@ -175,7 +177,8 @@ async function losePrimary() {
       (await write(east, 'auth/token/create', { policies: ['default'], ...fields })).auth ?? {},
       'client_token',
     );
-  const [revokedEarly, revokedLate] = [await createToken(), await createToken()];
+  const revokedEarly = await createToken();
+  const revokedLate = await createToken();
   const limitedToken = await createToken({ num_uses: 1 });
   const { data: secretId } = await write(east, 'auth/approle/role/once/secret-id');
   const wrapping = await east.request('read', 'sys/mounts', undefined, { wrapSeconds: 3_600 });
@@ -261,7 +264,8 @@ async function canLogIn(login: JsonObject): Promise<boolean> {
 
 /** Runs a statement as a database user. Returns undefined if PostgreSQL rejects the password. */
 async function query(login: JsonObject, statement: string): Promise<readonly unknown[] | undefined> {
-  const [user, password] = [requireStringField(login, 'username'), requireStringField(login, 'password')];
+  const user = requireStringField(login, 'username');
+  const password = requireStringField(login, 'password');
   const client = new pg.Client({ host: '127.0.0.1', port: postgresql.port, database: 'postgres', user, password });
   try {
     await client.connect();

@@ -17,7 +17,8 @@ beforeAll(async () => {
 afterAll(() => cluster[Symbol.asyncDispose]());
 
 test('the command fails if the candidate restarts without having won', async () => {
-  const [voter, candidate] = [cluster.getNode('west-2'), cluster.getNode('west-3')];
+  const voter = cluster.getNode('west-2');
+  const candidate = cluster.getNode('west-3');
   const members = [(await cluster.tryRead(voter, 'sys/cluster/members'))?.['members']].flat().map(Object);
   const { id } = members.find(({ name }) => name === candidate.name);
   await Promise.all([cluster.getNode('east-1'), voter, candidate].map((node) => node.stop('SIGKILL')));

@@ -29,7 +29,9 @@ const old = {
   thiefUser: '',
 };
 
-const [east, west, latecomer] = [cluster.getNode(0), cluster.getNode(1), cluster.getNode(3)];
+const east = cluster.getNode(0);
+const west = cluster.getNode(1);
+const latecomer = cluster.getNode(3);
 
 async function call(
   node: TestNode,

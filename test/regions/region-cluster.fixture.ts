@@ -64,7 +64,9 @@ export class RegionCluster implements AsyncDisposable {
     if (logFolder !== undefined) mkdirSync(logFolder, { recursive: true });
     this.network = network;
     this.nodes = machines.map((machine) => new RegionNode(machine, this.folder, (line) => this.addLine(line)));
-    stack.defer(async () => void (await Promise.all(this.nodes.map((node) => node.stop('SIGKILL')))));
+    stack.defer(async () => {
+      await Promise.all(this.nodes.map((node) => node.stop('SIGKILL')));
+    });
   }
 
   /** Resolves when every node serves requests, and the primary region's nodes are the voters. */

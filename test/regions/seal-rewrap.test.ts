@@ -26,7 +26,8 @@ beforeAll(async () => {
   copy = await startFakeAzure({ versions: vault.versions });
   versions.push(...vault.versions.keys());
   cluster = await TestCluster.create({ isInProcess: true, regions: ['east', 'west'] });
-  [leader, learner] = [cluster.getNode(0), cluster.getNode(1)];
+  leader = cluster.getNode(0);
+  learner = cluster.getNode(1);
   for (const node of cluster.nodes) configure(node, vault);
   await cluster.start();
   const headers = { 'X-Vault-Token': cluster.rootToken };

@@ -102,7 +102,8 @@ test('reports whether each region unseals alone, and keeps its last seal', async
 });
 
 test('without the standby, ordinary writes succeed, revocations warn, and keys need a waiver', async () => {
-  const [token, other] = [await createToken(), await createToken()];
+  const token = await createToken();
+  const other = await createToken();
   cluster.network.cut();
   // These writes precede the detection of the failure, so a wait would end with a warning or an error.
   const ordinary = await Promise.all([

@@ -112,7 +112,8 @@ test.each(['echo 2 >source', 'echo 2 >source; echo 1 >source'])('fails a tier if
 });
 
 test('imports the results of a copy without a repository, and nothing from an invalid file', () => {
-  const [source, target] = [createCheckout({}), createCheckout({})];
+  const source = createCheckout({});
+  const target = createCheckout({});
   source.sh('rm -rf .git');
   for (const { sh } of [source, target]) sh('echo .lockstep >.gitignore');
   source.run();

@@ -226,7 +226,8 @@ describe('the server', () => {
     const groups = new Set([...paths].flatMap((path) => findGroup(path) ?? []));
     expect(groups).toEqual(new Set(['feature.ts', ...Object.keys(featureGroupImports)]));
     const forbidden = internal.filter((edge) => {
-      const [from, to] = [findGroup(edge.from), findGroup(edge.to)];
+      const from = findGroup(edge.from);
+      const to = findGroup(edge.to);
       return from && to && ![from, 'feature.ts', ...(featureGroupImports[from] ?? [])].includes(to);
     });
     expect(formatEdges(forbidden)).toEqual([]);
@@ -259,7 +260,8 @@ describe('the server', () => {
         .replace(/\/features\/[^/]+/, '/features')
         .split('/');
     for (const edge of others) {
-      const [from, to] = [listFolders(edge.from), listFolders(edge.to)];
+      const from = listFolders(edge.from);
+      const to = listFolders(edge.to);
       const fork = from.findIndex((name, index) => name !== to[index]);
       // Ignore imports within a folder, or between a folder and its own subfolders.
       if (fork < 0 || fork >= to.length) continue;

@@ -26,7 +26,8 @@ beforeAll(async () => {
     !/^(node_modules|dist|\.git|\.lockstep)$/.test(relative(repositoryRoot, path));
   cpSync(repositoryRoot, copy, { recursive: true, verbatimSymlinks: true, filter });
   // The links to workspace packages are relative, so their copies lead to the copied sources.
-  const [modules, copiedModules] = [join(repositoryRoot, 'node_modules'), join(copy, 'node_modules')];
+  const modules = join(repositoryRoot, 'node_modules');
+  const copiedModules = join(copy, 'node_modules');
   cpSync(join(modules, '@lockstep'), join(copiedModules, '@lockstep'), { recursive: true, verbatimSymlinks: true });
   for (const name of readdirSync(modules))
     if (name !== '@lockstep') symlinkSync(join(modules, name), join(copiedModules, name));
@@ -196,7 +197,8 @@ it('never logs a secret field in plain text', async () => {
 });
 
 it("applies a role's rate limit quota to its logins", async () => {
-  const [limited, other] = [await createRole('limited'), await createRole('other')];
+  const limited = await createRole('limited');
+  const other = await createRole('other');
   await write('sys/quotas/rate-limit/badge', { path: 'auth/badge/', role: 'limited', rate: 1, interval: '1h' });
   expect([await logIn(limited), await logIn(limited), await logIn(other)]).toEqual([200, 429, 200]);
 });

@@ -63,7 +63,8 @@ test('keeps an account and an SVID usable through their rotations and a kill, an
     stderr: expect.stringContaining('another agent is using'),
   });
 
-  const [passwords, serials] = [new Set<string | undefined>(), new Set<string>()];
+  const passwords = new Set<string | undefined>();
+  const serials = new Set<string>();
   const useUntil = async (count: number): Promise<void> => {
     while (passwords.size < count) {
       const account = machine.readJson('orders/db.json');

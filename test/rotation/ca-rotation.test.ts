@@ -10,7 +10,9 @@ import { type ChainSample, verifyChains } from '../support/verify-chains.ts';
 import { pause } from '../support/wait.ts';
 
 /** The third of an intermediate CA's life that follows the activation must outlast an election on a busy machine. */
-const [rootTtl, childTtl, leafTtl] = ['135s', '45s', '15s'];
+const rootTtl = '135s';
+const childTtl = '45s';
+const leafTtl = '15s';
 
 test('OpenSSL, Java and Go verify every certificate while CAs rotate and leaders are killed', async ({ annotate }) => {
   await using resources = new AsyncDisposableStack();
@@ -42,7 +44,8 @@ test('OpenSSL, Java and Go verify every certificate while CAs rotate and leaders
   const issuers = new Set<string>();
   const samples: ChainSample[] = [];
   const crossSigned: ChainSample[] = [];
-  let [killCount, stages] = [0, ''];
+  let killCount = 0;
+  let stages = '';
   let restart: Promise<void> | undefined;
   let roots: readonly unknown[] = [first['certificate']];
   const firstRoot = new X509Certificate(String(roots[0]));
@@ -62,7 +65,8 @@ test('OpenSSL, Java and Go verify every certificate while CAs rotate and leaders
     const current = JSON.stringify([(await read('ca/rotation'))['stage'], (await read('pki/rotation'))['stage']]);
     if (current !== stages && restart === undefined) {
       restart = restartLeader(cluster).then(() => (restart = undefined));
-      [stages, killCount] = [current, killCount + 1];
+      stages = current;
+      killCount = killCount + 1;
     }
     await pause(200);
   } while (roots.includes(first['certificate']));

@@ -16,7 +16,8 @@ export const nextVersion: string = `${Number.parseInt(version, 10) + 1}.0.0`;
  * is this checkout. `lockstep-next` differs in its version and its newest fact version.
  */
 export async function buildReleases(folder: string): Promise<void> {
-  const [current, next] = [join(folder, 'lockstep-release'), join(folder, 'lockstep-next')];
+  const current = join(folder, 'lockstep-release');
+  const next = join(folder, 'lockstep-next');
   for (const path of [current, next]) mkdirSync(path, { recursive: true });
   await buildCliPackage(current);
   await provideServerArchive(current, 'full');

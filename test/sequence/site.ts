@@ -20,7 +20,8 @@ export async function startSite(folder: string, releases: string): Promise<Async
   // PostgreSQL runs as another user.
   chmodSync(folder, 0o711);
   for (const name of ['lockstep-release', 'lockstep-next']) symlinkSync(join(releases, name), join(home, name));
-  const [cosign, psycopg] = [findTool('cosign'), findTool('../share/psycopg')];
+  const cosign = findTool('cosign');
+  const psycopg = findTool('../share/psycopg');
   assert(cosign !== undefined && psycopg !== undefined, 'run .ci/run setup sequence, and put its tools on the PATH');
   const programs = [process.execPath, findTool('npm') ?? assert.fail('npm is missing'), cosign].map(dirname);
   const variables = Object.entries({

@@ -50,9 +50,12 @@ export interface Response<Data = unknown> extends Timing {
 
 /** Sends one request to a node, without retries. If the node crashes meanwhile, the outcome is unknown. */
 export async function sendRequest<Data>(request: Request, clock: { wallMs: number }): Promise<Response<Data>> {
-  const [sentMs, sentWallMs, requestId] = [performance.now(), clock.wallMs, randomUUID()];
+  const sentMs = performance.now();
+  const sentWallMs = clock.wallMs;
+  const requestId = randomUUID();
   const { status, body = '{}', contentType, headers } = await callProcess(request, requestId);
-  const [bytes, receivedMs] = [Buffer.from(body), performance.now()];
+  const bytes = Buffer.from(body);
+  const receivedMs = performance.now();
   loop.trace.update(`${receivedMs} ${request.path} ${status}`).update(bytes);
   const code = errorCodes.find((known) => known === getHeader({ headers }, 'x-lockstep-error'));
   const isRefused = code !== undefined && errorTable[code].refused;

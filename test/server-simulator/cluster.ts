@@ -126,13 +126,18 @@ export class SimulatedCluster {
   setDelays(delays: Delays): void {
     this.#delays = delays;
     this.network.delayMs = delays.networkMs;
-    for (const machine of this.machines) [machine.syncMs, machine.offloadMs] = [delays.syncMs, delays.offloadMs];
+    for (const machine of this.machines) {
+      machine.syncMs = delays.syncMs;
+      machine.offloadMs = delays.offloadMs;
+    }
   }
 
   /** Adds a machine that is configured like the first, but belongs to no cluster. `settings` replace top-level keys. */
   addEmptyMachine(settings: object = {}): Machine {
-    const [name, port] = [`node-${this.#machineCount + 1}`, 25_000 + 10 * this.#machineCount];
-    const [model, file] = [join(this.folder.path, 'node-1/config.json'), join(this.folder.path, name, 'config.json')];
+    const name = `node-${this.#machineCount + 1}`;
+    const port = 25_000 + 10 * this.#machineCount;
+    const model = join(this.folder.path, 'node-1/config.json');
+    const file = join(this.folder.path, name, 'config.json');
     const { cluster_id: _id, members: _members, ...common } = JSON.parse(readFileSync(model, 'utf8'));
     const [http, grpc, peer] = [0, 1, 2].map((offset) => ({ address: `127.0.0.1:${port + offset}` }));
     mkdirSync(dirname(file));

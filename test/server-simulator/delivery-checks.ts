@@ -6,7 +6,9 @@ import { requireOk, type World } from './world.ts';
 /** Needs a healthy cluster, and the owner and mounts of the workload `services`. */
 export async function checkImpliedLogin(world: World): Promise<void> {
   const { write, remove, fail } = world;
-  const [name, path, place] = ['shop-implied', 'shop-kv/a', { hosts: 'shop-web' }];
+  const name = 'shop-implied';
+  const path = 'shop-kv/a';
+  const place = { hosts: 'shop-web' };
   const bindTo = (cidr: string) => write('sys/service-owners/shop', { runs_on: [place], token_bound_cidrs: [cidr] });
   await bindTo('127.0.0.1/32');
   await write(`sys/services/${name}`, { owner: 'shop', runs_on: place, env: { API: path } });

@@ -14,7 +14,8 @@ const decode = (part = '') => JSON.parse(Buffer.from(part, 'base64url').toString
 
 /** Enables a JWT mount whose tokens have the policy with the mount's name. */
 export async function createJwtLogin(world: World, mount: string): Promise<JwtLogin> {
-  const [{ call, read, write }, issuer] = [world, createJwtIssuer(world)];
+  const { call, read, write } = world;
+  const issuer = createJwtIssuer(world);
   await write(`sys/auth/${mount}`, { type: 'jwt' });
   await write(`auth/${mount}/config`, issuer.config);
   await write(`auth/${mount}/role/web`, { ...issuer.role, token_policies: mount, token_ttl: '24h' });
@@ -30,7 +31,8 @@ type JwtIssuer = Record<'config' | 'role', object> & { sign: (...args: Parameter
 export function createJwtIssuer({ cluster }: World, alg: 'EdDSA' | 'ES256' = 'EdDSA'): JwtIssuer {
   const { publicKey, privateKey } =
     alg === 'EdDSA' ? generateKeyPairSync('ed25519') : generateKeyPairSync('ec', { namedCurve: 'P-256' });
-  const [pem, bound_claims] = [publicKey.export({ type: 'spki', format: 'pem' }), { team: 'web', ref: 'main' }];
+  const pem = publicKey.export({ type: 'spki', format: 'pem' });
+  const bound_claims = { team: 'web', ref: 'main' };
   return {
     config: { jwt_validation_pubkeys: [pem], jwt_supported_algs: alg, bound_issuer: 'issuer' },
     role: { role_type: 'jwt', user_claim: 'sub', groups_claim: 'groups', bound_audiences: 'api', bound_claims },
@@ -46,7 +48,8 @@ export function createJwtIssuer({ cluster }: World, alg: 'EdDSA' | 'ES256' = 'Ed
 /** Reports a JWT that the JWKS does not verify, or that lacks a claim of `expected`. The claim `ttl` is `exp - iat`. */
 export function checkJwt({ fail }: World, jwt: string, jwks: Response, expected: object): void {
   const [header, payload, signature = ''] = jwt.split('.');
-  const [{ kid, alg }, claims] = [decode(header), decode(payload)];
+  const { kid, alg } = decode(header);
+  const claims = decode(payload);
   const keys: readonly { kid: string; alg: string; d?: string }[] = JSON.parse(jwks.body.toString()).keys;
   if (keys.some(({ d }) => d !== undefined)) fail('jwt/private-key-published');
   const jwk = keys.find((one) => one.kid === kid && one.alg === alg);

@@ -68,7 +68,8 @@ export class PeerNetwork {
   }
 
   #send(frame: InFlightFrame): void {
-    const [name, delayMs] = [`${frame.from} ${frame.to}`, loop.random.exponential(this.delayMs)];
+    const name = `${frame.from} ${frame.to}`;
+    const delayMs = loop.random.exponential(this.delayMs);
     const stream = this.#streams.get(name) ?? [];
     this.#streams.set(name, stream);
     if (stream.push({ ...frame, dueMs: performance.now() + delayMs }) === 1)

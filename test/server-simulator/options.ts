@@ -59,7 +59,8 @@ export interface SearchOptions extends RunOptions {
   readonly command: string;
 }
 
-const [text, flag] = [{ type: 'string' }, { type: 'boolean', default: false }] as const;
+const text = { type: 'string' } as const;
+const flag = { type: 'boolean', default: false } as const;
 const replayed = { only: text, nodes: text, regions: text, namespace: text, rounds: text, steps: text };
 const flags = { verbose: flag, leaks: flag, complete: flag, 'fail-fast': flag, store: flag, help: flag };
 
@@ -102,7 +103,8 @@ export function readOptions(args: string[]): SearchOptions | 'help' {
 }
 
 function selectMutants(selection: string): readonly ServerMutant[] {
-  const [all, stored] = [loadMutants(), readMutantSeeds('server-simulator')];
+  const all = loadMutants();
+  const stored = readMutantSeeds('server-simulator');
   if (selection === 'new') return all.filter(({ name }) => !(name in stored));
   const selected = all.filter(({ name }) => selection === name || selection === 'all');
   if (selected.length > 0) return selected;

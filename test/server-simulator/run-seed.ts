@@ -152,8 +152,10 @@ async function runRounds(run: Run): Promise<void> {
     [...parts]
       .flatMap(([workload, part]) => listSteps(workload, part[kind]))
       .flatMap((step) => Array.from({ length: createRandom(kind, seed, step[0]).pick(weights) }, () => step));
-  const [operations, faults] = [weigh('operations', [1, 2, 4]), weigh('faults', [0, 1])];
-  const [pauseMs, faultRate] = [random.pick([20, 100, 300]), faults.length > 0 ? random.pick([0, 0.02, 0.05, 0.1]) : 0];
+  const operations = weigh('operations', [1, 2, 4]);
+  const faults = weigh('faults', [0, 1]);
+  const pauseMs = random.pick([20, 100, 300]);
+  const faultRate = faults.length > 0 ? random.pick([0, 0.02, 0.05, 0.1]) : 0;
   let count = 0;
   for (let round = 0; round < rounds; round++) {
     const pending: Promise<void>[] = [];

@@ -24,7 +24,8 @@ export function createScripts(
   const pending = new Set(scripts);
   const runNext = async (random: SeededRandom, id: number): Promise<void> => {
     if (pending.size === 0) throw new RequestFailure('no script remains');
-    const [script, mount] = [random.pick([...pending]), `${type}-script-${id}`];
+    const script = random.pick([...pending]);
+    const mount = `${type}-script-${id}`;
     pending.delete(script);
     const sentMs = performance.now();
     try {

@@ -16,7 +16,8 @@ export async function search(options: SearchOptions): Promise<boolean> {
   const steps: StepResult[] = [];
   const seedsByViolation = new Map<string, number[]>();
   const unused = new Set(optionalWorkloads.map(({ name }) => name));
-  let [seeds, failed] = [0, 0];
+  let seeds = 0;
+  let failed = 0;
   for (const seed of options.seeds) {
     const result = await runAndPrint(seed, options);
     seeds++;
@@ -83,7 +84,8 @@ export async function searchMutants(options: SearchOptions, mutants: readonly Se
 
 /** Returns the first seed that violates the mutant's invariant. Of several seeds, only those of the mutant's kind run. */
 async function findSeed(options: SearchOptions & { readonly mutant: ServerMutant }): Promise<number | undefined> {
-  const [{ name, invariant, seedKind }, deadline] = [options.mutant, readCpuSeconds() + options.cpuSeconds];
+  const { name, invariant, seedKind } = options.mutant;
+  const deadline = readCpuSeconds() + options.cpuSeconds;
   const seeds = options.seeds.filter((seed) => options.seeds.length === 1 || classifySeed(seed) === seedKind);
   for (const seed of new Set([options.firstSeeds[name] ?? [], seeds].flat())) {
     if (readCpuSeconds() >= deadline) break;

@@ -45,7 +45,8 @@ export function formatRaftReady(ready: Ready): string | undefined {
   if (persist?.snapshot !== undefined)
     parts.push(`log begins after ${persist.snapshot.term}/${persist.snapshot.index}`);
   if (persist?.truncateFrom !== undefined) parts.push(`truncates from ${persist.truncateFrom}`);
-  const [first, last] = [persist?.entries[0], persist?.entries.at(-1)];
+  const first = persist?.entries[0];
+  const last = persist?.entries.at(-1);
   if (first !== undefined) parts.push(`writes ${first.term}/${first.index} to ${last?.term}/${last?.index}`);
   if (persist?.hardState !== undefined) {
     const { vote, commit } = persist.hardState;

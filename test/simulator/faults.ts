@@ -126,7 +126,8 @@ export class FaultInjector {
 
   #jumpClocks(target: SimulatedNode, random: SeededRandom): void {
     if (random.chance(0.5)) return target.jumpClock(random.between(-clockJumpMsMax, clockJumpMsMax));
-    const [nodes, stepMs] = [[...this.#options.nodes()], random.pick([-sharedClockStepMs, sharedClockStepMs])];
+    const nodes = [...this.#options.nodes()];
+    const stepMs = random.pick([-sharedClockStepMs, sharedClockStepMs]);
     for (const node of nodes) node.jumpClock(stepMs);
     this.#scheduleRecovery(random, 5_000, () => {
       for (const node of nodes) node.jumpClock(-stepMs);

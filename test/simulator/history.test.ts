@@ -59,14 +59,19 @@ type RegisterStep = ClientOperation<RegisterInput, RegisterOutput>;
 
 /** Builds a valid history of overlapping operations in which half of the writes with lost responses took effect. */
 function longHistory(count: number): readonly RegisterStep[] {
-  let [version, value] = [0, ''];
+  let version = 0;
+  let value = '';
   return Array.from({ length: count }, (_, n): RegisterStep => {
-    const [calledAt, returnedAt] = [3 * n - ((n * 7) % 11), 3 * n + ((n * 5) % 13)];
+    const calledAt = 3 * n - ((n * 7) % 11);
+    const returnedAt = 3 * n + ((n * 5) % 13);
     const at = { client: `c${n % 8}`, key: 'k', calledAt };
     if (n % 2 === 0) return { ...at, returnedAt, input: { kind: 'read' }, output: { kind: 'found', version, value } };
     const input = { kind: 'write', value: `v${n}` } as const;
     const isLost = n % 10 === 1;
-    if (!isLost || n % 20 === 1) [version, value] = [version + 1, input.value];
+    if (!isLost || n % 20 === 1) {
+      version = version + 1;
+      value = input.value;
+    }
     return {
       ...at,
       ...(isLost

@@ -88,7 +88,8 @@ const validHistory = fc
     return generated
       .toSorted((a, b) => a.effectAt - b.effectAt)
       .map(({ effectAt, before, after, what }, number): Step => {
-        const [calledAt, returnedAt] = [effectAt - before, effectAt + after];
+        const calledAt = effectAt - before;
+        const returnedAt = effectAt + after;
         const value = `v${number}`;
         if (what === 'read') return at(calledAt, returnedAt, read(state.version, state.value));
         if (what === 'never') return at(calledAt, undefined, write(value));

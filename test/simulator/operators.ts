@@ -128,7 +128,8 @@ export class SimulatedOperators {
     const from = random.below(voters.length);
     const steps: MembershipStep[] = [];
     for (let index = 0; index < count; index++) {
-      const [learner, voter] = [learners[index], voters[(from + index) % voters.length]];
+      const learner = learners[index];
+      const voter = voters[(from + index) % voters.length];
       if (learner === undefined || voter === undefined) continue;
       steps.push(step('add-voter', learner), step(random.chance(0.5) ? 'remove' : 'add-learner', voter));
     }

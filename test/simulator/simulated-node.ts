@@ -205,7 +205,8 @@ export class SimulatedNode {
   resume(): void {
     if (!this.#isPaused) return;
     this.#isPaused = false;
-    const [run, waiting] = [this.#run, this.#waiting];
+    const run = this.#run;
+    const waiting = this.#waiting;
     this.#waiting = [];
     for (const kind of ['turn', 'timer', 'network', 'disk'] as const) {
       // Any event may crash the process, which discards the remaining ones.

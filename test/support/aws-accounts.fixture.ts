@@ -58,17 +58,16 @@ export async function startAwsAccounts(motoCommand: string): Promise<AwsAccounts
       sessionToken: String(key?.SessionToken),
     };
   };
-  const [server, ann] = [await createUser('lockstep', '/'), await createUser('ann', '/people/')];
+  const server = await createUser('lockstep', '/');
+  const ann = await createUser('ann', '/people/');
   await home.send(new PutUserPolicyCommand({ UserName: 'lockstep', PolicyName: 'all', PolicyDocument: allowAll }));
   const other = new IAMClient({ ...settings, credentials: await assume(`${otherAccount}:role/setup`) });
   const role = { AssumeRolePolicyDocument: '{}' };
   for (const iam of [home, other]) await iam.send(new CreateRoleCommand({ ...role, RoleName: 'web', Path: '/shop/' }));
   await other.send(new CreateRoleCommand({ ...role, RoleName: 'lockstep' }));
   await other.send(new PutRolePolicyCommand({ RoleName: 'lockstep', PolicyName: 'all', PolicyDocument: allowAll }));
-  const [homeWeb, otherWeb] = [
-    await assume(`${homeAccount}:role/shop/web`),
-    await assume(`${otherAccount}:role/shop/web`),
-  ];
+  const homeWeb = await assume(`${homeAccount}:role/shop/web`);
+  const otherWeb = await assume(`${otherAccount}:role/shop/web`);
   // Sets INITIAL_NO_AUTH_ACTION_COUNT to 0, so that moto authenticates every later request.
   await fetch(`${endpoint}/moto-api/reset-auth`, { method: 'POST', body: '0' });
   const clientConfig = {

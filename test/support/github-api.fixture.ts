@@ -39,7 +39,8 @@ export async function startGithubApi(): Promise<TestGithubApi> {
     if (user === undefined) return send(401, { message: 'Bad credentials' });
     if (pathname === '/user') return send(200, { login: user.login });
     const items = pathname === '/user/orgs' ? user.orgs : user.teams;
-    const [page, size] = [Number(searchParams.get('page') ?? 1), Number(searchParams.get('per_page') ?? 30)];
+    const page = Number(searchParams.get('page') ?? 1);
+    const size = Number(searchParams.get('per_page') ?? 30);
     const link = `<${api.url}${pathname}?page=${page + 1}>; rel="next"`;
     return send(200, items.slice((page - 1) * size, page * size), items.length > page * size ? { link } : {});
   });

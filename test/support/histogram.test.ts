@@ -13,7 +13,9 @@ test('returns NaN for an empty histogram', () => {
 });
 
 test('merges counts from several histograms', () => {
-  const [fast, slow, all] = [new Histogram(), new Histogram(), new Histogram()];
+  const fast = new Histogram();
+  const slow = new Histogram();
+  const all = new Histogram();
   for (let count = 0; count < 99; count++) fast.add(1);
   slow.add(100);
   for (const { counts } of [fast, slow]) all.addAll(counts);

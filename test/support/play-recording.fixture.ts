@@ -37,7 +37,8 @@ export async function playRecording(
 ): Promise<RecordReplayNode> {
   const { clusterId, staticKey, endMs, snapshot } = readRecording(folder);
   const entries = readRecordedLogEntries(folder).filter(({ index }) => index <= (options.lastIndex ?? index));
-  const [first, last] = [entries.at(0), entries.at(-1)];
+  const first = entries.at(0);
+  const last = entries.at(-1);
   if (first === undefined || last === undefined) throw new Error('the recording is empty');
   const membership = options.membership ?? snapshot.membership;
   const start = { id: '', index: LogIndex(0), term: first.term, membership };

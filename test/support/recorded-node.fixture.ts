@@ -301,7 +301,9 @@ async function openMachine(options: RecordReplayNodeOptions, clock: Clock): Prom
     // The node is the only voter, so it leads the term that follows the one in its stored log.
     isLeaderInTerm: (term) => term > options.image.hardState.term,
   });
-  const onUnsealed = (run: () => void): void => void (resume = run);
+  const onUnsealed = (run: () => void): void => {
+    resume = run;
+  };
   return { state, sealController, pendingWrites, machine, restores, folder, failures, onUnsealed };
 }
 

@@ -63,7 +63,8 @@ export async function startReferenceServer(options: ReferenceServerOptions = {})
   // Vault accepts audit devices only through its API, and OpenBao only in its configuration.
   const isVault = version.startsWith('Vault');
   const home = mkdtempSync(join(tmpdir(), 'lockstep-reference-'));
-  const [caFile, auditFile] = [join(home, 'tls.pem'), join(home, '0', 'audit.log')];
+  const caFile = join(home, 'tls.pem');
+  const auditFile = join(home, '0', 'audit.log');
   writeFileSync(caFile, certificate);
   writeFileSync(join(home, 'tls.key'), privateKey);
   const nodes = await planNodes(home, { ...options, audit: options.audit === true && !isVault });

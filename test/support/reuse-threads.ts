@@ -77,7 +77,10 @@ class PooledThread {
     if (worker === undefined) return;
     this.#worker = undefined;
     const isReusable = this.#pendingCalls === 0 && this.#isLastCallClosing && !this.#hasFailed;
-    if (!isReusable || this.#idle.length >= idleThreadsPerEntryPointMax) return void (await worker.terminate());
+    if (!isReusable || this.#idle.length >= idleThreadsPerEntryPointMax) {
+      await worker.terminate();
+      return;
+    }
     this.#listeners.dispose();
     worker.unref();
     this.#idle.push(worker);

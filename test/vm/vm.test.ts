@@ -29,7 +29,9 @@ let podToken: string;
 
 beforeAll(async () => {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-vm-'));
-  cleanup.defer(async () => void (await bash(`${sudo} rm -rf --one-file-system ${folder}`, tmpdir())));
+  cleanup.defer(async () => {
+    await bash(`${sudo} rm -rf --one-file-system ${folder}`, tmpdir());
+  });
   await buildGuest(folder);
   const logs = getTestLogFolder(import.meta.filename);
   mkdirSync(logs, { recursive: true });

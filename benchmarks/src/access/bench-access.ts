@@ -143,7 +143,8 @@ async function measureSteps(
   const { term } = await scrape(cluster);
   const results = [];
   for (const { name, aimMs, run } of steps) {
-    const [startMs, startCpuMs] = [performance.now(), readCpuMs()];
+    const startMs = performance.now();
+    const startCpuMs = readCpuMs();
     const error = await Promise.resolve(leader).then(run).catch(String);
     const ms = Math.round(performance.now() - startMs);
     results.push({

@@ -34,7 +34,8 @@ export const containBenchmark: Benchmark = {
 `,
   options: ['workloads', 'leases'],
   run: async (args, report) => {
-    const [workloads, leases] = [args.count('workloads', 10_000, 100_000), args.count('leases', 100_000, 250_000)];
+    const workloads = args.count('workloads', 10_000, 100_000);
+    const leases = args.count('leases', 100_000, 250_000);
     if (workloads < 3 * workloadsPerHost) throw new UsageError(`--workloads must be ${3 * workloadsPerHost} or more`);
     const database = await startPostgresql();
     await using _database = { [Symbol.asyncDispose]: () => database.stop() };
@@ -214,7 +215,9 @@ async function measureDrain(cluster: TestCluster, holder: SeededHost): Promise<o
 
 /** Repeatedly gives a tenant's token a lease, revokes the token, and waits until the lease is gone. */
 async function probeTenant(node: TestNode, signal: AbortSignal): Promise<object> {
-  let [rounds, requestMs, revocationMs] = [0, 0, 0];
+  let rounds = 0;
+  let requestMs = 0;
+  let revocationMs = 0;
   const send = async (path: string, body: JsonFields, token?: string): Promise<JsonFields> => {
     const startMs = Date.now();
     const response = await node.call('POST', `tenant/${path}`, { body, token });

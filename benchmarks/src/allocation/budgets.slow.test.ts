@@ -12,7 +12,8 @@ test('allocates for each request what its budget records', async () => {
   const counts = await countAllocation(countedRequests, repeatableSettings);
   const deviations = countedRequests.flatMap((request) =>
     (['kibibytes', 'promises'] as const).flatMap((unit) => {
-      const [count, budget] = [counts[request]?.[unit] ?? 0, budgets[request][unit]];
+      const count = counts[request]?.[unit] ?? 0;
+      const budget = budgets[request][unit];
       return Math.abs(count / budget - 1) <= margin ? [] : `${request}: ${count} ${unit}, with a budget of ${budget}`;
     }),
   );

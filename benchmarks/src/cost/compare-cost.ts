@@ -32,7 +32,8 @@ export async function compareCost(one: CostSubject, other: CostSubject, pairs: n
   for (let pair = 0; pair < pairs; pair++) {
     for (const side of pair % 2 === 0 ? sides : sides.toReversed()) await side.runBurst();
     if ((pair + 1) % pairsPerSample !== 0) continue;
-    const [a, b] = [sides[0].endSample(), sides[1].endSample()];
+    const a = sides[0].endSample();
+    const b = sides[1].endSample();
     cpuRatios.push(a.cost / b.cost);
     rateRatios.push(a.rate / b.rate);
   }

@@ -117,7 +117,8 @@ async function benchFleet(options: FleetOptions, report: WriteLine, print: Write
   return { bench: 'fleet', ...options, ...Object.fromEntries(results), machine: describeMachine() };
 }
 
-const [nodeCore, agentCore] = ['0', '1'];
+const nodeCore = '0';
+const agentCore = '1';
 
 function pinProcess(pid: number | undefined, core: string): void {
   execFileSync('taskset', ['--all-tasks', '--cpu-list', '--pid', core, String(pid)]);

@@ -58,7 +58,8 @@ export async function enrollHost(root: Client, group: string, name: string): Pro
   const write = (path: string, data: JsonObject, token?: string) => requestOrThrow(root, ['write', path, data], token);
   const invitation = await write(`sys/hosts/groups/${group}/invite`, { name });
   const { data } = await write('sys/wrapping/unwrap', {}, requireStringField(invitation.data, 'wrapping_token'));
-  const [roleId, secretId] = [requireStringField(data, 'role_id'), requireStringField(data, 'secret_id')];
+  const roleId = requireStringField(data, 'role_id');
+  const secretId = requireStringField(data, 'secret_id');
   const { auth = {} } = await write('auth/approle/login', { role_id: roleId, secret_id: secretId });
   const token = requireStringField(auth, 'client_token');
   await write('sys/hosts/self', { agent_version: 'bench', services: [] }, token);

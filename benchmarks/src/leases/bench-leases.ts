@@ -84,7 +84,8 @@ async function measureRevocation(
 
 /** Returns the CPU time and the log's fsyncs so far, summed over all nodes. */
 async function readCosts(cluster: TestCluster): Promise<{ readonly cpuSeconds: number; readonly fsyncs: number }> {
-  let [cpuSeconds, fsyncs] = [0, 0];
+  let cpuSeconds = 0;
+  let fsyncs = 0;
   for (const node of cluster.nodes) {
     fsyncs += (await fetchNodeMetrics(cluster, node)).get('lockstep_log_syncs_total') ?? Number.NaN;
     cpuSeconds += readCpuSeconds(node.process.pid ?? 0) ?? Number.NaN;

@@ -130,7 +130,8 @@ async function sendAll(
   },
 ): Promise<void> {
   const failures = new FailureCounts();
-  let [started, failed] = [0, 0];
+  let started = 0;
+  let failed = 0;
   const work = async (sender: HttpSender): Promise<void> => {
     while (started < load.requests) {
       const request = load.build(started++);

@@ -31,10 +31,8 @@ test.each<readonly [slow: number, changes: Partial<LoadResult>, perSecond: numbe
 ])('judges %i slow requests of 100 with %j at %i a second: %s', (slow, changes, perSecond, verdict) => {
   const latencies = new Histogram();
   for (let request = 0; request < 100; request++) latencies.add(request < slow ? 200 : 10);
-  const [counts, generator] = [
-    { applied: 100, refused: 0, unknown: 0 },
-    { utilization: 0.2, delayMs: 1 },
-  ];
+  const counts = { applied: 100, refused: 0, unknown: 0 };
+  const generator = { utilization: 0.2, delayMs: 1 };
   const result = { latencies, counts, generator, unsent: 0, elapsedMs: 1_000, longestGapMs: 10, slices: [] };
   expect(judgeStep({ ...result, ...changes }, 100, perSecond)).toBe(verdict);
 });

@@ -30,7 +30,9 @@ export async function searchRate<Step extends { readonly verdict: Verdict }>(
   measure: (perSecond: number) => Promise<Step>,
 ): Promise<RateSearch<Step>> {
   const steps: Step[] = [];
-  let [passed, failed, rate] = [0, Infinity, Math.max(1, firstPerSecond)];
+  let passed = 0;
+  let failed = Infinity;
+  let rate = Math.max(1, firstPerSecond);
   while (steps.length < searchStepsMax && failed > Math.max(passed * precision, passed + 1)) {
     const step = await measure(rate);
     steps.push(step);

@@ -329,7 +329,8 @@ async function setUpAppRole(setup: ScenarioSetup): Promise<RequestFactory> {
   await admin.request('POST', role, loginRole);
   const role_id = await admin.requestField('role_id', 'GET', `${role}/role-id`);
   const secret_id = await admin.requestField('secret_id', 'POST', `${role}/secret-id`);
-  const [path, data] = [`auth/${namePrefix}-approle/login`, { role_id, secret_id }];
+  const path = `auth/${namePrefix}-approle/login`;
+  const data = { role_id, secret_id };
   // The first login creates an entity, which outlives the mount.
   const entityId = await admin.requestField('entity_id', 'POST', path, data);
   setup.removals?.unshift(['delete', `identity/entity/id/${entityId}`]);

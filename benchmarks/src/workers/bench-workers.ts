@@ -40,7 +40,8 @@ export async function benchRequestWorkers(
   report: (line: string) => void,
 ): Promise<object> {
   await using started = new AsyncDisposableStack();
-  const [plain, threaded] = [await startNode(0, started), await startNode(options.workers, started)];
+  const plain = await startNode(0, started);
+  const threaded = await startNode(options.workers, started);
   const results: object[] = [];
   await withBenchmarkScenarios(plain.target, options.scenarios, (getPlainRequests) =>
     withBenchmarkScenarios(threaded.target, options.scenarios, async (getThreadedRequests) => {

@@ -48,7 +48,8 @@ export function formatCallerAuth(fingerprints: AuditHasher, caller: AuditedCalle
 }
 
 function isSameAuth(one: RequestAuth, other: RequestAuth): boolean {
-  const [policies, otherPolicies] = [one.identityPolicies ?? [], other.identityPolicies ?? []];
+  const policies = one.identityPolicies ?? [];
+  const otherPolicies = other.identityPolicies ?? [];
   return (
     one.token === other.token &&
     one.accessor === other.accessor &&

@@ -32,8 +32,9 @@ async function open(kind: AuditDeviceType, options: { readonly [name: string]: s
 }
 
 const lines = ['{"n":1}\n', '{"n":2}\n', '{"n":3}\n'];
-const writeAll = async (writer: AuditDeviceWriter): Promise<void> =>
-  void (await Promise.all(lines.map((line) => writer.write(line))));
+const writeAll = async (writer: AuditDeviceWriter): Promise<void> => {
+  await Promise.all(lines.map((line) => writer.write(line)));
+};
 
 /** Starts a server that records all data it receives. */
 async function startCollector(endpoint: { readonly port: number } | { readonly path: string }): Promise<{
@@ -173,7 +174,8 @@ describe('syslog', () => {
 
   it('writes to the local syslog through logger', async (context) => {
     if (spawnSync('logger', ['--version']).status !== 0) return context.skip("util-linux's logger is not installed");
-    const [socket, received] = [join(folder, 'log'), join(folder, 'heard')];
+    const socket = join(folder, 'log');
+    const received = join(folder, 'heard');
     const listener = listenForDatagrams(socket, received);
     if (listener === undefined) return context.skip('python3, needed for the fake syslog, is not installed');
     await expect.poll(() => existsSync(socket)).toBe(true);

@@ -161,7 +161,8 @@ describe('audit entry for an unauthenticated client', () => {
   it('truncates the path, the error and headers', () => {
     const atLimit = `a${'"'.repeat(unauthenticatedAuditFieldLengthMax - 1)}`;
     expect(format({ path: atLimit }, undefined).request.path).toBe(atLimit);
-    const [long, truncated] = [`${atLimit}b`, `${atLimit}… (${hmac(`${atLimit}b`)})`];
+    const long = `${atLimit}b`;
+    const truncated = `${atLimit}… (${hmac(`${atLimit}b`)})`;
     const headers = [{ name: 'user-agent', values: [long], isHashed: false }];
     expect(format({ path: long, headers }, undefined, { kind: 'refused', error: long })).toMatchObject({
       request: { path: truncated, headers: { 'user-agent': [truncated] } },

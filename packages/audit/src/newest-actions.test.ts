@@ -62,7 +62,8 @@ test('lists each request once, newest first, across rotated and compressed files
   expect(readdirSync(folder).filter((name) => name.endsWith('.gz')).length).toBeGreaterThan(3);
   expect(await listRequestIds()).toEqual(expected);
   expect(await listRequestIds({ path: 'kv/3-1*', limit: 5 })).toEqual(expected.filter((id) => id.startsWith('3-1')));
-  const [sinceMs, untilMs] = [Date.parse('2026-03-01T12:00:05Z'), Date.parse('2026-03-01T12:00:07Z')];
+  const sinceMs = Date.parse('2026-03-01T12:00:05Z');
+  const untilMs = Date.parse('2026-03-01T12:00:07Z');
   expect(await listRequestIds({ sinceMs, untilMs })).toEqual(expected.filter((id) => /^[45]-/.test(id)));
   expect(await listRequestIds({ displayName: 'dev' })).toEqual([]);
 });
@@ -93,7 +94,8 @@ test('rejects a malformed or stale cursor', async () => {
 });
 
 test('reports the lines that are missing before or between the searched files', async () => {
-  const [trail, startMs] = [await openTrail(2_000), wallMs];
+  const trail = await openTrail(2_000);
+  const startMs = wallMs;
   for (let n = 0; n < 6; n++, wallMs += 1_000)
     await trail.record('response', formatMembers(`${n}`, 'kv/a', 'x'.repeat(1_500)));
   await trail.close();

@@ -172,7 +172,8 @@ async function searchBlock(files: readonly string[], block: Block, query: AuditP
     if (!isRequest) unanswered.delete(action.requestId);
     if (!isWithin || action.requestId === except) continue;
     for (const [index, one] of [read, ...listParts(read)].entries()) {
-      const [match, position] = [select(one), offset + index * readOffsetStep];
+      const match = select(one);
+      const position = offset + index * readOffsetStep;
       if (match === undefined || position >= block.end) continue;
       if (isRequest) unanswered.set(action.requestId, { offset, action: match });
       else answered.push({ offset: position, action: match });

@@ -269,7 +269,8 @@ const refusedItemPattern = /^request \d+ was refused: (.+)/s;
 export function parseAuditedAction(text: string): ParsedAuditLine | undefined {
   const line = parseAuditLine(text);
   if (line === undefined) return undefined;
-  const [auth, request] = [asObject(line['auth']), asObject(line['request'])];
+  const auth = asObject(line['auth']);
+  const request = asObject(line['request']);
   const isRequest = line['type'] === 'request';
   const { data, warnings, deliveries } = asObject(line['response']);
   const itemErrors = [warnings].flat().flatMap((one) => refusedItemPattern.exec(asString(one))?.[1] ?? []);

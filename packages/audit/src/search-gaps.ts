@@ -21,7 +21,8 @@ export interface GapQuery {
 export function findAuditGap(last: Link | undefined, next: Link, query: GapQuery): AuditGap | undefined {
   const { sinceMs = -Infinity, untilMs = Infinity, headTimesMs = [] } = query;
   const gap = { from: last?.time ?? '', to: next.sequence === 0 ? '' : next.time };
-  const [fromMs, toMs] = [Date.parse(gap.from) || -Infinity, Date.parse(gap.to) || Infinity];
+  const fromMs = Date.parse(gap.from) || -Infinity;
+  const toMs = Date.parse(gap.to) || Infinity;
   const isMissing =
     last?.run === next.run
       ? next.sequence > last.sequence + 1

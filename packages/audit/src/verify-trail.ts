@@ -208,7 +208,8 @@ class Verifier {
   #requireHead({ node, device, run, sequence, time }: RecordedChainHead): void {
     const lastSequence = this.#runs.get(run)?.lastSequence ?? 0;
     if (lastSequence >= sequence) return;
-    const [missing, source] = [sequence - lastSequence, `of run ${run}, device ${device} of node ${node}`];
+    const missing = sequence - lastSequence;
+    const source = `of run ${run}, device ${device} of node ${node}`;
     const range = `lines ${lastSequence + 1} to ${sequence} ${source}`;
     this.#addProblem(this.#last, `is the last line, but ${missing} more were written by ${time}: ${range}`);
   }
@@ -246,7 +247,8 @@ function listDeviceHeads(heads: readonly RecordedChainHead[], member: RecordedCh
  */
 function excludeLostRange(state: RunState, [from, to]: readonly [number, number]): void {
   for (const gap of state.gaps.splice(0)) {
-    const [first, last] = [Math.max(from, gap.from), Math.min(to, gap.to)];
+    const first = Math.max(from, gap.from);
+    const last = Math.min(to, gap.to);
     if (first > last) {
       state.gaps.push(gap);
       continue;

@@ -24,10 +24,15 @@ test.each(Object.keys(errorTable) as readonly ErrorCode[])(
   'maps %s to its exit code and prints the error to stderr',
   async (refused) => {
     code = refused;
-    let [out, err] = ['', ''];
+    let out = '';
+    let err = '';
     const exit = await run(['read', 'x'], {
-      print: (text) => void (out += text),
-      printError: (text) => void (err += text),
+      print: (text) => {
+        out += text;
+      },
+      printError: (text) => {
+        err += text;
+      },
       readStdin: async () => '',
       promptHidden: undefined,
       environment: { VAULT_ADDR: `http://127.0.0.1:${listener.port}`, VAULT_TOKEN: 'hvs.x', VAULT_FORMAT: '' },

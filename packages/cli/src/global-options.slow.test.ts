@@ -177,7 +177,8 @@ test('logout revokes the stored token unless it is a root token, and can be repe
 });
 
 test('policy fmt changes no file if one is invalid, or with -check', async () => {
-  const [good, bad] = [join(home, 'good.hcl'), join(home, 'bad.hcl')];
+  const good = join(home, 'good.hcl');
+  const bad = join(home, 'bad.hcl');
   writeFileSync(good, 'path "a" {capabilities=["read"]}');
   writeFileSync(bad, 'path "a" {capabilities=["raed"]}');
   expect((await lockstep(`policy fmt ${good} ${bad}`)).err).toContain('bad.hcl: policy: line 1');

@@ -23,7 +23,8 @@ const change = (config: NodeConfig): NodeConfig => ({
 const resources = new AsyncDisposableStack();
 const cluster = resources.use(await TestCluster.create({ nodes: 3, hasTls: true, isInProcess: true, change }));
 const { directory, nodes } = cluster;
-let [balancer, bundleCount] = ['', 0];
+let balancer = '';
+let bundleCount = 0;
 const getNode = (number: number): TestNode => cluster.getNode(number - 1);
 
 beforeEach(({ skip }) => {

@@ -44,7 +44,8 @@ export async function listNamespaces(
 ): Promise<ReadonlyMap<string, JsonObject>> {
   try {
     const { data = {} } = await api.call(operation, 'sys/namespaces');
-    const [keys, details] = [data['keys'], getObjectField(data, 'key_info') ?? {}];
+    const keys = data['keys'];
+    const details = getObjectField(data, 'key_info') ?? {};
     const names = Array.isArray(keys) ? keys.map(formatValue) : [];
     return new Map(names.map((name) => [name, getObjectField(details, name) ?? {}]));
   } catch (error) {

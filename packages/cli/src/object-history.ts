@@ -40,9 +40,11 @@ function formatHistory({ versions, omitted }: ObjectHistory): string {
 
 /** Formats the fields that differ, with names such as `env.API`. Multiline text is compared by line. */
 export function formatDifference(before: JsonObject, after: JsonObject): string {
-  const [old, next] = [new Map(listFields(before)), new Map(listFields(after))];
+  const old = new Map(listFields(before));
+  const next = new Map(listFields(after));
   const changes = [...new Set([...next.keys(), ...old.keys()])].map((name) => {
-    const [now, wanted] = [old.get(name), next.get(name)];
+    const now = old.get(name);
+    const wanted = next.get(name);
     if (now === wanted) return '';
     if (wanted?.trimEnd().includes('\n') === true)
       return formatFieldChange(formatPrintable(name), { now: now ?? null, wanted });

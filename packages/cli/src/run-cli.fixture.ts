@@ -22,7 +22,8 @@ export interface CliResult {
 
 /** Runs the CLI in this process. A string is split at spaces. */
 export async function runCli(line: string | readonly string[], terminal: Terminal): Promise<CliResult> {
-  let [out, err] = ['', ''];
+  let out = '';
+  let err = '';
   const code = await run(typeof line === 'string' ? line.split(' ') : line, {
     ...terminal,
     print: (text) => (out += text),

@@ -61,7 +61,8 @@ function readCaPath(path: string): string {
 function listCaFiles(path: string): readonly string[] {
   const folder = opendirSync(path, { recursive: true });
   const files: string[] = [];
-  let [entryCount, bytes] = [0, 0];
+  let entryCount = 0;
+  let bytes = 0;
   try {
     for (let entry = folder.readSync(); entry !== null; entry = folder.readSync()) {
       const file = join(entry.parentPath, entry.name);

@@ -12,7 +12,10 @@ const broken: RequestAttemptResult<string> = { kind: 'unknown', code: 'internal'
 const unreached: RequestAttemptResult<string> = { kind: 'not-sent', message: 'unreached' };
 const applied: RequestAttemptResult<string> = { kind: 'applied', data: 'x', address: 'a' };
 
-const [a, b, c, d] = ['127.0.0.10', '127.0.0.11', '127.0.0.12', '127.0.0.13'] as const;
+const a = '127.0.0.10';
+const b = '127.0.0.11';
+const c = '127.0.0.12';
+const d = '127.0.0.13';
 const getIndex = ({ endpoint }: Pick<RequestAttemptParams, 'endpoint'>): number => Number(endpoint.address.host.at(-1));
 
 /** By default, every probe succeeds, and none is reused, so only the results of the attempts move requests. */
@@ -205,12 +208,16 @@ test.each([
   ['leaves a node whose subscription is silent', 0, 5_000, true, 1],
   ['leaves a node that has answered only pings for a minute', 60_000, 60_000, true, 1],
 ])('after a timeout, a client %s', async (_, heartbeatMs, requestMs, isOpen, expected) => {
-  let [nowMs, probes] = [0, 0];
+  let nowMs = 0;
+  let probes = 0;
   const options = { addresses: [a, b], attemptsMax: 1, deadlineMs: 1_200 };
   const pool = new EndpointPool(
     options,
     'http',
-    async () => (probes++, { status: 200, body: {} }),
+    async () => {
+      probes++;
+      return { status: 200, body: {} };
+    },
     () => nowMs,
   );
   const first = await pool.select();
@@ -258,8 +265,12 @@ describe('overloaded nodes', () => {
   });
 
   test('keep the client, and get no retry, if the caller handles the overload', async () => {
-    const [retrier, tried] = [createRetrier({ addresses: [a, b] }), new Array<number>()];
-    const send = async (attempt: RequestAttemptParams) => (tried.push(getIndex(attempt)), shed(1));
+    const retrier = createRetrier({ addresses: [a, b] });
+    const tried = new Array<number>();
+    const send = async (attempt: RequestAttemptParams) => {
+      tried.push(getIndex(attempt));
+      return shed(1);
+    };
     for (const _ of [1, 2]) expect(await retrier.run('write', { retriesOverload: false }, send)).toEqual(shed(1));
     expect(tried).toEqual([0, 0]);
   });

@@ -119,7 +119,8 @@ class Session {
       if (typeof token !== 'string') throw new RequestError(token);
       try {
         for await (const response of events.subscribe({ ...request, after }, { ...options, token })) {
-          [after, denials] = [response.position, 0];
+          after = response.position;
+          denials = 0;
           yield response;
         }
         return;

@@ -85,7 +85,8 @@ test('does not repeat a lost request that has no key', async () => {
 });
 
 test('omits a cancelled call from the first attempt, and from the retry of a refused one', async () => {
-  const [early, late] = [new AbortController(), new AbortController()];
+  const early = new AbortController();
+  const late = new AbortController();
   const { issue, listBodies } = await start((response) => {
     late.abort();
     send(response, 503, { errors: [] }, { 'x-lockstep-error': 'no-leader' });
@@ -97,7 +98,8 @@ test('omits a cancelled call from the first attempt, and from the retry of a ref
 });
 
 test('disconnects when all calls are cancelled', async () => {
-  const [cancel, closed] = [new AbortController(), Promise.withResolvers<void>()];
+  const cancel = new AbortController();
+  const closed = Promise.withResolvers<void>();
   const { issue } = await start((response) => {
     response.once('close', closed.resolve);
     cancel.abort();

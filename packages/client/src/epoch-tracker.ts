@@ -37,7 +37,8 @@ export class EpochTracker {
   accept(header: unknown): boolean {
     const [, cluster, digits] = /^([\w.!~*'()%-]{1,768}):(\d{1,15})$/.exec(String(header)) ?? [];
     if (cluster === undefined) return true;
-    const [epoch, newest] = [Number(digits), this.#epochs.get(cluster) ?? 0];
+    const epoch = Number(digits);
+    const newest = this.#epochs.get(cluster) ?? 0;
     if (epoch <= newest) return epoch === newest;
     this.#epochs.delete(cluster);
     this.#epochs.set(cluster, epoch);

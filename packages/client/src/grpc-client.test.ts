@@ -27,7 +27,8 @@ afterEach(() => {
 });
 
 function defineMethod(path: string, name: string): MethodDefinition<Message, Message> {
-  const [request, response] = [compileCodec(`${name}Request`), compileCodec(`${name}Response`)];
+  const request = compileCodec(`${name}Request`);
+  const response = compileCodec(`${name}Response`);
   return {
     path,
     requestStream: false,

@@ -108,7 +108,8 @@ test.each([307, 403, 404, 405])('sends single requests after a batch got status 
 test('applies a deadline and a signal to their own call, and disconnects when no call waits', async () => {
   const closed = Promise.withResolvers<void>();
   const { client, seen } = await start((items, response) => answer(items, response.once('close', closed.resolve)));
-  const [early, late] = [new AbortController(), new AbortController()];
+  const early = new AbortController();
+  const late = new AbortController();
   const calls = [
     client.request('write', 'unsent', {}, { signal: early.signal }),
     client.request('write', 'slow', {}, { signal: late.signal }),
@@ -181,7 +182,14 @@ test('sends the next batch after 250 ms if a lone request about a lease hangs', 
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const sent: string[] = [];
-  const send = combineHttpRequests(({ target }) => (sent.push(target), new Promise(() => undefined)), 'node', 1);
+  const send = combineHttpRequests(
+    ({ target }) => {
+      sent.push(target);
+      return new Promise(() => undefined);
+    },
+    'node',
+    1,
+  );
   const request = { method: 'GET', headers: { 'Idempotency-Key': 'a' }, body: undefined, timeoutMs: 10_000 };
   void send({ ...request, target: '/v1/database/creds/a' });
   await vi.advanceTimersByTimeAsync(10);

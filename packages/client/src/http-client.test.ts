@@ -319,14 +319,16 @@ test.each<[string, Handler]>([
   ["a proxy's 502", (_request, response) => response.writeHead(502).end()],
   ['a lost response', (request) => request.socket.destroy()],
 ])('does not repeat a write without a key after %s, but moves the next one', async (_name, handler) => {
-  const [sick, serving] = [await startServer(handler), await startServer(ok)];
+  const sick = await startServer(handler);
+  const serving = await startServer(ok);
   const client = createClient([sick, serving], { idempotencyKeys: 'none' });
   expect((await client.request('write', 'a')).kind).not.toBe('applied');
   expect(await client.request('write', 'a')).toMatchObject({ address: serving });
 });
 
 test("repeats a read after a proxy's 502", async () => {
-  const [proxy, serving] = [await startServer((_, response) => response.writeHead(502).end()), await startServer(ok)];
+  const proxy = await startServer((_, response) => response.writeHead(502).end());
+  const serving = await startServer(ok);
   expect(await createClient([proxy, serving]).request('read', 'a')).toMatchObject({ address: serving });
 });
 

@@ -167,7 +167,8 @@ export async function readHttpHealth(
   query: JsonObject,
   epochs: EpochTracker,
 ): Promise<HealthResponse | undefined> {
-  const [target, headers] = [buildRequestTarget('sys/health', query), { 'X-Vault-Request': 'true' }];
+  const target = buildRequestTarget('sys/health', query);
+  const headers = { 'X-Vault-Request': 'true' };
   const result = await send({
     method: 'GET',
     target,
@@ -385,7 +386,8 @@ function toFailedAttempt(
  * a lease or a secret, so it counts as an outage. Only a node sends the epoch.
  */
 function parseBareStatus(status: number, headers: IncomingHttpHeaders, message: string): RequestAttemptResult<never> {
-  const [code, isProxy] = [statusToErrorCode(status), !(epochHeader in headers)];
+  const code = statusToErrorCode(status);
+  const isProxy = !(epochHeader in headers);
   // The proxy may have passed the request on, so this is a lost response.
   if (isProxy && [408, 409, 502, 503, 504].includes(status)) return { kind: 'unknown', message };
   const isOutage = isProxy && ['denied', 'not-found', 'invalid-input'].includes(code);

@@ -52,7 +52,10 @@ export function Console(): JSX.Element {
         key={invitation}
         invitation={invitation}
         clusterName={clusterName}
-        onLogin={(login) => (start(login), discardInvitation())}
+        onLogin={(login) => {
+          start(login);
+          discardInvitation();
+        }}
         onCancel={discardInvitation}
       />
     );

@@ -68,7 +68,14 @@ function Frame({ isWaiting, onTokenRenewed, route, access }: FrameProps): JSX.El
   }, [routeKey]);
   return (
     <div class="frame">
-      <a class="skip" href="#page" onClick={(event) => (event.preventDefault(), heading.current?.focus())}>
+      <a
+        class="skip"
+        href="#page"
+        onClick={(event) => {
+          event.preventDefault();
+          heading.current?.focus();
+        }}
+      >
         Skip to content
       </a>
       <header class="side">

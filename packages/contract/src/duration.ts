@@ -64,7 +64,9 @@ function parseSeconds(text: string): number | undefined {
 export function formatGoDuration(seconds: number): string {
   const ms = Math.floor(seconds * 1_000);
   if (ms > 0 && ms < 1_000) return `${ms}ms`;
-  const [hours, minutes, rest] = [Math.floor(ms / 3_600_000), Math.floor(ms / 60_000) % 60, (ms % 60_000) / 1_000];
+  const hours = Math.floor(ms / 3_600_000);
+  const minutes = Math.floor(ms / 60_000) % 60;
+  const rest = (ms % 60_000) / 1_000;
   if (hours > 0) return `${hours}h${minutes}m${rest}s`;
   return minutes > 0 ? `${minutes}m${rest}s` : `${rest}s`;
 }

@@ -91,7 +91,10 @@ const handshakeRecordType = 22;
  */
 export function limitHandshake(stream: Duplex, secure: TLSSocket): void {
   const header = Buffer.alloc(recordHeaderBytes);
-  let [at, filled, bytes, isEstablished] = [0, 0, 0, false];
+  let at = 0;
+  let filled = 0;
+  let bytes = 0;
+  let isEstablished = false;
   secure.once('secureConnect', () => {
     isEstablished = true;
   });

@@ -17,7 +17,8 @@ it.each<[string, (overlay: StateOverlay) => Pick<ReadableState, 'get'>, readonly
   ['ignoreUpdates', (overlay) => ignoreUpdates(overlay.read(mount), 'test'), ['absent']],
   ['an overlay that ignores conflicts', (overlay) => overlay.read(mount), ['stored', 'absent'], 'test'],
 ])('derives the expectations of %s from the stored versions', (_, open, expected, ignoresConflicts?: string) => {
-  const [memory, reads] = [new MemoryState(), new ReadSet()];
+  const memory = new MemoryState();
+  const reads = new ReadSet();
   for (const key of ['stored', 'written']) memory.transact(1, (state) => state.put(key, emptyValue));
   const overlay = new StateOverlay({ state: (id: MountId) => reads.track(id, memory.readable) }, { ignoresConflicts });
   overlay.write(mount, 0).put('written', value);

@@ -217,8 +217,12 @@ export function tryEngine(engine: Engine, options: TryEngineOptions): EngineHarn
     runDue: async () => await runner.runDue(),
     advance: (ms) => runner.advance(ms),
     jump: (ms) => runner.jump(ms),
-    setClockStep: (ms) => void (runner.clockStepMs = ms),
-    stabilize: () => void (runner.gapMs = 0),
+    setClockStep: (ms) => {
+      runner.clockStepMs = ms;
+    },
+    stabilize: () => {
+      runner.gapMs = 0;
+    },
     rewind: (ms) => runner.rewind(ms),
     markRollback: () => runner.markRollback(),
     nowMs: () => runner.nowMs,

@@ -15,7 +15,8 @@ test('rejects if the signal is already aborted', async () => {
 
 test('rejects on abort and disposes of a late result', async () => {
   const controller = new AbortController();
-  const [work, disposed] = [Promise.withResolvers<number>(), Promise.withResolvers<number>()];
+  const work = Promise.withResolvers<number>();
+  const disposed = Promise.withResolvers<number>();
   const waiting = untilAborted(work.promise, controller.signal, disposed.resolve);
   controller.abort('reason');
   await expect(waiting).rejects.toBe('reason');

@@ -122,7 +122,9 @@ test('a control entry has an unknown outcome if the response is lost', () => {
 
 test('batches the transactions of one iteration into an entry and returns their positions', () => {
   const nodes = startCluster();
-  const [a, b, c] = [propose(nodes.get(1), 'a'), propose(nodes.get(2), 'b'), propose(nodes.get(2), 'c')];
+  const a = propose(nodes.get(1), 'a');
+  const b = propose(nodes.get(2), 'b');
+  const c = propose(nodes.get(2), 'c');
   nodes.time.pass(100);
   expect(a.outcome).toEqual({ kind: 'appended', index: 2, term: 1, ordinal: 0 });
   expect(b.outcome).toEqual({ kind: 'appended', index: 3, term: 1, ordinal: 0 });
@@ -263,7 +265,8 @@ test('a follower behind the compacted log installs a snapshot and resumes replic
 test('a follower far behind a busy leader needs at most two snapshots', () => {
   const compaction = { everyEntries: 50, everyBytes: 1_000_000, tailEntries: 25, tailBytes: 1_000_000 };
   const nodes = startCluster(3, { compaction });
-  const [leader, behind] = [nodes.get(1), nodes.get(3)];
+  const leader = nodes.get(1);
+  const behind = nodes.get(3);
   const serve = (entries: number): void => {
     for (let count = 0; count < entries; count++) {
       propose(leader, `${count}`);
@@ -403,7 +406,8 @@ test.each([
   ['begins again with the new leader if the former one has lost its snapshot', true, 2],
 ])('a download %s', (_, isLost, source) => {
   const { nodes, behind } = startWithLaggingFollower();
-  const [former, next] = [nodes.get(1), nodes.get(2)];
+  const former = nodes.get(1);
+  const next = nodes.get(2);
   next.node.stateSynced(LogIndex(7));
   next.node.compactNow();
   const receive = behind.machine.receiveSnapshot.bind(behind.machine);

@@ -73,7 +73,8 @@ function updateKey(
   { keys, writtenKeyId }: WithKeys<RootConfig>,
   request: RootConfigRequest,
 ): Pick<WithKeys<RootConfig>, 'keys' | 'writtenKeyId'> {
-  const [idBefore, secretBefore] = [keys.current?.id ?? '', keys.current?.secret.revealText() ?? ''];
+  const idBefore = keys.current?.id ?? '';
+  const secretBefore = keys.current?.secret.revealText() ?? '';
   const { access_key: id = idBefore, secret_key: secretText = secretBefore } = request;
   const secret = Secret.fromText(secretText);
   if (id === idBefore && secret.equals(Secret.fromText(secretBefore))) return { keys, writtenKeyId };

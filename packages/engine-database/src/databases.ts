@@ -77,7 +77,8 @@ export function getDefaultPluginVersion(call: PluginCatalog, pluginName: string)
 
 /** Compares versions numerically. `v1.2.3-beta` sorts before `v1.2.3`. */
 function compareVersions(one: string, other: string): number {
-  const [[numbers = '', ...prerelease], [others = '', ...otherPrerelease]] = [one.split('-'), other.split('-')];
+  const [numbers = '', ...prerelease] = one.split('-');
+  const [others = '', ...otherPrerelease] = other.split('-');
   const prereleaseOrder = Number(otherPrerelease.length > 0) - Number(prerelease.length > 0);
   return (
     numbers.localeCompare(others, 'en', { numeric: true }) ||

@@ -11,7 +11,9 @@ let harness: EngineFaultHarness;
 
 const changes: { readonly [what: string]: DatabaseOperation } = {
   'an account is created': (engine) => engine.request('read', 'creds/app'),
-  'an account is renewed': async (engine, lease) => void (await engine.renew(lease, 60)),
+  'an account is renewed': async (engine, lease) => {
+    await engine.renew(lease, 60);
+  },
   'an account is revoked': async (engine, lease) => {
     harness.markRevoked(lease);
     await engine.revoke(lease);

@@ -109,7 +109,8 @@ describe.each(Object.entries(servers))('%s', (name, start) => {
   let engine: EngineHarness;
   let client: KeyWithCertificate;
   beforeAll(async () => {
-    [trustedCa, untrustedCa] = [await createTestCa(), await createTestCa()];
+    trustedCa = await createTestCa();
+    untrustedCa = await createTestCa();
     server = await start({ ...(await trustedCa.issue('server')), ca: trustedCa.certificate });
     client = await trustedCa.issue('lockstep');
     engine = tryEngine(database, { random: randomBytes, startMs: Date.now() });

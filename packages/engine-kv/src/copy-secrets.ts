@@ -63,7 +63,8 @@ async function listPaths(
 ): Promise<readonly Omit<SecretCopied, 'isMove'>[]> {
   const source = requireSecretPath(path);
   if (!recursive) return [{ source, path: requireSecretPath(to, 'to') }];
-  const [prefix, folder] = [metadataKey(`${source}/`), requireFolderPath(to, 'to')];
+  const prefix = metadataKey(`${source}/`);
+  const folder = requireFolderPath(to, 'to');
   const keys = await call.state.keys({ prefix, limit: copyLimits.secrets + 1 });
   if (keys.length === 0) throw new LockstepError('not-found', `the folder ${call.mount.path}${source} has no secrets`);
   if (keys.length > copyLimits.secrets)

@@ -72,9 +72,11 @@ test('check-and-set succeeds only for the current version', async () => {
 test('concurrent writes conflict only if they use check-and-set', async () => {
   const engine = mount();
   const decide = (options: object) => engine.decide('write', 'data/a', { data: {}, options });
-  const [one, two] = [await decide({ cas: 0 }), await decide({ cas: 0 })];
+  const one = await decide({ cas: 0 });
+  const two = await decide({ cas: 0 });
   expect([engine.record(one).kind, engine.record(two).kind]).toEqual(['applied', 'conflict']);
-  const [three, four] = [await decide({}), await decide({})];
+  const three = await decide({});
+  const four = await decide({});
   expect([engine.record(three), engine.record(four)]).toMatchObject([
     { reply: { data: { version: 2 } } },
     { reply: { data: { version: 3 } } },
@@ -147,7 +149,8 @@ test('lists each secret and folder once', async () => {
 });
 
 test('two nodes that apply the same facts have the same state', async () => {
-  const [one, two] = [mount(), mount()];
+  const one = mount();
+  const two = mount();
   for (const step of [{ data: { n: 1 } }, { data: { n: 2 } }]) {
     const decision = await one.decide('write', 'data/s', step);
     one.record(decision);

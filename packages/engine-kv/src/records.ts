@@ -21,7 +21,8 @@ const parseConfig = memoizeParser((bytes) => kvConfigCodec.decode(bytes));
 export function readMetadata(state: PointState, path: string): SecretMetadata | undefined {
   const stored = state.get(metadataKey(path));
   if (stored === undefined) return undefined;
-  const [metadata, rewoundMs] = [parseMetadata(stored), state.rewoundMs(metadataKey(path))];
+  const metadata = parseMetadata(stored);
+  const rewoundMs = state.rewoundMs(metadataKey(path));
   if (rewoundMs === 0) return metadata;
   return { ...metadata, versions: metadata.versions.map((one) => shiftFieldsBack(one, ['deletionMs'], rewoundMs)) };
 }

@@ -117,7 +117,8 @@ test('returns to the true root if the rewind was the error', async () => {
 test.each(errorsMs)('a taint under an error of %i ms keeps its grace period, also below the root', async (ms) => {
   const { space, root, id } = await openRoot();
   const child = await space.mountChild('child', 'root', 18);
-  const [[tainted], childId] = [await readRoots(root), await readIssuerId(child)];
+  const [tainted] = await readRoots(root);
+  const childId = await readIssuerId(child);
   await space.jump(ms);
   await root.request('write', 'rotation/taint', { issuer_ref: id, grace_period: '10m' });
   await space.rewind(ms);

@@ -137,7 +137,8 @@ function resolveSubject(call: Call, name: string): MintSubject {
 
 function resolveTerms(call: Call, { name, ttl }: FieldValues<typeof commonFields>, kind: 'x509' | 'jwt'): MintTerms {
   const subject = resolveSubject(call, name);
-  const [{ role }, issuers] = [subject, requireSigningIssuers(call)];
+  const { role } = subject;
+  const issuers = requireSigningIssuers(call);
   const [roleField, roleSeconds] =
     kind === 'jwt' && role.jwtTtlSeconds > 0 ? ['jwt_ttl', role.jwtTtlSeconds] : ['ttl', role.ttlSeconds];
   const wantedSeconds = ttl || roleSeconds;

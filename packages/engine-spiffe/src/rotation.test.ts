@@ -48,7 +48,8 @@ test('warns about the roles that a shorter key_lifetime cannot cover', async () 
 
 test('for ten years with restores, each SVID has its full TTL and is trusted from three refreshes earlier until it expires', async () => {
   // The refresh hint, one step, is the largest that this key_lifetime allows. The TTL is the largest in whole steps.
-  const [stepHours, ttlSteps] = [876, 6];
+  const stepHours = 876;
+  const ttlSteps = 6;
   const mount = await openMount(
     { key_lifetime: '8760h', bundle_refresh_hint: `${stepHours}h` },
     { maxLeaseTtlSeconds: 1e9 },
@@ -56,7 +57,8 @@ test('for ten years with restores, each SVID has its full TTL and is trusted fro
   await mount.request('write', 'role/web', { ttl: `${ttlSteps * stepHours}h` });
   const history = [];
   for (let step = 0; step < 100; step++) {
-    const [bundle, svid] = [await readBundle(mount), await mintCertificate(mount)];
+    const bundle = await readBundle(mount);
+    const svid = await mintCertificate(mount);
     expect(svid.validToDate.getTime() - mount.nowMs()).toBe(ttlSteps * stepHours * hourMs);
     history.push({ bundle, svid, kid: decodeProtectedHeader(await mintToken(mount)).kid });
     if (step % 17 === 16) mount.markRollback();
@@ -76,7 +78,8 @@ test('two leaders that take the same step leave one successor', async () => {
   const mount = await openMount();
   for (const hours of [24, 8]) {
     mount.advance(hours * hourMs);
-    const [reads, call] = [new ReadSet(), mount.call()];
+    const reads = new ReadSet();
+    const call = mount.call();
     const late = await runTimer({ ...call, state: reads.track(call.mount.id, call.state) });
     await mount.runDue();
     expect(mount.record({ ...late, expects: reads.takeForDecision(call.mount.id, late) }).kind).toBe('conflict');
@@ -158,7 +161,8 @@ test('publishes a key with a new algorithm before it signs', async () => {
 test('taint removes every earlier key from the bundle', async () => {
   const mount = await openMount();
   await pass(mount, 24);
-  const [before, svid] = [await readBundle(mount), await mintCertificate(mount)];
+  const before = await readBundle(mount);
+  const svid = await mintCertificate(mount);
   await mount.request('write', 'rotation/taint');
   const after = await readBundle(mount);
   expect(after.spiffe_sequence).toBeGreaterThan(before.spiffe_sequence);

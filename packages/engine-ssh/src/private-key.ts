@@ -70,7 +70,9 @@ function buildRsaJwk(parts: { readonly [name: string]: Buffer | undefined }, rea
     const hex = n.toString(16);
     return Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, 'hex').toString('base64url');
   };
-  const [d, p, q] = [number('d'), number('p'), number('q')];
+  const d = number('d');
+  const p = number('p');
+  const q = number('q');
   if (p < 3n || q < 3n) return reader.refuse('is corrupt');
   const given = Object.fromEntries(['n', 'e', 'd', 'p', 'q', 'qi'].map((name) => [name, toBase64Url(number(name))]));
   return { kty: 'RSA', ...given, dp: toBase64Url(d % (p - 1n)), dq: toBase64Url(d % (q - 1n)) };
@@ -81,7 +83,8 @@ export function formatPrivateKey(key: KeyObject, { publicBlob, check }: { public
   if (key.asymmetricKeyType === 'rsa') return key.export({ format: 'pem', type: 'pkcs1' }).toString();
   if (key.asymmetricKeyType === 'ec') return key.export({ format: 'pem', type: 'sec1' }).toString();
   const { x = '', d = '' } = key.export({ format: 'jwk' });
-  const [point, seed] = [Buffer.from(x, 'base64url'), Buffer.from(d, 'base64url')];
+  const point = Buffer.from(x, 'base64url');
+  const seed = Buffer.from(d, 'base64url');
   // The OpenSSH format stores a 4-byte check value twice, to detect a wrong passphrase. Unencrypted keys need it too.
   const secret = [
     check,

@@ -144,7 +144,8 @@ test('enforces the maximum number of mounts', async () => {
 
 test('concurrent mount changes conflict', async () => {
   const engine = system();
-  const [first, second] = [await engine.decide('write', 'mounts/a', kv), await engine.decide('write', 'mounts/a', kv)];
+  const first = await engine.decide('write', 'mounts/a', kv);
+  const second = await engine.decide('write', 'mounts/a', kv);
   expect(engine.record(first).kind).toBe('applied');
   expect(engine.record(second).kind).toBe('conflict');
 });

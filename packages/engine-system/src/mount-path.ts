@@ -51,7 +51,8 @@ export function findOverlappingMount(table: MountTable, path: string): MountReco
 }
 
 function overlaps(path: string, other: string): boolean {
-  const [folded, foldedOther] = [path.toLowerCase(), other.toLowerCase()];
+  const folded = path.toLowerCase();
+  const foldedOther = other.toLowerCase();
   return folded.startsWith(foldedOther) || foldedOther.startsWith(folded);
 }
 

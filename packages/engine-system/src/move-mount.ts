@@ -17,7 +17,8 @@ const route = createRouteFactory<SystemFact>();
 function moveMount(call: Call, request: { readonly from: string; readonly to: string }): Decision<SystemFact> {
   if (request.from === '' || request.to === '')
     throw new LockstepError('invalid-input', "both 'from' and 'to' path must be specified as a string");
-  const [from, to] = [requireMountPath(request.from), requireMountPath(request.to)];
+  const from = requireMountPath(request.from);
+  const to = requireMountPath(request.to);
   const isBuiltIn = (path: string): boolean => listBuiltInMounts(call.state).some((mount) => mount.path === path);
   if (isBuiltIn(from)) throw new LockstepError('invalid-input', `cannot remount "${from}"`);
   const isAuth = from.startsWith('auth/');

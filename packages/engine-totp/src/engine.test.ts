@@ -87,7 +87,10 @@ test('accepts a code once, within one period of skew', async () => {
   expect(await check(first)).toEqual({ valid: true });
   await expect(check(first)).rejects.toThrow('code already used');
   expect(await check(second)).toEqual({ valid: true });
-  const third = await readCode().then(async () => (engine.advance(60_000), await readCode()));
+  const third = await readCode().then(async () => {
+    engine.advance(60_000);
+    return await readCode();
+  });
   engine.advance(60_000);
   expect(await check(third)).toEqual({ valid: false });
 });
@@ -108,7 +111,8 @@ function readBarcode(png: Buffer): string {
   const rowBytes = 1 + Math.ceil(size / 8);
   const pixels = Buffer.alloc(size * size * 4, 255);
   for (let at = 0; at < size * size; at++) {
-    const [x, y] = [at % size, Math.floor(at / size)];
+    const x = at % size;
+    const y = Math.floor(at / size);
     const isWhite = ((rows[y * rowBytes + 1 + (x >> 3)] ?? 0) & (0x80 >> (x & 7))) !== 0;
     pixels.fill(isWhite ? 255 : 0, at * 4, at * 4 + 3);
   }

@@ -286,7 +286,9 @@ function parseKeyMaterial(type: KeyType, json: UnknownObject): KeyMaterial {
 /** Converts Go's `rsa.PrivateKey` to a JWK. As in Go, the precomputed numbers are optional. */
 function buildRsaJwk({ N, E, D, Primes, Precomputed }: UnknownObject): { readonly [name: string]: string } {
   const primes = Array.isArray(Primes) && Primes.length === 2 ? Primes : refuse('has an RSA key without two primes');
-  const [d, p, q] = [parseKeyInteger(D), parseKeyInteger(primes[0]), parseKeyInteger(primes[1])];
+  const d = parseKeyInteger(D);
+  const p = parseKeyInteger(primes[0]);
+  const q = parseKeyInteger(primes[1]);
   if (p < 2n || q < 2n) refuse('has a key that is not valid');
   const { Dp, Dq, Qinv } = isObject(Precomputed) ? Precomputed : {};
   const numbers = { n: N, e: E, d, p, q, dp: Dp ?? d % (p - 1n), dq: Dq ?? d % (q - 1n), qi: Qinv ?? invert(q, p) };
@@ -296,7 +298,10 @@ function buildRsaJwk({ N, E, D, Primes, Precomputed }: UnknownObject): { readonl
 
 /** Returns the modular inverse, by the extended Euclidean algorithm. The result is meaningless if there is none. */
 function invert(value: bigint, modulus: bigint): bigint {
-  let [remainder, nextRemainder, factor, nextFactor] = [modulus, value % modulus, 0n, 1n];
+  let remainder = modulus;
+  let nextRemainder = value % modulus;
+  let factor = 0n;
+  let nextFactor = 1n;
   while (nextRemainder !== 0n) {
     const quotient = remainder / nextRemainder;
     [remainder, nextRemainder] = [nextRemainder, remainder - quotient * nextRemainder];

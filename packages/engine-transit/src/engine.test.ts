@@ -348,7 +348,8 @@ describe('signatures', () => {
 });
 
 test('transfers a key between mounts with BYOK export and import', async () => {
-  const [source, destination] = [await mount(['app', { exportable: true }]), await mount()];
+  const source = await mount(['app', { exportable: true }]);
+  const destination = await mount();
   const { data: wrapping } = await destination.request('read', 'wrapping_key');
   expect((await destination.request('read', 'wrapping_key')).data).toEqual(wrapping);
   await write(source, 'keys/there/import', { type: 'rsa-4096', ...wrapping });

@@ -115,7 +115,8 @@ test.each([
   ['x25519', 32],
   ['x448', 56],
 ] as const)('%s derives a shared key, and refuses a point of small order', async (type, bytes) => {
-  const [a, b] = [await create(type), await create(type)];
+  const a = await create(type);
+  const b = await create(type);
   await write(`restore/${a}-copy`, await read(`backup/${a}`));
   await importKey(`${b}-copy`, type, createPrivateKey(await exportKey(`encryption-key/${b}`, 'pem')));
   for (const [own, peer] of [

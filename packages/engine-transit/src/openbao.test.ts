@@ -76,7 +76,8 @@ describe.each(recorded.keys)('OpenBao key $name ($type)', ({ name, backup, ciphe
     await engine.request('write', 'restore', { backup });
     const own = asString((await engine.request('read', `backup/${name}`)).data?.['backup']);
     const read = (text: string) => JSON.parse(Buffer.from(text, 'base64').toString());
-    const [ours, theirs] = [read(own), read(backup)];
+    const ours = read(own);
+    const theirs = read(backup);
     const withoutBackupInfo = (policy: object): object => ({ ...policy, backup_info: null, restore_info: null });
     expect(Object.keys(ours.policy).toSorted()).toEqual(Object.keys(theirs.policy).toSorted());
     expect(withoutTimes(withoutBackupInfo(ours.policy))).toEqual(withoutTimes(withoutBackupInfo(theirs.policy)));

@@ -93,10 +93,12 @@ export async function reportLocalOnlyPolicies(migration: MigrationContext): Prom
 
 /** Lists the access that the policy text `after` allows and `before` does not. Returns an empty string if there is none. */
 export function describeGains(before: string, after: string): string {
-  const [old, next] = [buildLiteralAcl(before), buildLiteralAcl(after)];
+  const old = buildLiteralAcl(before);
+  const next = buildLiteralAcl(after);
   const paths = new Set([...next.rules(), ...old.rules()].map(({ pattern }) => pattern.text));
   const gains = [...paths].flatMap((path) => {
-    const [was, is] = [old.findEffectiveRule(path), next.findEffectiveRule(path)];
+    const was = old.findEffectiveRule(path);
+    const is = next.findEffectiveRule(path);
     const added = [...(is?.capabilities ?? [])].filter((name) => was?.capabilities.has(name) !== true);
     if (added.length > 0) return [`${added.join('/')} on ${path}`];
     if (was?.isDeny === true && is?.isDeny !== true) return [`the end of the deny on ${path}`];

@@ -105,7 +105,8 @@ async function importAlias(
       if (!overwrites)
         return report.addFinding(ownerPath, 'differs', `its alias "${name}" belongs to ${owner}; --overwrite moves it`);
       report.addFinding(ownerPath, 'widens', `with --overwrite, it takes the alias "${name}" from ${owner}`);
-      return void (await create());
+      await create();
+      return;
     }
   }
   if (create === undefined || !reportLocalDeletion(migration, path, state))
@@ -161,7 +162,8 @@ async function importGroup(migration: MigrationContext, name: string): Promise<b
 /** Imports the alias of an external group. Its members are not imported, because each login determines them. */
 async function importGroupAlias(migration: MigrationContext, path: string, alias: JsonObject): Promise<void> {
   const { to, report, isDryRun } = migration;
-  const [name, mountPath] = [getStringField(alias, 'name'), getStringField(alias, 'mount_path')];
+  const name = getStringField(alias, 'name');
+  const mountPath = getStringField(alias, 'mount_path');
   if (isDryRun || name === '') return;
   const mount_accessor = (await readAuthAccessors(to)).get(mountPath);
   if (mount_accessor === undefined)

@@ -172,7 +172,8 @@ async function importVersions(
       if (data !== undefined && !isJsonEqual(await readVersion(to, { mount, path }, Number(number)), data))
         throw new ResponseError(0, `version ${number} differs when read back`);
     }
-    [batch, bytes] = [{}, 0];
+    batch = {};
+    bytes = 0;
   };
   for (const version of missing) {
     const { number, created, deletion, isDestroyed } = version;

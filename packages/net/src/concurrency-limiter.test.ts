@@ -18,7 +18,8 @@ function createLimiter(queuedMax: number, timeout: { queueTimeoutMs?: number } =
 
 test('runs queued tasks in order of arrival, also after a failure', async () => {
   const { started, submit } = createLimiter(2);
-  const [first, second] = [submit('first'), submit('second')];
+  const first = submit('first');
+  const second = submit('second');
   expect(started).toEqual(['first']);
   first.fail(new Error('timeout'));
   await expect(first.result).rejects.toThrow('timeout');

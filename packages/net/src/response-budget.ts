@@ -17,7 +17,8 @@ const queuedTasksMax = 256;
 
 /** Returns the budget of one tenant. */
 export function createResponseBudget(): ResponseBudget {
-  let [available, refilledAtMs] = [burstBytes, performance.now()];
+  let available = burstBytes;
+  let refilledAtMs = performance.now();
   const createMeter = (): ResponseMeter => {
     let charged = freeBytes;
     return (bytes, values) => {

@@ -2,7 +2,9 @@ const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
 
 /** Encodes base32 (RFC 4648 §6) without padding, as authenticator apps expect. */
 export function encodeBase32(bytes: Uint8Array): string {
-  let [text, bits, accumulator] = ['', 0, 0];
+  let text = '';
+  let bits = 0;
+  let accumulator = 0;
   for (const byte of bytes) {
     accumulator = ((accumulator << 8) | byte) & 0xffff;
     bits += 8;
@@ -20,7 +22,8 @@ export function decodeBase32(text: string): Buffer | undefined {
     .replaceAll(/[\s-]/g, '')
     .replace(/(?<!=)=+$/, '');
   const bytes: number[] = [];
-  let [bits, accumulator] = [0, 0];
+  let bits = 0;
+  let accumulator = 0;
   for (const letter of normalized) {
     const value = alphabet.indexOf(letter);
     if (value < 0) return undefined;

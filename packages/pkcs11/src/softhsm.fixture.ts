@@ -57,13 +57,15 @@ export function hasSoftHsm(): boolean {
 
 export async function createSoftHsm(tokenLabel = 'lockstep', pin = 'canary-pin-7391'): Promise<SoftHsm> {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-softhsm-'));
-  const [library, environment] = [join(folder, 'faulty.so'), { SOFTHSM2_CONF: join(folder, 'softhsm2.conf') }];
+  const library = join(folder, 'faulty.so');
+  const environment = { SOFTHSM2_CONF: join(folder, 'softhsm2.conf') };
   const run = async (program: string, ...args: readonly string[]): Promise<string> =>
     (await promisify(execFile)(program, args, { env: { ...process.env, ...environment } })).stdout;
   const runTool: SoftHsm['runTool'] = (...args) =>
     run('pkcs11-tool', '--module', softHsmLibrary, '--token-label', tokenLabel, '--login', '--pin', pin, ...args);
-  const createToken = async (label: string, userPin = pin): Promise<void> =>
-    void (await run('softhsm2-util', '--init-token', '--free', '--label', label, '--pin', userPin, '--so-pin', '0000'));
+  const createToken = async (label: string, userPin = pin): Promise<void> => {
+    await run('softhsm2-util', '--init-token', '--free', '--label', label, '--pin', userPin, '--so-pin', '0000');
+  };
   mkdirSync(join(folder, 'tokens'));
   writeFileSync(environment.SOFTHSM2_CONF, `directories.tokendir = ${folder}/tokens\nlog.level = ERROR\n`);
   writeFileSync(join(folder, 'calls'), '');

@@ -280,7 +280,8 @@ test('fails a storage listing whose names are too large in total', async () => {
 });
 
 test('reports the output of a failed start only in the hint, which is not logged', async () => {
-  const [path, script] = [join(folder, 'exiting'), '#!/bin/sh\necho "invalid -password: hunter2" >&2\nexit 3\n'];
+  const path = join(folder, 'exiting');
+  const script = '#!/bin/sh\necho "invalid -password: hunter2" >&2\nexit 3\n';
   writeFileSync(path, script, { mode: 0o700 });
   const plugin = openBackendPlugin({
     name: 'exiting',

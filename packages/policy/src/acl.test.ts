@@ -151,7 +151,8 @@ describe('grantsBelow', () => {
 });
 
 describe('capabilities match OpenBao 2.7', () => {
-  const [r, u] = ['{ capabilities = ["read"] }', '{ capabilities = ["update"] }'];
+  const r = '{ capabilities = ["read"] }';
+  const u = '{ capabilities = ["update"] }';
   it.each<[text: string, { readonly [path: string]: string }]>([
     ['path "kv/a" { policy = "write" }', { 'kv/a': 'create delete list read update' }],
     ['path "kv/a" { policy = "sudo" }', { 'kv/a': 'create delete list read sudo update' }],
@@ -210,7 +211,8 @@ function decideNaively(policies: readonly Rules[], path: string): readonly strin
     matchesNaively(pattern, path),
   );
   patterns.sort((a, b) => {
-    const [left, right] = [rankNaively(a), rankNaively(b)];
+    const left = rankNaively(a);
+    const right = rankNaively(b);
     const at = left.findIndex((rank, i) => rank !== right[i]);
     return at < 0 ? 0 : (left[at] ?? 0) < (right[at] ?? 0) ? -1 : 1;
   });
@@ -283,7 +285,8 @@ it('lookup time grows sublinearly from ten to ten thousand rules', () => {
         return compilePolicy(rules.join('\n'));
       }),
     );
-  const [few, many] = [buildAclOfSize(10), buildAclOfSize(10_000)];
+  const few = buildAclOfSize(10);
+  const many = buildAclOfSize(10_000);
   const fastest = { few: Number.POSITIVE_INFINITY, many: Number.POSITIVE_INFINITY };
   const measure = (acl: Acl): number => {
     const startedMs = performance.now();

@@ -162,7 +162,8 @@ it('apply is deterministic and maintains the policy count', () => {
     { type: 'policyDeleted', name: 'a' },
     { type: 'policyDeleted', name: 'a' },
   ];
-  const [one, two] = [new MemoryState(), new MemoryState()];
+  const one = new MemoryState();
+  const two = new MemoryState();
   for (const state of [one, two])
     history.forEach((fact, at) =>
       state.transact(at + 1, (writable) => applyPolicyFact(writable, policyFacts.decode(policyFacts.encode(fact)))),

@@ -31,7 +31,8 @@ export function isScalar(value: unknown): value is string | number | boolean {
 /** Matches a pattern with an optional leading or trailing `*`. As in Vault, a lone `*` is a literal. */
 function matchesEdgeGlob(pattern: string, text: string): boolean {
   if (pattern.length < 2) return pattern === text;
-  const [hasLeadingStar, hasTrailingStar] = [pattern.startsWith('*'), pattern.endsWith('*')];
+  const hasLeadingStar = pattern.startsWith('*');
+  const hasTrailingStar = pattern.endsWith('*');
   const middle = pattern.slice(hasLeadingStar ? 1 : 0, hasTrailingStar ? -1 : undefined);
   chargeWorkBudget(activity, hasLeadingStar && hasTrailingStar ? text.length * (10 + middle.length) : middle.length);
   if (hasLeadingStar && hasTrailingStar) return text.includes(middle);

@@ -134,7 +134,8 @@ class PrefixTable<V> {
   }
 
   findLongest(text: string): V | undefined {
-    let [low, high] = [0, this.#entries.length];
+    let low = 0;
+    let high = this.#entries.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((this.#entries[middle]?.prefix ?? '') <= text) low = middle + 1;

@@ -5,6 +5,7 @@
 export function mergeAll<T extends object>(items: readonly T[], merge: (a: T, b: T) => T): T | undefined {
   if (items.length < 2) return items[0];
   const middle = items.length >> 1;
-  const [left, right] = [mergeAll(items.slice(0, middle), merge), mergeAll(items.slice(middle), merge)];
+  const left = mergeAll(items.slice(0, middle), merge);
+  const right = mergeAll(items.slice(middle), merge);
   return left && right && merge(left, right);
 }

@@ -47,7 +47,8 @@ function listAllowed(...policies: CompiledPolicy[]): typeof requests {
 
 test('a tightened policy allows nothing new, alone or with its companion', async () => {
   const check = async (text: string, companionText: string, sent: typeof requests): Promise<void> => {
-    const [policy, companion] = [compilePolicy(text), compilePolicy(companionText)];
+    const policy = compilePolicy(text);
+    const companion = compilePolicy(companionText);
     const usage = new Map<string, RuleUsage>();
     for (const [path, capability] of listAllowed(policy).filter((one) => sent.includes(one))) {
       const key = buildAcl([policy]).findEffectiveRule(path)?.pattern.text ?? '';

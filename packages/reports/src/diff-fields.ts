@@ -33,7 +33,8 @@ export function isEquivalent(current: Json | undefined, desired: Json): boolean 
     return JSON.stringify(normalizeList(current)) === JSON.stringify(normalizeList(desired));
   if (isJsonObject(desired)) return diffFields(isJsonObject(current) ? current : {}, desired).length === 0;
   if (normalizeText(current) === normalizeText(desired)) return true;
-  const [a, b] = [tryParseDuration(current), tryParseDuration(desired)];
+  const a = tryParseDuration(current);
+  const b = tryParseDuration(desired);
   return a !== undefined && a === b;
 }
 

@@ -7,7 +7,8 @@ export interface TableOptions {
   readonly details?: readonly Row[];
 }
 
-const [wideGap, narrowGap] = [4, 2];
+const wideGap = 4;
+const narrowGap = 2;
 /** A cell of this length, such as a date with its time, is never wrapped. */
 const unwrappedLengthMax = 20;
 /** A column that needs more lines than about this is easier to read below its row. */
@@ -68,7 +69,8 @@ interface Column {
 function measureColumn(index: number, heading: string, rows: readonly Row[]): Column {
   const measure = (texts: Row): number => texts.reduce((max, { length }) => Math.max(max, length), heading.length);
   const cells = rows.map((row) => row[index] ?? '');
-  const [width, wordWidth] = [measure(cells), measure(cells.flatMap((cell) => cell.split(' ')))];
+  const width = measure(cells);
+  const wordWidth = measure(cells.flatMap((cell) => cell.split(' ')));
   const widthMin = Math.max(wordWidth + getIndent(index).length, unwrappedLengthMax, Math.ceil(width / cellLinesMax));
   return { index, width, widthMin: Math.min(width, widthMin) };
 }

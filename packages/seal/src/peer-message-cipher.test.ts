@@ -9,7 +9,8 @@ import type { SealConfiguration } from './seal-configuration.ts';
 import { createStaticSeal } from './static/static-seal.ts';
 
 const random = createPooledRandom();
-const [place, message] = [Buffer.from('1 to 2'), Buffer.from('written')];
+const place = Buffer.from('1 to 2');
+const message = Buffer.from('written');
 
 /** Creates two unsealed barriers that share a keyring. */
 async function createMembers(secondClusterId = 'c1'): Promise<{

@@ -63,7 +63,8 @@ export function resolveNeeds(service: ParsedService, environment: MountFinder): 
     return typeof need === 'string' ? new ServiceError(service.name, keyPath, `names "${path}", ${need}`) : need;
   });
   const requested = allowed.flatMap(([path, capabilities]): readonly (Need | ServiceError)[] => {
-    const [keyPath, mount] = [['allow', path], environment.findMount(path)];
+    const keyPath = ['allow', path];
+    const mount = environment.findMount(path);
     const refuse = (rule: string): readonly ServiceError[] => [new ServiceError(service.name, keyPath, rule)];
     if (mount === undefined || !path.startsWith(mount.path)) return refuse('is not a path within a secrets engine');
     // The derived roles of these engines limit a service to its own names.

@@ -72,15 +72,18 @@ export function parseDefinition(name: string, input: unknown): ParsedService {
 function parseRoot(root: Setting): Omit<ParsedService, 'name'> {
   const owner = root.get('owner').asText(/^\P{Cc}{1,512}$/u, 'the name of an identity group');
   const place = parsePlace(root.get('runs_on'));
-  const [env, files] = [listEntries(root.get('env')), listEntries(root.get('files'))];
+  const env = listEntries(root.get('env'));
+  const files = listEntries(root.get('files'));
   const variables = parseServiceVariables(root);
   const listTexts = (key: string): readonly string[] =>
     root
       .get(key)
       .asOptionalList()
       .map((item) => item.asText());
-  const [whole, required] = [listTexts('env_from'), [...new Set(listTexts('require'))].sort()];
-  const [allow, rollout] = [listEntries(root.get('allow')), root.get('rollout').optional];
+  const whole = listTexts('env_from');
+  const required = [...new Set(listTexts('require'))].sort();
+  const allow = listEntries(root.get('allow'));
+  const rollout = root.get('rollout').optional;
   if (!('hosts' in place)) rollout?.fail('needs runs_on.hosts, because only agents take part in a rollout');
   requireDistinctFiles(env, files);
   const specs = files.length === 0 ? [] : parseFiles(root.get('files'), { hasSpiffe: true, hasTokenFile: true });

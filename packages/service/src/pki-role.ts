@@ -74,7 +74,8 @@ function narrowLifetime(named: JsonObject, { requests }: CertificateNeed): JsonO
 
 /** Returns the key types that a role accepts from an agent, with the cheapest first. */
 export function listAcceptedKeyTypes(role: JsonObject): readonly KeyType[] {
-  const [type, bits] = [role['key_type'] ?? 'rsa', Number(role['key_bits'] ?? 0)];
+  const type = role['key_type'] ?? 'rsa';
+  const bits = Number(role['key_bits'] ?? 0);
   return keyTypes.filter((keyType) => {
     const [family, size] = keyType.split('-');
     if (type === 'any') return family !== 'rsa' || Number(size) >= bits;

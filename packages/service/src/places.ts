@@ -46,7 +46,8 @@ export function parsePlace(place: Setting, syntax: PlaceSyntax = serviceSyntax):
   const [kind, ...others] = kinds.filter((key) => place.get(key).optional !== undefined);
   place.allowKeys([...kinds, 'mount']);
   if (kind === undefined || others.length > 0) return place.fail(`must have exactly one of ${kinds.join(', ')}`);
-  const [value, given] = [place.get(kind), place.get('mount').optional];
+  const value = place.get(kind);
+  const given = place.get('mount').optional;
   if (kind === 'hosts') {
     given?.fail('cannot be combined with hosts');
     const groups = value.asList().map((group) => group.asText(...syntax.hosts));

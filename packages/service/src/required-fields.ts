@@ -76,7 +76,8 @@ export function createLostFieldFinder({
     for (const field of remaining) lost.delete(toVariableName(field, prefix));
     return lost;
   };
-  const [plain, prefixed] = [indexLostVariables(undefined), indexLostVariables('_')];
+  const plain = indexLostVariables(undefined);
+  const prefixed = indexLostVariables('_');
   const all = [...removed.difference(mistaken)];
   return ({ fields, prefixes, requiresAll }, { env = {}, require = [] }) => {
     if (requiresAll && all.length > 0) return all;

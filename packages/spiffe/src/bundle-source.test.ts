@@ -15,7 +15,8 @@ import {
 import type { BundleSource } from './bundle-source.generated.ts';
 import { caExtensions, createTestTrustDomain, signTestSvid, type TestSvid } from './trust-domain.fixture.ts';
 
-const [first, second] = [createTestTrustDomain('other.org', 1), createTestTrustDomain('other.org', 2)];
+const first = createTestTrustDomain('other.org', 1);
+const second = createTestTrustDomain('other.org', 2);
 const webCertificate = signTestSvid('IP:127.0.0.1', first.root);
 const createCall = (network = unrestrictedNetwork) => ({
   network,
@@ -101,7 +102,8 @@ test.each([
 });
 
 test('a failed refresh keeps the old bundle, and an empty bundle withdraws every key', async () => {
-  let [status, body] = [200, first.bundle];
+  let status = 200;
+  let body = first.bundle;
   const call = createCall();
   const source = await update(web(await serve((_, response) => response.writeHead(status).end(body))), call);
   expect(source.refreshMs).toBe(call.now + 30_000);
@@ -115,7 +117,8 @@ test('a failed refresh keeps the old bundle, and an empty bundle withdraws every
       ...source,
       lastError: expect.stringMatching(/./),
     });
-  [status, body] = [200, '{"keys": []}'];
+  status = 200;
+  body = '{"keys": []}';
   expect(await refreshBundleSource(call, 'other.org', source)).toMatchObject({ bundle: '{"keys":[]}', lastError: '' });
 });
 

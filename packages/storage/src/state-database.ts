@@ -308,7 +308,8 @@ function isStorable(key: string): boolean {
  * stored key is that long. Shortening the end admits keys that follow the prefix, at which the caller must stop.
  */
 function getBounds(prefix: string, from: string): { readonly start: Buffer; readonly end: Buffer } {
-  const [first, given] = [Buffer.from(prefix), Buffer.from(from)];
+  const first = Buffer.from(prefix);
+  const given = Buffer.from(from);
   return {
     start: (given.compare(first) > 0 ? given : first).subarray(0, databaseKeyBytesMax + 1),
     // The byte 0xff never occurs in UTF-8.

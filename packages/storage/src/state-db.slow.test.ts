@@ -176,7 +176,12 @@ describe('applyEntry', () => {
     const state = await open(createDirectory());
     expect(() => apply(state, (writer) => writer.commit())).toThrow(/requires an open transaction/);
     expect(() => apply(state, (writer) => writer.rollback())).toThrow(/requires an open transaction/);
-    expect(() => apply(state, (writer) => (writer.begin(), writer.begin()))).toThrow(/is still open/);
+    expect(() =>
+      apply(state, (writer) => {
+        writer.begin();
+        return writer.begin();
+      }),
+    ).toThrow(/is still open/);
     expect(() => apply(state, (writer) => writer.begin())).toThrow(/unfinished transaction/);
   });
 
@@ -619,7 +624,9 @@ describe('snapshots', () => {
   it('are refused without space, and deleted when the space runs out', async () => {
     const from = await open(createDirectory());
     const snapshot = await meta(from);
-    const [directory, diskBudget, failures] = [createDirectory(), new DiskBudget(1000), [] as string[]];
+    const directory = createDirectory();
+    const diskBudget = new DiskBudget(1000);
+    const failures = [] as string[];
     const to = await open(directory, { diskBudget, onSnapshotFailure: (error) => failures.push(String(error)) });
     const first = { id: snapshot.id, offset: 0, ...(await readChunk(from, snapshot.id, 0))! };
     const setFreeBytes = (freeBytes: number): void => diskBudget.update([{ areas: ['state'], freeBytes }]);
@@ -642,7 +649,8 @@ describe('snapshots', () => {
     const from = await open(createDirectory());
     const failures: string[] = [];
     const to = await open(createDirectory(), { onSnapshotFailure: (error) => failures.push(String(error)) });
-    const [snapshot, own] = [await meta(from), await takeSnapshot(to)];
+    const snapshot = await meta(from);
+    const own = await takeSnapshot(to);
     await transferSnapshot(snapshot.id, from, to);
     expect(await install(to, snapshot)).toBe(true);
     expect(await readChunk(to, own.id, 0)).toBeUndefined();
@@ -816,7 +824,8 @@ describe('a replica', () => {
   });
 
   it('switches to an installed snapshot, and drops its cached values', async () => {
-    const [source, state] = [await open(createDirectory()), await open(createDirectory())];
+    const source = await open(createDirectory());
+    const state = await open(createDirectory());
     const { replica, deliver } = await attach(state);
     put(state, { a: 'old' });
     deliver();
@@ -836,7 +845,8 @@ describe('a replica', () => {
 });
 
 it('has the contents that an overlay of the same writes shows at each step', async () => {
-  const [before, after] = [await open(createDirectory()), await open(createDirectory())];
+  const before = await open(createDirectory());
+  const after = await open(createDirectory());
   // UTF-8 and UTF-16 order the last two characters differently.
   const name = fc.string({ unit: fc.constantFrom('a', '\uffee', '\u{1f511}'), minLength: 1, maxLength: 2 });
   const writes = fc.array(fc.tuple(name, fc.option(fc.string())));

@@ -68,7 +68,8 @@ export async function inspectCurrentDatabase(directory: string, clusterId: strin
   const { database, metadata } = await openDatabase(directory, number, clusterId);
   try {
     await using reader = new StateDatabase(database.path);
-    const [snapshot, limits] = [reader.snapshot(), { bytesMax: viewBlockBytes, recordsMax: viewBlockRecordsMax }];
+    const snapshot = reader.snapshot();
+    const limits = { bytesMax: viewBlockBytes, recordsMax: viewBlockRecordsMax };
     for (let afterKey: string | undefined = '\0'; afterKey !== undefined; )
       afterKey = snapshot.readRecords({ prefix: '', afterKey }, limits).at(-1)?.[0];
     return metadata;
@@ -94,7 +95,9 @@ export async function measureState(directory: string, blobGarbageBytes = 0): Pro
   const paths = (await listDatabaseNumbers(directory)).map((number) => getDatabaseDirectory(directory, number));
   let largest: StateSize = { bytes: 0, compactionBytes: 0 };
   for (const path of [...paths, quarantineDirectory(directory)]) {
-    let [bytes, tableBytes, blobBytes] = [0, 0, 0];
+    let bytes = 0;
+    let tableBytes = 0;
+    let blobBytes = 0;
     // RocksDB deletes files at any time. One call at a time leaves the thread pool free for the log's writes.
     for (const name of await readdir(path).catch(() => [])) {
       const size = (await stat(join(path, name)).catch(() => undefined))?.size ?? 0;

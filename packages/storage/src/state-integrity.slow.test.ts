@@ -132,10 +132,8 @@ describe('the incremental digest', () => {
 
   it('differs for another key, value or version, and under another cluster’s key', () => {
     const otherKeyring = createKeyring({ clusterId: 'c2', nowMs: 1, random });
-    const [own, other] = [
-      new StateRecordHasher(hashKey()),
-      new StateRecordHasher(otherKeyring.getStableKey('state-hash')),
-    ];
+    const own = new StateRecordHasher(hashKey());
+    const other = new StateRecordHasher(otherKeyring.getStableKey('state-hash'));
     const hashRecord = (
       hasher: StateRecordHasher,
       key: string,
@@ -226,7 +224,9 @@ describe('the incremental digest', () => {
     put(first, 'a', '1');
     await close(first);
     let old: Uint8Array | undefined;
-    await withRawDatabase(directory, async (database) => void (old = database.get('m/digest')));
+    await withRawDatabase(directory, async (database) => {
+      old = database.get('m/digest');
+    });
     const second = await open(directory);
     put(second, 'a', '2');
     await close(second);
@@ -367,7 +367,8 @@ describe('a snapshot', () => {
     for (let n = 0; n < 20; n++) put(first, `k${n}`, `v${n}`);
     await close(first);
     await withRawDatabase(directory, change);
-    const [reasons, failures] = [[] as string[], [] as string[]];
+    const reasons = [] as string[];
+    const failures = [] as string[];
     const state = await open(directory, {
       onCorruption: (found) => reasons.push(found),
       onSnapshotFailure: (error) => failures.push(String(error)),
@@ -384,11 +385,13 @@ describe('a snapshot', () => {
 
 describe('a corrupt state', () => {
   it('can be replaced by an older snapshot and stays valid after a restart', async () => {
-    const [directory, reasons] = [createDirectory(), [] as string[]];
-    const [good, bad] = [
-      await open(createDirectory()),
-      await open(directory, { onCorruption: (reason) => reasons.push(reason), onSnapshotFailure: () => undefined }),
-    ];
+    const directory = createDirectory();
+    const reasons = [] as string[];
+    const good = await open(createDirectory());
+    const bad = await open(directory, {
+      onCorruption: (reason) => reasons.push(reason),
+      onSnapshotFailure: () => undefined,
+    });
     for (const state of [good, bad]) put(state, 'a', '1');
     const meta = await takeSnapshot(good);
     put(bad, 'a', '2');

@@ -107,7 +107,8 @@ export class StateIntegrityTracker {
 
   /** Returns the keys for a scan in another thread, or undefined while the node is sealed. */
   exportKeys(): DigestKeys | undefined {
-    const [sealer, hashKey] = [this.#options.values(), this.#options.hashKey()];
+    const sealer = this.#options.values();
+    const hashKey = this.#options.hashKey();
     return sealer === undefined || hashKey === undefined ? undefined : { values: sealer.exportKeys(), hashKey };
   }
 

@@ -42,7 +42,9 @@ const keyring = new Keyring('c1', [{ version: 1, key: new Secret(Buffer.alloc(32
 const sealer = new RecordSealer({ keyring, use: 'state', random: createPooledRandom() });
 
 /** The keys form groups that interleave. One group is written for a while, so that no later write hides a wrong value. */
-const [groupCount, keysPerGroup, entriesPerGroup] = [8, 100, 125];
+const groupCount = 8;
+const keysPerGroup = 100;
+const entriesPerGroup = 125;
 const formatKey = (kind: string, number: number): string => `${kind}/${String(number).padStart(3, '0')}`;
 const allKeys = ['large', 'small'].flatMap((kind) =>
   Array.from({ length: groupCount * keysPerGroup }, (_, number) => formatKey(kind, number)),
@@ -86,7 +88,8 @@ function checkReads(state: StateDb, model: Model, keys: readonly string[]): void
   const mount = state.mountState(kv);
   for (const key of keys) {
     const value = mount.get(key);
-    const [found, expected] = [value && parseCell(mount.version(key), value), model.get(key)];
+    const found = value && parseCell(mount.version(key), value);
+    const expected = model.get(key);
     assert.deepEqual(found, expected, `get(${key}) returned [${found?.join()}] instead of [${expected?.join()}]`);
   }
 }

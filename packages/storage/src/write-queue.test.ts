@@ -41,7 +41,9 @@ describe('WriteQueue', () => {
     await database.close();
     queue.add(LogIndex(1), write('s/a', '1'), undefined);
     let resolvedCount = 0;
-    const onResolved = (): void => void resolvedCount++;
+    const onResolved = (): void => {
+      resolvedCount++;
+    };
     void queue.flush().then(onResolved);
     void queue.sync().then(onResolved);
     expect(await fatal).toMatchObject({ code: 'internal' });

@@ -5,8 +5,10 @@ const layoutElement =
 
 /** Formats a date in UTC using a Go layout, whose reference time is Monday, 2 January 2006, 15:04:05. */
 export function formatGoTime(layout: string, date: Date): string {
-  const [month = '', weekday = ''] = [months[date.getUTCMonth()], weekdays[date.getUTCDay()]];
-  const [year, hours] = [date.getUTCFullYear(), date.getUTCHours()];
+  const month = months[date.getUTCMonth()] ?? '';
+  const weekday = weekdays[date.getUTCDay()] ?? '';
+  const year = date.getUTCFullYear();
+  const hours = date.getUTCHours();
   const names: { readonly [element: string]: string } = {
     January: month,
     Jan: month.slice(0, 3),

@@ -26,7 +26,10 @@ export function formatPrintf(format: string, values: readonly Value[]): string {
     const [flags = '', width = '', precision, index, verb = ''] = groups;
     if (verb === '%') return '%';
     const sizes = { width: readSize(width), precision: precision === undefined ? undefined : readSize(precision) };
-    if (index !== undefined) [next, isIndexed] = [Number(index) - 1, true];
+    if (index !== undefined) {
+      next = Number(index) - 1;
+      isIndexed = true;
+    }
     return formatDirective(takeValue(), { flags, verb, ...sizes });
   });
   return isIndexed || next === values.length ? text : throwTemplateError('printf has more values than its format');

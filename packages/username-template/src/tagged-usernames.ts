@@ -43,7 +43,8 @@ export function usernameHasValidHmacTag(key: Uint8Array, username: string): bool
     Array.from({ length: run.length - usernameHmacTagLength + 1 }, (_, offset) =>
       run.slice(offset, offset + usernameHmacTagLength),
     ).some((block) => {
-      const [randomPart, tag] = [block.slice(0, -tagLength), block.slice(-tagLength)];
+      const randomPart = block.slice(0, -tagLength);
+      const tag = block.slice(-tagLength);
       return computeTag(key, randomPart).toLowerCase() === tag.toLowerCase();
     }),
   );

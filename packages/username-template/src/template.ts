@@ -103,7 +103,8 @@ function parseThroughEnd(input: Input): readonly TemplateNode[] {
 /** Consumes all tokens or, within parentheses (`depth` above 0), those through the closing parenthesis. */
 function parsePipeline(tokens: Token[], depth: number): Pipeline {
   if (depth > templateDepthMax) throwTemplateError('parentheses are nested too deeply');
-  const [name, operator] = [getSymbol(tokens[0]), getSymbol(tokens[1])];
+  const name = getSymbol(tokens[0]);
+  const operator = getSymbol(tokens[1]);
   const hasVariable = /^\$\w*$/.test(name) && (operator === ':=' || operator === '=');
   if (hasVariable) tokens.splice(0, 2);
   const commands: [Term, ...Term[]][] = [];

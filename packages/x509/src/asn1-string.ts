@@ -1,7 +1,8 @@
 import { isUtf8 } from 'node:buffer';
 import type { DerElement } from './der-reader.ts';
 
-const [utf8String, bmpString] = [0x0c, 0x1e];
+const utf8String = 0x0c;
+const bmpString = 0x1e;
 /** NumericString, PrintableString, T61String, IA5String and VisibleString. */
 const singleByteStrings: readonly number[] = [0x12, 0x13, 0x14, 0x16, 0x1a];
 

@@ -23,8 +23,10 @@ const toBigInt = (text?: string): bigint => BigInt(`0x0${decodeBase64Url(text).t
 
 function isConsistentRsaKey(key: KeyObject): boolean {
   const jwk = key.export({ format: 'jwk' });
-  const [n, e] = [toBigInt(jwk.n), toBigInt(jwk.e)];
-  const [p, q] = [toBigInt(jwk.p), toBigInt(jwk.q)];
+  const n = toBigInt(jwk.n);
+  const e = toBigInt(jwk.e);
+  const p = toBigInt(jwk.p);
+  const q = toBigInt(jwk.q);
   const invertsE = (exponent: string | undefined, prime: bigint): boolean =>
     (e * toBigInt(exponent)) % (prime - 1n) === 1n;
   if (p * q !== n || (q * toBigInt(jwk.qi)) % p !== 1n) return false;

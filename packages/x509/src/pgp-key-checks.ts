@@ -51,7 +51,8 @@ function checkPackets([primary, ...rest]: readonly Packet[], field: string): voi
  * they either have a fixed size or are never used by OpenPGP.js (DSA, ElGamal).
  */
 function checkKeyPacket({ tag, body }: Packet, field: string): number {
-  const [version, algorithm] = [body.readUInt8(0), body.readUInt8(5)];
+  const version = body.readUInt8(0);
+  const algorithm = body.readUInt8(5);
   const isPrimary = tag === tags.publicKey;
   if (isPrimary && version !== 4 && version !== 6) throw fieldError(field, 'must be public keys of version 4 or 6');
   const key = body.subarray(version === 4 ? 6 : 10);
@@ -112,7 +113,8 @@ function splitPackets(bytes: Buffer, field: string): readonly Packet[] {
  * may use.
  */
 function readHeader(bytes: Buffer): { readonly tag: number; readonly start: number; readonly length: number } {
-  const [first, second] = [bytes.readUInt8(0), bytes.readUInt8(1)];
+  const first = bytes.readUInt8(0);
+  const second = bytes.readUInt8(1);
   if (first >= 0xc0) {
     const tag = first & 0x3f;
     if (second < 192) return { tag, start: 2, length: second };

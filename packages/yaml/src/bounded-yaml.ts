@@ -121,7 +121,8 @@ class AliasResolver {
   }
 
   #resolveCollection(node: YAMLMap | YAMLSeq): ResolvedNode {
-    let [length, depth] = [yamlNodeLength, 1];
+    let length = yamlNodeLength;
+    let depth = 1;
     const resolveChild = (child: unknown): unknown => {
       const resolved = this.resolve(child);
       length += resolved.length;

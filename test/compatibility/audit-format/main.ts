@@ -51,7 +51,8 @@ console.log(`${counts.passed} passed, ${counts.failed} failed`);
 process.exitCode = counts.failed === 0 ? 0 : 1;
 
 async function compare(reference: AuditedServerOptions, send: (server: AuditedServer) => Promise<void>): Promise<void> {
-  const [ours, theirs] = [new AuditedServer(lockstep), new AuditedServer(reference)];
+  const ours = new AuditedServer(lockstep);
+  const theirs = new AuditedServer(reference);
   await Promise.all([send(ours), send(theirs)]);
   for (const [request, expected] of theirs.entries) {
     const actual = ours.entries.get(request) ?? new Map<string, string>();

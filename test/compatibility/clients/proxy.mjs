@@ -15,7 +15,8 @@ const config = {
 
 /** Sends a request twice and returns the body. The second response must come from the cache. */
 async function cached(request) {
-  const [first, second] = [await request(), await request()];
+  const first = await request();
+  const second = await request();
   assert.deepEqual([first.status, first.headers['x-cache'], second.headers['x-cache']], [200, 'MISS', 'HIT']);
   assert.deepEqual(second.body, first.body);
   return first.body;

@@ -26,7 +26,9 @@ const { values } = parseArgs({
     without: { type: 'string', multiple: true, default: [] },
   },
 });
-const [firstSeed, seedCount, stepCount] = [Number(values.seed), Number(values.seeds), Number(values.steps)];
+const firstSeed = Number(values.seed);
+const seedCount = Number(values.seeds);
+const stepCount = Number(values.steps);
 assert([firstSeed, seedCount, stepCount].every(Number.isSafeInteger), '--seed, --seeds and --steps must be integers');
 assert(
   values.without.every((name) => steps.some((step) => step.name === name)),

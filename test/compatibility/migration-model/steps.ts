@@ -54,14 +54,16 @@ function pickSwitch(run: Run): string {
 }
 
 async function changeObject({ random }: Run, log: Log, model: ContentsModel): Promise<undefined> {
-  const [server, name] = [random.chance(0.7) ? 'cluster' : 'source', random.pick(objectNames)] as const;
+  const server = random.chance(0.7) ? 'cluster' : 'source';
+  const name = random.pick(objectNames);
   const value = random.chance(0.4) ? undefined : 200 + random.below(100_000);
   log(`${server}: ${value === undefined ? 'delete' : `write ${value} to`} ${name} in ${model.mount.path}`);
   await model.change(server, name, value);
 }
 
 async function changePolicy({ random, policies }: Run, log: Log): Promise<undefined> {
-  const [server, policy] = [random.chance(0.5) ? 'cluster' : 'source', random.pick(policies)] as const;
+  const server = random.chance(0.5) ? 'cluster' : 'source';
+  const policy = random.pick(policies);
   const grants = random.chance(0.5) ? undefined : probePaths.filter(() => random.chance(0.5));
   log(`${server}: ${grants === undefined ? 'delete' : `grant [${grants.join(', ')}] in`} the policy ${policy.name}`);
   await policy.change(server, grants);
@@ -99,7 +101,8 @@ function killCommand(run: Run, log: Log): Promise<Findings> {
 async function switchDuringImport(run: Run, log: Log): Promise<Findings> {
   // The pause may not be reached, so its choices must not affect those of later steps.
   const inner = { ...run, random: run.random.fork() };
-  const [at, model] = [1 + run.random.below(requestsPerImport), run.random.pick(run.mounts)];
+  const at = 1 + run.random.below(requestsPerImport);
+  const model = run.random.pick(run.mounts);
   log(`pause the next command at its request ${at}`);
   let switched: Findings;
   const action = async (): Promise<void> => {

@@ -27,7 +27,8 @@ export class MigrationClient {
     this.#token = String(
       getJsonField(await this.#request('POST', 'auth/approle/login', credentials), 'auth', 'client_token'),
     );
-    const [counter, plain] = [`secret/data/live/${name}/counter`, `plain/live/${name}`];
+    const counter = `secret/data/live/${name}/counter`;
+    const plain = `plain/live/${name}`;
     for (let n = 1; !signal.aborted; n++) {
       // Write with check-and-set to detect whether the migration lost or duplicated a secret version.
       await this.#write(counter, n, { data: { n }, options: { cas: n - 1 } });

@@ -12,7 +12,10 @@ import { repositoryRoot } from '../../../scripts/source-tree.ts';
 import { getJsonField, MigrationClient } from './client.ts';
 
 const { values } = parseArgs({ options: { secrets: { type: 'string', default: '10000' } } });
-const [secrets, policies, roles, parallel] = [Number(values.secrets), 100, 20, 32];
+const secrets = Number(values.secrets);
+const policies = 100;
+const roles = 20;
+const parallel = 32;
 const secretPath = (n: number): string => `secret/data/team-${n % policies}/app-${n}`;
 
 await main();

@@ -132,7 +132,8 @@ interface IssuedPair {
 
 async function issuePair(api: VaultApi, mount: string): Promise<IssuedPair> {
   const issue = (): Promise<ResponseFields> => api.write(`${mount}/issue/web`, { common_name: 'web.example.com' });
-  const [valid, revoked] = [await issue(), await issue()];
+  const valid = await issue();
+  const revoked = await issue();
   await api.write(`${mount}/revoke`, { serial_number: revoked.text('serial_number') });
   return { mount, valid, revoked };
 }
@@ -150,7 +151,8 @@ async function checkRevoked(api: VaultApi, issued: ResponseFields, roots: string
 
 /** Verifies a certificate with the CRLs that it and its CAs name. The offline root publishes none. */
 async function verifyWithCrls(api: VaultApi, issued: ResponseFields, roots: string): Promise<void> {
-  const [leaf, chain] = [issued.text('certificate'), getChain(issued)];
+  const leaf = issued.text('certificate');
+  const chain = getChain(issued);
   const crls: string[] = [];
   for (const pem of [leaf, ...chain]) {
     const url = /URI:(\S+)/.exec(await openssl('x509 -in pem -noout -ext crlDistributionPoints', { pem }))?.[1];

@@ -36,7 +36,8 @@ export async function compareResource(
   let initial = await reset();
   const error = initial[0].error ?? initial[1].error;
   if (error !== undefined) return { fieldCount: 0, skipped: [`any field (${error})`], found: [] };
-  const [skipped, found]: [string[], string[]] = [[], []];
+  const skipped: string[] = [];
+  const found: string[] = [];
   for (const field of resource.fields) {
     const result = await compareField(pair, resource, field);
     if (typeof result === 'string') skipped.push(`${field.name} (${result})`);

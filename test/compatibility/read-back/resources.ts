@@ -131,7 +131,8 @@ export function listResources(routes: readonly Route[], fixture: Fixture): reado
 function locateResource(route: Route, fixture: Fixture, form: Form): Omit<Resource, 'route' | 'method' | 'fields'> {
   const { template, methods } = route;
   const isImmutable = immutableRoutes.test(template);
-  const [old, created] = [fillPath(route, fixture, 'old'), fillPath(route, fixture, 'new')];
+  const old = fillPath(route, fixture, 'old');
+  const created = fillPath(route, fixture, 'new');
   const path = form.id === undefined ? (isImmutable ? created : old) : old.replace(/[^/]+$/, form.id);
   const canCreate = path === old && old !== created && methods.includes('DELETE') && template.endsWith('}');
   const body = Object.entries({ ...buildBody(route, fixture), ...form.body });

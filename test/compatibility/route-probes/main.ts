@@ -58,7 +58,8 @@ interface Pair {
 }
 
 function parseOptions(): { all?: boolean; route?: string; sabotage?: string; verbose?: boolean } {
-  const [flag, text] = [{ type: 'boolean' }, { type: 'string' }] as const;
+  const flag = { type: 'boolean' } as const;
+  const text = { type: 'string' } as const;
   try {
     const { values } = parseArgs({ options: { all: flag, route: text, sabotage: text, verbose: flag, help: flag } });
     if (values.sabotage !== undefined && !fixes.includes(values.sabotage))
@@ -117,7 +118,8 @@ function listReads(routes: readonly Route[], fixture: Fixture): readonly string[
   const paths = routes.flatMap((route) => {
     const { template, methods } = route;
     if (unstableReads.test(template)) return [];
-    const [old, created] = [fillPath(route, fixture, 'old'), fillPath(route, fixture, 'new')];
+    const old = fillPath(route, fixture, 'old');
+    const created = fillPath(route, fixture, 'new');
     const isObject = methods.includes('GET') && (methods.includes('POST') || methods.includes('DELETE'));
     return [
       ...(methods.includes('LIST') ? [`${old}?list=true`] : []),

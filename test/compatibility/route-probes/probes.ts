@@ -46,7 +46,8 @@ export const disruptivePaths: RegExp = /^sys\/(?:seal|step-down|rekey|rotate|gen
 /** Generates the probes of one route, for an existing and for a new object. */
 export function generateProbes(route: Route, options: ProbeOptions): readonly Probe[] {
   const { fixture, isShared, isExhaustive } = options;
-  const [old, created] = [fillPath(route, fixture, 'old'), fillPath(route, fixture, 'new')];
+  const old = fillPath(route, fixture, 'old');
+  const created = fillPath(route, fixture, 'new');
   const body = buildBody(route, fixture);
   const hasFields = isShared && route.methods.includes('POST') && !disruptivePaths.test(old);
   return [...new Set([old, created])].flatMap((ownPath) => {

@@ -31,7 +31,8 @@ const directory = cleanup.adopt(createTemporaryFolder('lockstep-workloads-'), (f
 await configure();
 await startWorkloads();
 
-const [own, all] = [join(directory, 'own'), join(directory, 'all')];
+const own = join(directory, 'own');
+const all = join(directory, 'all');
 const config = buildEnvoyConfig(join(directory, 'envoy/socket'), { ROOTCA: own, ALL: all });
 const options = '--concurrency 1 --disable-hot-restart --log-level info --config-yaml'.split(' ');
 const envoy = spawn('envoy', [...options, JSON.stringify(config)], { stdio: ['ignore', 'ignore', 'pipe'] });

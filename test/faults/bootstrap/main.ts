@@ -30,7 +30,8 @@ const killSteps = [
   '"identity/entity/name/mia"',
   '"apps/web/db"',
 ];
-const [timeoutMs, pollIntervalMs] = [600_000, 200];
+const timeoutMs = 600_000;
+const pollIntervalMs = 200;
 const folder = mkdtempSync(join(tmpdir(), 'lockstep-one-file-'));
 const caFile = join(folder, 'node-1/identity/ca.pem');
 const password = randomBytes(16).toString('hex');

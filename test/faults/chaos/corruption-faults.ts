@@ -34,7 +34,8 @@ async function corruptFile(
   const node = pickRandom(harness.nodes, harness.random);
   await harness.stop(node);
   const home = node.folder;
-  const [data, backup] = [join(home, 'data'), join(home, 'data.kept')];
+  const data = join(home, 'data');
+  const backup = join(home, 'data.kept');
   cpSync(data, backup, { recursive: true, preserveTimestamps: true });
   const file = pickRandom(findFiles(join(home, options.folder), options.files), harness.random);
   options.change(file, harness.random);

@@ -5,12 +5,14 @@ import { pause, pickRandom } from '../../support/wait.ts';
 /** Fraction of faults that target the leader. The rest target a random node. */
 const leaderShare = 0.7;
 /** Maximum time between kills, and maximum time that a killed node stays down. Each is about as long as an election. */
-const [betweenMsMax, deadMsMax] = [2_000, 3_000];
+const betweenMsMax = 2_000;
+const deadMsMax = 3_000;
 /**
  * 40% of the faults pause a node instead of killing it. A pause lasts up to 12 s, long enough for a database credential
  * request to time out.
  */
-const [pausedShare, pausedMsMax] = [0.4, 12_000];
+const pausedShare = 0.4;
+const pausedMsMax = 12_000;
 
 export interface KillCounts {
   readonly kills: number;
@@ -30,7 +32,8 @@ export async function killOrPauseRandomNodes(
   },
 ): Promise<KillCounts> {
   const { isDone, random, progress, report } = options;
-  let [kills, leaders] = [0, 0];
+  let kills = 0;
+  let leaders = 0;
   while (!isDone(kills)) {
     await pause(random() * betweenMsMax);
     const leader = await cluster.waitForLeader();

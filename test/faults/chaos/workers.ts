@@ -15,7 +15,8 @@ export interface Workloads {
 }
 
 export function createWorkloads(random: () => number): Workloads {
-  const [registers, certificates] = [new KvRegisterWorkload(random), new CertificateWorkload()];
+  const registers = new KvRegisterWorkload(random);
+  const certificates = new CertificateWorkload();
   return { registers, certificates, grants: new AccessRevocationWorkload(random) };
 }
 

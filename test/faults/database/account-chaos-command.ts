@@ -39,7 +39,8 @@ function readOptions(args: readonly string[]): { kills: number; seed: number; ke
       args: [...args],
       options: { kills: { type: 'string' }, seed: { type: 'string' }, keep: { type: 'boolean' } },
     });
-    const [kills, seed] = [Number(values.kills ?? 20), Number(values.seed ?? Date.now() % 2 ** 31)];
+    const kills = Number(values.kills ?? 20);
+    const seed = Number(values.seed ?? Date.now() % 2 ** 31);
     if (!Number.isSafeInteger(kills) || kills < 1 || kills > 100_000) return '--kills must be from 1 to 100000';
     if (!Number.isSafeInteger(seed) || seed < 0) return '--seed must be a whole number, not negative';
     return { kills, seed, keep: values.keep === true };

@@ -20,7 +20,8 @@ Both tests need Linux and root. They run in their own network and mount namespac
 
 function readArguments() {
   try {
-    const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
+    const text = { type: 'string' } as const;
+    const flag = { type: 'boolean' } as const;
     const { values } = parseArgs({
       options: { faults: text, role: text, seed: text, clients: text, resize: flag, unshared: flag, help: flag },
     });

@@ -46,10 +46,13 @@ async function measureFlood(
     await serving;
     flood.stop();
   }
-  const [peaks, served] = [await watched, await serving];
+  const peaks = await watched;
+  const served = await serving;
   const after = await Promise.all(cluster.nodes.map((node) => sampleNodeMetrics(cluster, node)));
   const nodes = cluster.nodes.flatMap((node, at) => {
-    const [first, last, megabytes] = [before[at], after[at], peaks[at]];
+    const first = before[at];
+    const last = after[at];
+    const megabytes = peaks[at];
     return first && last && megabytes !== undefined ? [{ node, first, last, peakMegabytes: megabytes }] : [];
   });
   return { nodes, served };

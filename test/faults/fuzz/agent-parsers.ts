@@ -75,7 +75,8 @@ export function fuzzAgentParsers(
 ): FuzzOutcome {
   const failures: string[] = [];
   const untilMs = performance.now() + seconds * 1000;
-  let [sent, longestMs] = [0, 0];
+  let sent = 0;
+  let longestMs = 0;
   while (performance.now() < untilMs) {
     const generator = new FuzzGenerator(seed, ++sent);
     const { parse, length, frames, pieces } = generator.pick(targets);

@@ -114,7 +114,8 @@ async function deliver(context: AgentContext, folder: string, attributes: Attrib
       login: { kind: 'own', login: { method: 'approle', mount: 'pods', roleId: () => 'pods' } },
     });
   };
-  const [hostile, neighbor] = [start(attributes), start(repeatFile(1, 'from: apps/pair, format: pkcs12'))];
+  const hostile = start(attributes);
+  const neighbor = start(repeatFile(1, 'from: apps/pair, format: pkcs12'));
   const findResult = (): string | undefined => {
     const { isReady, items } = hostile.status();
     return isReady ? 'ready' : items.find(({ error }) => error !== undefined)?.error;
@@ -127,7 +128,8 @@ async function deliver(context: AgentContext, folder: string, attributes: Attrib
 
 /** Returns a function that stops the probe, and returns the most CPU time of one event loop turn, in milliseconds. */
 function startStallProbe(): () => number {
-  let [previousMs, longestMs] = [readOwnThreadCpuMs(), 0];
+  let previousMs = readOwnThreadCpuMs();
+  let longestMs = 0;
   const sample = (): void => {
     longestMs = Math.max(longestMs, readOwnThreadCpuMs() - previousMs);
     previousMs = readOwnThreadCpuMs();

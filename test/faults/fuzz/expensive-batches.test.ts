@@ -76,7 +76,9 @@ test("a tenant's moves beyond its quota cause no election, and other clients can
 
 describe('a node does not stall', () => {
   let cluster: TestCluster;
-  beforeAll(async () => void (cluster = await startCluster(1)));
+  beforeAll(async () => {
+    cluster = await startCluster(1);
+  });
   afterAll(() => cluster.close());
   const write = (path: string, body = {}) => cluster.first.data('POST', `team/${path}`, body);
   const send = (method: string, path: string, body?: BatchedRequest['body'], token?: string) =>

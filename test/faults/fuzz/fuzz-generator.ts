@@ -39,7 +39,9 @@ export class FuzzGenerator {
     for (let left = this.integerBelow(4); left > 0 && changed.length > 0; left -= 1) {
       const at = this.integerBelow(changed.length);
       const end = Math.min(changed.length, at + 1 + this.integerBelow(12));
-      const [before, piece, after] = [changed.subarray(0, at), changed.subarray(at, end), changed.subarray(end)];
+      const before = changed.subarray(0, at);
+      const piece = changed.subarray(at, end);
+      const after = changed.subarray(end);
       const replacement = this.pick([
         () => Buffer.alloc(0),
         () => Buffer.concat([piece, piece]),

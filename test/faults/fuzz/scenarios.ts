@@ -122,7 +122,8 @@ async function identityTemplates(client: ScenarioClient): Promise<void> {
   const policies = await writePolicies(client, ['path "*" { policy = "write" }', ...times(4, rules)]);
   await client.write('auth/userpass/users/templates', { password: 'p', token_policies: policies.slice(0, 1) });
   const login = await client.write('auth/userpass/login/templates', { password: 'p' });
-  const [token, entity] = [String(login['client_token']), `identity/entity/id/${String(login['entity_id'])}`];
+  const token = String(login['client_token']);
+  const entity = `identity/entity/id/${String(login['entity_id'])}`;
   await client.write(entity, { metadata: mapOf(64, '+/'.repeat(256)) });
   await client.write('identity/oidc/key/templates', { algorithm: 'ES256', allowed_client_ids: '*' });
   const template = `{"a":[${times(140, () => '{{identity.entity.metadata}}').join()}]}`;

@@ -24,7 +24,8 @@ function fail(message: string): never {
 
 function readArguments() {
   try {
-    const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
+    const text = { type: 'string' } as const;
+    const flag = { type: 'boolean' } as const;
     const { values } = parseArgs({
       options: { size: text, outage: text, cache: text, 'low-space': flag, unshared: flag, help: flag },
     });

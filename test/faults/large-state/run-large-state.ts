@@ -131,7 +131,8 @@ async function takeBackup(run: Run): Promise<Backup> {
   const firstMs = await measureFirstBytesMs(run, leader);
   report(`  the first MiB arrived after ${Math.round(firstMs)} ms`);
   recordFigure('first MiB of a backup (ms)', firstMs);
-  const [file, begunMs] = [join(cluster.directory, 'backup.snapshot'), performance.now()];
+  const file = join(cluster.directory, 'backup.snapshot');
+  const begunMs = performance.now();
   await runCli(run, leader, 'snapshot', 'save', file);
   report(`  saved ${Math.round(statSync(file).size / MiB)} MiB in ${formatDuration(run, begunMs)}`);
   return { file, begunMs, endedMs: performance.now() };
@@ -205,7 +206,8 @@ async function killLeaderDuringTransfer(run: Run): Promise<void> {
   await waitForTransfer(run, 'the transfer to start', () => readReceivedBytes() > bytes / 4, transferPollIntervalMs);
   // Pause the receiver, so that the transfer cannot end before the leader does.
   node.process.pause();
-  const [receivedBytes, killedMs] = [readReceivedBytes(), performance.now()];
+  const receivedBytes = readReceivedBytes();
+  const killedMs = performance.now();
   const elected = steps.killLeader(leader);
   node.process.resume();
   await elected;

@@ -42,7 +42,8 @@ export async function runLowSpace(report: (line: string) => void): Promise<void>
   try {
     // Only the state's size matters here, and large records are copied faster.
     const seeded = await seedCluster(cluster, { stateBytes, secretBytes: 16 * 1024 });
-    const [second, third] = [await cluster.createNode('node-2'), await cluster.createNode('node-3')];
+    const second = await cluster.createNode('node-2');
+    const third = await cluster.createNode('node-3');
     for (const node of [second, third]) await invite(seeded, node);
     for (const node of [second, third]) await promote(seeded, node);
     load = new WriteWorkload([cluster.first, second]);

@@ -146,8 +146,10 @@ async function resetLog(dataDirectory: string, { clusterId, node }: NodeIdentity
 export async function scanSeededRecords(dataDirectory: string, mount: string): Promise<SeededRecords> {
   return await withDatabase(dataDirectory, async (database) => {
     const hash = createHash('sha256');
-    let [count, bytes] = [0, 0];
-    const [snapshot, prefix] = [database.snapshot(), mountPrefix(MountId(mount))];
+    let count = 0;
+    let bytes = 0;
+    const snapshot = database.snapshot();
+    const prefix = mountPrefix(MountId(mount));
     const read = (afterKey = prefix) =>
       snapshot.readRecords({ prefix, afterKey }, { bytesMax: entryBytes, recordsMax: 1_000 });
     for (let batch = read(); batch.length > 0; batch = read(batch.at(-1)?.[0])) {

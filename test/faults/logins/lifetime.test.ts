@@ -80,7 +80,9 @@ test.each<Case>([
 
 test('ends a child with its parent unless the child was orphaned', () => {
   const parent = issued();
-  const [child, released, unsure] = [issued(100, parent), issued(100, parent), issued(100, parent)];
+  const child = issued(100, parent);
+  const released = issued(100, parent);
+  const unsure = issued(100, parent);
   released.orphaned();
   unsure.maybeOrphaned();
   parent.revoked(span(5_000));

@@ -51,7 +51,8 @@ function readOptions(args: readonly string[]): Options | string {
         keep: { type: 'boolean' },
       },
     });
-    const [services, beginPerSecond] = [Number(values.services ?? 3_000), Number(values['per-second'] ?? 50)];
+    const services = Number(values.services ?? 3_000);
+    const beginPerSecond = Number(values['per-second'] ?? 50);
     const seed = Number(values.seed ?? Date.now() % 2 ** 31);
     if (!Number.isSafeInteger(services) || services < 1 || services > 1_000_000)
       return '--services must be from 1 to 1000000';

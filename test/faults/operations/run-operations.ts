@@ -95,7 +95,8 @@ export async function runOperatorProcedureTests({ packages, directory, report }:
  * fact version is raised to simulate the next release.
  */
 async function install(site: TestInfrastructure, packages: string): Promise<string> {
-  const [previous, current] = [join(site.directory, 'previous'), join(site.directory, 'current')];
+  const previous = join(site.directory, 'previous');
+  const current = join(site.directory, 'current');
   const machine = site.getMachine('node-1');
   for (const folder of [previous, current]) {
     machine.installation = folder;

@@ -59,14 +59,17 @@ export async function startTestInfrastructure(
     const name = `node-${index + 1}`;
     return new Machine({ name, folder: join(directory, name), ports, env });
   });
-  resources.defer(async () => void (await Promise.all(machines.map((machine) => machine.stop('SIGKILL')))));
+  resources.defer(async () => {
+    await Promise.all(machines.map((machine) => machine.stop('SIGKILL')));
+  });
   const getMachine = (name: string): Machine => machines.find((one) => one.name === name) ?? assert.fail(name);
   const control = await startNodeControlServer((name) => ({ process: getMachine(name) }));
   resources.defer(control.close);
   await openssl(directory, `req -x509 ${newKey} -keyout ca.key -out ca.pem -days 30 -subj /CN=site`);
   const nodes = machines.map(({ ports }) => ({ http: `127.0.0.1:${ports.http}`, grpc: `127.0.0.1:${ports.grpc}` }));
   const haproxy = resources.use(await startHaproxy({ mode: 'passthrough', directory, nodes }));
-  const [address, caFile] = [`https://${haproxy.http}`, join(directory, 'ca.pem')];
+  const address = `https://${haproxy.http}`;
+  const caFile = join(directory, 'ca.pem');
   const run = async (machine: Machine, script: string): Promise<string> => {
     const local = machine
       // `localize` must not rewrite remote paths (`host:/etc/…`), because the simulated `scp` resolves them. Insert an

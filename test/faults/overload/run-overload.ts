@@ -63,7 +63,8 @@ export async function runOverload(
   const before = await fetchNodeMetrics(cluster, leader);
   report(`  offering ${perSecond} requests per second for ${seconds} s`);
   const readCpuSeconds = (): number => readThreadCpuSeconds(leader.process.pid ?? 0).get('main') ?? Number.NaN;
-  const [cpuBefore, startMs] = [readCpuSeconds(), performance.now()];
+  const cpuBefore = readCpuSeconds();
+  const startMs = performance.now();
   const [load, other, health] = await Promise.all([
     sender.run({ perSecond, seconds }),
     bystander.run({ perSecond: 10, seconds }),

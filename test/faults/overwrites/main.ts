@@ -128,7 +128,8 @@ async function startBackup(node: TestNode): Promise<() => Promise<void>> {
   const headers = { 'X-Vault-Token': node.rootToken };
   const { status, body } = await fetch(`${node.http}/v1/sys/storage/raft/snapshot`, { headers });
   assert(status === 200 && body !== null, `${node.name} answered the request for a backup with ${status}`);
-  let [paidWrites, isSlow] = [load.acknowledgedCount, true];
+  let paidWrites = load.acknowledgedCount;
+  let isSlow = true;
   async function* throttle(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     for await (const chunk of chunks) {
       paidWrites += chunk.length / backupBytesPerWrite;

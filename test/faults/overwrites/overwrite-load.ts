@@ -44,9 +44,12 @@ export class OverwriteLoad {
   /** Changes each key of the round about seven times, and revokes tokens. */
   async runRound(round: number, nodes: readonly TestNode[]): Promise<void> {
     await this.#runClients(async (client, random) => {
-      const [paths, tokens]: [readonly string[], string[]] = [listPaths(client, round), []];
+      const paths: readonly string[] = listPaths(client, round);
+      const tokens: string[] = [];
       for (let count = 0; count < operationsPerClientRound; count++) {
-        const [node, path, choice] = [pickRandom(nodes, random), pickRandom(paths, random), random()];
+        const node = pickRandom(nodes, random);
+        const path = pickRandom(paths, random);
+        const choice = random();
         if (choice < 0.7) await this.#write(node, path, largeValueBytes);
         else if (choice < 0.8) await this.#write(node, path, smallValueBytes);
         else if (choice < 0.9) await this.#write(node, path, undefined);

@@ -7,7 +7,8 @@ type Post = (path: string, body?: Fields) => Promise<Fields>;
 
 /** Creates resources in each engine through one node and uses them through another, which may run a different build. */
 export async function exerciseEngines(nodes: { readonly maker: TestNode; readonly user: TestNode }): Promise<void> {
-  const [make, use] = [postTo(nodes.maker), postTo(nodes.user)];
+  const make = postTo(nodes.maker);
+  const use = postTo(nodes.user);
   const at = nodes.maker.name;
   for (const type of ['kv', 'pki', 'transit', 'ssh', 'totp']) await make(`sys/mounts/${at}/${type}`, { type });
   for (const type of ['approle', 'userpass']) await make(`sys/auth/${at}/${type}`, { type });

@@ -93,7 +93,8 @@ export class WriteWorkload {
 
   async #write(node: WriteTarget): Promise<void> {
     while (this.#isRunning) {
-      const [key, sentMs] = [`key-${this.#sent++}`, performance.now()];
+      const key = `key-${this.#sent++}`;
+      const sentMs = performance.now();
       const { status } = await node
         .call('POST', `secret/data/${this.#folder}/${key}`, {
           body: { data: { value: key } },

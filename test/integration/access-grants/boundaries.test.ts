@@ -51,7 +51,8 @@ test("a child namespace cannot take the room for its sibling's emergencies", asy
     return await createTeam(admin);
   };
   const tenant = await createNamespace('', 'shop');
-  const [busy, quiet] = [await createChild('busy'), await createChild('quiet')];
+  const busy = await createChild('busy');
+  const quiet = await createChild('quiet');
   const inner = await createNamespace('shop/busy/', 'inner');
   // Real requests would need 200 entities.
   const keys = Array.from({ length: 2_000 }, (_, at) => `access-request-open/${tenant}/${inner}/${at}`);

@@ -43,7 +43,8 @@ test("a database's client certificate and its logins end with the access grant o
   };
   const { mia, grant } = await createTeam(root, 'database/creds/tls');
   const id = await grant();
-  const [granted, stolen] = [await issue(mia), await issue(await root.enroll('thief'))];
+  const granted = await issue(mia);
+  const stolen = await issue(await root.enroll('thief'));
   const logins = [await granted.obtain('auth/cert/login'), await stolen.obtain('auth/cert/login')];
   await decide(mia, id, 'end');
   await root.block('entity:thief');
@@ -100,7 +101,8 @@ describe('a mount whose credentials have no links', () => {
   test("forwards no login with an access grant's JWT", async () => {
     const { mia, grant } = await createTeam(root, 'spiffe/*');
     const id = await grant();
-    const [standing, temporary] = [await root.mintJwt('orders'), await mia.mintJwt('orders')];
+    const standing = await root.mintJwt('orders');
+    const temporary = await mia.mintJwt('orders');
     const anonymous = root.with({ token: '' });
     await anonymous.ask('auth/old/login', { jwt: standing });
     for (const client of [anonymous, mia])

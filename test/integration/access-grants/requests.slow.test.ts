@@ -85,7 +85,8 @@ test('rejects invalid rules and requests', async () => {
 });
 
 test('an entity has at most ten open requests, which others cannot see and which lapse after a day', async () => {
-  const [{ lee, request }, other] = [await createTeam(root), await createTeam(root)];
+  const { lee, request } = await createTeam(root);
+  const other = await createTeam(root);
   const id = await request();
   await Promise.allSettled(Array.from({ length: 12 }, () => request()));
   expect([(await list(lee)).total, (await list(other.lee)).total]).toEqual([10, 0]);
@@ -127,7 +128,8 @@ test('nobody approves her own request, also not through a derived token or a tem
 test('an emergency applies at once, and is a condition until an approver reviews it', async () => {
   const { mia, lee, request, canRead } = await createTeam(root);
   const readConditions = (): Promise<unknown> => root.ask('sys/mount-conditions', undefined, 'data.conditions');
-  const [first, second] = [await request({ emergency: true }), await request({ emergency: true })];
+  const first = await request({ emergency: true });
+  const second = await request({ emergency: true });
   await decide(mia, first, 'end');
   expect(await canRead()).toBe(true);
   await decide(lee, second, 'deny');

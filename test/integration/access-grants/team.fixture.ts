@@ -37,7 +37,8 @@ export async function createTeam(root: Client, ...paths: readonly string[]): Pro
     await root.ask(`identity/group/name/${person}`, { member_entity_ids: [await client.lookUp('entity_id')] });
     return client;
   };
-  const [mia, lee] = [await enroll(`${name}-mia`), await enroll(`${name}-lee`)];
+  const mia = await enroll(`${name}-mia`);
+  const lee = await enroll(`${name}-lee`);
   await root.ask(`secret/data/${name}`, { data: { key: 'value' } });
   await root.ask(`sys/policy/${name}`, allow(`secret/data/${name}`, ...paths));
   await root.ask(`identity/group/name/${name}`, { policies: [name] });

@@ -199,7 +199,8 @@ describe('who can', () => {
 
   test("shows an ancestor's group only to that ancestor", async () => {
     const name = await createGroup(root, rule('shop/sys/hosts/*', 'update'));
-    const [all, own] = [await reportPath(root.in('shop')), await reportPath(admin)];
+    const all = await reportPath(root.in('shop'));
+    const own = await reportPath(admin);
     expect(findStep(all, name)).toBe('add a host that runs shop-orders');
     expect(JSON.stringify(own)).not.toMatch(/"namespace":"(other\/)?"/);
   });
@@ -345,7 +346,8 @@ test('outdated lists a host that has read the current version, while it reports 
     const { version, created_time } = Object((await admin.write(secret, { data: { key: 'c' } }))['data']);
     return `${version}:${Date.parse(created_time)}:secret/shop/orders`;
   };
-  const [earlier, current] = [await writeVersion(), await writeVersion()];
+  const earlier = await writeVersion();
+  const current = await writeVersion();
   await (await logInOnHost(host, 'web', 'shop-orders')).send('GET', secret);
   const isListed = async (retained: readonly string[], name = 'shop-orders') => {
     await sendReport(host, [{ name, retained }]);

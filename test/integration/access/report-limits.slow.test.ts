@@ -37,7 +37,8 @@ async function listImpact(api: NamespaceClient, path: string, fields?: JsonField
 
 test('destroying an old version concerns only the readers without a later one', async () => {
   const api = await createTenant('versions');
-  const [fast, slow] = [await api.addWorkload('fast', 'key'), await api.addWorkload('slow', 'key')];
+  const fast = await api.addWorkload('fast', 'key');
+  const slow = await api.addWorkload('slow', 'key');
   for (const reader of [fast, slow]) await reader.api.read('kv/data/key');
   await api.write('kv/data/key', { data: { key: 'new' } });
   await fast.api.read('kv/data/key');

@@ -110,7 +110,8 @@ function generatePolicy({ random }: World): { policy: string } {
 }
 
 function generateGroup({ random, entityIds, groupIds }: World, at: number): Record<string, string[]> {
-  const [entities, groups] = [pickSome(entityIds, random), pickSome(groupIds.slice(0, at), random)];
+  const entities = pickSome(entityIds, random);
+  const groups = pickSome(groupIds.slice(0, at), random);
   return { policies: pickSome(policies, random), member_entity_ids: entities, member_group_ids: groups };
 }
 
@@ -156,8 +157,10 @@ async function generateChange(world: World): Promise<ProposedChange> {
     path,
     fields,
   });
-  const [name, at] = [pick(...workloads), pick(0, 1, 2)];
-  const [entity, role] = [`identity/entity/id/${pick(...world.entityIds)}`, `auth/approle/role/${name}`];
+  const name = pick(...workloads);
+  const at = pick(0, 1, 2);
+  const entity = `identity/entity/id/${pick(...world.entityIds)}`;
+  const role = `auth/approle/role/${name}`;
   const policy = `${pick('', '', 'sub/')}sys/policies/acl/${pick(...policies)}`;
   if (random() < 0.8)
     return pick(
@@ -195,7 +198,8 @@ async function checkImpact(world: World): Promise<void> {
           ({ caller, capability, namespace, path }) =>
             `${caller.role?.name} ${capability} ${namespace.slice(api.path.length)}${path}`,
         );
-    const [now, later] = [listPredicted('denied'), listPredicted('denied', 'denied-at-next-login')];
+    const now = listPredicted('denied');
+    const later = listPredicted('denied', 'denied-at-next-login');
     const withOldTokens = await replay(world, allowed);
     await Promise.all(
       workloads.map(async (name) => {

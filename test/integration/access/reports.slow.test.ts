@@ -154,7 +154,8 @@ describe('path', () => {
   test('lists the readers of an older version, and the tokens that keep a policy that their role has lost', async () => {
     const api = await root.createChild('rotation', 'key');
     await api.writePolicy('key', rule('kv/data/key', 'read'));
-    const [fast, slow] = [await api.addWorkload('fast', 'key'), await api.addWorkload('slow', 'key')];
+    const fast = await api.addWorkload('fast', 'key');
+    const slow = await api.addWorkload('slow', 'key');
     for (const reader of [fast, slow]) await reader.api.read('kv/data/key');
     await api.write('kv/data/key', { data: { key: 'new' } });
     await api.write('auth/approle/role/fast', { token_policies: ['key', 'other'] });
@@ -457,7 +458,8 @@ test('unused separates what was not used from what was not recorded', async () =
   await shop.write('auth/approle/role/idle', { token_policies: ['guard', 'ordres'] });
   await shop.write('auth/approle/role/cron', { role_id: 'cron', token_type: 'batch' });
   const issue = (): Promise<Record<string, string>> => shop.write('auth/approle/role/cron/secret-id');
-  const [used, spare] = [await issue(), await issue()];
+  const used = await issue();
+  const spare = await issue();
   await shop.write('identity/entity/name/departed');
   await alice.api.read('kv/data/prod/old');
   await shop.write('ssh/roles/leased', { key_type: 'otp', default_user: 'app', cidr_list: '127.0.0.0/8' });

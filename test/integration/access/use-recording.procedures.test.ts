@@ -119,7 +119,8 @@ describe('three nodes, one with a request worker', () => {
 
   beforeAll(async () => {
     cluster = await TestCluster.create({ nodes: 3, workers: 0, hasKv: true });
-    [node, other] = [cluster.first, cluster.getNode(1)];
+    node = cluster.first;
+    other = cluster.getNode(1);
     node.configure({ request_workers: 1 });
     await cluster.start();
   });

@@ -132,7 +132,8 @@ test('a removal ends tokens and invitations, and a new user of that name inherit
   await accept('lee', await invite('lee', { policies: ['all'], groups: ['admins'] }));
   const lee = await logIn('lee');
   const tokens = [lee, await lee.obtain('auth/token/create'), await lee.obtain('auth/token/create', { type: 'batch' })];
-  const [sent, withdrawn] = [await invite('friend', {}, lee), await invite('withdrawn')];
+  const sent = await invite('friend', {}, lee);
+  const withdrawn = await invite('withdrawn');
   expect((await lee.send('sys/users/lee/remove', {})).text).toContain('another administrator');
   for (const name of ['LEE', 'withdrawn']) await root.ask(`sys/users/${name}/remove`, {});
   expect(await tryLogIn('lee', password)).toBe(400);
@@ -215,7 +216,8 @@ test('a removal revokes the tokens that an orphan token has created, but spares 
   const orphan = await (await root.hire('builder')).obtain('auth/token/create-orphan');
   const second = await orphan.obtain('auth/token/create-orphan');
   const batch = await second.obtain('auth/token/create-orphan', { type: 'batch' });
-  const [job, stored] = [await orphan.enroll('built'), await second.lookUp('accessor')];
+  const job = await orphan.enroll('built');
+  const stored = await second.lookUp('accessor');
   const login = await orphan.issueSecretId('built');
   const isStored = async () => (await root.send('auth/token/accessors?list=true')).text.includes(stored);
   expect(await isStored()).toBe(true);

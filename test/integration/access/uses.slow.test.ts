@@ -38,7 +38,8 @@ import { examineLostTransaction } from '@lockstep/server/features/cluster/region
 
 // The node's clock moves only when a test advances it, and the node writes nothing in the background.
 const folder = createTemporaryFolder('lockstep-uses-');
-const [minuteMs, dayMs] = [60_000, 86_400_000];
+const minuteMs = 60_000;
+const dayMs = 86_400_000;
 let node: RecordReplayNode;
 let rootToken: string;
 let flush: FlushMembers;
@@ -52,7 +53,9 @@ const write = (path: string, data: Data = {}): Promise<Reply> => send(rootToken,
 const listKeys = (): Promise<readonly string[]> => toArray(scanKeys(getUsesState(node.runtime), ''));
 
 beforeAll(async () => {
-  const [clusterId, staticKey, startMs] = ['uses', randomBytes(32), Date.now()];
+  const clusterId = 'uses';
+  const staticKey = randomBytes(32);
+  const startMs = Date.now();
   const seals = [
     { kind: 'auto', seal: createStaticSeal({ key: new Secret(Buffer.from(staticKey)), random: randomBytes }) },
   ] as const;
@@ -297,7 +300,8 @@ test("a flood of paths merges into its folder, outside the namespace's storage q
 });
 
 test('a full share causes a gap only for its tenant, and deleting the namespace removes its records', async () => {
-  const [noisy, quiet] = [await createNamespace('noisy'), await createNamespace('quiet')];
+  const noisy = await createNamespace('noisy');
+  const quiet = await createNamespace('quiet');
   await flush();
   const { uses } = node.runtime;
   for (let at = 0; at < 100; at++) uses.record(observe(`noisy-${at}`, 'sys/mounts', noisy));

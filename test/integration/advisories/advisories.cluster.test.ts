@@ -52,7 +52,9 @@ describe.each([
   ['the new leader after a failover', failOverOnce],
 ])('on %s', (_, findNode) => {
   // The failover must precede the concurrent cases, or each of them would kill a leader.
-  beforeAll(async () => void (await findNode()));
+  beforeAll(async () => {
+    await findNode();
+  });
   for (const { name, isExclusive, run, expected } of advisories)
     test(name, { concurrent: isExclusive !== true }, async () => {
       expect(await run(createAdvisoryTestClient(cluster, await findNode()))).toEqual(expected);

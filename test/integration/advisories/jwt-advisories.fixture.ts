@@ -62,10 +62,8 @@ export const jwtAdvisories: readonly AdvisoryTestCase[] = [
   {
     name: 'requires an audience that is bound to the role (CVE-2024-5798)',
     run: async (target) => {
-      const [bound, unbound] = [
-        await mountJwtAuth(target, { bound_audiences: 'lockstep' }),
-        await mountJwtAuth(target, {}),
-      ];
+      const bound = await mountJwtAuth(target, { bound_audiences: 'lockstep' });
+      const unbound = await mountJwtAuth(target, {});
       const audiences = ['lockstep', ['lockstep'], ['other', 'lockstep'], ['other'], [], { lockstep: 1 }, 'lock'];
       const canLogIn = async (logIn: typeof bound, aud: unknown): Promise<boolean> =>
         (await logIn(signJwt({}, { ...claims, aud }))) === 200;

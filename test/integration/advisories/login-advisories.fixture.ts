@@ -62,7 +62,8 @@ const roleAdvisories: readonly AdvisoryTestCase[] = [
   {
     name: 'prevents a role from destroying the secret IDs of another role (CVE-2023-24999)',
     run: async (target) => {
-      const [mine, other] = [await createRole(target), await createRole(target)];
+      const mine = await createRole(target);
+      const other = await createRole(target);
       const { secret_id } = other;
       const { secret_id_accessor } = await target.requestOk(
         'POST',
@@ -143,7 +144,9 @@ const passwordAdvisories: readonly AdvisoryTestCase[] = [
       for (const name of [...users, locked])
         await target.requestOk('POST', `auth/userpass/users/${name}`, { password: 'right' });
       for (let attempts = 0; attempts < defaultLockout.threshold; attempts++) await timeFailedLogin(target, locked);
-      const [known, unknown, lockedOut]: [FailedLogin[], FailedLogin[], FailedLogin[]] = [[], [], []];
+      const known: FailedLogin[] = [];
+      const unknown: FailedLogin[] = [];
+      const lockedOut: FailedLogin[] = [];
       // Interleave the attempts so that background load affects all three groups equally.
       for (let attempts = 1; attempts < defaultLockout.threshold; attempts++)
         for (const name of users) {

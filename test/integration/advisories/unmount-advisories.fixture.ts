@@ -24,7 +24,8 @@ async function mountWithLeases(
   target: AdvisoryTestClient,
   database: PostgresqlTestServer,
 ): Promise<readonly [string, string]> {
-  const [engine, method] = [target.uniqueName('database'), target.uniqueName('people')];
+  const engine = target.uniqueName('database');
+  const method = target.uniqueName('people');
   await target.requestOk('POST', `sys/mounts/${engine}`, { type: 'database' });
   await target.requestOk('POST', `${engine}/config/main`, {
     plugin_name: 'postgresql-database-plugin',

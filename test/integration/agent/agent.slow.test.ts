@@ -104,7 +104,8 @@ describe('the agent', () => {
     "never writes the host's token, and revokes its leases with a removed workload",
     'plain',
     async (machine) => {
-      const [kept, removed] = [await cluster.createRole('plain-kept'), await cluster.createRole('plain-removed')];
+      const kept = await cluster.createRole('plain-kept');
+      const removed = await cluster.createRole('plain-removed');
       await machine.start({ kept: { files: fromDatabase(kept) }, removed: { files: fromDatabase(removed) } });
       await machine.waitUntilReady('kept', 'removed');
       expect(readdirSync(machine.getPath('kept')).filter((name) => !name.startsWith('..'))).toEqual(['db.json']);
@@ -122,7 +123,8 @@ describe('the agent', () => {
     'reuses certificates, tokens and leases after a restart, also during an outage',
     'restart',
     async (machine) => {
-      const [own, host] = [await cluster.createRole('restart-own'), await cluster.createRole('restart-host')];
+      const own = await cluster.createRole('restart-own');
+      const host = await cluster.createRole('restart-host');
       const reloads = join(machine.folder, 'reloads');
       const files = {
         ...fromDatabase(own),
@@ -223,7 +225,8 @@ describe('the agent', () => {
     'keeps a replaced account until the reload command has succeeded and the delay has passed',
     'switch',
     async (machine) => {
-      const [old, next] = [await cluster.createRole('switch-old'), await cluster.createRole('switch-next')];
+      const old = await cluster.createRole('switch-old');
+      const next = await cluster.createRole('switch-next');
       const allowed = join(machine.folder, 'allowed');
       await machine.start({ orders: { spiffe, files: fromDatabase(old) } });
       await machine.waitUntilReady('orders');
@@ -248,7 +251,8 @@ describe('the agent', () => {
   itOnMachine('replaces a revoked token, and the account that ended with it', 'revoked', async (machine) => {
     await machine.start({ orders: { spiffe, files: fromDatabase(await cluster.createRole('revoked')) } });
     await machine.waitUntilReady('orders');
-    const [token, account] = [machine.read('orders/token'), machine.read('orders/db.json')];
+    const token = machine.read('orders/token');
+    const account = machine.read('orders/db.json');
     await cluster.write('auth/token/revoke', { token });
     await machine.waitFor(() => machine.read('orders/db.json') !== account);
     expect(await lookUpToken(machine.read('orders/token'))).toMatchObject({ kind: 'applied' });
@@ -421,7 +425,8 @@ describe('the agent', () => {
     const role = await cluster.createRole('regrouped');
     await machine.start({ orders: { spiffe, files: { key: { from: 'secret/shared/app', field: 'user' } } } });
     await machine.waitUntilReady('orders');
-    const [key, token] = [machine.read('orders/svid.key'), machine.read('orders/token')];
+    const key = machine.read('orders/svid.key');
+    const token = machine.read('orders/token');
     const orders = { spiffe, group: process.getgid?.() ?? 0, revocation_delay: 0 };
     await machine.reload({ orders: { ...orders, files: { key: { from: 'secret/denied', field: 'user' } } } });
     await machine.waitFor(() => machine.has('orders/svid.key') && machine.read('orders/svid.key') !== key);

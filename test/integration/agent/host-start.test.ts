@@ -41,7 +41,9 @@ afterAll(() => cluster.close());
 async function startRecorded(machine: HostMachine): Promise<readonly ClientRequest[]> {
   const inAgent = new AsyncLocalStorage<true>();
   const requests: ClientRequest[] = [];
-  const record = (message: unknown): void => void (inAgent.getStore() && requests.push(Object(message).request));
+  const record = (message: unknown): void => {
+    if (inAgent.getStore()) requests.push(Object(message).request);
+  };
   subscribe('http.client.request.created', record);
   onTestFinished(() => void unsubscribe('http.client.request.created', record));
   await inAgent.run(true, () => machine.startAgent());
@@ -95,7 +97,9 @@ test('a host starts ten services with five requests, over one connection beside 
 
 test('a steady host sends fewer than two requests in each refresh interval', async () => {
   await using host = await startMeasured('steady', { refresh_interval: '1s' });
-  const [before, offset, startMs] = [host.requests.length, cluster.node.audited.length, performance.now()];
+  const before = host.requests.length;
+  const offset = cluster.node.audited.length;
+  const startMs = performance.now();
   await waitUntil(() => listAudited(offset).filter((path) => path === 'sys/revalidate').length >= 5);
   expect(host.requests.length - before).toBeLessThan((2 * (performance.now() - startMs)) / 1_000);
 });

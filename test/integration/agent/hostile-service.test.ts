@@ -97,7 +97,8 @@ function serve(delivery: unknown, others: object = {}): number {
 }
 
 it('stays ready, and sends no delivery request before the time that an overloaded node names', async () => {
-  [overloads, deliveryTimesMs.length] = [2, 0];
+  overloads = 2;
+  deliveryTimesMs.length = 0;
   expect(
     await waitForService(machine, 'orders', (one) => getDefinitionError(one).includes('overloaded')),
   ).toMatchObject({ isReady: true });

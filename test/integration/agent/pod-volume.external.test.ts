@@ -63,7 +63,9 @@ async function startDriver(): Promise<void> {
   );
   cleanup.defer(driver.close);
   const isUnmounted = (): boolean => readdirSync(join(kubeletDirectory, 'plugins/csi/volumes')).length === 0;
-  cleanup.defer(async () => void (await waitUntil(isUnmounted)));
+  cleanup.defer(async () => {
+    await waitUntil(isUnmounted);
+  });
   // Kubelets before version 1.26 send the socket's path as the authority.
   const socket = join(kubeletDirectory, 'plugins_registry/csi.sock');
   kubelet = new Client(`unix://${socket}`, credentials.createInsecure(), { 'grpc.default_authority': socket });
@@ -93,8 +95,11 @@ async function mount(name: string, fsGroup: number | undefined, given = attribut
   mkdirSync(dirname(target), { recursive: true });
   const tokens = { lockstep: { token: await api.accounts.token('shop/db', { audience: 'lockstep', pod }) } };
   const context = Object.entries({ ...given, 'csi.storage.k8s.io/serviceAccount.tokens': JSON.stringify(tokens) });
-  cleanup.defer(async () => void (await call('NodeUnpublishVolume', field(2, target))));
-  const [capability, readOnly] = [field(5, field(2, field(3, String(fsGroup ?? '')))), Buffer.of(6 * 8, 1)];
+  cleanup.defer(async () => {
+    await call('NodeUnpublishVolume', field(2, target));
+  });
+  const capability = field(5, field(2, field(3, String(fsGroup ?? ''))));
+  const readOnly = Buffer.of(6 * 8, 1);
   const entries = context.map(([key, value]) => field(8, field(1, key), field(2, value)));
   await call('NodePublishVolume', field(4, target), capability, readOnly, ...entries);
   return target;
@@ -122,7 +127,8 @@ test("a volume belongs to the pod's fsGroup, and without one is readable by ever
 });
 
 test("a volume gives PostgreSQL its key, and psql an SVID that logs in as the pod's name", async () => {
-  const [server, client] = [await mount('db-0', nobody), await mount('db-1', nobody)];
+  const server = await mount('db-0', nobody);
+  const client = await mount('db-1', nobody);
   const { query, port, process: postgres } = cluster.postgresql;
   const files = { ssl_cert_file: 'tls.crt', ssl_key_file: 'tls.key', ssl_ca_file: 'bundle.pem' };
   for (const [name, file] of Object.entries(files)) await query(`ALTER SYSTEM SET ${name} = '${join(server, file)}'`);

@@ -111,7 +111,8 @@ it('follows the renewal and revocation of a lease in a file that cannot be rende
     files: { app: { sources, template: '{{ db.username }} {{ api.key }}' }, db: { from: role, format: 'json' } },
   };
   const machine = await startMachine('unrendered', orders);
-  const [app, db] = [findFile(machine, 'app'), findFile(machine, 'db')];
+  const app = findFile(machine, 'app');
+  const db = findFile(machine, 'db');
   // No version has had this field, so there is no last good value.
   orders.files.app.template = '{{ db.username }} {{ api.other }}';
 
@@ -175,12 +176,14 @@ it('continues with its saved token after the used secret ID is deleted', async (
 it('trusts a CA that is added to its file after the start, and no longer one that is removed', async () => {
   const machine = await createMachine('new-ca');
   const createIdentity = (name: string): { readonly key: Buffer; readonly cert: Buffer } => {
-    const [keyFile, certFile] = [join(machine.folder, `${name}.key`), join(machine.folder, `${name}.pem`)];
+    const keyFile = join(machine.folder, `${name}.key`);
+    const certFile = join(machine.folder, `${name}.pem`);
     const request = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=${name} -addext subjectAltName=IP:127.0.0.1`;
     execFileSync('openssl', [...request.split(' '), '-keyout', keyFile, '-out', certFile], { stdio: 'pipe' });
     return { key: readFileSync(keyFile), cert: readFileSync(certFile) };
   };
-  const [old, next] = [createIdentity('old'), createIdentity('next')];
+  const old = createIdentity('old');
+  const next = createIdentity('next');
   const sockets = new Set<TLSSocket>();
   const { hostname: host, port: nodePort } = new URL(cluster.node.http);
   const balancer = createServer(old, (socket) => {

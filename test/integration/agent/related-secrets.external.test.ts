@@ -25,7 +25,8 @@ type Program = Awaited<ReturnType<typeof prepare>>;
 
 async function prepare(mount: string) {
   const name = `app-${++programCount}`;
-  const [log, account] = [join(folder, name), await cluster.createRole(name)];
+  const log = join(folder, name);
+  const account = await cluster.createRole(name);
   const put = (secret: string, value: string) =>
     mount === 'flat'
       ? cluster.write(`flat/shop/${name}/${secret}`, { value })

@@ -82,7 +82,8 @@ describe('sys/revalidate', () => {
   });
 
   test("uses only the holder's permissions, and runs no handler", async () => {
-    const [path, role] = ['secret/data/shop/api', await cluster.createRole('unread')];
+    const path = 'secret/data/shop/api';
+    const role = await cluster.createRole('unread');
     const { etag } = await read(path);
     const reads = { [path]: etag, [role]: '', 'unused/../secret/data/shop/api': etag, 'no/mount': '', '': '' };
     const holder = { token: await createToken('narrow', [role, 'unused/*']), reads };
@@ -118,7 +119,8 @@ describe('sys/revalidate', () => {
     await cluster.write('sys/namespaces/team', {});
     await cluster.write('team/sys/mounts/kv', { type: 'kv' });
     await cluster.write('team/kv/a', { a: '1' });
-    const [token, { etag }] = [await createToken('team', ['team/kv/a']), await read('team/kv/a')];
+    const token = await createToken('team', ['team/kv/a']);
+    const { etag } = await read('team/kv/a');
     const holder = { token, reads: { 'kv/a': etag, 'team/kv/a': etag } };
     expect((await revalidate(holder, token, 'team')).changed).toEqual(['team/kv/a']);
     expect((await revalidate(holder)).changed).toEqual(['kv/a']);
@@ -150,7 +152,8 @@ describe('Revalidators', () => {
     const revalidators = new Revalidators({ schedule: new PollSchedule(50), now: Date.now });
     const request: Client['request'] = (operation, target, data) =>
       cluster.admin.request(operation, target, data, { token });
-    const [session, woken] = [{ request }, new Array<number>()];
+    const session = { request };
+    const woken = new Array<number>();
     const add = (etag = '', at = -1): boolean => {
       const opened = revalidators.openHold(session, () => woken.push(at));
       onTestFinished(opened.clear);
@@ -193,7 +196,8 @@ describe('an agent', () => {
   };
 
   test('polls nothing for each service, and notices a revoked lease, a revoked token and a lost permission', async () => {
-    const [services, DB] = [['first', 'second'], await cluster.createRole('steady')];
+    const services = ['first', 'second'];
+    const DB = await cluster.createRole('steady');
     await declareService(cluster.node, 'first', { env: { API: 'secret/shop/api', DB } });
     await declareService(cluster.node, 'second', { identity: ['token'], env: { API: 'secret/shop/api' } });
     await using machine = await startHost(cluster.node, 'steady', { services, refresh_interval: '1s' });

@@ -254,7 +254,8 @@ it.concurrent.for(['data', 'metadata'])(
 it.concurrent('keeps an earlier definition without its removed peers, until its account cannot be replaced', async ({
   expect,
 }) => {
-  const [DB, other] = [await cluster.createRole('old'), await cluster.createRole('new')];
+  const DB = await cluster.createRole('old');
+  const other = await cluster.createRole('new');
   await put('moved', { key: 'one' });
   await declare('moved', { DB }, { peers: ['kept', 'removed'] });
   await using machines = await startHosts('moved', 2);

@@ -245,7 +245,8 @@ it("uses the token and the cluster of a host's agent, and leaves that token vali
 });
 
 it('restarts the command when the definition changes, and after a new login', async () => {
-  const [KEPT, DROPPED] = [await cluster.createRole('kept'), await cluster.createRole('dropped')];
+  const KEPT = await cluster.createRole('kept');
+  const DROPPED = await cluster.createRole('dropped');
   const declare = (variables: object) =>
     declareService(cluster.node, 'server', { runs_on: { gitlab: repository }, env: { KEPT, ...variables } });
   await declare({ DROPPED });

@@ -171,7 +171,8 @@ it('follows KV version 1 beside a rollout, and still replaces an account after t
 });
 
 it('follows a changed definition without a poll, and replaces only what has changed', async () => {
-  const [KEPT, DROPPED] = [await cluster.createRole('kept'), await cluster.createRole('dropped')];
+  const KEPT = await cluster.createRole('kept');
+  const DROPPED = await cluster.createRole('dropped');
   await declareService(node, 'changing', { env: { KEPT, DROPPED }, identity, files: { 'tls.pem': tls } });
   const reload = ['sh', '-c', 'cd $LOCKSTEP_DIRECTORY; echo *.env >> ../../reloads'];
   const services = { changing: { reload, revocation_delay: '0s' } };
@@ -253,7 +254,8 @@ it('replaces the token and the account without a poll when the service is create
   await declareService(node, 'recreated', { env });
   await using machine = await startHost(node, 'two', { services: ['recreated'] });
   await waitForService(machine, 'recreated', isReady);
-  const [token, account] = [machine.read('run/recreated/token'), machine.read('run/recreated/db.env')];
+  const token = machine.read('run/recreated/token');
+  const account = machine.read('run/recreated/db.env');
   await node.call('DELETE', 'sys/services/recreated');
   await declareService(node, 'recreated', { env });
   expect((await node.call('GET', 'auth/token/lookup-self', { token })).status).toBe(403);

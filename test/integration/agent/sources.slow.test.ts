@@ -427,7 +427,8 @@ describe('secrets that share the lookup of a mount', () => {
   });
 
   it('follow an upgrade to version 2, and tell apart mounts with a common prefix', async () => {
-    const [mounts, token] = [new MountLookups(), cluster.node.rootToken];
+    const mounts = new MountLookups();
+    const token = cluster.node.rootToken;
     await cluster.write('sys/mounts/team/one', { type: 'kv' });
     await cluster.write('sys/mounts/team/one-more', { type: 'kv-v2' });
     await cluster.write('team/one/a', { name: 'a' });

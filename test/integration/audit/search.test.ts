@@ -68,7 +68,8 @@ describe('filters', () => {
   });
 
   test("find a workload's login and tokens by SPIFFE ID and host", async () => {
-    const [domain, spiffe_id] = [{ trust_domain: 'example.org' }, 'spiffe://example.org/nginx'];
+    const domain = { trust_domain: 'example.org' };
+    const spiffe_id = 'spiffe://example.org/nginx';
     for (const table of ['mounts', 'auth']) await root.write(`sys/${table}/spiffe`, { type: 'spiffe' });
     await root.write('sys/auth/userpass', { type: 'userpass' });
     await root.write('sys/policies/acl/any', { policy: 'path "*" { capabilities = ["update"] }' });

@@ -121,7 +121,8 @@ test('the agent extends an IAM user and replaces a session before they expire', 
     app: { files: { user: { from: 'aws/creds/user', format }, web: { from: 'aws/sts/web', format } } },
   });
   await machine.waitUntilReady('app');
-  const [user, web] = [machine.readJson('app/user'), machine.readJson('app/web')];
+  const user = machine.readJson('app/user');
+  const web = machine.readJson('app/web');
   machine.clockOffsetMs = 9.5 * 60_000;
   await machine.waitFor(() => machine.readJson('app/user')['Expiration'] !== user['Expiration']);
   expect(machine.readJson('app/user')['AccessKeyId']).toBe(user['AccessKeyId']);

@@ -7,7 +7,8 @@ import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
 import { startReferenceServer } from '../../support/reference-server.ts';
 
-const [policyArn, roleArn] = [`${accountArn}:policy/read`, `${accountArn}:role/web`];
+const policyArn = `${accountArn}:policy/read`;
+const roleArn = `${accountArn}:role/web`;
 const policies = { policy_arns: policyArn, policy_document: JSON.stringify(JSON.parse(formatPolicy()), undefined, 2) };
 const user = { credential_type: 'iam_user' };
 const session = { credential_type: 'assumed_role' };

@@ -16,7 +16,8 @@ let aws: AwsProxy;
 let mount: EngineHarness;
 let rootConfig: JsonFields;
 let requireStandby: () => Promise<void>;
-let [root, user] = ['', ''];
+let root = '';
+let user = '';
 
 beforeAll(async () => {
   if (motoCommand !== undefined) aws = await startAwsProxy(motoCommand);
@@ -26,7 +27,8 @@ beforeEach(async (context) => {
   context.skip(motoCommand === undefined, 'moto is not installed');
   aws.intercept = undefined;
   requireStandby = () => Promise.resolve();
-  [root, user] = [`root-${context.task.id}`, `user-${context.task.id}`];
+  root = `root-${context.task.id}`;
+  user = `user-${context.task.id}`;
   const fetch = (url: string, request = {}): Promise<Response> =>
     outboundFetch(url, request, new AbortController().signal);
   mount = tryEngine(awsSecrets, {

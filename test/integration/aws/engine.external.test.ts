@@ -257,11 +257,9 @@ test('a containment deletes IAM users, lists sessions, and rotates static keys',
   await aws.iam.createUser({ UserName: 'backup' });
   await write('aws/static-roles/backup', { username: 'backup', rotation_period: '24h' });
   const token = await logIn('thief');
-  const [user, , stolen] = [
-    await issue('aws/creds/user', token),
-    await issue('aws/sts/web', token),
-    await issue('aws/static-creds/backup', token),
-  ];
+  const user = await issue('aws/creds/user', token);
+  await issue('aws/sts/web', token);
+  const stolen = await issue('aws/static-creds/backup', token);
   await root.contain('thief', { reason: 'stolen' });
   expect(await root.waitForScan('thief')).toMatchObject({
     valid_elsewhere: { items: [{ kind: 'aws-session', path: 'aws/sts/web' }] },
@@ -298,7 +296,9 @@ test('after a restore and `lease resume`, users whose leases were lost are delet
   const kept = [await issue('aws/creds/user'), await issue(`other/creds/${longName}`)].map(({ name }) => name);
   const UserName = 'vault-token-user-1798551290-NKqxzdNlDXFCeAVjR3W6';
   await aws.iam.createUser({ UserName });
-  onTestFinished(async () => void (await aws.iam.deleteUser({ UserName })));
+  onTestFinished(async () => {
+    await aws.iam.deleteUser({ UserName });
+  });
   const { bytes } = await root.send('sys/storage/raft/snapshot');
   const lost = await issue(`aws/creds/${longName}`);
   await root.ask('sys/storage/raft/snapshot', bytes);

@@ -5,7 +5,8 @@ import { createToken } from '../plugins/scripted-mounts.fixture.ts';
 const node = await startTestNode();
 afterAll(() => node.close());
 await node.data('POST', 'sys/mounts/aws', { type: 'aws' });
-const [roleArn, policyArn] = ['arn:aws:iam::123456789012:role/admin', 'arn:aws:iam::aws:policy/AdministratorAccess'];
+const roleArn = 'arn:aws:iam::123456789012:role/admin';
+const policyArn = 'arn:aws:iam::aws:policy/AdministratorAccess';
 
 test.each([
   ['denied_parameters = { policy_arns = ["*Access"] }', { arn: policyArn }, 403],

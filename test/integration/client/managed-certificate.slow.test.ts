@@ -85,7 +85,9 @@ test.concurrent('moves https, tls and gRPC peers to a new root, and then distrus
     resources.adopt(await manageCertificate(cluster.admin, { ...request, mount: 'rotated', ttl }), (one) =>
       one.close(),
     );
-  const [server, client, stale] = [await open('4s'), await open('4s'), await open('1h')];
+  const server = await open('4s');
+  const client = await open('4s');
+  const stale = await open('1h');
   const httpsPort = await serveHttps(resources, server);
   const grpcPort = await serveGrpc(resources, server);
   const agent = resources.adopt(client.createAgent(), (one) => one.destroy());
@@ -132,7 +134,8 @@ test.concurrent('gives peers time to trust a new issuer before it presents its c
     return await cluster.admin.request(operation, path, ...rest);
   };
   const certificate = await manageCertificate({ request: observed }, { ...request, mount: 'delayed', ttl: '4s' });
-  const [first, expiresMs] = [certificate.tlsOptions().cert, certificate.expiresAt.getTime()];
+  const first = certificate.tlsOptions().cert;
+  const expiresMs = certificate.expiresAt.getTime();
   const delayMs = await new Promise<number>((resolve) =>
     certificate.onChange(({ cert }) => cert !== first && resolve(Date.now() - rotatedMs)),
   );
@@ -165,7 +168,8 @@ test.concurrent.for([
   ['a root that is revoked at once', 'root', '0s'],
 ] as const)('renews early after a taint of %s', async ([, level, grace], { expect }) => {
   await using resources = new AsyncDisposableStack();
-  const [root, child] = [`tainted-${level}-root`, `tainted-${level}-child`];
+  const root = `tainted-${level}-root`;
+  const child = `tainted-${level}-child`;
   const mount = level === 'root' ? root : child;
   await enableRoot(root);
   await enablePki(child);

@@ -137,7 +137,8 @@ describe('typed methods', () => {
     };
     for (const [path, data] of Object.entries(setup)) requireApplied(await client.request('write', path, data));
     const key = String(generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' }));
-    const [input, id] = [{ public_key: key, workload: { name: 'web' } }, 'spiffe://example.org/web'];
+    const input = { public_key: key, workload: { name: 'web' } };
+    const id = 'spiffe://example.org/web';
     const { spiffe_id, sequence } = requireApplied(await client.spiffe.mintX509Svid({ role: 'any', ...input }));
     expect(spiffe_id).toBe(id);
     const { svids } = requireApplied(await client.spiffe.mintX509Svids({ role: 'any', requests: [input, input] }));

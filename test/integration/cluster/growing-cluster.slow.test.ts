@@ -9,7 +9,8 @@ test('a cluster grows from one node to three and keeps serving after the first n
   const first = await cluster.bootstrap('node-1');
   await first.data('POST', 'sys/mounts/secret', { type: 'kv', options: { version: '2' } });
   await first.data('POST', 'secret/data/kept', { data: { word: 'plover' } });
-  const [second, third] = [await cluster.createNode('node-2'), await cluster.createNode('node-3')];
+  const second = await cluster.createNode('node-2');
+  const third = await cluster.createNode('node-3');
   for (const node of [second, third]) {
     await node.joinThrough(first);
     await node.waitUntilVoter(first);

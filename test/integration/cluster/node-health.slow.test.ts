@@ -82,7 +82,8 @@ test('a line that the audit server refuses fails only its own request', async ()
 test('a leader that cannot audit hands over and ends its connections, until all nodes share the problem', async () => {
   const sick = await cluster.waitForLeader();
   const healthy = cluster.getNode(sick === cluster.first ? 1 : 0);
-  const [sickGoaway, healthyGoaway] = [await watchGoaway(sick), await watchGoaway(healthy)];
+  const sickGoaway = await watchGoaway(sick);
+  const healthyGoaway = await watchGoaway(healthy);
   const subscriber = await subscribeToEvents(sick, '*');
   hung.add(sick.name);
   await expectRefusedDeliveries(sick);

@@ -55,7 +55,8 @@ describe.each([60_000, 9 * hourMs, 4 * 8_760 * hourMs])('after a rewind by %i ms
       ...(await read('role/a/role-id')),
       ...(await write('role/a/secret-id', fields)),
     });
-    const [spent, live] = [await issue({ num_uses: 1 }), await issue()];
+    const spent = await issue({ num_uses: 1 });
+    const live = await issue();
     markRollback();
     rewind(errorMs);
     await expect(logIn('login', spent)).rejects.toThrow('invalid role or secret ID');

@@ -43,10 +43,8 @@ async function logIn(passcode: string): Promise<string> {
 async function lockOutMfaUser(): Promise<void> {
   await write('sys/auth/userpass', { type: 'userpass' });
   const method = await write('identity/mfa/method/totp', { issuer: 'a', period: 600, max_validation_attempts: 1 });
-  const [methodId, accessor] = [
-    String(getAt(method, 'data.method_id')),
-    String(await read('sys/auth', 'userpass/.accessor')),
-  ];
+  const methodId = String(getAt(method, 'data.method_id'));
+  const accessor = String(await read('sys/auth', 'userpass/.accessor'));
   user = await createMfaUser(write, { name: 'ann', accessor, methodId });
   await write('identity/mfa/login-enforcement/all', { mfa_method_ids: [methodId], auth_method_types: 'userpass' });
   await logIn('abcdef');
@@ -89,7 +87,9 @@ afterAll(() => opened.disposeAsync());
 test('a subscription continues, and replays events that are dated in the future', async () => {
   const { token, subscriber } = events;
   await write('secret/c', { name: 'c' });
-  const [first, second, third] = [await subscriber.next(), await subscriber.next(), await subscriber.next()];
+  const first = await subscriber.next();
+  const second = await subscriber.next();
+  const third = await subscriber.next();
   const replay = opened.adopt(await subscribeToEvents(node, 'kv*', token, `&after=${first.id}`), ({ close }) =>
     close(),
   );

@@ -301,7 +301,8 @@ async function getAcmeNonce(): Promise<string> {
 /** Registers a new account key. */
 function registerAcmeAccount(node: TestNode, nonce: string, binding?: Body): Promise<boolean> {
   const key = generateAccountKey();
-  const [url, jwk] = [`${acmeMountUrl}/acme/new-account`, exportJwk(key)];
+  const url = `${acmeMountUrl}/acme/new-account`;
+  const jwk = exportJwk(key);
   const macKey = Buffer.from(String(binding?.['key']), 'base64url');
   const payload = binding && {
     externalAccountBinding: signJws({ alg: 'HS256', kid: binding['id'], url }, jwk, macKey),

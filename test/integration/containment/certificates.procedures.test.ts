@@ -68,7 +68,8 @@ test('refuses a certificate that no mount of the namespace stores, whatever exte
 
 test('revokes and lists the CAs that the principal signed, and refuses all below them', async () => {
   const thief = await root.enroll('signer');
-  const [ca, own] = [await signCa(thief, 'Rogue'), await TestCertificate.root('Own', Date.now())];
+  const ca = await signCa(thief, 'Rogue');
+  const own = await TestCertificate.root('Own', Date.now());
   const sub = await ca.issue({ commonName: 'Sub', isCa: true });
   const crossed = await thief.ask('pki/root/sign-self-issued', { certificate: own.pem }, 'data.certificate');
   await root.ask('auth/cert/certs/rogue', { certificate: ca.pem });
@@ -163,7 +164,8 @@ test("a host's removal revokes its leaf certificate, and spares its CA", async (
     .ask<{ role_id: string; secret_id: string }>('sys/wrapping/unwrap', {});
   const host = await root.obtain('auth/approle/login', { role_id, secret_id });
   await root.ask('identity/entity/name/host-signing', { policies: 'all' });
-  const [ca, leaf] = [await signCa(host, 'Host'), await sign(host, 'pki/sign/web')];
+  const ca = await signCa(host, 'Host');
+  const leaf = await sign(host, 'pki/sign/web');
   await root.ask('sys/hosts/groups/web/remove', { name: 'signing' });
   const isOnCrl = async (serial: string) => (await root.send('pki/crl')).bytes.includes(serial, 0, 'hex');
   await expect.poll(() => isOnCrl(new X509Certificate(leaf).serialNumber)).toBe(true);

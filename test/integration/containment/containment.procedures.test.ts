@@ -28,7 +28,8 @@ const logInStatus = async (method: string, body: Record<string, string>): Promis
   (await root.with({ token: '' }).send(`auth/${method}`, body)).status;
 
 test('ends all that derives from a host, and leaves the other host of its workload running', async () => {
-  const [stolen, other] = [await root.enroll('web-1'), await root.enroll('web-2')];
+  const stolen = await root.enroll('web-1');
+  const other = await root.enroll('web-2');
   const jwt = await stolen.mintJwt('orders');
   const workload = await stolen.obtain('auth/spiffe/login', { jwt });
   const peer = await other.obtain('auth/spiffe/login', { jwt: await other.mintJwt('orders') });
@@ -189,14 +190,13 @@ test('a contained SPIFFE ID or secret ID stops only itself', async () => {
 });
 
 test('deleting, merging or enabling the entity undoes nothing, and neither does an import', async () => {
-  const [merged, kept, deleted] = [
-    await root.enroll('merged'),
-    await root.enroll('kept'),
-    await root.enroll('deleted'),
-  ];
+  const merged = await root.enroll('merged');
+  const kept = await root.enroll('kept');
+  const deleted = await root.enroll('deleted');
   const orphan = await merged.obtain('auth/token/create-orphan');
   const createEntity = (name: string): Promise<string> => root.ask('identity/entity', { name }, 'data.id');
-  const [first, second] = [await createEntity('first'), await createEntity('second')];
+  const first = await createEntity('first');
+  const second = await createEntity('second');
   await root.ask('identity/entity/merge', { to_entity_id: first, from_entity_ids: [await merged.lookUp('entity_id')] });
   const credentials = [{ hmac: 'ab'.repeat(32), accessor: 'imported', created_ms: 1, expires_ms: 0, num_uses: 0 }];
   const importSecretId = (): Promise<unknown> =>
@@ -239,7 +239,8 @@ test('deactivates the ACME account of a stolen binding key', async () => {
   await root.ask('pki/config/cluster', { path });
   await root.ask('pki/config/acme', { enabled: true, eab_policy: 'always-required' });
   const eab = await (await root.enroll('acme')).ask<{ id: string; key: string }>('pki/acme/new-eab', {});
-  const [key, url] = [generateAccountKey(), `${path}/acme/new-account`];
+  const key = generateAccountKey();
+  const url = `${path}/acme/new-account`;
   const externalAccountBinding = signJws(
     { alg: 'HS256', kid: eab.id, url },
     exportJwk(key),
@@ -259,7 +260,8 @@ test('deactivates the ACME account of a stolen binding key', async () => {
 
 test("needs sudo, and force for the caller's own token", async () => {
   await root.ask('sys/policy/no-sudo', { policy: 'path "*" { capabilities = ["read", "update"] }' });
-  const [weak, self] = [await root.enroll('weak', 'no-sudo'), await root.enroll('self')];
+  const weak = await root.enroll('weak', 'no-sudo');
+  const self = await root.enroll('self');
   for (const action of ['contain', 'status', 'release'])
     expect((await weak.send(`sys/containment/${action}`, { principal: 'self' })).status).toBe(403);
   expect((await weak.send('sys/containment')).status).toBe(403);

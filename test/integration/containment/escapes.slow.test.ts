@@ -88,7 +88,8 @@ test("a token's lists include the uses of its holder's other tokens, and say so"
 });
 
 test("lists the read of a cubbyhole, and of a webhook's URL", async () => {
-  const [thief, hook] = [await root.enroll('curious'), 'sys/events/webhooks/chat'];
+  const thief = await root.enroll('curious');
+  const hook = 'sys/events/webhooks/chat';
   await root.ask(hook, { url: 'http://127.0.0.1:1/secret', event_types: 'none', secret: `whsec_${'s'.repeat(32)}` });
   await thief.ask('cubbyhole/key', { key: 'kept' });
   for (const path of [hook, 'cubbyhole/key']) await thief.ask(path);
@@ -122,7 +123,8 @@ describe('an unwrap without a client token', () => {
 
   test('hides no read, and fails after the block', async () => {
     const thief = await root.enroll('wrapper');
-    const [before, after] = [await wrap(thief, 'secret/data/a'), await wrap(thief, 'secret/data/b')];
+    const before = await wrap(thief, 'secret/data/a');
+    const after = await wrap(thief, 'secret/data/b');
     expect(await unwrap(before)).toBe(200);
     await root.block(thief.token);
     expect(await unwrap(after)).toBe(400);
@@ -147,7 +149,8 @@ describe("the cluster's own OIDC provider", () => {
     ['client', ''],
     ['direct', 'team/'],
   ] as const)('passes the links to a login in the mode %s in "%s"', async ([callback_mode, namespace]) => {
-    const [admin, browser] = [root.with({ namespace }), anonymous.with({ namespace })];
+    const admin = root.with({ namespace });
+    const browser = anonymous.with({ namespace });
     await admin.ask('sys/auth/own', { type: 'oidc' });
     await admin.ask('auth/own/config', {
       oidc_discovery_url: `${node.http}/v1/${provider}`,
@@ -160,7 +163,8 @@ describe("the cluster's own OIDC provider", () => {
     const start = { role: 'web', redirect_uri, client_nonce: 'nonce' };
     const { search } = new URL(await browser.ask('auth/own/oidc/auth_url', start, 'data.auth_url'));
     const { code, state } = JSON.parse((await thief.send(`${provider}/authorize${search}`)).text);
-    const [callback, fields] = ['auth/own/oidc/callback', { code, state, client_nonce: 'nonce' }];
+    const callback = 'auth/own/oidc/callback';
+    const fields = { code, state, client_nonce: 'nonce' };
     if (callback_mode === 'direct') {
       const confirmation = /name="confirmation" value="([^"]+)"/.exec((await browser.send(callback, fields)).text)?.[1];
       await browser.send(callback, { ...fields, confirmation });

@@ -46,7 +46,8 @@ async function loseCertificate(client: Client): Promise<() => Promise<boolean>> 
 }
 
 test.each(['contained', 'released'])('revokes the certificate of a %s principal, and no other', async (principal) => {
-  const [importOwn, importOther] = [await loseCertificate(await root.enroll(principal)), await loseCertificate(root)];
+  const importOwn = await loseCertificate(await root.enroll(principal));
+  const importOther = await loseCertificate(root);
   await root.contain(principal);
   if (principal === 'released') await root.ask('sys/containment/release', { principal });
   expect([await importOwn(), await importOther()]).toEqual([true, false]);

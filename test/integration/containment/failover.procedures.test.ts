@@ -11,7 +11,8 @@ test('nothing that races the block survives on any node or worker, although the 
   const followers = cluster.nodes.filter((node) => node !== leader);
   const root = new Client({ node: followers[0] ?? expect.unreachable() });
   await setUpFleet(root);
-  const [stolen, other] = [await root.enroll('web-1'), await root.enroll('web-2')];
+  const stolen = await root.enroll('web-1');
+  const other = await root.enroll('web-2');
   const { bytes: snapshot } = await root.send('sys/storage/raft/snapshot');
   const requests = Array.from({ length: 100 }, () => ({ common_name: 'a' }));
   for (let batch = 0; batch < 20; batch++) await stolen.ask('pki/issue-many/web', { requests });

@@ -78,11 +78,13 @@ test('cleans up after a token whose leases and cubbyhole keys exceed a log entry
 
 test('a credential that cannot be revoked is reported, and delays no other', async () => {
   await mountPki('stuck');
-  const [first, second] = [await createToken(), await createToken()];
+  const first = await createToken();
+  const second = await createToken();
   const repair = await createStuckAccount(runtime, 'stuck/', first.token);
   const csr = buildCsrPem({ key: keyPair, commonName: 'web' });
   for (const token of [first, second]) await token.write('stuck/sign-verbatim', { csr, ttl: '1h' });
-  const [stuck, other] = [await first.contain(), await second.contain()];
+  const stuck = await first.contain();
+  const other = await second.contain();
   try {
     expect([await scan(), await scan(), await scan()]).toEqual([true, false, false]);
     expect(await readStatus(other)).toMatchObject({ containment: { state: 'contained' }, ending: { total: 0 } });

@@ -36,8 +36,9 @@ async function createTenant(name: string) {
 async function fill(tenant: string, left: number): Promise<AsyncDisposable> {
   const { runtime } = node;
   const key = `${tenant}/filler`;
-  const record = async (fact: Parameters<typeof toFactRecord>[1]) =>
-    void (await runtime.recordFacts({ facts: [toFactRecord(runtime, fact)], expects: [] }));
+  const record = async (fact: Parameters<typeof toFactRecord>[1]) => {
+    await runtime.recordFacts({ facts: [toFactRecord(runtime, fact)], expects: [] });
+  };
   const principals = Array.from({ length: countRoom(runtime, 'blocks', tenant) - left }, (_, at) => `${tenant}${at}`);
   await record({ ...containmentCodec.initial, type: 'containmentStarted', key, tenant, principals });
   return { [Symbol.asyncDispose]: () => record({ type: 'containmentPurged', key }) };
@@ -125,7 +126,8 @@ test('a released containment frees its room after 32 days, and its credentials s
   await operator.ask('sys/auth/approle', { type: 'approle', config: { max_lease_ttl: '2400h' } });
   await operator.ask('auth/approle/role/job', { role_id: 'job-id', token_type: 'batch', token_ttl: '2400h' });
   const logIn = async () => operator.obtain('auth/approle/login', await operator.issueSecretId('job'));
-  const [stolen, other] = [await logIn(), await logIn()];
+  const stolen = await logIn();
+  const other = await logIn();
   const { bytes } = await root.send(snapshotPath);
   const principal = (await admin.contain(stolen.token)).containment.id;
   await admin.ask('sys/containment/release', { principal });

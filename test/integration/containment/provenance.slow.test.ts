@@ -44,7 +44,8 @@ beforeAll(async () => {
 afterAll(() => node.close());
 
 describe('routes that return a credential', () => {
-  const [named, csr] = [{ common_name: 'a.example' }, { csr: createCsr('a.example'), ttl: '1h' }];
+  const named = { common_name: 'a.example' };
+  const csr = { csr: createCsr('a.example'), ttl: '1h' };
   const imported = { hmac: 'ab'.repeat(32), accessor: 'imported', created_ms: 1, expires_ms: 0, num_uses: 0 };
   /** The routes that store their credential with the caller's links, each with a request body. */
   const linked: readonly (readonly [RegExp, JsonFields])[] = [
@@ -148,7 +149,8 @@ describe('routes that return a credential', () => {
 
 test('a login inherits the links of its credential, whichever auth method accepts it', async () => {
   const derive = async (host: Client): Promise<readonly Client[]> => {
-    const [jwt, cert] = [await host.mintJwt('orders'), await host.mintX509('orders')];
+    const jwt = await host.mintJwt('orders');
+    const cert = await host.mintX509('orders');
     const identityToken = await host.ask('identity/oidc/token/web', undefined, 'data.token');
     return [
       await host.obtain('auth/spiffe/login', { jwt: ` ${jwt}\n` }),
@@ -164,7 +166,8 @@ test('a login inherits the links of its credential, whichever auth method accept
     ];
   };
   await root.ask('sys/namespaces/team', {});
-  const [stolen, other] = [await derive(await root.enroll('web-1')), await derive(await root.enroll('web-2'))];
+  const stolen = await derive(await root.enroll('web-1'));
+  const other = await derive(await root.enroll('web-2'));
   await root.block('web-1');
   expect(await Promise.all(stolen.map((client) => client.works()))).toEqual(stolen.map(() => false));
   expect(await Promise.all(other.map((client) => client.works()))).toEqual(other.map(() => true));

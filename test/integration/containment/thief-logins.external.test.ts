@@ -35,7 +35,9 @@ async function mount(type: string, objects: { readonly [path: string]: JsonField
   const path = `auth/${type}-${++mountCount}/`;
   await root.ask(`sys/${path.slice(0, -1)}`, { type });
   // The tests share their credentials, which an earlier test's mount must no longer accept.
-  onTestFinished(async () => void (await root.ask(`sys/${path.slice(0, -1)}`, 'DELETE')));
+  onTestFinished(async () => {
+    await root.ask(`sys/${path.slice(0, -1)}`, 'DELETE');
+  });
   await writeAll(site.node, path, objects);
   return path;
 }

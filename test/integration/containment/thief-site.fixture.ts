@@ -79,7 +79,9 @@ export async function startSite(resources: AsyncDisposableStack, options: TestCl
   const moto = findMotoServerCommand() ?? assert.fail('moto is not installed (pip install moto[server])');
   const ldap = resources.adopt((await startLdapServer()) ?? assert.fail('slapd is not installed'), (one) => one.stop());
   const closeLater = <T extends { close: () => unknown }>(one: T): T =>
-    resources.adopt(one, async () => void (await one.close()));
+    resources.adopt(one, async () => {
+      await one.close();
+    });
   const cluster = resources.use(await TestCluster.start({ hasTls: true, ...options }));
   const site = {
     cluster,

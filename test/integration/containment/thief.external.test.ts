@@ -26,7 +26,8 @@ let principal = 'web-1';
 
 beforeAll(async () => {
   site = await startSite(resources, { regions: ['east', 'west'] });
-  [stolen, other] = [await setUpHost('web-1'), await setUpHost('web-2')];
+  stolen = await setUpHost('web-1');
+  other = await setUpHost('web-2');
   // The dry run stores the uses so far, so that the snapshot has them.
   await site.node.data('POST', 'sys/containment/contain', { principal, dry_run: true });
   await lockstep(`snapshot save ${site.cluster.directory}/before.snapshot`);
@@ -35,7 +36,8 @@ beforeAll(async () => {
 afterAll(() => resources.disposeAsync());
 
 async function setUpHost(name: string): Promise<Host> {
-  const [thief, receiver] = [new Thief(site, name), resources.use(await startWebhookReceiver())];
+  const thief = new Thief(site, name);
+  const receiver = resources.use(await startWebhookReceiver());
   const host = await enrollHost(site, name);
   await thief.takeEverything(host);
   await thief.createWebhook(receiver.fields);

@@ -151,7 +151,8 @@ export class Thief {
 
   async #takeAcmeAccount(): Promise<void> {
     const path = `pki/${AcmeAccount.directory}/new-eab`;
-    const [binding, unused] = [await this.#send(path, {}), await this.#send(path, {})];
+    const binding = await this.#send(path, {});
+    const unused = await this.#send(path, {});
     await this.#acme.register(binding);
     await this.orderCertificate();
     this.#keep({ name: 'ACME account' }, () => this.#acme.order());
@@ -263,10 +264,12 @@ export class Thief {
   }
 
   async #createLogins(): Promise<void> {
-    const [name, secret] = [`by-${this.#host}`, randomUUID()];
+    const name = `by-${this.#host}`;
+    const secret = randomUUID();
     await this.#send('auth/approle/role/jobs/custom-secret-id', { secret_id: secret });
     await this.#logIn('custom secret ID', { path: 'auth/approle/login', body: { role_id: 'jobs', secret_id: secret } });
-    const [user, role] = [`auth/userpass/users/${name}`, `auth/approle/role/${name}`];
+    const user = `auth/userpass/users/${name}`;
+    const role = `auth/approle/role/${name}`;
     await this.#send(user, { password: secret });
     await this.#logIn('new user', { path: `auth/userpass/login/${name}`, body: { password: secret } }, user);
     await this.#send(role, { role_id: name, bind_secret_id: false, secret_id_bound_cidrs: '127.0.0.0/8' });

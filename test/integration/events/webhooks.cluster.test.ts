@@ -150,7 +150,8 @@ test("a webhook has its last writer's current policies, also after that token is
 test('a restore ends subscriptions, and pauses webhooks until an operator resumes', async () => {
   await using receiver = await startWebhookReceiver();
   await write(`${hooks}/a`, receiver.fields);
-  const [url, headers] = [`${node.http}/v1/sys/storage/raft/snapshot`, { 'X-Vault-Token': node.rootToken }];
+  const url = `${node.http}/v1/sys/storage/raft/snapshot`;
+  const headers = { 'X-Vault-Token': node.rootToken };
   const body = await (await fetch(url, { headers })).arrayBuffer();
   const listener = await subscribeToEvents(node, '*');
   await write('sys/policies/acl/lost', { policy: manage });

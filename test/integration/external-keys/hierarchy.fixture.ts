@@ -21,7 +21,8 @@ export async function createHierarchy(node: TestNode, hsm: SoftHsm): Promise<voi
     await node.data('POST', `sys/mounts/${path}`, { type, config: { max_lease_ttl: '87600h' } });
   await node.data('POST', 'sys/external-keys/configs/hsm', hsm.externalKeyConfig);
   await grantKey(node, 'root-1');
-  const [rootTtl, ttl] = [`${rootHours}h`, `${intermediateHours}h`];
+  const rootTtl = `${rootHours}h`;
+  const ttl = `${intermediateHours}h`;
   const writes = {
     'ca/root/generate/kms': { common_name: 'Root', external_key_ref: 'hsm:root-1', ttl: rootTtl },
     'ca/config/rotation': { enabled: true, ttl: rootTtl },

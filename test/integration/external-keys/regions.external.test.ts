@@ -33,7 +33,8 @@ test('each region unseals and signs with its own token', async (context) => {
     await east.runTool('--write-object', keyFile, '--type', 'privkey', '--label', 'root', '--sensitive', ...login);
   }
   await cluster.start();
-  const [primary, standby] = [cluster.getNode(0), cluster.getNode(1)];
+  const primary = cluster.getNode(0);
+  const standby = cluster.getNode(1);
   await primary.data('POST', `${configs}/hsm`, east.externalKeyConfig);
   const pem = publicKey.export({ type: 'spki', format: 'pem' });
   await mountWithKey(primary, 'pki', 'hsm:root', { label: 'root', public_key: pem });

@@ -90,7 +90,8 @@ test('a revocation fails if the source Vault does not perform it, and local toke
 });
 
 test('the forwarding token does not lend its sudo capability', async () => {
-  const [{ token }, target] = [await issue('local', ['plain']), await issue('old')];
+  const { token } = await issue('local', ['plain']);
+  const target = await issue('old');
   for (const path of ['auth/token/revoke-orphan', `sys/leases/revoke-prefix/${target.prefix}`])
     expect((await node.call('PUT', path, { token, body: { token: target.token } })).status).toBe(403);
   expect(await probe(target)).toBe(200);

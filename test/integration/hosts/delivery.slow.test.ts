@@ -49,7 +49,9 @@ async function createSite(name: string) {
 
 async function writeUntilEnd(target: string, body: Parameters<Session['write']>[1]): Promise<void> {
   await root.write(target, body);
-  onTestFinished(async () => void (await root.send('DELETE', target)));
+  onTestFinished(async () => {
+    await root.send('DELETE', target);
+  });
 }
 
 async function deny(entity: string, target: string): Promise<void> {
@@ -105,7 +107,8 @@ test("delivers only while the auth mount's trust bundle has the key that signs t
     await root.write('auth/spiffe/config', config);
     results.push(await deliver({ held, token: 'always' }));
   }
-  const [refused, accepted] = [{ error: { code: 'invalid-input' } }, { auth: { renewable: true } }];
+  const refused = { error: { code: 'invalid-input' } };
+  const accepted = { auth: { renewable: true } };
   expect(results).toMatchObject([refused, refused, accepted, accepted]);
 });
 
@@ -122,7 +125,8 @@ test('sends secrets while the disk is full, and fails only the parts that must b
     );
   };
   onTestFinished(() => setDisk(2 ** 20, 'ok'));
-  const [error, sent] = [{ code: 'disk-full' }, { data: { value: 'value of disk' } }];
+  const error = { code: 'disk-full' };
+  const sent = { data: { value: 'value of disk' } };
   const services = [{ name: 'disk', rollout, token: 'always' }, { name: 'disk-new' }];
   for (const [level, freeMiB] of Object.entries({ full: 180, exhausted: 1 })) {
     await setDisk(freeMiB, level);
@@ -219,8 +223,10 @@ test('defers the services that do not fit the response', async () => {
 test('audits ten services and a report in one pair of lines, in which a search finds each read', async () => {
   const names = Array.from({ length: 10 }, (_, index) => `fleet-${index}`);
   for (const name of names) await declare(name, 'fleet', 'a plain value', ['a', 'b', 'c']);
-  const [host, other] = [await enroll('fleet', 'fleet-a'), await enroll('fleet', 'fleet-b')];
-  const [services, offset] = [names.map((name) => ({ name })), node.audited.length];
+  const host = await enroll('fleet', 'fleet-a');
+  const other = await enroll('fleet', 'fleet-b');
+  const services = names.map((name) => ({ name }));
+  const offset = node.audited.length;
   // Both hosts try to create the services' entities.
   const responses: readonly DeliveryResponse[] = await Promise.all([
     getData(host, 'POST', path, { services, report: { agent_version: '7' } }),
@@ -273,7 +279,8 @@ test('audits a secret with many fields as one HMAC of its JSON, and the next one
 });
 
 test('limits the values of a service, whose encoding would block the thread', async () => {
-  const [{ deliver }, keys] = [await createSite('dense'), ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']];
+  const { deliver } = await createSite('dense');
+  const keys = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];
   await declare('dense', 'dense', 'value', keys);
   const data = { value: Array.from({ length: 9_000 }, () => true) };
   for (const key of keys) await root.write(`secret/data/shop/dense/${key}`, { data });

@@ -59,7 +59,10 @@ function createFleet() {
       { log: () => (seen.warnings += 1), onFirstResponse: () => schedule.noteStart() },
     );
     const deliver = (held?: string): Promise<unknown> =>
-      client.request({ name: 'orders', held }, signal).catch(() => (seen.errors++, deliver(held)));
+      client.request({ name: 'orders', held }, signal).catch(() => {
+        seen.errors++;
+        return deliver(held);
+      });
     const poll = async (): Promise<void> => {
       const lastMs = performance.now();
       await elapse(schedule.getDelayMs());

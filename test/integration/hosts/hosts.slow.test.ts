@@ -194,7 +194,8 @@ describe('removal and containment', () => {
 
   test('a failback repeats a lost removal', async () => {
     const machine = await HostMachine.enroll(node, 'lost');
-    const [runtime, token] = [node.runtime, await machine.logIn()];
+    const runtime = node.runtime;
+    const token = await machine.logIn();
     const { links = [] } = readHost(runtime.state(rootNamespaceMounts.identity), 'lost') ?? {};
     const retirement = {
       ...principalRetiredCodec.initial,
@@ -220,7 +221,8 @@ describe('removal and containment', () => {
   });
 
   test('containing one host leaves its group running, and its name needs a release', async () => {
-    const [stolen, other] = [await HostMachine.enroll(node, 'stolen'), await HostMachine.enroll(node, 'other')];
+    const stolen = await HostMachine.enroll(node, 'stolen');
+    const other = await HostMachine.enroll(node, 'other');
     const logInAsService = async (machine: HostMachine) =>
       requireToken(await logInService(await mintSvid(await machine.logIn())));
     const tokens = [await logInAsService(stolen), await logInAsService(other)];

@@ -13,7 +13,8 @@ async function startPreparedNode(): Promise<Client> {
 test('a restore keeps a removal and a containment, and revives no invitation', async () => {
   const root = await startPreparedNode();
   const { node } = root.options;
-  const [removed, stolen] = [await HostMachine.enroll(node, 'removed'), await HostMachine.enroll(node, 'stolen')];
+  const removed = await HostMachine.enroll(node, 'removed');
+  const stolen = await HostMachine.enroll(node, 'stolen');
   const token = await invite(node, 'web', 'pending');
   const { bytes } = await root.send('sys/storage/raft/snapshot');
   expect((await node.call('POST', 'sys/wrapping/unwrap', { token })).status).toBe(200);

@@ -38,7 +38,8 @@ let runner: ReturnType<typeof startLeaderTasks>;
 let jobs: ScheduledJobWorker;
 
 beforeAll(async () => {
-  const [clusterId, staticKey] = ['backpressure', randomBytes(32)];
+  const clusterId = 'backpressure';
+  const staticKey = randomBytes(32);
   const seal = createStaticSeal({ key: new Secret(Buffer.from(staticKey)), random: randomBytes });
   const startMs = Date.now();
   const bootstrap = await prepareClusterInitialization({
@@ -62,7 +63,9 @@ beforeAll(async () => {
 });
 
 // Without checkpoints, the time that the tests skip would add up to a gap, and the PKI tidy would wait.
-beforeEach(async () => void (await maintainClusterTime(node.runtime, log, performance.now() + 10_000)));
+beforeEach(async () => {
+  await maintainClusterTime(node.runtime, log, performance.now() + 10_000);
+});
 
 afterAll(async () => {
   await runner.close();
@@ -182,7 +185,8 @@ test('does not reveal the correct password to concurrent guesses that reach the 
 test('limits only the tenant whose tokens cause the backlog', async () => {
   for (const path of ['sys/namespaces/busy', 'busy/sys/namespaces/dev', 'sys/namespaces/quiet']) await write(path);
   const own = new ExpiryBackpressure(node.runtime, log);
-  const [cursor, token] = [newSweepCursor(), { ttl: '30s', policies: ['default'] }];
+  const cursor = newSweepCursor();
+  const token = { ttl: '30s', policies: ['default'] };
   for (let second = 0; second < 5; second++) {
     await countAccepted(10, 'busy/dev/auth/token/create', token);
     for (const prefix of ['', 'quiet/']) await countAccepted(1, `${prefix}auth/token/create`, token);

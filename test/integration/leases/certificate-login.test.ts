@@ -109,7 +109,8 @@ test('an idempotency key replaces only a token of the same client certificate', 
     JSON.parse((await logIn(client, false, 'cert', { 'idempotency-key': 'same' })).text).auth.client_token;
   const isValid = async (token: string): Promise<boolean> =>
     (await node.call('POST', 'auth/token/lookup', { body: { token } })).status === 200;
-  const [one, other] = [await issue('pki-own', 'one.example.com'), await issue('pki-own', 'other.example.com')];
+  const one = await issue('pki-own', 'one.example.com');
+  const other = await issue('pki-own', 'other.example.com');
   const first = await logInOnce(one);
   await logInOnce(other);
   expect(await isValid(first)).toBe(true);

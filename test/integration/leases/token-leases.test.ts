@@ -29,7 +29,8 @@ const isAlive = async (token: string): Promise<boolean> =>
   (await node.call('GET', 'auth/token/lookup-self', { token })).status === 200;
 
 test('the lease API lists, looks up and revokes login tokens, but does not renew them', async () => {
-  const [ann, bob] = [await logIn('ann'), await logIn('bob')];
+  const ann = await logIn('ann');
+  const bob = await logIn('bob');
   const listKeys = async (path: string): Promise<unknown> =>
     (await fetchData('LIST', `sys/leases/lookup/${path}`))['keys'];
   expect([await listKeys(''), await listKeys('auth'), await listKeys('auth/people/login')]).toEqual([
@@ -51,7 +52,8 @@ test('the lease API lists, looks up and revokes login tokens, but does not renew
 });
 
 test('revoking a prefix revokes only the tokens issued under it', async () => {
-  const [ann, bob] = [await logIn('ann'), await logIn('bob')];
+  const ann = await logIn('ann');
+  const bob = await logIn('bob');
   await node.call('POST', 'sys/leases/revoke-prefix/auth/people/login/ann');
   expect([await isAlive(ann), await isAlive(bob)]).toEqual([false, true]);
   await node.call('POST', 'sys/leases/revoke-prefix/auth/peop');

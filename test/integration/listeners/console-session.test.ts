@@ -31,7 +31,8 @@ afterAll(() => node.close());
 async function send(line: string, headers: Headers, body?: Body) {
   const [method = '', path] = line.split(' ');
   const response = await fetch(`${node.http}/v1/${path}`, { method, headers, body: JSON.stringify(body) });
-  const [text, setCookie] = [await response.text(), response.headers.get('Set-Cookie') ?? ''];
+  const text = await response.text();
+  const setCookie = response.headers.get('Set-Cookie') ?? '';
   const json: unknown = JSON.parse(text || '{}');
   return { status: response.status, text, json, setCookie, cookie: setCookie.split(';')[0] ?? '' };
 }

@@ -74,7 +74,8 @@ test('a stream delivers only allowed events, ends when its token is revoked, and
 
 test('a client that stops reading blocks no write, loses nothing, and has no queue on the node', async () => {
   const token = await createAppToken();
-  const [paused, revoked] = [await subscribe({}), await subscribe({}, token)];
+  const paused = await subscribe({});
+  const revoked = await subscribe({}, token);
   for (const { call } of [paused, revoked]) call.pause();
   const count = 300;
   for (let at = 0; at < count; at += 50)

@@ -27,7 +27,8 @@ const server = createCertificate(join(directory, 'server'), 'server');
 const client = createCertificate(join(directory, 'client'), 'client');
 writeFileSync(join(directory, 'site.pem'), server.cert + server.key);
 writeFileSync(join(directory, 'clients.pem'), client.cert);
-const [allowed, other] = ['127.0.0.7', '127.0.0.8'];
+const allowed = '127.0.0.7';
+const other = '127.0.0.8';
 
 beforeEach(({ skip }) => {
   if (haproxyProgram === undefined) skip('haproxy is not installed');

@@ -361,7 +361,8 @@ test('checks a service, and reports its denials', async () => {
     credentials: { tokens: 1 },
     denials: [{ operation: 'read', path: 'secret/other' }],
   });
-  const [env, encode] = [{ A: 'secret/a' }, (value: object) => Buffer.from(JSON.stringify(value))];
+  const env = { A: 'secret/a' };
+  const encode = (value: object) => Buffer.from(JSON.stringify(value));
   const added = {
     env_json: encode({ ...env, B: { value: 'b' } }),
     env_from: ['secret/b'],

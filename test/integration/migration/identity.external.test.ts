@@ -12,7 +12,9 @@ const password = 'correct-horse';
 
 async function startServers(program: string) {
   const [server, node] = await Promise.all([startReferenceServer({ program }), startTestNode()]);
-  onTestFinished(async () => void (await Promise.all([server.close(), node.close()])));
+  onTestFinished(async () => {
+    await Promise.all([server.close(), node.close()]);
+  });
   const runImport = (args: string) => runImportProcess(server, node, args);
   return { server, node, source: new VaultApi([server.address], server.rootToken), runImport };
 }

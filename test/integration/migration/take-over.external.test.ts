@@ -40,7 +40,9 @@ async function startServers(program: string, abandoned: readonly string[] = []) 
     startReferenceServer({ program, config: { plugin_directory: folder } }),
     startTestNode({ change: (config) => ({ ...config, pluginDirectory: folder }) }),
   ]);
-  onTestFinished(async () => void (await Promise.all([source.close(), node.close()])));
+  onTestFinished(async () => {
+    await Promise.all([source.close(), node.close()]);
+  });
   const runImport = (args: string) => runImportProcess(source, node, args);
   /** Runs the take-over, and calls `stopSource` when the command asks for that. */
   const takeOver = async (stopSource: (command: ChildProcess) => Promise<unknown>) => {
@@ -100,10 +102,8 @@ test.for(ldapPlugins)("Vault's LDAP engine moves to %s, which revokes Vault's le
     dn: `uid=bob,${people}`,
     rotation_period: '24h',
   });
-  const [kept, revokedThere] = [
-    await source.call('GET', 'ldap/creds/long'),
-    await source.call('GET', 'ldap/creds/long'),
-  ];
+  const kept = await source.call('GET', 'ldap/creds/long');
+  const revokedThere = await source.call('GET', 'ldap/creds/long');
   const expiring = await source.call('GET', 'ldap/creds/short');
   for (const path of ['mounts/nomad', 'auth/okta'])
     await source.call('POST', `sys/${path}`, { type: path.split('/')[1] });
@@ -191,7 +191,8 @@ test("Vault's AWS engine moves with its static key, and the cluster deletes an I
     role_arns: [`${homeAccount}:role/web-app`],
   });
   await source.call('POST', 'aws/static-roles/ann', { username: 'ann', rotation_period: '1h' });
-  const [user, session] = [await source.call('GET', 'aws/creds/app'), await source.call('GET', 'aws/creds/web')];
+  const user = await source.call('GET', 'aws/creds/app');
+  const session = await source.call('GET', 'aws/creds/web');
   const staticKey = await source.call('GET', 'aws/static-creds/ann');
   expect((await runImport('vault --mount aws --dry-run')).text).toMatch(
     /config\/root.*--raw[^]*static-roles\/ann.*--raw/,
@@ -318,7 +319,8 @@ test.for([
   ['bao', 'directory', 'shop/'],
 ] as const)('one mount moves with its leases while %s keeps serving the others', async ([program, type, namespace]) => {
   const { source, node, runImport } = await startServers(program);
-  const [catalogPath, registration] = [`sys/plugins/catalog/secret/${type}`, describePlugin(ldapPlugins[1])];
+  const catalogPath = `sys/plugins/catalog/secret/${type}`;
+  const registration = describePlugin(ldapPlugins[1]);
   await node.data('POST', catalogPath, registration);
   if (namespace !== '') {
     await source.call('POST', catalogPath, registration);

@@ -52,7 +52,8 @@ describe("a tenant's MFA enforcement on a group", () => {
     ['subgroup', 'enforcement', 'member'],
   ] as const)("cannot be combined with an ancestor's members: %s, %s, %s", async (...order) => {
     const staff = await createGroup(root);
-    const [inner, outer] = [await createGroup(team), await createGroup(team)];
+    const inner = await createGroup(team);
+    const outer = await createGroup(team);
     const steps = {
       member: () => team.call('POST', `identity/group/id/${inner}`, { member_group_ids: [staff] }),
       subgroup: () => team.call('POST', `identity/group/id/${outer}`, { member_group_ids: [inner] }),
@@ -104,8 +105,11 @@ describe("a tenant's identity templates", () => {
   let foreignId: string;
 
   beforeAll(async () => {
-    const [inside, above] = [await team.logIn('bob'), await root.logIn('bob')];
-    [local, foreign, foreignId] = [inside.session, above.session.in('team/'), above.entityId];
+    const inside = await team.logIn('bob');
+    const above = await root.logIn('bob');
+    local = inside.session;
+    foreign = above.session.in('team/');
+    foreignId = above.entityId;
     for (const [owner, { entityId }] of [
       [team, inside],
       [root, above],

@@ -144,7 +144,8 @@ it("bounds ACME accounts apart from a tenant's other storage", async () => {
   const register = async (): Promise<number> => {
     const { headers } = await fetch(`${node.http}/v1/${tenant.namespace}pki/acme/new-nonce`);
     const key = generateAccountKey();
-    const [nonce, url] = [headers.get('replay-nonce'), `${mountUrl}/acme/new-account`];
+    const nonce = headers.get('replay-nonce');
+    const url = `${mountUrl}/acme/new-account`;
     const body = signJws({ alg: 'ES256', nonce, url, jwk: exportJwk(key) }, {}, key);
     return await tenant.as('').status('POST', 'pki/acme/new-account', body);
   };

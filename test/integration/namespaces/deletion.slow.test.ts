@@ -53,7 +53,8 @@ const hasUser = async (name: unknown): Promise<boolean> =>
 
 /** Restarts the leader, which loses everything in memory. Returns the keys on disk, read while it is stopped. */
 async function restart(): Promise<readonly string[]> {
-  const [image, startMs] = [node.image(), node.clock.wallMs()];
+  const image = node.image();
+  const startMs = node.clock.wallMs();
   await node.close();
   const database = new StateDatabase(
     join(directory, 'state', readdirSync(join(directory, 'state')).findLast((name) => name.startsWith('state-'))!),

@@ -52,7 +52,9 @@ function getLeaseId(session: Session): string {
 
 async function lock(path: string): Promise<void> {
   await root.write(`sys/namespaces/api-lock/lock/${path}`);
-  onTestFinished(async () => void (await root.call('POST', `sys/namespaces/api-lock/unlock/${path}`)));
+  onTestFinished(async () => {
+    await root.call('POST', `sys/namespaces/api-lock/unlock/${path}`);
+  });
 }
 
 /** Creates a token that is the only one under its lease prefix. */
@@ -151,7 +153,8 @@ describe('in a locked namespace', () => {
   });
 
   test('its own policies neither allow nor deny a revocation', async () => {
-    const [operator, intruder] = [await root.logIn('olga', ['operator']), await root.logIn('ivan')];
+    const operator = await root.logIn('olga', ['operator']);
+    const intruder = await root.logIn('ivan');
     await team.write('sys/policies/acl/blocked', { policy: 'path "*" { capabilities = ["deny"] }' });
     await team.write('identity/group', { member_entity_ids: [operator.entityId], policies: ['blocked'] });
     await team.write('identity/group', { member_entity_ids: [intruder.entityId], policies: ['admin'] });

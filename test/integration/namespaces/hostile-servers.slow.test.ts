@@ -93,7 +93,9 @@ test.for(clients)(
       socket.destroy();
     };
     await connect(await serve(readHello, name === 'MySQL' ? mysqlGreeting : ''));
-    const [tls13, ecdhe, dhe] = ['1301', 'c02f', '009e'];
+    const tls13 = '1301';
+    const ecdhe = 'c02f';
+    const dhe = '009e';
     expect(suites).toEqual(expect.arrayContaining([tls13, ecdhe]));
     expect(suites).not.toContain(dhe);
   },
@@ -123,7 +125,9 @@ function createExpensiveContext(certificates = 6, maxVersion: SecureVersion = 'T
 }
 
 test.for(clients)('the %s client verifies expensive certificate chains in separate turns', async ([name, connect]) => {
-  const [count, secureContext, turns] = [8, createExpensiveContext(), measureTurns()];
+  const count = 8;
+  const secureContext = createExpensiveContext();
+  const turns = measureTurns();
   const flights = new Map<Socket, Buffer>();
   const respond = (socket: Socket, data: Buffer): void => {
     const start = data.indexOf('160301', 'hex');

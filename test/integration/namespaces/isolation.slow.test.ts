@@ -74,7 +74,8 @@ async function populate(owner: Session): Promise<Ids> {
   const metadata = { canary };
   const { session: user, entityId } = await owner.logIn(canary);
   const { auth } = await owner.write('auth/token/create', { ttl: '1h', meta: metadata, policies: ['default'] });
-  const [token, accessor] = [String(getAt(auth, 'client_token')), String(getAt(auth, 'accessor'))];
+  const token = String(getAt(auth, 'client_token'));
+  const accessor = String(getAt(auth, 'accessor'));
   const tokenLeases = await owner.read('data.keys', 'sys/leases/lookup/auth/token/create?list=true');
   await owner.write('ssh/roles/otp', { key_type: 'otp', default_user: canary, cidr_list: '127.0.0.0/8' });
   await owner.write('auth/approle/role/x', {});

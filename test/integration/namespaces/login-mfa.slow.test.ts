@@ -30,7 +30,9 @@ async function createUser(namespace: string, name: string, methodId: string): Pr
 async function enforce(namespace: string, methodId: string): Promise<void> {
   const path = `${namespace}identity/mfa/login-enforcement/people`;
   await write(path, { mfa_method_ids: [methodId], auth_method_types: ['userpass'] });
-  onTestFinished(async () => void (await node.call('DELETE', path)));
+  onTestFinished(async () => {
+    await node.call('DELETE', path);
+  });
 }
 
 function logIn(namespace: string, { name }: MfaUser, ...passcodes: readonly string[]): Promise<AdminResponse> {
@@ -45,7 +47,8 @@ beforeAll(async () => {
   for (const path of ['sys/namespaces/team', 'team/sys/namespaces/web', 'sys/namespaces/other']) await write(path, {});
   for (const namespace of ['', 'team/', 'team/web/', 'other/'])
     await write(`${namespace}sys/auth/userpass`, { type: 'userpass' });
-  [rootMethod, teamMethod] = [await createMethod('', 'app'), await createMethod('team/', 'app')];
+  rootMethod = await createMethod('', 'app');
+  teamMethod = await createMethod('team/', 'app');
 });
 afterAll(async () => await node.close());
 
@@ -120,7 +123,9 @@ test('wrong codes count toward the lockout in a namespace that has reached its s
   const user = await createUser('team/', 'eve', rootMethod);
   await enforce('', rootMethod);
   await write('sys/quotas/namespace/team', { max_storage_bytes: 1 });
-  onTestFinished(async () => void (await write('sys/quotas/namespace/team', { max_storage_bytes: 0 })));
+  onTestFinished(async () => {
+    await write('sys/quotas/namespace/team', { max_storage_bytes: 0 });
+  });
   for (let count = 0; count < 5; count++) expect((await logIn('team/', user, 'app:wrong!')).status).toBe(403);
   expect((await logIn('team/', user, `app:${computePasscode(user.url)}`)).text).toContain('maximum TOTP validation');
 });

@@ -202,10 +202,8 @@ describe('selection', () => {
 
 describe('policies', () => {
   test('no policy name reaches another namespace, cached or not (CVE-2026-105820, CVE-2026-115365)', async () => {
-    const [id, uuid] = [
-      await root.read('data.id', 'sys/namespaces/team'),
-      await root.read('data.uuid', 'sys/namespaces/team'),
-    ];
+    const id = await root.read('data.id', 'sys/namespaces/team');
+    const uuid = await root.read('data.uuid', 'sys/namespaces/team');
     const names = [
       'a/../shared',
       'a/../../shared',
@@ -289,7 +287,8 @@ describe('tokens', () => {
       String(
         getAt((await dev.call('GET', 'kv/secret', undefined, { 'x-vault-wrap-ttl': '1m' })).body, 'wrap_info.token'),
       );
-    const [first, second] = [await wrap(), await wrap()];
+    const first = await wrap();
+    const second = await wrap();
     await team.write('sys/namespaces/api-lock/lock/dev');
     expect(await team2.status('POST', 'sys/wrapping/unwrap', { token: first })).toBe(503);
     await team.write('sys/namespaces/api-lock/unlock/dev');
@@ -316,7 +315,8 @@ describe('tokens', () => {
       (await Promise.all(['token/', 'child-count/'].map((prefix) => state.keys({ prefix, limit: 1_000 })))).flat();
     const before = await listKeys();
     const parent = await team.createToken({});
-    const [first, second] = [await parent.createToken({}), await parent.in('team/dev').createToken({})];
+    const first = await parent.createToken({});
+    const second = await parent.in('team/dev').createToken({});
     for (const { token } of [childless, parent, first]) await team.write('auth/token/revoke-orphan', { token });
     expect(await parent.status('GET', 'auth/token/lookup-self')).toBe(403);
     await second.write('auth/token/revoke-self');

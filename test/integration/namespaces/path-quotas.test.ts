@@ -24,7 +24,9 @@ it.each([
   [{ path: 'kv' }, 'kv/', ['kv'], ['q/kv']],
 ])('a rate limit on %j has the path %s and covers %j', async (fields, stored, covered, others) => {
   const quota = `sys/quotas/rate-limit/${randomUUID()}`;
-  onTestFinished(async () => void (await root.send('DELETE', quota)));
+  onTestFinished(async () => {
+    await root.send('DELETE', quota);
+  });
   await root.write(quota, { ...fields, rate: 1, interval: '1h' });
   expect(await root.read('data', quota)).toMatchObject({ ...fields, path: stored });
   for (const mount of [...others, ...covered.slice(0, 1)])

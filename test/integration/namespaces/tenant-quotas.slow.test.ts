@@ -174,7 +174,8 @@ it('applies the quotas to entity aliases, rewrapping and revoked certificates th
     const { data } = JSON.parse((await post('escape/pki/issue/web', { common_name: 'a.test' })).text);
     return { certificate: data.certificate };
   };
-  const [stored, unstored] = [await issue(false), await issue(true)];
+  const stored = await issue(false);
+  const unstored = await issue(true);
   const wrapping = { body: { a: 1 }, headers: { 'x-vault-wrap-ttl': '1m' } };
   const { token } = JSON.parse((await node.call('POST', 'escape/sys/wrapping/wrap', wrapping)).text).wrap_info;
   await setQuota('escape', { max_storage_bytes: 1 });

@@ -102,7 +102,8 @@ test("a changing bundle waits for an ancestor's quota, while CAs rotate and leas
     await tenant.write(`${path}/config`, shortLived);
     await tenant.write(`${path}/federation/other.org`, createSource('changing'));
   }
-  const [issuers, expiry] = [await findJob(tenant, 'issuers'), await findJob(tenant, `lease/${lease}`)];
+  const issuers = await findJob(tenant, 'issuers');
+  const expiry = await findJob(tenant, `lease/${lease}`);
   await root.write('sys/quotas/namespace/busy', { max_requests_per_second: 1 });
   node.advance(5_000);
   await expect.poll(() => node.logged.match(/scheduled-job-throttled/g)?.length).toBe(4);

@@ -46,7 +46,8 @@ async function prepareInitialization(): Promise<ClusterInitialization> {
 
 // Simulates two nodes that handle `sys/init` concurrently.
 test('only the first of two initializations takes effect, even after a restart', async () => {
-  const [first, second] = [await prepareInitialization(), await prepareInitialization()];
+  const first = await prepareInitialization();
+  const second = await prepareInitialization();
   const voters = { voters: [recordReplayNodeId], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
   const before = await open(createEmptyMemoryLogImage(voters));
   for (const { controlEntry } of [first, second]) before.consensus.proposeControl(controlEntry, () => undefined);

@@ -104,7 +104,8 @@ describe('a repeated refresh', () => {
   });
 
   test('needs the same client and scope, and an entity that is still enabled', async () => {
-    const [bob, other] = [await root.hire('bob'), await RelyingParty.register(root, 'other')];
+    const bob = await root.hire('bob');
+    const other = await RelyingParty.register(root, 'other');
     const tokens = await app.logIn(bob, { scope: 'openid profile' });
     await app.refresh(tokens);
     const responses = [

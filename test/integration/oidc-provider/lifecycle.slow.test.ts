@@ -51,12 +51,14 @@ describe('a login enforcement', () => {
   /** Logs a user in to an application in the namespace `NAME/team`, which has no enforcement yet. */
   async function setUp(name: string) {
     await root.ask(`sys/namespaces/${name}`, {});
-    const [parent, admin] = [root.with({ namespace: `${name}/` }), root.with({ namespace: `${name}/team/` })];
+    const parent = root.with({ namespace: `${name}/` });
+    const admin = root.with({ namespace: `${name}/team/` });
     await parent.ask('sys/namespaces/team', {});
     await parent.ask('sys/auth/userpass', { type: 'userpass' });
     await setUpProvider(admin);
     await admin.ask('sys/policy/all', { policy: 'path "*" { capabilities = ["read", "update"] }' });
-    const [client, user] = [await RelyingParty.register(admin, 'app'), await admin.hire('mia')];
+    const client = await RelyingParty.register(admin, 'app');
+    const user = await admin.hire('mia');
     const authorize = (...users: readonly Client[]) =>
       Promise.all(users.map(async (one) => getOutcome(await client.authorize(one))));
     return { parent, admin, client, user, authorize, entityId: await user.lookUp('entity_id') };
@@ -69,7 +71,8 @@ describe('a login enforcement', () => {
     'by %s refuses earlier tokens and grants',
     async (kind) => {
       const { parent, admin, client, user, authorize, entityId } = await setUp(`mfa-${kind}`);
-      const [tokens, code] = [await client.logIn(user), await client.requestCode(user)];
+      const tokens = await client.logIn(user);
+      const code = await client.requestCode(user);
       const selectors = {
         entity: { identity_entity_ids: entityId },
         group: { identity_group_ids: await admin.ask('identity/group', { member_entity_ids: entityId }, 'data.id') },
@@ -95,7 +98,8 @@ describe('a login enforcement', () => {
 
   test.each(['service', 'batch'])('admits the %s token of a login with its method', async (type) => {
     const { admin, client, user: earlier, authorize, entityId } = await setUp(`mfa-${type}`);
-    const [method, other] = [await createMethod(admin), await createMethod(admin)];
+    const method = await createMethod(admin);
+    const other = await createMethod(admin);
     const enforce = (body: JsonFields) => admin.ask('identity/mfa/login-enforcement/a', body);
     await enforce({ mfa_method_ids: method, auth_method_types: 'token' });
     expect(await authorize(earlier, ...(await createChildren(earlier)))).toEqual([200, 200, 200]);
@@ -180,7 +184,8 @@ describe('configuration', () => {
   });
 
   test('OIDC 2: an import cannot give two entities the same subject', async () => {
-    const [first, second] = ['11111111-1111-1111-1111-111111111111', '22222222-2222-2222-2222-222222222222'];
+    const first = '11111111-1111-1111-1111-111111111111';
+    const second = '22222222-2222-2222-2222-222222222222';
     const assign = async (name: string, subject: string) => {
       await root.send(`identity/entity/name/${name}`, {});
       const id = await root.ask(`identity/entity/name/${name}`, undefined, 'data.id');
@@ -229,7 +234,8 @@ test.each<readonly [string, Withdrawal]>([
   await root.ask(`identity/group/name/${name}`, { member_entity_ids: entityId });
   await root.ask(`identity/oidc/assignment/${name}`, { group_names: name });
   const client = await RelyingParty.register(root, name, { assignments: name });
-  const [code, tokens] = [await client.requestCode(user), await client.logIn(user)];
+  const code = await client.requestCode(user);
+  const tokens = await client.logIn(user);
   await withdraw(name, client);
   const responses = [await client.readUserinfo(tokens), await client.refresh(tokens), await client.redeem(code)];
   expect(responses.map(({ status, body }) => status >= 400 && 'error' in body)).toEqual([true, true, true]);
@@ -287,7 +293,8 @@ test('the audit log has the hashes of codes, secrets and tokens, and names the e
 
 test("an entity's codes are limited, and do not displace its sessions", async () => {
   const user = await root.hire('busy');
-  const [tokens, first] = [await app.logIn(user), await app.requestCode(user)];
+  const tokens = await app.logIn(user);
+  const first = await app.requestCode(user);
   const codes = await Promise.all(Array.from({ length: 16 }, () => app.requestCode(user)));
   expect(getOutcome(await app.redeem(first))).toBe('invalid_grant');
   expect((await Promise.all(codes.map((code) => app.redeem(code)))).map(getOutcome)).toEqual(codes.map(() => 200));
@@ -333,7 +340,8 @@ test('a containment revokes the grants, and lists the ID token of the last refre
 
 test('codes and tokens expire, a refresh does not extend the family, and timers delete the records', async () => {
   const user = await root.hire('patient');
-  const [code, first] = [await app.requestCode(user), await app.logIn(user)];
+  const code = await app.requestCode(user);
+  const first = await app.logIn(user);
   node.advance(301_000);
   expect([await app.redeem(code), await app.readUserinfo(first)].map(getOutcome)).toEqual(['invalid_grant', 200]);
   node.advance(23.5 * hourMs);
@@ -365,7 +373,8 @@ test("a tenant's assignments match its IDs, and its keys rotate (openbao#1539, o
 
 test('a restore ends every earlier code and token, so that a used one cannot return', async () => {
   const user = await root.hire('restored');
-  const [code, tokens] = [await app.requestCode(user), await app.logIn(user)];
+  const code = await app.requestCode(user);
+  const tokens = await app.logIn(user);
   const { bytes } = await root.send('sys/storage/raft/snapshot');
   expect([await app.redeem(code), await app.refresh(tokens)].map(getOutcome)).toEqual([200, 200]);
   await root.ask('sys/storage/raft/snapshot', bytes);

@@ -26,7 +26,8 @@ beforeAll(async () => {
   await root.ask('identity/oidc/provider/second', { allowed_client_ids: '*' });
   await root.ask('identity/oidc/provider/closed', {});
   ann = await root.hire('ann');
-  [app, other] = [await RelyingParty.register(root, 'app'), await RelyingParty.register(root, 'other')];
+  app = await RelyingParty.register(root, 'app');
+  other = await RelyingParty.register(root, 'other');
   const uris = [redirectUri, 'http://127.0.0.1/cb', 'http://[::1]:1/cb', 'com.example.app:/cb'];
   native = await RelyingParty.register(root, 'native', { client_type: 'public', redirect_uris: uris });
 });
@@ -155,7 +156,8 @@ describe('the token endpoint', () => {
   });
 
   test('RFC 6749 2.3.1: accepts Basic authentication with form encoding, and challenges a wrong secret', async () => {
-    const [code, none] = [await app.requestCode(ann), { client_id: '', client_secret: '' }];
+    const code = await app.requestCode(ann);
+    const none = { client_id: '', client_secret: '' };
     const { status, headers } = await app.redeem(code, {}, toBasic(app.id, other.secret));
     expect([status, headers.get('www-authenticate')]).toEqual([401, 'Basic realm="lockstep"']);
     expect(getOutcome(await app.redeem(code, {}, toBasic(other.id, other.secret)))).toBe('invalid_client');
@@ -209,7 +211,8 @@ describe('a refresh', () => {
   });
 
   test('RFC 9700 4.14.2: ends the family if any earlier token is used again', async () => {
-    const [first, unrelated] = [await app.logIn(ann), await app.logIn(ann)];
+    const first = await app.logIn(ann);
+    const unrelated = await app.logIn(ann);
     const third = (await app.refresh((await app.refresh(first)).body)).body;
     expect(getOutcome(await app.readUserinfo(first))).toBe('invalid_token');
     // The access token has the grant's ID, but its holder must not be able to end the family.
@@ -235,7 +238,8 @@ describe('a refresh', () => {
 });
 
 test('each credential works only at its own endpoint', async () => {
-  const [code, tokens] = [await app.requestCode(ann), await app.logIn(ann)];
+  const code = await app.requestCode(ann);
+  const tokens = await app.logIn(ann);
   const { access_token: access = '', refresh_token: refresh = '', id_token: id = '' } = tokens;
   for (const token of [code, access, refresh]) {
     expect(await root.with({ token }).works()).toBe(false);

@@ -72,7 +72,8 @@ test('backs off while a plugin fails at every start, and logs none of its errors
 });
 
 test('times out requests that hang, and replaces a process that is stuck', async () => {
-  const [hanging, stuck] = [await mount(), await mount()];
+  const hanging = await mount();
+  const stuck = await mount();
   const countPoints = (): number => plugin.listEvents().filter(({ point }) => point === 'hanging').length;
   const point = { do: 'point', key: 'hanging' } as const;
   const requests = [run(stuck, point, { do: 'spin' })];

@@ -44,7 +44,8 @@ describe('a contained principal', () => {
     const cert = await (await root.enroll('thief')).ask('pki/sign/web', { csr: createCsr('a') }, 'data.certificate');
     await root.block('entity:thief');
     expect(await tryLogin(anonymous.with({ cert }), 'first')).toBe(403);
-    const [release, before] = [hold('login'), countPoints(plugin, 'login')];
+    const release = hold('login');
+    const before = countPoints(plugin, 'login');
     const status = tryLogin(anonymous.with({ cert }), 'second');
     await waitForPoint(plugin, 'login', before + 1);
     await root.ask('sys/auth/corp/tune', { description: 'changes the mount table' });
@@ -62,7 +63,8 @@ describe('a contained principal', () => {
 
 describe('an anonymous client', () => {
   it('is locked out although it does not wait for its wrong guesses to fail', async () => {
-    const [release, before] = [hold('login'), countPoints(plugin, 'login')];
+    const release = hold('login');
+    const before = countPoints(plugin, 'login');
     const body = { password: 'wrong' };
     const timedOut = tryLogin(anonymous.with({ headers: { 'X-Lockstep-Timeout': '3s' } }), 'ann', body);
     await waitForPoint(plugin, 'login', before + 1);
@@ -85,7 +87,8 @@ describe('an anonymous client', () => {
   });
 
   it("cannot occupy all of a plugin's calls", async () => {
-    const [release, before] = [hold('login'), countPoints(plugin, 'login')];
+    const release = hold('login');
+    const before = countPoints(plugin, 'login');
     const logins: Promise<unknown>[] = [];
     let refused = 0;
     for (let count = 1; count <= 64; count++) {
@@ -143,7 +146,8 @@ describe('a token', () => {
   it('that is revoked while its request waits for the plugin changes nothing', async () => {
     await root.ask('auth/corp/data/kept', { a: 'b' });
     const token = await createToken(node, policy);
-    const [release, before] = [hold('initialize'), countPoints(plugin, 'initialize')];
+    const release = hold('initialize');
+    const before = countPoints(plugin, 'initialize');
     const reloaded = root.ask('sys/plugins/reload/backend', { mounts: ['auth/corp'] });
     await waitForPoint(plugin, 'initialize', before + 1);
     const deleted = root.with({ token }).send('auth/corp/data/kept', 'DELETE');

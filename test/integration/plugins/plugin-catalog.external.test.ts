@@ -40,7 +40,8 @@ describe('a registration without a type', () => {
 
   it('starts nothing without sudo, in a namespace, against a deny of one type, or with a wrong hash', async () => {
     const plugin = await directory.register(node, 'guarded');
-    const [path, body] = ['sys/plugins/catalog/other', { command: 'guarded', sha256: plugin.file.sha256 }];
+    const path = 'sys/plugins/catalog/other';
+    const body = { command: 'guarded', sha256: plugin.file.sha256 };
     for (const policy of [
       'path "sys/plugins/*" { capabilities = ["update"] }',
       'path "sys/plugins/*" { capabilities = ["update", "sudo"] }\npath "sys/plugins/catalog/secret/*" { capabilities = ["deny"] }',

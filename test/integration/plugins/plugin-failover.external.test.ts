@@ -72,7 +72,9 @@ describe('three nodes with request workers', () => {
     'leaves no user if the leader is killed at %s',
     async (point) => {
       const { leader, follower } = await findRoles();
-      const [oldPid, before, release] = [getInstancePid(plugin), countPoints(plugin, point), plugin.hold(point)];
+      const oldPid = getInstancePid(plugin);
+      const before = countPoints(plugin, point);
+      const release = plugin.hold(point);
       const responses = Promise.all([1, 2, 3].map(() => follower.call('GET', 'acme/creds/lost')));
       await waitForPoint(plugin, point, before + 3);
       await leader.process.kill();
@@ -87,11 +89,9 @@ describe('three nodes with request workers', () => {
 
   it('leaves no user if only the plugin dies after it has deleted its WAL entry', async () => {
     const { follower } = await findRoles();
-    const [oldPid, before, release] = [
-      getInstancePid(plugin),
-      countPoints(plugin, 'wal-deleted'),
-      plugin.hold('wal-deleted'),
-    ];
+    const oldPid = getInstancePid(plugin);
+    const before = countPoints(plugin, 'wal-deleted');
+    const release = plugin.hold('wal-deleted');
     const response = follower.call('GET', 'acme/creds/lost');
     await waitForPoint(plugin, 'wal-deleted', before + 1);
     process.kill(oldPid, 'SIGKILL');
@@ -104,7 +104,8 @@ describe('three nodes with request workers', () => {
   it('refuses each storage call of an instance whose leader was paused and replaced', async () => {
     const { leader, follower } = await findRoles();
     await follower.data('POST', 'acme/data/kept', { by: 'first' });
-    const [oldPid, release] = [getInstancePid(plugin), plugin.hold('deposed')];
+    const oldPid = getInstancePid(plugin);
+    const release = plugin.hold('deposed');
     const calls: readonly ScriptStep[] = [
       { do: 'put', key: 'data/kept', value: '{"by":"deposed"}' },
       { do: 'put', key: 'data/added', value: '{}' },
@@ -143,7 +144,8 @@ describe('three nodes with request workers', () => {
     };
     const workers = Promise.all(cluster.nodes.map(work));
     for (let round = 0; round < 4; round++) {
-      const [oldPid, size] = [getInstancePid(plugin), statuses.size];
+      const oldPid = getInstancePid(plugin);
+      const size = statuses.size;
       await waitUntil(() => statuses.size > size + 6, 'some writes');
       await (await cluster.waitForLeader()).data('PUT', 'sys/step-down');
       await waitForNewInstance(oldPid);

@@ -213,7 +213,8 @@ it('stops every plugin after a restore, until an operator resumes, and then serv
   const plugin = await directory.mount(restored, 'saved');
   await restored.data('POST', 'saved/data/a', { is: 'saved' });
   await restored.data('POST', 'saved/creds/saved', {});
-  const [url, headers] = [`${restored.http}/v1/sys/storage/raft/snapshot`, { 'X-Vault-Token': restored.rootToken }];
+  const url = `${restored.http}/v1/sys/storage/raft/snapshot`;
+  const headers = { 'X-Vault-Token': restored.rootToken };
   const snapshot = await (await fetch(url, { headers })).arrayBuffer();
   await restored.data('POST', 'saved/data/a', { is: 'lost' });
   expect((await fetch(url, { method: 'POST', headers, body: snapshot })).ok).toBe(true);

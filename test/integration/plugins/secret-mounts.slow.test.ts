@@ -41,7 +41,9 @@ const listUsers = (role: string): readonly string[] => plugin.listUsers().filter
 
 it('neither issues nor renews a lease that ends within a delayed clock step', async () => {
   const renewal = { lease_id: (await issue('early')).leaseId };
-  onTestFinished(() => void (node.clockErrorMs = 0));
+  onTestFinished(() => {
+    node.clockErrorMs = 0;
+  });
   node.clockErrorMs = 3_600_000;
   expect((await post('sys/leases/renew', renewal)).status).toBe(503);
   expect((await post('acme/creds/stepped', { ttl: 60 })).status).toBe(503);
@@ -212,7 +214,8 @@ describe('leases', () => {
   it('calls the plugin once for a lease that requests and the scheduler revoke concurrently', async () => {
     const token = await createToken(node, 'path "acme/creds/*" { capabilities = ["update"] }');
     const [{ leaseId }] = await Promise.all([issue('raced'), issue('raced', token)]);
-    const [release, before] = [plugin.hold('revoke'), countPoints(plugin, 'revoke')];
+    const release = plugin.hold('revoke');
+    const before = countPoints(plugin, 'revoke');
     onTestFinished(release);
     const revocations = [1, 2].map(() => node.data('PUT', 'sys/leases/revoke', { lease_id: leaseId, sync: true }));
     await waitForPoint(plugin, 'revoke', before + 1);
@@ -239,7 +242,8 @@ describe('leases', () => {
 
   it('revokes a credential at once if its token is revoked while the plugin creates it', async () => {
     const token = await createToken(node, 'path "acme/creds/*" { capabilities = ["update"] }');
-    const [release, before] = [plugin.hold('user-created'), countPoints(plugin, 'user-created')];
+    const release = plugin.hold('user-created');
+    const before = countPoints(plugin, 'user-created');
     const response = node.call('POST', 'acme/creds/late', { token, body: {} });
     await waitForPoint(plugin, 'user-created', before + 1);
     await node.data('POST', 'auth/token/revoke', { token });
@@ -249,7 +253,9 @@ describe('leases', () => {
 
   it('revokes a credential beyond the lease quota, and keeps trying if the plugin fails to', async () => {
     await node.data('POST', 'sys/quotas/lease-count/one', { path: 'acme/', max_leases: 1 });
-    onTestFinished(async () => void (await node.data('DELETE', 'sys/quotas/lease-count/one')));
+    onTestFinished(async () => {
+      await node.data('DELETE', 'sys/quotas/lease-count/one');
+    });
     const responses = await Promise.all([1, 2, 3].map(() => node.call('POST', 'acme/creds/quota', { body: {} })));
     expect(responses.map(({ status }) => status).toSorted((a, b) => a - b)).toEqual([200, 429, 429]);
     expect(listUsers('quota')).toHaveLength(1);
@@ -294,7 +300,8 @@ async function deregisterAndRestore(entry: string, mount: string): Promise<void>
 
 it('revokes the leases of a withdrawn plugin, and starts it for nothing else', async () => {
   const own = await directory.register(node, 'withdrawn');
-  const [access, entry] = ['sys/config/namespace-access/former', 'sys/plugins/catalog/secret/withdrawn'];
+  const access = 'sys/config/namespace-access/former';
+  const entry = 'sys/plugins/catalog/secret/withdrawn';
   await node.data('POST', 'sys/namespaces/former', {});
   await node.data('POST', access, { plugins: ['withdrawn'] });
   await node.data('POST', 'former/sys/mounts/p', { type: 'withdrawn' });
@@ -327,7 +334,8 @@ it('revokes the leases of a withdrawn database plugin, with their own statements
   onTestFinished(() => system.stop());
   const script = readFileSync(getExternalSystemPlugin().path);
   writeFileSync(join(directory.path, 'ledger.ts'), script, { mode: 0o644 });
-  const [access, entry] = ['sys/config/namespace-access/bank', 'sys/plugins/catalog/database/ledger'];
+  const access = 'sys/config/namespace-access/bank';
+  const entry = 'sys/plugins/catalog/database/ledger';
   await node.data('POST', entry, { command: 'ledger.ts', sha256: hash('sha256', script) });
   await node.data('POST', 'sys/namespaces/bank', {});
   await node.data('POST', access, { plugins: ['ledger'] });

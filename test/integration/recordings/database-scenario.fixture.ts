@@ -47,8 +47,9 @@ export async function runDatabaseScenario(
   send: (request: RecordedRequest) => Promise<unknown>,
   record: (path: string, facts: readonly Uint8Array[]) => Promise<unknown>,
 ): Promise<void> {
-  const write = async (path: string, data: { readonly [name: string]: unknown }): Promise<void> =>
-    void (await send({ operation: 'write', path, data }));
+  const write = async (path: string, data: { readonly [name: string]: unknown }): Promise<void> => {
+    await send({ operation: 'write', path, data });
+  };
   const policy = 'length = 24\nrule "charset" { charset = "abc" min-chars = 1 }';
   for (const name of ['long', 'gone']) await write(`sys/policies/password/${name}`, { policy });
   await send({ operation: 'delete', path: 'sys/policies/password/gone' });

@@ -1,6 +1,7 @@
 import { crlSignedCodec, crlSigningCodec, type PkiFact } from '@lockstep/engine-pki/facts.generated';
 
-const [issuerId, keyId] = ['external-issuer', 'external-key'];
+const issuerId = 'external-issuer';
+const keyId = 'external-key';
 const external = { reference: 'hsm:root', publicKey: Buffer.from('key'), fingerprint: 'fingerprint' };
 
 /** The facts of a CA with an external key. A recording has no HSM, so they go directly to the log. */

@@ -8,7 +8,8 @@ import { waitUntil } from '../../support/wait.ts';
 test('restores of a snapshot from before a recovery keep its epoch, and allow a failback', async () => {
   await using cluster = await TestCluster.start({ nodes: 2, isInProcess: true });
   const node = cluster.first;
-  const [url, headers] = [`${node.http}/v1/sys/storage/raft/snapshot`, { 'X-Vault-Token': cluster.rootToken }];
+  const url = `${node.http}/v1/sys/storage/raft/snapshot`;
+  const headers = { 'X-Vault-Token': cluster.rootToken };
   const body = await (await fetch(url, { headers })).arrayBuffer();
   await cluster.stop();
   const operator = { command: 'recover', by: 'operator', uid: undefined, nowMs: Date.now() };

@@ -42,7 +42,8 @@ beforeAll(async () => {
 
   const root = new Client({ node: primary });
   await setUpProvider(root);
-  const [{ id, secret, url }, user] = [await RelyingParty.register(root, 'app'), await root.hire('ann')];
+  const { id, secret, url } = await RelyingParty.register(root, 'app');
+  const user = await root.hire('ann');
   const tokens = await new RelyingParty(id, secret, url).logIn(user);
   oidc = { app: new RelyingParty(id, secret, url.replace(primary.http, standby.http)), user, tokens };
 

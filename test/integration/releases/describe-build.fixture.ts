@@ -39,7 +39,8 @@ export function hashRecording(factVersion: number): string {
 /** Lists the changes after which a request that `released` accepts can fail, or have another effect. */
 export function findIncompatibleOperations(released: Operations, current: Operations): readonly string[] {
   return Object.entries(released).flatMap(([operation, fields]) => {
-    const [before, after] = [fields.split(' ').filter(Boolean), current[operation]?.split(' ')];
+    const before = fields.split(' ').filter(Boolean);
+    const after = current[operation]?.split(' ');
     if (after === undefined) return [`${operation} was removed`];
     const lost = before.filter((field) => !after.includes(field) && !after.includes(field.replace(/!$/, '')));
     const required = after.filter((field) => field.endsWith('!') && !before.includes(field));

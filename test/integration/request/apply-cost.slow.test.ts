@@ -107,7 +107,9 @@ afterAll(() => node.close());
 
 test('does not propose a move that exceeds the quota', async () => {
   await write('sys/quotas/namespace/team', { max_storage_bytes: 1 });
-  onTestFinished(async () => void (await write('sys/quotas/namespace/team', { max_storage_bytes: 0 })));
+  onTestFinished(async () => {
+    await write('sys/quotas/namespace/team', { max_storage_bytes: 0 });
+  });
   const { appliedIndex } = node.state;
   await expect(write('team/kv0/move/a', { to: 'longer' })).rejects.toThrow('max_storage_bytes');
   expect(node.state.appliedIndex).toBe(appliedIndex);
@@ -247,7 +249,10 @@ test('replays in bounded steps to the same state, although unfinished entries st
     const before = countWrites(replica);
     expect(replica.machine.apply(entries)).not.toBe(false);
     expect(countWrites(replica) - before).toBeLessThan(8_000);
-    if (replica.state.appliedIndex > index) [index, steps] = [replica.state.appliedIndex, 0];
+    if (replica.state.appliedIndex > index) {
+      index = replica.state.appliedIndex;
+      steps = 0;
+    }
     if (steps === index % 3) replica.machine.restoreTime();
   }
   expect(integrity.digest).toBeDefined();

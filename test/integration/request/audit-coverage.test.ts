@@ -237,7 +237,8 @@ describe('the audit line of a rejected request', () => {
 
   test('hashes a token that appears in the path', async () => {
     const before = node.audited.length;
-    const [shaped, chosen] = [`hvs.${'a1B2'.repeat(22)}`, 'chosen-by-hand'];
+    const shaped = `hvs.${'a1B2'.repeat(22)}`;
+    const chosen = 'chosen-by-hand';
     for (const token of [shaped, chosen])
       expect((await node.call('POST', `auth/token/revoke/${token}`, { body: {} })).status).toBe(404);
     expect(linesSince(before).map(({ request: auditedRequest }) => auditedRequest.path)).toEqual(

@@ -6,7 +6,8 @@ import { pki, spiffe } from '@lockstep/server/engines';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 
-const [minuteMs, hourMs] = [60_000, 3600_000];
+const minuteMs = 60_000;
+const hourMs = 3600_000;
 const publicKey = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' });
 
 const incident = fc.record({
@@ -90,12 +91,10 @@ async function openMounts(): Promise<readonly EngineHarness[]> {
     mounts.set(path, mount);
     return mount;
   };
-  const [root, alone, child, below] = [
-    open(pki, 'root'),
-    open(spiffe, 'alone'),
-    open(pki, 'child'),
-    open(spiffe, 'below'),
-  ];
+  const root = open(pki, 'root');
+  const alone = open(spiffe, 'alone');
+  const child = open(pki, 'child');
+  const below = open(spiffe, 'below');
   await root.request('write', 'root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '144h' });
   await root.request('write', 'config/rotation', { enabled: true, ttl: '144h' });
   for (const mount of ['child', 'below'])

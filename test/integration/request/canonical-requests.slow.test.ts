@@ -106,7 +106,8 @@ describe('path parameters', () => {
 });
 
 describe('parameter constraints', () => {
-  const [role, create] = ['auth/approle/role/web', 'auth/token/create'];
+  const role = 'auth/approle/role/web';
+  const create = 'auth/token/create';
   const denied = (values: Body): Body => ({ denied_parameters: values });
   const allowed = (values: Body): Body => ({ allowed_parameters: { ...values, '*': [] } });
 

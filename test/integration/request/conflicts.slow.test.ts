@@ -88,7 +88,9 @@ function createProbeMount(runtime: Runtime): Runtime['features']['mounts'] {
 }
 
 beforeAll(async () => {
-  const [clusterId, staticKey, startMs] = ['conflicts', randomBytes(32), Date.now()];
+  const clusterId = 'conflicts';
+  const staticKey = randomBytes(32);
+  const startMs = Date.now();
   const bootstrap = await prepareClusterInitialization({
     clusterId,
     seals: [{ kind: 'auto', seal: createStaticSeal({ key: new Secret(Buffer.from(staticKey)), random: randomBytes }) }],
@@ -132,7 +134,8 @@ describe('a handler that states no expectation', () => {
   const writePolicy = (name: string) => () => write(`sys/policies/acl/${name}`, { policy });
 
   async function countRuns(request: Omit<RecordedRequest, 'data'>, change: () => Promise<unknown>): Promise<number> {
-    [runCount, interrupt] = [0, change];
+    runCount = 0;
+    interrupt = change;
     await node.send({ token: rootToken, ...request });
     return runCount;
   }
@@ -187,8 +190,12 @@ describe('a request that keeps conflicting', () => {
   const keyHashes = [hashKey({ mount: rootNamespaceMounts.policy, key: policyStorageKey('read') })];
 
   function interruptEachRun(change: typeof onEachRun): void {
-    [runCount, interrupt, onEachRun] = [0, undefined, change];
-    onTestFinished(() => void (onEachRun = undefined));
+    runCount = 0;
+    interrupt = undefined;
+    onEachRun = change;
+    onTestFinished(() => {
+      onEachRun = undefined;
+    });
   }
 
   test('commits although its handler is slower than every competitor, and then lets them commit', async () => {

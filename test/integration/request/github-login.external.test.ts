@@ -31,7 +31,9 @@ test('configurations, mappings, logins and renewals equal those of Vault', async
     startReferenceServer({ program: 'vault' }),
     startGithubApi(),
   ]);
-  onTestFinished(async () => void (await Promise.all([node.close(), vault.close(), github.close()])));
+  onTestFinished(async () => {
+    await Promise.all([node.close(), vault.close(), github.close()]);
+  });
   const expected = await runScenario(vault.address, vault.rootToken, github);
   expect(expected).toMatchObject({
     login: { auth: { policies: ['all', 'ann', 'db', 'default', 'everyone', 'ops', 'web'] } },

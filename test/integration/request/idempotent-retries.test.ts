@@ -40,7 +40,8 @@ async function isLive(serial: string): Promise<boolean> {
 }
 
 test('a retry after the response replaces the first certificate', async () => {
-  const [first, second] = [await issue('after'), await issue('after')];
+  const first = await issue('after');
+  const second = await issue('after');
   expect([first.status, second.status]).toEqual([200, 200]);
   expect([await isLive(first.serial), await isLive(second.serial)]).toEqual([false, true]);
 });

@@ -37,7 +37,8 @@ const write = async (token: string, path: string): Promise<number> =>
   (await node.call('POST', path, { token, body: { a: '1' } })).status;
 
 test('logins to one role share an entity, which can be looked up by alias', async () => {
-  const [first, second] = [await logIn(), await logIn()];
+  const first = await logIn();
+  const second = await logIn();
   expect(first.entity_id).toMatch(/^[0-9a-f-]{36}$/);
   expect(second.entity_id).toBe(first.entity_id);
   const { role_id } = await fetchData('GET', 'auth/approle/role/web/role-id');
@@ -73,7 +74,9 @@ test('a token role’s entity alias gives tokens the permissions of that entity'
     (await node.call('POST', 'auth/token/create/jobs', { body: { entity_alias, policies: ['default'] } })).body[
       'auth'
     ] as { readonly client_token: string; readonly entity_id: string };
-  const [first, second, other] = [await createToken('job-1'), await createToken('job-1'), await createToken('job-2')];
+  const first = await createToken('job-1');
+  const second = await createToken('job-1');
+  const other = await createToken('job-2');
   expect(second.entity_id).toBe(first.entity_id);
   expect(other.entity_id).not.toBe(first.entity_id);
   await node.call('POST', `identity/entity/id/${first.entity_id}`, { body: { policies: ['ops'] } });

@@ -15,12 +15,10 @@ test('a node evicts the cached values and ACLs that it no longer uses, and keeps
   const keys = await state.keys({ prefix: '', limit: 100 });
   const readValue = (name: string) => state.get(keys.find((key) => key.endsWith(name)) ?? '');
   const compile = (name: string) => node.runtime.acls.compile(NamespaceId(''), state, [name]);
-  const [idleValue, idleAcl, usedValue, usedAcl] = [
-    readValue('idle'),
-    compile('deleted'),
-    readValue('used'),
-    compile('used'),
-  ];
+  const idleValue = readValue('idle');
+  const idleAcl = compile('deleted');
+  const usedValue = readValue('used');
+  const usedAcl = compile('used');
   for (let round = 0; round < 2; round++) {
     node.advance(cacheEvictionIntervalMs);
     await node.data('GET', 'auth/token/lookup-self');

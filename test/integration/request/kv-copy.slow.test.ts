@@ -6,7 +6,8 @@ import { rule } from '../services/team.fixture.ts';
 
 const node = await startTestNode({ hasTls: true });
 afterAll(() => node.close());
-const [root, operator] = [new Session(node, node.rootToken), new Client({ node })];
+const root = new Session(node, node.rootToken);
+const operator = new Client({ node });
 await setUpFleet(operator);
 const put = (name: string, key = name): Promise<unknown> => root.write(`secret/data/${name}`, { data: { key } });
 

@@ -49,7 +49,9 @@ function advance(ms: number): void {
 
 async function enforce(name: string, body: Fields): Promise<void> {
   await write(`identity/mfa/login-enforcement/${name}`, { mfa_method_ids: [methodId], ...body });
-  onTestFinished(async () => void (await node.call('DELETE', `identity/mfa/login-enforcement/${name}`)));
+  onTestFinished(async () => {
+    await node.call('DELETE', `identity/mfa/login-enforcement/${name}`);
+  });
 }
 
 const createUser = (): Promise<MfaUser> => createMfaUser(write, { name: `user${++userCount}`, accessor, methodId });
@@ -158,7 +160,8 @@ describe('two-phase login', () => {
 
 describe('enforcements', () => {
   test('select logins by accessor, type, entity, and direct or inherited group', async () => {
-    const [user, other] = [await createUser(), await createUser()];
+    const user = await createUser();
+    const other = await createUser();
     const createGroup = async (body: Fields): Promise<unknown> => getAt(await write('identity/group', body), 'data.id');
     const team = await createGroup({ name: 'team', member_entity_ids: [user.entityId] });
     const company = await createGroup({ name: 'company', member_group_ids: [team] });
@@ -188,7 +191,8 @@ describe('enforcements', () => {
   test('must all be satisfied, each by any of its methods, including one added between the phases', async () => {
     const user = await createEnforcedUser();
     const id = await begin(user);
-    const [spare, second] = [await createMethod({}), await createMethod({ method_name: 'key', algorithm: 'SHA512' })];
+    const spare = await createMethod({});
+    const second = await createMethod({ method_name: 'key', algorithm: 'SHA512' });
     const secondSecret = await enroll(user.entityId, second);
     await enforce('same-method', { identity_entity_ids: [user.entityId] });
     await enforce('second', { mfa_method_ids: [spare, second], identity_entity_ids: [user.entityId] });
@@ -198,7 +202,9 @@ describe('enforcements', () => {
   });
 
   test("are not satisfied by another entity's code, or by a method that they do not list", async () => {
-    const [user, other, unlisted] = [await createEnforcedUser(), await createUser(), await createMethod({})];
+    const user = await createEnforcedUser();
+    const other = await createUser();
+    const unlisted = await createMethod({});
     const header = `${unlisted}:${code(await enroll(user.entityId, unlisted))}`;
     expect(summarize(await logIn(user, { 'x-vault-mfa': header }))).toMatch(/^403 .*no passcode was supplied/);
     expect(summarize(await logIn(user, { 'x-vault-mfa': `app:${code(other)}` }))).toMatch(/^403 .*failed to validate/);
@@ -250,7 +256,9 @@ describe('passcodes', () => {
   test('never appear in audit lines or logs, nor do secrets and request IDs', async () => {
     const user = await createEnforcedUser();
     await write('sys/config/auditing/request-headers/x-vault-mfa', { hmac: false });
-    const [first, second, id] = [code(user), code(user, 1), String(await begin(user))];
+    const first = code(user);
+    const second = code(user, 1);
+    const id = String(await begin(user));
     const sendWithToken = (payload: Fields): Promise<AdminResponse> =>
       node.call('POST', 'sys/mfa/validate', { body: { mfa_request_id: id, mfa_payload: payload } });
     expect((await sendWithToken({ app: [Number(`1${first}`)] })).status).toBe(400);
@@ -271,7 +279,8 @@ describe('idempotency keys', () => {
     const key = { 'idempotency-key': 'key-1' };
     const send = (): Promise<AdminResponse> =>
       post('auth/approle/login', { role_id: 'once', secret_id: secretId }, key);
-    const [lost, id] = [getRequestId(await send()), getRequestId(await send())];
+    const lost = getRequestId(await send());
+    const id = getRequestId(await send());
     const canonical_id = String(getAt(await write('identity/entity', {}), 'data.id'));
     const mount_accessor = getAt((await node.call('GET', 'sys/auth')).body, 'data.approle/.accessor');
     await write('identity/entity-alias', { name: 'once', mount_accessor, canonical_id });
@@ -387,7 +396,8 @@ describe('administration', () => {
 test('a restore revives neither a pending login nor a used code', async () => {
   const user = await createEnforcedUser();
   const id = await begin(user);
-  const [url, headers] = [`${node.http}/v1/sys/storage/raft/snapshot`, { 'x-vault-token': node.rootToken }];
+  const url = `${node.http}/v1/sys/storage/raft/snapshot`;
+  const headers = { 'x-vault-token': node.rootToken };
   const snapshot = await (await fetch(url, { headers })).arrayBuffer();
   const used = code(user);
   expect(summarize(await validate(id, used))).toBe('token');

@@ -49,7 +49,8 @@ test.each([
   ['reviewed', 'batch'],
   ['local', 'service'],
 ])("keeps a pod's name after another pod's login, at the mount %s with a %s token", async (mount, role) => {
-  const [first, second] = [await logIn(mount, 'web-0', role), await logIn(mount, 'web-1', role)];
+  const first = await logIn(mount, 'web-0', role);
+  const second = await logIn(mount, 'web-1', role);
   expect(await mint(mount, first)).toContain('"spiffe://example.org/web-0"');
   expect(await mint(mount, second)).toContain('"spiffe://example.org/web-1"');
 });

@@ -32,10 +32,12 @@ function logIn(sub: string, groups: readonly string[]): Promise<Client> {
 
 /** Returns the most CPU time that one turn of the event loop takes during `work`. */
 async function measureLongestTurnMs(work: () => Promise<unknown>): Promise<number> {
-  let [previous, longestMs] = [process.threadCpuUsage(), 0];
+  let previous = process.threadCpuUsage();
+  let longestMs = 0;
   const sample = () => {
     const { user, system } = process.threadCpuUsage(previous);
-    [previous, longestMs] = [process.threadCpuUsage(), Math.max(longestMs, (user + system) / 1000)];
+    previous = process.threadCpuUsage();
+    longestMs = Math.max(longestMs, (user + system) / 1000);
   };
   const timer = setInterval(sample, 1);
   await work().finally(() => clearInterval(timer));

@@ -35,7 +35,8 @@ test('slow tasks leave a worker for other work', async () => {
 test('an RSA key signs in a worker thread while long tasks occupy the other workers', async () => {
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
   const key = loadSigningKey({ type: 'rsa', bits: 2048, pkcs8: privateKey.export({ type: 'pkcs8', format: 'der' }) });
-  const [body, algorithm] = [sequence(integer(1)), selectSignatureAlgorithm(key.record)];
+  const body = sequence(integer(1));
+  const algorithm = selectSignatureAlgorithm(key.record);
   const gate = closedGate();
   const long = Array.from({ length: workerThreadsMax }, () => offload.run({ ...quick, argument: gate }));
   const signed = Array.from({ length: workerThreadsMax + 1 }, () =>
@@ -93,7 +94,8 @@ test('a waiting slow task is refused at its deadline, and never runs', async ({ 
     node.runtime
       .createCall({ ...options, deadline: performance.now() + ms })
       .offload({ ...quick, argument, isSlow: true });
-  const [gate, neverOpened] = [closedGate(), closedGate()];
+  const gate = closedGate();
+  const neverOpened = closedGate();
   const running = run(requestDeadlineMs, gate);
   await expect(run(0, neverOpened)).rejects.toMatchObject({ code: 'deadline-exceeded' });
   Atomics.store(gate, 0, 1);

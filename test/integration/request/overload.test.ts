@@ -30,7 +30,8 @@ function encodeWrite(path: string, body: string): string {
 function overload(onShed: () => Promise<void>): Promise<readonly string[]> {
   const socket = openSocket();
   const heads: string[] = [];
-  let [sent, unparsed] = [0, ''];
+  let sent = 0;
+  let unparsed = '';
   let phase: 'growing' | 'shedding' | 'draining' = 'growing';
   const send = (): void => void socket.write(encodeWrite(`load/${sent++}`, '{"a":"b"}'));
   return new Promise((resolve, reject) => {

@@ -23,7 +23,8 @@ async function openMounts(delegation: JsonObject = {}, isRotating = true) {
     mounts.set(engine.kind, mount);
     return mount;
   };
-  const [parent, child] = [open(pki), open(spiffe)];
+  const parent = open(pki);
+  const child = open(spiffe);
   await parent.request('write', 'root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '144h' });
   if (isRotating) await parent.request('write', 'config/rotation', { enabled: true, ttl: '144h' });
   await parent.request('write', 'delegations/spiffe', {

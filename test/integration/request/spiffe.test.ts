@@ -74,7 +74,8 @@ beforeAll(async () => {
 afterAll(() => node.close());
 
 test('audits the ID, serial and expiry of an SVID, but not a token', async () => {
-  const [{ serial_number, expiration }, jwt] = [await mintX509('audited'), await mintJwt('audited')];
+  const { serial_number, expiration } = await mintX509('audited');
+  const jwt = await mintJwt('audited');
   const lines = node.audited.split('\n').filter((line) => line.includes('spiffe://example.org/audited'));
   expect(lines.map((line) => JSON.parse(line).response.data)).toMatchObject([
     { serial_number, expiration },

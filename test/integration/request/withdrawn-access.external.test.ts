@@ -189,7 +189,8 @@ describe('renewal', () => {
     await write('sys/auth/pods', { type: 'kubernetes' });
     await reviewAs('kube-system/reviewer');
     await selectTeam('sales');
-    const [web, db] = [await logIn('shop/web'), await logIn('shop/db')];
+    const web = await logIn('shop/web');
+    const db = await logIn('shop/db');
     api.accounts.delete('shop/web');
     expect([await renewalStatuses(web), await renewalStatuses(db)]).toEqual([[403], [200]]);
     api.accounts.create('shop/web');
@@ -328,7 +329,8 @@ describe('membership of an external group', () => {
 
   test('ends at a renewal that does not report the group, and no renewal restores it', async () => {
     const { logIn } = await createMember();
-    const [without, member] = [await logIn('other'), await logIn('ops')];
+    const without = await logIn('other');
+    const member = await logIn('ops');
     await renew(without);
     await renew(member);
     expect(await hasAccess(member)).toBe(false);

@@ -29,7 +29,8 @@ async function createShop() {
   const admin = await root.createTenant(`tenant-${++tenants}`);
   await prepareNamespace(admin);
   await admin.write(secret, { data: { key: 'one' } });
-  const [ann, bob] = [await admin.logIn('ann'), await admin.logIn('bob')];
+  const ann = await admin.logIn('ann');
+  const bob = await admin.logIn('bob');
   const policy = manageServices + reportBundles + rule('secret/data/shop/*', 'read') + rule('pki/issue/web', 'update');
   await admin.write('sys/policies/acl/shop', { policy });
   await admin.write('identity/group/name/shop', { policies: 'shop', member_entity_ids: [ann.entityId, bob.entityId] });

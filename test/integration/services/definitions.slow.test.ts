@@ -234,7 +234,8 @@ describe('the tokens of a service', () => {
     await team.write(path, orders);
     await team.write('sys/services/shop-cart', { owner: 'shop', runs_on: { hosts: 'web' } });
     const host = await logInAsHost(admin, 'web');
-    const [onHost, cart] = [await logInOnHost(host, 'web', 'shop-orders'), await logInOnHost(host, 'web', 'shop-cart')];
+    const onHost = await logInOnHost(host, 'web', 'shop-orders');
+    const cart = await logInOnHost(host, 'web', 'shop-cart');
     await team.write(path, { ...orders, env: {} });
     expect([await works(onHost), await onHost.status('GET', 'secret/data/shop/orders')]).toEqual([true, 403]);
     await team.write(path, { ...orders, runs_on: job });

@@ -386,10 +386,8 @@ describe('status', () => {
   test('lists what each host received and was denied, and counts the live credentials', async () => {
     const { admin, team, host } = await createShop();
     const other = await enrollHost(admin, 'web-2', [{ ready: false, error: 'no secret' }]);
-    const [first, second] = [
-      await logInOnHost(host, 'web', 'shop-orders'),
-      await logInOnHost(other, 'web', 'shop-orders'),
-    ];
+    const first = await logInOnHost(host, 'web', 'shop-orders');
+    const second = await logInOnHost(other, 'web', 'shop-orders');
     for (const read of ['secret/data/shop/orders', 'database/creds/orders']) await first.send('GET', read);
     await first.write('pki/issue/service-shop-orders', { common_name: 'orders.example.com' });
     await admin.send('DELETE', 'flat/shop/old');

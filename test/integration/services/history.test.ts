@@ -58,7 +58,8 @@ test('records each change of a policy under any spelling, and hides the authors 
 });
 
 test('gives a service and its history the same numbers, also after a deletion', async () => {
-  const [path, definition] = ['sys/services/shop-orders', { owner: 'shop', runs_on: job }];
+  const path = 'sys/services/shop-orders';
+  const definition = { owner: 'shop', runs_on: job };
   const author = {
     actor: expect.stringContaining('member-of-shop'),
     entity_id: await team.read('data.entity_id', 'auth/token/lookup-self'),

@@ -10,7 +10,8 @@ import { createShopTenant, job, logInAsHost, logInAsJob, logInOnHost, manageServ
 const node = await startTestNode();
 afterAll(() => node.close());
 const root = new Session(node, node.rootToken);
-const [name, secret] = ['shop-orders', 'flat/shop/a'];
+const name = 'shop-orders';
+const secret = 'flat/shop/a';
 const path = `sys/services/${name}`;
 const base = { owner: 'shop', runs_on: job, env_from: [secret] };
 const on = (...hosts: readonly string[]) => ({ ...base, runs_on: { hosts } });
@@ -121,7 +122,8 @@ describe('allow', () => {
 
 test("a service's certificate lasts no longer than its declared TTL, or else its role's", async () => {
   const { admin, team } = await createShop();
-  const [common_name, not_after] = ['orders.example.com', new Date(Date.now() + 9 * 86_400_000).toISOString()];
+  const common_name = 'orders.example.com';
+  const not_after = new Date(Date.now() + 9 * 86_400_000).toISOString();
   for (const [settings, ttl, minutes] of [
     [{ ttl: '1h', not_after_bound: 'permit' }, undefined, 60],
     [{ ttl: '1h', not_after_bound: '2099-01-01T00:00:00Z' }, '10m', 10],
@@ -144,7 +146,8 @@ test('refuses the SVID of a host group whose addition a restore has undone', asy
   const { admin, team } = await createShop();
   await team.write('sys/services/shop-other', on('jobs'));
   await team.write(path, on('web'));
-  const [host, operator] = [await logInAsHost(admin, 'jobs'), new Client({ node })];
+  const host = await logInAsHost(admin, 'jobs');
+  const operator = new Client({ node });
   const { bytes } = await operator.send('sys/storage/raft/snapshot');
   await team.write(path, on('web', 'jobs'));
   const jwt = await host.writeFor('data.token', 'spiffe/role/hosts-jobs/mintjwt', {

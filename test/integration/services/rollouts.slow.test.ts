@@ -28,7 +28,9 @@ const describeAssignment = ({ is_trial: isTrial, secrets }: RolloutAssignment): 
 /** Starts a host. Its functions return the next assignment, such as `try 2` for a slot with version 2 of the secret. */
 async function startHost(service: string, name: string, group = 'web') {
   const session = await enrollHost(root, name, [], group);
-  onTestFinished(async () => void (await root.status('POST', `sys/hosts/groups/${group}/remove`, { name })));
+  onTestFinished(async () => {
+    await root.status('POST', `sys/hosts/groups/${group}/remove`, { name });
+  });
   const state = { revision: '', trial: '', etag: '' };
   const send = async (request: Partial<RolloutRequest> = {}): Promise<string> => {
     const response = await session.write(`sys/services/${service}/rollout`, { revision: state.revision, ...request });
@@ -55,7 +57,8 @@ async function startHost(service: string, name: string, group = 'web') {
 /** Declares a service whose four hosts run version 1 of its secret. */
 async function startService(settings: object = {}) {
   const name = `shop-${++serviceCount}`;
-  const [path, secret] = [`sys/services/${name}`, `shop/${name}`];
+  const path = `sys/services/${name}`;
+  const secret = `shop/${name}`;
   const put = (key: string) => root.write(`secret/data/${secret}`, { data: { key } });
   const declare = (more: object = {}) =>
     team.write(path, {
@@ -183,7 +186,8 @@ test('only an owner skips the slots, and only a host of the service takes one', 
   await team.write('sys/services/shop-elsewhere', { owner: 'shop', runs_on: { hosts: 'other' } });
   const post = (session: Session, target: string, body: { now?: true }) =>
     node.call('POST', `${target}/rollout`, { token: session.token, body });
-  const [outsider, own] = [await createTeam(root, 'other', manageServices), await logInOnHost(a.session, 'web', name)];
+  const outsider = await createTeam(root, 'other', manageServices);
+  const own = await logInOnHost(a.session, 'web', name);
   for (const session of [a.session, own, outsider]) expect((await post(session, path, { now: true })).status).toBe(403);
   expect([(await post(own, path, {})).status, (await post(team, path, {})).status]).toEqual([403, 400]);
   for (const other of ['sys/services/shop-elsewhere', 'sys/services/shop-missing']) {
@@ -197,7 +201,8 @@ test('only an owner skips the slots, and only a host of the service takes one', 
 test('only an owner replaces the credentials, on one host first, and a later write does not repeat that', async () => {
   const { name, path, declare, a, b } = await startService();
   const body = { owner: 'shop', runs_on: { hosts: 'web' }, replace_credentials: true };
-  const [outsider, own] = [await createTeam(root, 'third', manageServices), await logInOnHost(a.session, 'web', name)];
+  const outsider = await createTeam(root, 'third', manageServices);
+  const own = await logInOnHost(a.session, 'web', name);
   for (const session of [a.session, own, outsider]) expect(await session.status('POST', path, body)).toBe(403);
   await declare({ replace_credentials: true });
   expect([await a.ask(), await b.ask()]).toEqual(['try 1', 'run 1']);

@@ -63,7 +63,8 @@ beforeAll(async () => {
   const service = { owner: 'shop', runs_on: { hosts: 'web' }, env: { API: 'secret/shop/orders' } };
   await lost.data('POST', 'sys/services/orders', service);
   const enroll = (name: string) => HostMachine.enroll(lost, name, ['orders']);
-  const [running, off] = [await enroll('running'), await enroll('off')];
+  const running = await enroll('running');
+  const off = await enroll('off');
   await run(lost, 'lockstep snapshot save lost.snapshot');
   // The snapshot lacks this host, this version and the agent's tokens.
   hosts = { running, off, late: await enroll('late') };
@@ -97,7 +98,8 @@ test('hosts send nothing to a cluster that has not adopted their CA', { timeout 
 
 test('after a second restore, each node adopts the first CA, also one that was stopped', { timeout }, async () => {
   restored = await startReplacement(1);
-  const [first, learner] = [restored.first, await restored.createNode('node-2')];
+  const first = restored.first;
+  const learner = await restored.createNode('node-2');
   await learner.startWithToken(String((await first.data('POST', 'sys/cluster/invite', { non_voter: true }))['token']));
   await learner.waitUntilServing();
   await restore(restored, 'second.snapshot');

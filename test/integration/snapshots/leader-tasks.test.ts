@@ -28,7 +28,9 @@ test('removes no use in a round that began before a restore', async () => {
   await createUseFlush(runtime, node.consensus)();
   await ask({ operation: 'delete', path: 'sys/mounts/swept' });
   const listUses = () => getUsesState(runtime).keys({ prefix: usePrefix, limit: 1_000 });
-  const [before, snapshot, sweeper] = [await listUses(), await save(), new UseSweeper(runtime)];
+  const before = await listUses();
+  const snapshot = await save();
+  const sweeper = new UseSweeper(runtime);
   await sweeper.sweep(0, getDeadline());
   const afterRounds: (readonly string[])[] = [];
   const run = async (): Promise<void> => {

@@ -125,7 +125,8 @@ describe('a cluster', () => {
       const { body } = await leader.call('POST', 'auth/token/create', { body: { policies: ['default'], ...input } });
       return (body as { auth: { client_token: string } }).auth.client_token;
     };
-    const [twoUseToken, unlimitedToken] = [await createToken({ num_uses: 2 }), await createToken({})];
+    const twoUseToken = await createToken({ num_uses: 2 });
+    const unlimitedToken = await createToken({});
     const wrap = { 'X-Vault-Wrap-TTL': '5m' };
     const { body } = await callWithToken(cluster.rootToken, {
       method: 'GET',

@@ -127,7 +127,8 @@ describe('reports', () => {
   });
 
   test('reads of the state at every scrape, and the health of each member', async () => {
-    const [before, after] = [await scrape(), await scrape()];
+    const before = await scrape();
+    const after = await scrape();
     const name = 'vault_barrier_get_count';
     expect(getMetricValue(after, name)).toBeGreaterThan(getMetricValue(before, name));
     expect(after).toMatch(/^vault_autopilot_node_healthy\{node_id="[^"]+"\} 1$/m);

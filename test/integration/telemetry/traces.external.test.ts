@@ -19,7 +19,8 @@ import { TraceExporter, type TracesConfig } from '@lockstep/server/telemetry/tra
 import { createTracesSchema } from '@lockstep/server/telemetry/tracing/traces-config';
 import { createLogger } from '@lockstep/server/telemetry/log';
 
-const [traceId, spanId] = ['0af7651916cd43dd8448eb211c80319c', 'b7ad6b7169203331'];
+const traceId = '0af7651916cd43dd8448eb211c80319c';
+const spanId = 'b7ad6b7169203331';
 const traceparent = `00-${traceId}-${spanId}-01`;
 
 interface Span {

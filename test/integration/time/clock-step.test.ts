@@ -48,7 +48,9 @@ beforeAll(async () => {
   });
   userToken = await read('auth.client_token', logInWithJwt(1));
 });
-afterEach(() => void (node.clockErrorMs = 0));
+afterEach(() => {
+  node.clockErrorMs = 0;
+});
 afterAll(() => node.close());
 
 function logInWithJwt(hours: number, issuedMs = Date.now()): Request {
@@ -196,7 +198,8 @@ test.each<readonly [string, (ttl: string) => Request | Promise<Request>]>([
   ['the issuer of a new certificate', issueBeyondIssuer],
   ['a new SSH certificate', (ttl) => post('ssh/issue/ca', { key_type: 'ed25519', ttl })],
 ])('refuses %s only if it expires within the step', async (_, prepare) => {
-  const [short, long] = [await prepare('1h'), await prepare('100h')];
+  const short = await prepare('1h');
+  const long = await prepare('100h');
   node.clockErrorMs = stepMs;
   await read('data', long);
   await expectRefusalDuringStep(short);

@@ -42,7 +42,9 @@ let token: string;
 let pendingSteps: readonly ((commit: Commit) => Promise<WriteOutcome>)[] = [];
 
 beforeAll(async () => {
-  const [clusterId, staticKey, startMs] = ['job-races', randomBytes(32), Date.now()];
+  const clusterId = 'job-races';
+  const staticKey = randomBytes(32);
+  const startMs = Date.now();
   const seal = createStaticSeal({ key: new Secret(Buffer.from(staticKey)), random: randomBytes });
   const seals = [{ kind: 'auto', seal }] as const;
   const bootstrap = await prepareClusterInitialization({
@@ -197,7 +199,8 @@ async function runJobsUntil(condition: () => boolean): Promise<void> {
 test('a lease keeps its new expiry if a renewal precedes the deferral of its revocation', async () => {
   const job = await createLease();
   node.clock.advance(hourMs);
-  const [id, renewedMs] = [job.key.slice(leasePrefix.length), node.clock.wallMs()];
+  const id = job.key.slice(leasePrefix.length);
+  const renewedMs = node.clock.wallMs();
   const fact = leaseFacts.encode({
     type: 'leaseRenewed',
     id,

@@ -18,7 +18,8 @@ function buildReply(
   builds: readonly (BuildInfo | undefined)[],
 ): ReturnType<typeof buildUpgradeReply> {
   const nodes = builds.map((_, index) => NodeId(index + 1));
-  const [voters, learners] = [nodes.slice(0, 2), nodes.slice(2)];
+  const voters = nodes.slice(0, 2);
+  const learners = nodes.slice(2);
   const report = {
     term: 1,
     lastIndex: 0,

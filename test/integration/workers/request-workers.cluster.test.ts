@@ -301,7 +301,9 @@ describe('a node with two request workers', () => {
   it('restarts a worker that dies under load, and has an audit line for every response', async () => {
     const answered: unknown[] = [];
     let isStopping = false;
-    onTestFinished(() => void (isStopping = true));
+    onTestFinished(() => {
+      isStopping = true;
+    });
     const load = Array.from({ length: 12 }, async (_, client) => {
       const agent = createAgent();
       while (!isStopping) {

@@ -87,7 +87,9 @@ test("the token counts against no quota of its namespace, and shows that namespa
   await root.write('sys/quotas/namespace/shop', { max_tokens: 1, max_storage_bytes: 1 });
   const readUsage = async () => getAt(await root.send('GET', 'shop/sys/quotas/usage'), 'data.usage');
   const before = await readUsage();
-  const [first, second, third] = [await wrapPublic('shop/'), await wrapPublic('shop/'), await wrapPublic('shop/')];
+  const first = await wrapPublic('shop/');
+  const second = await wrapPublic('shop/');
+  const third = await wrapPublic('shop/');
   expect(await readUsage()).toEqual(before);
   const lookUp = async (session: Session) =>
     getAt(await session.write('sys/wrapping/lookup', { token: first }), 'data.creation_path');

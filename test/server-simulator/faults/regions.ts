@@ -128,7 +128,8 @@ async function promote(
   const recoveryPointMs = observations.find(({ index }) => index > keptIndex)?.atMs ?? performance.now();
   const rollback: Rollback = { kind: 'promotion', recoveryPointMs, endMs: Number.POSITIVE_INFINITY };
   rollbacks.push(rollback);
-  const [startMs, abandonedMs] = [performance.now(), performance.now() + 30_000];
+  const startMs = performance.now();
+  const abandonedMs = performance.now() + 30_000;
   await retry(async () => {
     // A survivor refuses the promotion until the operator supplies the file of its pending restore.
     for (const from of performance.now() > abandonedMs ? old : [])
@@ -136,7 +137,8 @@ async function promote(
     const { data } = await writeLocally<{ state: string }>(world, random.pick(standby), 'sys/regions/promote');
     if (data.state !== 'primary') throw new RequestFailure(`the region is ${data.state}`);
   });
-  [rollback.startMs, rollback.endMs] = [startMs, performance.now()];
+  rollback.startMs = startMs;
+  rollback.endMs = performance.now();
   for (const check of world.afterRollback) await sleep(0.001).then(() => check(rollback));
   await retry(() => write('sys/leases/resume', {}, inRoot));
   for (const machine of standby) await waitUntilJoined(world, machine);

@@ -22,7 +22,8 @@ export const workload: Workload = {
       if (random.chance(0.6)) await restore(random, id);
     };
     const rewind: Operation = (random) => rewindTime(world, random.pick([0.1, 0.1, 3, 40, 400]) * dayMs);
-    const [hasRestores, hasRewinds] = [choices.chance(0.5), choices.chance(0.2)];
+    const hasRestores = choices.chance(0.5);
+    const hasRewinds = choices.chance(0.2);
     return {
       eachRound: hasRestores ? choices.pick([{ save }, { restoreUnderLoad }]) : {},
       betweenRounds: { ...(hasRestores && { restore }), ...(hasRewinds && { rewind }) },
@@ -49,7 +50,10 @@ export async function restoreSnapshot(world: World, snapshot: Response): Promise
   rollbacks.push(rollback);
   const upload = { ...inRoot, machine: cluster.leader, body: Readable.from([snapshot.body]) };
   const response = await call('write', snapshotPath, {}, upload);
-  if (response.ok) [rollback.startMs, rollback.endMs] = [response.sentMs, response.receivedMs];
+  if (response.ok) {
+    rollback.startMs = response.sentMs;
+    rollback.endMs = response.receivedMs;
+  }
   if (response.isRefused) rollbacks.splice(rollbacks.indexOf(rollback), 1);
   else {
     // Once a later write has committed, a restore with an unknown outcome has taken effect or never will.

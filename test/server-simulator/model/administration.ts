@@ -28,7 +28,8 @@ type Scope = { readonly tenant: Tenant; readonly caller?: Token };
 export async function writeRole(model: Model, scope: Scope, issuer: Issuer, drawn: Terms | undefined): Promise<void> {
   const batch = drawn?.type === 'batch' && { isOrphan: true, isRenewable: false };
   const terms = drawn && { ...drawn, ...batch, maxTtl: drawn.maxTtl && Math.max(drawn.ttl, drawn.maxTtl) };
-  const [[path, fixed], isDatabase] = [findRole(scope.tenant, issuer), issuer === scope.tenant.issuers.database];
+  const [path, fixed] = findRole(scope.tenant, issuer);
+  const isDatabase = issuer === scope.tenant.issuers.database;
   const data = terms && (isDatabase ? { default_ttl: terms.ttl, max_ttl: terms.maxTtl } : formatTokenSettings(terms));
   await model.send('write-role', {
     ...scope,
@@ -69,7 +70,8 @@ const formatTokenSettings = (terms: Terms): object => ({
 
 export async function tune(model: Model, random: SeededRandom, tenant: Tenant, issuer: Issuer): Promise<void> {
   if (tenant.isShared && issuer === tenant.issuers.token) return;
-  const [path, data] = [`${getSystemPath(issuer)}/tune`, { max_lease_ttl: 2 * drawSeconds(random) }];
+  const path = `${getSystemPath(issuer)}/tune`;
+  const data = { max_lease_ttl: 2 * drawSeconds(random) };
   const refuses = (view: View) => view.get(issuer.isRemoved) && 'no-mount';
   await model.send('tune', { tenant, path, data, refuses, writes: [issuer.maxTtl.begin(data.max_lease_ttl)] });
 }
@@ -94,7 +96,8 @@ export async function writePolicy(model: Model, random: SeededRandom, scope: Sco
     random.pick(prefixes) + random.pick(patterns),
     random.pick([['deny'], ['read'], ['create', 'update'], ordinaryCapabilities, [...ordinaryCapabilities, 'sudo']]),
   ]);
-  const [policy, path] = [Object.fromEntries(rules), `sys/${random.pick(['policy', 'policies/acl'])}/${name}`];
+  const policy = Object.fromEntries(rules);
+  const path = `sys/${random.pick(['policy', 'policies/acl'])}/${name}`;
   const change = rules.length > 0 ? { data: formatPolicy(policy) } : ({ operation: 'delete' } as const);
   await model.send('write-policy', { ...scope, ...change, path, writes: [register.begin(policy)] });
 }
@@ -108,7 +111,8 @@ export async function writeEntity(
   tenant: Tenant,
   disabled: boolean,
 ): Promise<void> {
-  const [path, folder] = [`identity/entity/id/${tenant.ids.entity}`, random.pick(['a', 'a', 'b', '+'])];
+  const path = `identity/entity/id/${tenant.ids.entity}`;
+  const folder = random.pick(['a', 'a', 'b', '+']);
   const data = { policies: drawPolicies(random), disabled, name: random.pick(['a', 'a', 'b']), metadata: { folder } };
   await model.send('write-entity', { tenant, path, data, writes: [tenant.entity.begin(data)] });
 }
@@ -118,11 +122,14 @@ export async function writeGroup(model: Model, random: SeededRandom, scope: Scop
   const isForeign = (one: Tenant): boolean => !isWithin(group.tenant, one);
   const draw = () => model.tenants.filter((one) => random.chance(isForeign(one) ? 0.04 : 0.5));
   const write = (field: Exclude<keyof Group, 'id' | 'tenant'>, list: string[], refuses: (view: View) => Reason) => {
-    const [path, writes] = [`identity/group/id/${group.id}`, [group[field].begin(list)]];
+    const path = `identity/group/id/${group.id}`;
+    const writes = [group[field].begin(list)];
     return model.send('write-group', { ...scope, path, data: { [field]: list }, writes, refuses });
   };
-  const [entities, groups] = [draw(), draw().map((tenant) => random.pick(tenant.groups))];
-  const [entityIds, groupIds] = [entities.flatMap(({ ids }) => [ids.entity, ids.reader]), groups.map(({ id }) => id)];
+  const entities = draw();
+  const groups = draw().map((tenant) => random.pick(tenant.groups));
+  const entityIds = entities.flatMap(({ ids }) => [ids.entity, ids.reader]);
+  const groupIds = groups.map(({ id }) => id);
   const isInvalid = ({ get }: View) =>
     groups.some((one) => isForeign(one.tenant) || one === group || get(one.member_group_ids).includes(group.id));
   await Promise.all([

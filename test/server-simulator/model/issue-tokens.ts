@@ -38,7 +38,8 @@ export function createRandomToken(model: Model, random: SeededRandom, creator?: 
   const tenant = creator
     ? random.pick([creator.tenant, ...model.tenants.filter((one) => isWithin(one, creator.tenant))])
     : model.drawTenant(random);
-  const [caller, terms] = [creator ?? model.drawCaller(random, { tenant, path }, canCreateTokens), drawTerms(random)];
+  const caller = creator ?? model.drawCaller(random, { tenant, path }, canCreateTokens);
+  const terms = drawTerms(random);
   const inherits = caller !== model.root && caller.tenant === tenant;
   const policies = random.chance(path.endsWith('model') || inherits ? 0.6 : 0) ? [] : terms.policies;
   const rare = random.pick<Partial<Terms>>([
@@ -82,7 +83,8 @@ export function createToken(model: Model, caller: Token, access: Access, asked: 
   const issuer = access.path.endsWith('/model') ? access.tenant.issuers.token : undefined;
   return issue(model, { ...access, caller, data }, issuer, (view) => {
     const hasSudo = listCapabilities(view, caller, access).includes('sudo');
-    const [role, inherited] = [issuer && view.get(issuer.role), caller.tenant === access.tenant ? caller.policies : []];
+    const role = issuer && view.get(issuer.role);
+    const inherited = caller.tenant === access.tenant ? caller.policies : [];
     const terms = role
       ? applyRole(asked, role)
       : { ...asked, cidrBits: asked.cidrBits || caller.cidrBits, isOrphan: isOrphan || access.path.endsWith('orphan') };
@@ -120,7 +122,8 @@ function applyRole(asked: Terms, role: Terms): Terms {
 }
 
 export function logIn(model: Model, tenant: Tenant): Promise<Token> {
-  const [[path, data, options], issuer] = [tenant.login?.request ?? ['', {}], tenant.issuers.login];
+  const [path, data, options] = tenant.login?.request ?? ['', {}];
+  const issuer = tenant.issuers.login;
   // A login needs no token, so it is admitted like a request of the root token. Other addresses would cause a lockout.
   const request = { tenant, caller: model.root, remoteAddress: '127.0.0.1', options: { ...options, ...anonymous } };
   return issue(model, { ...request, path: `${issuer.path}/${path}`, data }, issuer, (view) => {
@@ -178,7 +181,8 @@ async function issue(
   const [terms, ...others] = listOutcomes(response, getTerms).filter((one) => typeof one !== 'string');
   if (terms === undefined || others.some((other) => findDifference(other, terms)))
     throw new RequestFailure('the terms of the token are uncertain');
-  const [parent, mayEndEarly] = [terms.isOrphan ? undefined : caller, model.racesRevocation(request, response)];
+  const parent = terms.isOrphan ? undefined : caller;
+  const mayEndEarly = model.racesRevocation(request, response);
   const limits = {
     ttlSeconds: terms.ttl,
     uses: terms.uses,

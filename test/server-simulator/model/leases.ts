@@ -21,7 +21,8 @@ export async function createLease(
     ? random.pick(model.tenants.filter((one) => isWithin(one, caller.tenant)))
     : model.drawTenant(random),
 ): Promise<Lease> {
-  const [access, mount] = [{ tenant, path: accountPath, operation: 'read' } as const, tenant.issuers.database];
+  const access = { tenant, path: accountPath, operation: 'read' } as const;
+  const mount = tenant.issuers.database;
   const holder = caller ?? model.drawCaller(random, access);
   const response = await model.send<Lease['account']>('create-lease', {
     ...access,
@@ -63,7 +64,8 @@ function address(
       : `sys/${random.pick([verb, `leases/${verb}`, `leases/${verb}/${lease.id}`])}`;
   const tenant = model.drawTenant(random, lease.tenant);
   // The ID of a lease of the root namespace names no namespace.
-  const [caller, owner] = [model.drawCaller(random, { tenant, path }), lease.tenant.path ? lease.tenant : undefined];
+  const caller = model.drawCaller(random, { tenant, path });
+  const owner = lease.tenant.path ? lease.tenant : undefined;
   const isFound = resolveTenant(caller, { tenant, path, owner }) === lease.tenant;
   const isOwnerUnknown = (view: View): boolean => view.get(lease.tenant.isRemoved);
   return { tenant, path, owner, caller, isFound, isOwnerUnknown, refuses: () => !isFound && 'other-namespace' };
@@ -71,7 +73,8 @@ function address(
 
 /** A lease that has ended can be looked up until its account is dropped. */
 export async function lookUpLease(model: Model, random: SeededRandom, lease: Lease): Promise<void> {
-  const [request, { validity }] = [address(model, random, lease, 'lookup'), lease];
+  const request = address(model, random, lease, 'lookup');
+  const { validity } = lease;
   const response = await model.send<{ ttl: number }>('lookup-lease', {
     ...request,
     data: { lease_id: lease.id },
@@ -83,7 +86,8 @@ export async function lookUpLease(model: Model, random: SeededRandom, lease: Lea
 }
 
 export function renewLease(model: Model, random: SeededRandom, lease: Lease, seconds?: number): Promise<void> {
-  const [mount, increment] = [lease.tenant.issuers.database, seconds ?? random.pick([0, drawSeconds(random), 1e6])];
+  const mount = lease.tenant.issuers.database;
+  const increment = seconds ?? random.pick([0, drawSeconds(random), 1e6]);
   const request = { ...address(model, random, lease, 'renew'), data: { lease_id: lease.id, increment } };
   return model.renew('renew-lease', lease, request, (view) => {
     const role = view.get(mount.role);
@@ -94,7 +98,8 @@ export function renewLease(model: Model, random: SeededRandom, lease: Lease, sec
 }
 
 export async function revokeLease(model: Model, random: SeededRandom, lease: Lease): Promise<void> {
-  const [request, data] = [address(model, random, lease, 'revoke'), { lease_id: lease.id, sync: random.chance(0.6) }];
+  const request = address(model, random, lease, 'revoke');
+  const data = { lease_id: lease.id, sync: random.chance(0.6) };
   const writes = request.isFound ? [lease.validity.isRevoked.begin(true)] : [];
   const response = requireOk(await model.send('revoke-lease', { ...request, data, writes, refuses: () => false }));
   if (request.isFound && data.sync) expectDropped(model, response, [lease]);
@@ -102,10 +107,12 @@ export async function revokeLease(model: Model, random: SeededRandom, lease: Lea
 
 /** A prefix consists of whole segments, and covers the leases and service tokens of one namespace. */
 export async function revokePrefix(model: Model, random: SeededRandom, target: Issued): Promise<void> {
-  const [tenant, sync] = [model.drawTenant(random, target.tenant), random.chance(0.6)];
+  const tenant = model.drawTenant(random, target.tenant);
+  const sync = random.chance(0.6);
   const drawn = random.pick([target.path, target.path.slice(0, -1), target.path.replace(/\/[^/]+$/, '')]);
   const folder = tenant.isShared && !drawn.includes('model') ? 'auth/token/create/model' : drawn;
-  const [prefix, write] = [`${tenant.path}${folder}/`, new Register(model.world, false).begin(true)];
+  const prefix = `${tenant.path}${folder}/`;
+  const write = new Register(model.world, false).begin(true);
   const covers = (one: Issued): boolean => `${one.tenant.path}${one.path}/`.startsWith(prefix);
   const leases = model.leases.filter(covers);
   const tokens = model.tokens.filter((one) => covers(one) && one.accessor && !one.wrapped);

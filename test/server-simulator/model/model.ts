@@ -48,9 +48,11 @@ export class Model {
   readonly prefixRevocations: { readonly prefix: string; readonly write: Write }[] = [];
 
   constructor(world: World) {
-    const [tenant, name] = [createTenant(world, '', []), world.namespace ?? 'shop'];
+    const tenant = createTenant(world, '', []);
+    const name = world.namespace ?? 'shop';
     // The sibling's name starts with the child's.
-    const [child, sibling] = [createTenant(world, `${name}/`, [tenant]), createTenant(world, `${name}s/`, [tenant])];
+    const child = createTenant(world, `${name}/`, [tenant]);
+    const sibling = createTenant(world, `${name}s/`, [tenant]);
     const validity = new Validity(world, 'service', { ttlSeconds: Infinity }, getNow(world));
     this.world = world;
     this.tenants = [tenant, child, sibling, createTenant(world, `${name}/dev/`, [tenant, child])];
@@ -97,7 +99,8 @@ export class Model {
 
   /** Sends a request, judges its response under `name`, and records its effects. */
   async send<Data>(name: string, request: ModelRequest<Data>): Promise<Response<Data>> {
-    const [{ random }, { operation = 'write', path, data, options, writes = [] }] = [loop, request];
+    const { random } = loop;
+    const { operation = 'write', path, data, options, writes = [] } = request;
     const caller = request.caller ?? this.drawCaller(random, request);
     const remoteAddress =
       request.remoteAddress ??

@@ -44,7 +44,8 @@ export function judge<Data>({ fail }: World, name: string, response: Response<Da
 
 /** Evaluates a rule in each possible state. The last outcome is undefined if there are too many. */
 export function listOutcomes<Outcome>(timing: Timing, rule: (view: View) => Outcome): readonly (Outcome | undefined)[] {
-  const [outcomes, paths] = [new Set<Outcome>(), [new Array<number>()]];
+  const outcomes = new Set<Outcome>();
+  const paths = [new Array<number>()];
   for (const path of paths) {
     if (paths.length > viewsMax) return [...outcomes, undefined];
     let depth = 0;
@@ -59,7 +60,8 @@ export function listOutcomes<Outcome>(timing: Timing, rule: (view: View) => Outc
 
 /** @param choose - Picks one of `count` possibilities. By default, writes in flight have not taken effect. */
 export function createView(timing: Timing, choose: (count: number) => number = () => 0): View {
-  const [{ sentMs, receivedMs, sentWallMs, receivedWallMs }, values] = [timing, new Map()];
+  const { sentMs, receivedMs, sentWallMs, receivedWallMs } = timing;
+  const values = new Map();
   const get: View['get'] = (register) => {
     const possible = values.has(register) ? [] : [...new Set(register.listPossible(timing))];
     if (possible.length > 0) values.set(register, possible[choose(possible.length)]);

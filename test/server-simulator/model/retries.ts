@@ -34,7 +34,8 @@ function* listProbes(model: Model, random: SeededRandom): Generator<Probe> {
   const predict = (one: Issued): string =>
     `${view.get(one.validity.expiry).max} ${ended.filter((family) => family === findFamily(one)).length}`;
   for (const token of model.tokens) {
-    const [{ validity, wrapped, uses }, isInvalid] = [token, !!findInvalidity(view, token, token)];
+    const { validity, wrapped, uses } = token;
+    const isInvalid = !!findInvalidity(view, token, token);
     // Another caller looks a valid token up if that saves one of its uses.
     const lookUp = () => lookUpToken(model, random, token, uses > 0 && !isInvalid ? '' : '-self');
     const prediction = isInvalid ? 'invalid' : `${predict(token)} ${validity.hasParent(view)}`;

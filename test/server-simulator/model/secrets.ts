@@ -37,7 +37,8 @@ export async function revalidate(model: Model, random: SeededRandom, id: number)
   const owner = model.drawTenant(random);
   const tenant = random.pick([owner, ...owner.ancestors]);
   const held = requireOk(await readSecret(model, owner, model.root));
-  const [remoteAddress, changes] = [random.pick(['127.0.0.1', ...Object.keys(addresses)]), random.chance(0.5)];
+  const remoteAddress = random.pick(['127.0.0.1', ...Object.keys(addresses)]);
+  const changes = random.chance(0.5);
   const read = { tenant: owner, path: secretPath, operation: 'read', remoteAddress } as const;
   if (changes && random.chance(0.5)) {
     const path = random.pick([secretPath, 'model-kv/metadata/a']);
@@ -89,7 +90,8 @@ export function createCubbyholeOperation(model: Model): Operation {
   };
   return async (random, id) => {
     const owner = model.drawToken(random, (one) => one.policies.includes('default'));
-    const [tenant, value] = [model.drawTenant(random, owner.tenant), `cubbyhole-value-${id}`];
+    const tenant = model.drawTenant(random, owner.tenant);
+    const value = `cubbyhole-value-${id}`;
     model.world.secrets.add(value);
     await send(owner, tenant, 'write', value);
     await Promise.all([owner, owner.parent ?? model.drawToken(random)].map((one) => send(one, tenant, 'read')));
@@ -98,7 +100,8 @@ export function createCubbyholeOperation(model: Model): Operation {
 }
 
 export async function wrap(model: Model, random: SeededRandom, id: number, tenant: Tenant): Promise<Token> {
-  const [ttl, isRead] = [drawSeconds(random), random.chance(0.3)];
+  const ttl = drawSeconds(random);
+  const isRead = random.chance(0.3);
   const wrapped = isRead ? `secret-of-${tenant.path}-from` : `wrapped-${id}-value`;
   const read = { path: secretPath, operation: 'read', hasOwnOracle: true } as const;
   const source = isRead ? read : { path: 'sys/wrapping/wrap', data: { value: wrapped } };
@@ -127,7 +130,8 @@ export async function unwrap(model: Model, random: SeededRandom, target: Token):
   const { token, validity, wrapped = '' } = target;
   const path = random.pick(['sys/wrapping/unwrap', 'sys/wrapping/rewrap', 'cubbyhole/response']);
   const tenant = model.drawTenant(random, path === 'cubbyhole/response' ? target.tenant : undefined);
-  const [isRewrap, caller] = [path.endsWith('rewrap'), model.drawCaller(random, { tenant, path })];
+  const isRewrap = path.endsWith('rewrap');
+  const caller = model.drawCaller(random, { tenant, path });
   const differs = (_: View, { body }: Response): Reason => body.includes(wrapped) === isRewrap && 'value';
   const own = { tenant, path, caller: target, differs };
   if (path === 'cubbyhole/response') return await model.send('unwrap', { ...own, operation: 'read' });

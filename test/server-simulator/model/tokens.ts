@@ -14,7 +14,8 @@ type Target = Omit<ModelRequest, 'differs'> & { readonly isFound: boolean };
 /** @param route - The path below `auth/token`. */
 function address(model: Model, random: SeededRandom, target: Token, route: string): Target {
   const isByAccessor = route.endsWith('-accessor');
-  const [tenant, owner] = [model.drawTenant(random, target.tenant), isByAccessor ? undefined : target.tenant];
+  const tenant = model.drawTenant(random, target.tenant);
+  const owner = isByAccessor ? undefined : target.tenant;
   const access = {
     tenant,
     owner,
@@ -38,7 +39,8 @@ export async function lookUpToken(
   target: Token,
   suffix: string = drawSuffix(random, target),
 ): Promise<void> {
-  const [request, { validity, tenant }] = [address(model, random, target, `lookup${suffix}`), target];
+  const request = address(model, random, target, `lookup${suffix}`);
+  const { validity, tenant } = target;
   await model.send<{ ttl: number; num_uses: number }>('lookup-token', {
     ...request,
     refuses: (view) => request.refuses?.(view) || (request.caller !== target && validity.findEnd(view)),
@@ -94,8 +96,10 @@ export function renewToken(model: Model, random: SeededRandom, target: Token, se
 /** The revocation of a token that is unknown, or in another namespace, succeeds without an effect. */
 export async function revokeToken(model: Model, random: SeededRandom, target: Token, orphans = false): Promise<void> {
   const suffix = orphans || random.chance(0.25) ? '-orphan' : drawSuffix(random, target);
-  const [request, { validity }] = [address(model, random, target, `revoke${suffix}`), target];
-  const [isApplied, isBatch] = [new Register(model.world, false), target.type === 'batch'];
+  const request = address(model, random, target, `revoke${suffix}`);
+  const { validity } = target;
+  const isApplied = new Register(model.world, false);
+  const isBatch = target.type === 'batch';
   // Only a valid token releases its children.
   let ends: readonly (Reason | undefined)[] = [undefined];
   const releases = (view: View) =>

@@ -46,8 +46,12 @@ export class Validity {
   }
 
   constructor(world: World, kind: string, limits: Limits, issued: Timing) {
-    [this.#world, this.#kind, this.limits, this.issued] = [world, kind, limits, issued];
-    [this.isRevoked, this.#isStored] = [new Register(world, false), new Register(world, false)];
+    this.#world = world;
+    this.#kind = kind;
+    this.limits = limits;
+    this.issued = issued;
+    this.isRevoked = new Register(world, false);
+    this.#isStored = new Register(world, false);
     this.expiry = new Register(world, addSeconds(issued, limits.ttlSeconds));
     // A request that is sent at the instant of the response must not count as concurrent.
     Object.assign(this.#isStored.begin(true), { sentMs: issued.sentMs - 1e-6, receivedMs: issued.receivedMs - 1e-6 });
@@ -95,7 +99,8 @@ export class Validity {
   }
 
   #findEndOfUses(view: View, own: Use | undefined): Reason {
-    const [{ uses }, { rollbacks, rewindsMs }] = [this.limits, this.#world];
+    const { uses } = this.limits;
+    const { rollbacks, rewindsMs } = this.#world;
     if (!uses) return false;
     const others = [...this.uses].filter((use) => use !== own);
     const spent = others.filter(

@@ -49,7 +49,11 @@ export class Table {
 
   /** Returns the row that `row` replaced. */
   set([key, value]: Row): Row {
-    if (this.#isShared) [this.keys, this.values, this.#isShared] = [[...this.keys], new Map(this.values), false];
+    if (this.#isShared) {
+      this.keys = [...this.keys];
+      this.values = new Map(this.values);
+      this.#isShared = false;
+    }
     const old = this.values.get(key);
     if (old === undefined && value !== undefined) this.keys.splice(this.find(key), 0, key);
     if (old !== undefined && value === undefined) this.keys.splice(this.find(key), 1);

@@ -14,7 +14,8 @@ export function installThreads(): void {
 }
 
 function startThread(main: string): EventEmitter {
-  const [worker, port] = [new EventEmitter(), new EventEmitter()];
+  const worker = new EventEmitter();
+  const port = new EventEmitter();
   let last = runOutsideTime(async () => {
     Object.assign(threads, { parentPort: port });
     syncBuiltinESMExports();

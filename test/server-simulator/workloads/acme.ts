@@ -42,8 +42,10 @@ export const workload: Workload = {
 
 async function useAccount(world: World, random: SeededRandom, records: string[][], csrs: string[]): Promise<void> {
   const directory = `acme/${random.pick(['', 'issuer/default/'])}${random.pick(['', 'roles/web/'])}acme`;
-  const [root, sentMs] = [origin + directory, performance.now()];
-  const [key, next] = [generateAccountKey(), generateAccountKey()];
+  const root = origin + directory;
+  const sentMs = performance.now();
+  const key = generateAccountKey();
+  const next = generateAccountKey();
   const post = async (url: string, payload: object | '', signer = key, header: object = { kid }) => {
     const nonce = getHeader(await world.read(`${directory}/new-nonce`, {}, anonymous), 'Replay-Nonce');
     const body = signJws({ alg: 'ES256', nonce, url, ...header }, payload, signer);
@@ -57,7 +59,9 @@ async function useAccount(world: World, random: SeededRandom, records: string[][
   const createBinding = async () => (await world.write<{ id: string; key: string }>(`${directory}/new-eab`)).data;
   const [valid, deleted] = await Promise.all([createBinding(), createBinding()]);
   const register = (signer: typeof key, binding: typeof valid, isBound = true) => {
-    const [url, jwk, secret] = [`${root}/new-account`, exportJwk(signer), Buffer.from(binding.key, 'base64url')];
+    const url = `${root}/new-account`;
+    const jwk = exportJwk(signer);
+    const secret = Buffer.from(binding.key, 'base64url');
     const externalAccountBinding = signJws({ alg: 'HS256', kid: binding.id, url }, jwk, secret);
     return post(url, isBound ? { externalAccountBinding } : {}, signer, { jwk });
   };
@@ -72,7 +76,8 @@ async function useAccount(world: World, random: SeededRandom, records: string[][
   const { url, token } = parse(await post(authorizations[0], '')).challenges.find(
     (one: { type: string }) => one.type === 'dns-01',
   );
-  const [isOwner, thumbprint] = [random.chance(0.7), hash('sha256', JSON.stringify(exportJwk(key)), 'base64url')];
+  const isOwner = random.chance(0.7);
+  const thumbprint = hash('sha256', JSON.stringify(exportJwk(key)), 'base64url');
   records.push([hash('sha256', `${token}.${isOwner ? thumbprint : ''}`, 'base64url')]);
   await post(url, {});
   await sleep(1_500);

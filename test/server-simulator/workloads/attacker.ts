@@ -55,7 +55,8 @@ const readable = {
   host: secrets.slice(0, 0),
 };
 /** The attacker can run jobs in these places. The branch `main` of the first repository belongs to billing. */
-const [approvedJob, ownJob] = ['acme/infra@dev', 'thief/own@main'];
+const approvedJob = 'acme/infra@dev';
+const ownJob = 'thief/own@main';
 const robotPath = 'auth/lab/role/robot';
 
 export const workload: Workload = {
@@ -112,7 +113,8 @@ async function steal(
   random: SeededRandom,
 ): Promise<Attacker> {
   const { world, team, hasRecord } = victim;
-  const [{ write }, sentMs] = [world, performance.now()];
+  const { write } = world;
+  const sentMs = performance.now();
   const member = await createPerson(world, `auth/lab/role/${team}`, 'lab-robot');
   await write(`identity/entity/id/${member.entityId}`, { policies: 'lab-member' });
   await write(
@@ -195,7 +197,8 @@ function pickToken({ tokens }: Attacker, random: SeededRandom, wanted: HeldToken
 }
 
 const createToken: Attempt = async (attacker, random) => {
-  const [{ call, write }, held] = [attacker.world, pickToken(attacker, random, 'member')];
+  const { call, write } = attacker.world;
+  const held = pickToken(attacker, random, 'member');
   const path = `auth/token/${random.pick(['create', 'create-orphan'])}`;
   const body = {
     type: prefer(random, 'service', 'batch'),
@@ -220,21 +223,19 @@ const createSecretId: Attempt = async (attacker, random) => {
 };
 
 const inviteHost: Attempt = async (attacker, random) => {
-  const [{ world, team }, { token, source }] = [attacker, pickToken(attacker, random, 'member')];
+  const { world, team } = attacker;
+  const { token, source } = pickToken(attacker, random, 'member');
   const host = await enrollHost(world, prefer(random, team, 'lab-billing'), `${team}-${random.below(2)}`, { token });
   await obtain(attacker, await keep(attacker, "host's secret ID", source, host.logIn)(), { holder: 'host', source });
 };
 
 const declareService: Attempt = async (attacker, random) => {
-  const [{ world, team }, { token }] = [attacker, pickToken(attacker, random, 'member')];
-  const [name, place] = [
-    `${team}-${random.pick(['a', 'b'])}`,
-    prefer(random, random.pick([team, approvedJob]), ownJob),
-  ];
-  const [path, valid] = [
-    `sys/services/${name}`,
-    { owner: team, runs_on: toRunsOn(place, 'lab-jobs'), env: { API: 'lab-kv/team' } },
-  ];
+  const { world, team } = attacker;
+  const { token } = pickToken(attacker, random, 'member');
+  const name = `${team}-${random.pick(['a', 'b'])}`;
+  const place = prefer(random, random.pick([team, approvedJob]), ownJob);
+  const path = `sys/services/${name}`;
+  const valid = { owner: team, runs_on: toRunsOn(place, 'lab-jobs'), env: { API: 'lab-kv/team' } };
   const hostile = random.pick([
     { owner: 'lab-billing' },
     ...['lab-kv/*', ...secrets.slice(1)].map((API) => ({ env: { API } })),
@@ -256,7 +257,8 @@ const logInAsJob: Attempt = async (attacker, random) => {
 const listJobs = ({ services, team }: Attacker): Attacker['services'] => services.filter(({ place }) => place !== team);
 
 async function runJob(attacker: Attacker, place: string, role: string): Promise<void> {
-  const [{ team, hasRecord }, response] = [attacker, await attacker.signJob(place, role)()];
+  const { team, hasRecord } = attacker;
+  const response = await attacker.signJob(place, role)();
   const isApproved = hasRecord && place === approvedJob;
   if (response.ok)
     await obtain(attacker, response, { holder: 'service', source: isApproved ? `approved ${team}` : team });
@@ -267,7 +269,8 @@ const logInWithSvid: Attempt = async (attacker, random) => {
   const isHosted = place === attacker.team;
   if (isHosted && attacker.tokens.every(({ holder }) => holder !== 'host')) await inviteHost(attacker, random);
   const { token, source } = pickToken(attacker, random, isHosted ? 'host' : 'service');
-  const [service, ownRole] = [prefer(random, name, 'lab-billing'), isHosted ? `hosts-${place}` : `service-${name}`];
+  const service = prefer(random, name, 'lab-billing');
+  const ownRole = isHosted ? `hosts-${place}` : `service-${name}`;
   const role = service === name ? ownRole : random.pick([ownRole, 'hosts-lab-billing']);
   const { logIn } = await mintSvid(attacker.world, { token, role, service, isX509: random.chance(0.3) });
   keep(attacker, 'SVID', source, () => logIn());

@@ -81,9 +81,12 @@ export const workload: Workload = {
       operations: {
         change: (random, id) => random.pick(objects).change(id, random.chance(0.4)),
         useCertificate: async (random, id) => {
-          const [expect, name, mount] = [startSequence(world, 86_400), `role-${id}`, 'auth/settings-cert'];
+          const expect = startSequence(world, 86_400);
+          const name = `role-${id}`;
+          const mount = 'auth/settings-cert';
           const root = await TestCertificate.root(name, cluster.wallMs);
-          const [leaf, other] = [await root.issue({ commonName: 'web' }), await root.issue({ commonName: 'web2' })];
+          const leaf = await root.issue({ commonName: 'web' });
+          const other = await root.issue({ commonName: 'web2' });
           const logIn = ({ der }: TestCertificate) =>
             call('write', `${mount}/login`, { name }, { ...anonymous, clientCertificate: () => der });
           await write(`${mount}/certs/${name}`, { certificate: root.pem, allowed_common_names: 'web' });

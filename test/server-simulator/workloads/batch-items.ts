@@ -60,6 +60,7 @@ async function compareItems({ fail }: World): Promise<void> {
 function parseAlone([method, url, headers, text = '']: Item): object {
   const headersDistinct = Object.fromEntries(Object.entries(headers).map(([name, value]) => [name, [value]]));
   const request = Object.assign(new IncomingMessage(new Socket()), { method, url, headers, headersDistinct });
-  const [head, body] = [parseRequestHead(request, origin), Buffer.from(text)];
+  const head = parseRequestHead(request, origin);
+  const body = Buffer.from(text);
   return { ...head.known, ...parseRequestFields(head, body), rawBody: head.isRaw ? body : undefined };
 }

@@ -28,12 +28,14 @@ export const workload: Workload = {
       operations: {
         issue: async () => {
           const { data } = await write<Issued>(...issuance);
-          const [leaf, ca] = [new X509Certificate(data.certificate), new X509Certificate(data.issuing_ca)];
+          const leaf = new X509Certificate(data.certificate);
+          const ca = new X509Certificate(data.issuing_ca);
           if (!leaf.verify(ca.publicKey) || leaf.validToDate > ca.validToDate || !ca.raw.includes('a.test'))
             fail('ca-rotation/invalid-chain', leaf.serialNumber);
         },
         rotate: async (random) => {
-          const [mount, step] = [random.pick([...mounts, 'ca-sub']), random.pick(['start', 'activate'])];
+          const mount = random.pick([...mounts, 'ca-sub']);
+          const step = random.pick(['start', 'activate']);
           if (random.chance(0.8) || !taintable.includes(mount)) return await write(`${mount}/rotation/${step}`);
           const { data } = await read<{ issuer_id: string; certificate: string }>(`${mount}/issuer/default`);
           const taint = (grace_period: string) =>
@@ -44,7 +46,8 @@ export const workload: Workload = {
           return random.chance(0.4) && (await taint('1h'));
         },
         report: async (random) => {
-          const [path, name] = [`${random.pick(mounts)}/trust-bundle`, random.pick(['a', 'b'])];
+          const path = `${random.pick(mounts)}/trust-bundle`;
+          const name = random.pick(['a', 'b']);
           const { sequence } = (await read<{ sequence: number }>(path)).data;
           await (random.chance(0.7) ? write(`${path}/report`, { name, sequence }) : remove(`${path}/report`, { name }));
         },

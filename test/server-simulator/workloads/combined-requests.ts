@@ -31,7 +31,8 @@ export const workload: Workload = {
     const operations = {
       issue: onMount(async ({ mount }, { random, id, expect }) => {
         const limit = random.pick(['none', 'constraint', 'other-path', 'uses', 'quota']);
-        const [allowance, machine] = [random.pick([2, 4]), random.pick(cluster.machines)];
+        const allowance = random.pick([2, 4]);
+        const machine = random.pick(cluster.machines);
         const rule = limit === 'constraint' ? { ...update, denied_parameters: { common_name: ['b.ok.test'] } } : update;
         const path = { [`${mount}/${limit === 'other-path' ? 'issue-many' : 'issue'}/web`]: rule };
         await write(`sys/policies/acl/${mount}`, { policy: JSON.stringify({ path }) });
@@ -42,7 +43,8 @@ export const workload: Workload = {
         const quota = `sys/quotas/rate-limit/combined-${id}`;
         const limited = `${namespace === undefined ? '' : `${namespace}/`}${mount}`;
         if (limit === 'quota') await write(quota, { path: limited, rate: allowance, interval: '24h' }, inRoot);
-        const [options, process] = [{ token: auth.client_token, machine }, machine.process];
+        const options = { token: auth.client_token, machine };
+        const process = machine.process;
         const results = [...(await issueAll(world, mount, options)), ...(await issueAll(world, mount, options))];
         if (limit === 'quota') await remove(quota, {}, inRoot);
         // A restart resets the quota's counter.
@@ -60,7 +62,8 @@ export const workload: Workload = {
         const items = [random.pick(names), ...names].map((common_name) => ({ common_name }));
         const send = () =>
           write<{ results: Result[] }>(`${mount}/issue/web`, { requests: items }, { items, idempotencyKey: `${id}` });
-        const [first, second] = [await send(), await send()];
+        const first = await send();
+        const second = await send();
         // An idempotency record expires after ten minutes.
         if (second.receivedWallMs - first.sentWallMs > minuteMs) return;
         for (const [attempt, { data }] of [first, second].entries())
@@ -93,7 +96,8 @@ async function raceAttempts(world: World, mount: string, { random, id, expect }:
 
 /** Requests a certificate for each name as the client does: together, and singly if the node declines. */
 async function issueAll({ call }: World, mount: string, options: RequestOptions): Promise<readonly Result[]> {
-  const [path, items] = [`${mount}/issue/web`, names.map((common_name) => ({ common_name }))];
+  const path = `${mount}/issue/web`;
+  const items = names.map((common_name) => ({ common_name }));
   const combined = await call<{ results: Result[] }>('write', path, { requests: items }, { ...options, items });
   if (!isRefusedByRule(combined)) return requireOk(combined).data.results;
   const results: Result[] = [];

@@ -30,7 +30,8 @@ export const workload: Workload = {
   weight: 60,
   setUp: async (world, choices) => {
     const model = await openModel(world, choices);
-    const [retry, { tenants, root }] = [createRetry(model), model];
+    const retry = createRetry(model);
+    const { tenants, root } = model;
     await Promise.all(tenants.map((tenant) => addMounts(model, choices, tenant)));
     const writeAccess = (tenant: Tenant) => [
       administration.writePolicy(model, choices, { tenant, caller: root }),
@@ -39,7 +40,9 @@ export const workload: Workload = {
     await Promise.all(tenants.flatMap(writeAccess));
     await Promise.all(tenants.map(() => createFamily(model, choices).catch(ignoreFailure)));
     world.afterRollback.push((rollback) => Promise.all([retry(choices, 0.15), checkPause(model, choices, rollback)]));
-    const [uses, changes, ends] = [createUses(model), createChanges(model, retry), createEnds(model, retry)];
+    const uses = createUses(model);
+    const changes = createChanges(model, retry);
+    const ends = createEnds(model, retry);
     const run = (operation: Operation, random: SeededRandom, id: number) =>
       repeat(1, () => operation(random, id)).then(() => retry(random));
     const runAny = (group: Operations, random: SeededRandom, id: number) =>
@@ -75,7 +78,8 @@ export const workload: Workload = {
 
 /** The access report lists a namespace's reader exactly if a new login can read the secret. */
 async function checkReport(model: Model, random: SeededRandom, tenant: Tenant): Promise<void> {
-  const [world, metadata] = [enterTenant(model, tenant), { folder: random.pick(['a', 'b', '+']) }];
+  const world = enterTenant(model, tenant);
+  const metadata = { folder: random.pick(['a', 'b', '+']) };
   await world.write(`identity/entity/id/${tenant.ids.reader}`, { metadata, policies: random.pick(['', 'model-user']) });
   const { status } = await world.call('read', secretPath, {}, await logInToRole(world, readerRole));
   const { data } = await world.read<PathReport>('sys/access/path', { path: secretPath, limit: 1_000 });
@@ -170,7 +174,8 @@ async function renewPastMaximum(model: Model, random: SeededRandom): Promise<voi
 
 /** A request with the same idempotency key replaces the first token, but only for the same caller and namespace. */
 async function repeatRequest(model: Model, random: SeededRandom, idempotencyKey: string): Promise<void> {
-  const [{ world, root }, expect] = [model, startSequence(model.world, 540)];
+  const { world, root } = model;
+  const expect = startSequence(model.world, 540);
   const first = { tenant: root.tenant, caller: root, path: 'auth/token/create-orphan' };
   const second = {
     ...first,
@@ -194,7 +199,8 @@ function createChanges(model: Model, retry: Retry): Operations {
     if (change === 'delete') await administration.writeRole(model, { tenant, caller: model.root }, issuer, terms);
   };
   const changeTokenIssuer = async (random: SeededRandom, kind: 'token' | 'login') => {
-    const [tenant, terms] = [model.drawTenant(random), { explicitMaxTtl: drawSeconds(random), policies: [] }];
+    const tenant = model.drawTenant(random);
+    const terms = { explicitMaxTtl: drawSeconds(random), policies: [] };
     const token = await (kind === 'login' ? logIn(model, tenant) : grantToken(model, tenant, terms, 'create/model'));
     return changeIssuer(random, tenant, tenant.issuers[kind], () => renewToken(model, random, token));
   };
@@ -264,7 +270,8 @@ function createEnds(model: Model, retry: Retry): Operations {
       }
     },
     revokeLease: async (random) => {
-      const [lease, { undroppable }] = [model.drawTarget(random, model.leases), model.database];
+      const lease = model.drawTarget(random, model.leases);
+      const { undroppable } = model.database;
       const outage = random.chance(0.3) && undroppable.add(lease.account.username) && sleep(1_200);
       await repeat(2, () =>
         random.pick([leases.revokeLease, leases.revokeLease, leases.renewLease])(model, random, lease),
@@ -275,7 +282,8 @@ function createEnds(model: Model, retry: Retry): Operations {
     revokePrefix: (random) => repeat(2, () => leases.revokePrefix(model, random, drawAny(random))),
     // The leader deletes an expired token within a second. Until then, no request may bring it or its children back.
     expire: async (random) => {
-      const [{ cluster }, target] = [model.world, drawAncestor(random)];
+      const { cluster } = model.world;
+      const target = drawAncestor(random);
       if (target.isRenewable) await renewToken(model, random, target, 60);
       const leftMs = model.view.get(target.validity.expiry).max + clockErrorMsMax + 1 - cluster.wallMs;
       if (leftMs > 0 && leftMs < 29 * minuteMs) cluster.suspendedMs += leftMs;

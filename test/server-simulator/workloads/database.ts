@@ -29,7 +29,8 @@ export const workload: Workload = {
   weight: 4,
   setUp: async (world) => {
     const { write, remove, fail } = world;
-    const [database, scripts] = [new SimulatedDatabase('a', world.secrets), createScripts(world, 'database', script)];
+    const database = new SimulatedDatabase('a', world.secrets);
+    const scripts = createScripts(world, 'database', script);
     const { passwords, connection } = database;
     for (const name of permanentNames) passwords.set(name, connection.password);
     await configure(world, database);
@@ -112,7 +113,8 @@ async function configure({ write }: World, { connection }: SimulatedDatabase): P
   await write('sys/mounts/db', { type: 'database' });
   await write('sys/policies/acl/db', allow('db/creds/*'));
   await write('db/config/pg', connection);
-  const [db_name, creation_statements] = ['pg', `CREATE ROLE "{{name}}" PASSWORD '{{password}}'`];
+  const db_name = 'pg';
+  const creation_statements = `CREATE ROLE "{{name}}" PASSWORD '{{password}}'`;
   for (const ttl of ttlsSeconds)
     await write(`db/roles/${ttl}`, { db_name, creation_statements, default_ttl: ttl, max_ttl: 2 * ttl });
   await write('db/static-roles/app', { db_name, username: 'app', rotation_period: '700h' });

@@ -32,7 +32,8 @@ const kinds: readonly Kind[] = [
   { type: 'transit', writes: [['keys/#'], ['keys/#/rotate'], ['keys/#/config', { auto_rotate_period: '24h' }]] },
 ];
 
-const [names, marker] = [['one', 'two'], 'never-deleted'];
+const names = ['one', 'two'];
+const marker = 'never-deleted';
 const getMount = ({ type }: Kind): string => `${type === 'approle' ? 'auth/' : ''}deletions-${type}`;
 
 export const workload: Workload = {
@@ -56,7 +57,8 @@ export const workload: Workload = {
         .flatMap((key) => /^s\/[^/]+\/[\da-f]{24}\//.exec(key)?.[0] ?? []);
     if (!(await world.eventually(() => new Set(listMounts()).size === kinds.length)))
       throw new Error('a marker is missing');
-    const [mounts, initial] = [listMounts(), new Set(listKeys(world))];
+    const mounts = listMounts();
+    const initial = new Set(listKeys(world));
     const listLeft = () =>
       listKeys(world).filter(
         (key) => !initial.has(key) && mounts.some((one) => key.startsWith(one) && key.includes('/', one.length)),
@@ -64,7 +66,8 @@ export const workload: Workload = {
     return {
       operations: {
         write: async (random) => {
-          const [kind, name] = [random.pick(kinds), random.pick(names)];
+          const kind = random.pick(kinds);
+          const name = random.pick(names);
           await send(kind, name);
           await Promise.all([
             random.chance(0.3) && remove(kind, name),

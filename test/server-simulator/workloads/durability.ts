@@ -4,7 +4,8 @@ import { isConfirmedByStandby, type Response } from '../client.ts';
 import type { Workload } from '../workload.ts';
 import { allow, inRoot } from '../world.ts';
 
-const [ordinary, waiting] = ['cubbyhole', 'sys/policies/acl'];
+const ordinary = 'cubbyhole';
+const waiting = 'sys/policies/acl';
 
 export const workload: Workload = {
   isAlways: true,

@@ -14,7 +14,8 @@ export const workload: Workload = {
     const { events, cluster, listRollbacks, fail } = world;
     const findLastFaultMs = watchFaults(world);
     events.on('response', ({ operation, path }, response) => {
-      const [{ code, sentMs }, message] = [response, response.errors?.join() ?? ''];
+      const { code, sentMs } = response;
+      const message = response.errors?.join() ?? '';
       // A fault can use up a request's attempts or its deadline (docs/design/conflicts.md).
       const isHealthy = findLastFaultMs() < sentMs && listRollbacks(response).length === 0;
       if (code === 'internal' || (code === 'contended' && isHealthy && !expectedConflicts.test(message)))
@@ -38,7 +39,8 @@ export const workload: Workload = {
 
 /** Returns a function that examines the cluster, and returns when it last saw a faulty machine or a change of leader. */
 function watchFaults({ cluster }: World): () => number {
-  let [lastFaultMs, previous] = [0, ''];
+  let lastFaultMs = 0;
+  let previous = '';
   return () => {
     const views = cluster.machines.map((machine) => {
       const raft = getContext(machine)?.consensus.status().raft;

@@ -25,7 +25,8 @@ interface Theft {
 /** Returns the name that the operator knows. */
 type Escape = (theft: Theft, random: SeededRandom) => Promise<string>;
 
-const [group, jwtMounts] = ['escape', ['escape-first', 'escape-second']] as const;
+const group = 'escape';
+const jwtMounts = ['escape-first', 'escape-second'] as const;
 const policies = [group, ...jwtMounts];
 
 export const workload: Workload = {
@@ -42,7 +43,8 @@ export const workload: Workload = {
     const thefts: (readonly [Theft, principal: string])[] = [];
     let count = 0;
     const steal = async (run: Escape, random: SeededRandom): Promise<void> => {
-      const [name, sentMs] = [`escape-${++count}`, performance.now()];
+      const name = `escape-${++count}`;
+      const sentMs = performance.now();
       const theft = { world, logins, name, sentMs, suspect: new Suspect(world), credentials: [], others: [] };
       thefts.push([theft, await run(theft, random)]);
     };
@@ -68,7 +70,9 @@ async function readSecret(theft: Theft, token: string, suffix = ''): Promise<voi
 }
 
 const endToken: Escape = async (theft, random) => {
-  const [{ write }, { name }, expires] = [theft.world, theft, random.chance(0.3)];
+  const { write } = theft.world;
+  const { name } = theft;
+  const expires = random.chance(0.3);
   const parent = random.chance(0.5) ? { token: requireOk(await theft.logins[0].logIn(name)).auth.client_token } : {};
   const body = { policies: group, display_name: name, ttl: expires ? '3s' : '24h' };
   const { client_token: token, accessor } = (await write('auth/token/create', body, parent)).auth;
@@ -82,7 +86,8 @@ const endToken: Escape = async (theft, random) => {
 };
 
 const useUpSecretId: Escape = async (theft) => {
-  const [{ write }, role_id] = [theft.world, theft.name];
+  const { write } = theft.world;
+  const role_id = theft.name;
   const path = `auth/escape/role/${role_id}`;
   await write(path, { role_id, token_policies: group, token_type: 'batch', secret_id_num_uses: 1 });
   const { data, use } = await issueSecretId(theft.world, path);
@@ -91,7 +96,8 @@ const useUpSecretId: Escape = async (theft) => {
 };
 
 const changeRoleId: Escape = async (theft) => {
-  const [{ write }, path] = [theft.world, `auth/escape/role/${theft.name}`];
+  const { write } = theft.world;
+  const path = `auth/escape/role/${theft.name}`;
   await write(path, { token_policies: group, token_type: 'batch' });
   const { data, use } = await issueSecretId(theft.world, path);
   for (const suffix of ['-before', '-after']) {
@@ -122,7 +128,8 @@ const mergeEntity: Escape = async (theft) => {
 };
 
 const createRole: Escape = async (theft) => {
-  const [{ write }, role_id] = [theft.world, theft.name];
+  const { write } = theft.world;
+  const role_id = theft.name;
   const { client_token: token, entity_id } = requireOk(await theft.logins[0].logIn(role_id)).auth;
   const path = `auth/escape/role/${role_id}`;
   await write(`sys/policies/acl/${role_id}`, allow(path));
@@ -139,7 +146,8 @@ const defineService = (name: string): object => ({
 });
 
 const interceptInvitation: Escape = async (theft) => {
-  const [{ world, name }, { read, write }] = [theft, theft.world];
+  const { world, name } = theft;
+  const { read, write } = theft.world;
   await write(`sys/services/${name}`, defineService(name));
   const { token } = await joinGroup(world, group, name);
   const [host] = (await read<HostList>('sys/hosts', { name })).data.hosts;

@@ -55,7 +55,8 @@ export const workload: Workload = {
 };
 
 async function checkChanges(world: World, random: SeededRandom, name: string, logIn: LogIn): Promise<void> {
-  const [expect, { folders, build }] = [startSequence(world, 3_600), random.pick(kinds)];
+  const expect = startSequence(world, 3_600);
+  const { folders, build } = random.pick(kinds);
   const { client_token: token, entity_id: entityId } = await logIn();
   const pickPath = (): string => `${random.pick(folders)}/${name}`;
   const expected: string[] = [];

@@ -49,7 +49,8 @@ async function changeAttribute(
   random: SeededRandom,
   name: string,
 ): Promise<void> {
-  const [{ call, write, cluster }, expect] = [world, startSequence(world, 86_400)];
+  const { call, write, cluster } = world;
+  const expect = startSequence(world, 86_400);
   const id = await createObject(world, 'entity', { name, policies: name });
   const alias = await createObject(world, 'entity-alias', { name, canonical_id: id, mount_accessor: accessor });
   const group = await createObject(world, 'group', { name, member_entity_ids: id });
@@ -58,7 +59,8 @@ async function changeAttribute(
     [`entity-alias/id/${alias}`, `entity.aliases.${accessor}`, 'custom_metadata'],
     [`group/id/${group}`, `groups.ids.${group}`, 'metadata'],
   ] as const);
-  const [field, values] = [random.pick(['name', `${metadata}.a`]), [`${name}a`, `${name}b`]];
+  const field = random.pick(['name', `${metadata}.a`]);
+  const values = [`${name}a`, `${name}b`];
   await write(`sys/policies/acl/${name}`, allow(`homes/{{identity.${object}.${field}}}`));
   const options = { token: requireOk(await logIn(name)).auth.client_token, machine: random.pick(cluster.machines) };
   for (const value of values) {
@@ -70,7 +72,8 @@ async function changeAttribute(
 
 /** Gives an alias to another entity or group, which must keep it when the former owner is deleted. */
 async function moveAlias({ world, logIn, accessor }: Directory, random: SeededRandom, name: string): Promise<void> {
-  const [{ call, write, remove }, expect] = [world, startSequence(world, 86_400)];
+  const { call, write, remove } = world;
+  const expect = startSequence(world, 86_400);
   const kind = random.pick(['entity', 'entity', 'group']);
   const from = await createObject(world, kind, { name, type: 'external' });
   const to = await createObject(world, kind, { name: `${name}b`, type: 'external', policies: 'folders-fixed' });
@@ -85,7 +88,8 @@ async function moveAlias({ world, logIn, accessor }: Directory, random: SeededRa
 
 /** Gives a new entity access through nested groups, and then merges or deletes one of the objects in between. */
 async function moveAccess({ world, logIn, accessor }: Directory, random: SeededRandom, name: string): Promise<void> {
-  const [{ call, write, remove }, expect] = [world, startSequence(world, 86_400)];
+  const { call, write, remove } = world;
+  const expect = startSequence(world, 86_400);
   const [id, other] = await Promise.all([name, `${name}b`].map((one) => createObject(world, 'entity', { name: one })));
   const aliases = random.pick(['alias', 'entity-alias']);
   const alias = await createObject(world, aliases, { name, canonical_id: id, mount_accessor: accessor });

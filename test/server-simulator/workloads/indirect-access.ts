@@ -8,7 +8,9 @@ import { allowTeam, enableServiceMounts, enrollHost, mintSvid } from '../service
 import type { Workload } from '../workload.ts';
 import { enterNamespace, ignoreFailure, requireOk, type World } from '../world.ts';
 
-const [secret, servicePath, invitePath] = ['kv/prize', 'sys/services/app', 'sys/hosts/groups/web/invite'];
+const secret = 'kv/prize';
+const servicePath = 'sys/services/app';
+const invitePath = 'sys/hosts/groups/web/invite';
 const definition = { owner: 'team', runs_on: { hosts: 'web' }, env: { API: secret } };
 const roles = ['a', 'b', 'c'];
 const hostMintPath = 'spiffe/role/hosts-web/mintjwt';
@@ -107,7 +109,8 @@ async function checkFirstLogin(world: World, random: SeededRandom): Promise<void
 /** The host reads the second version of a secret, and reports that its program has either one. */
 async function checkOutdated(world: World, random: SeededRandom): Promise<void> {
   const { read, write } = world;
-  const [path, apiPath] = ['versioned/key', 'versioned/data/key'];
+  const path = 'versioned/key';
+  const apiPath = 'versioned/data/key';
   await write('sys/mounts/versioned', { type: 'kv-v2' });
   const entries: string[] = [];
   for (const value of ['old', 'new']) {

@@ -28,8 +28,10 @@ export const workload: Workload = {
 
 async function undoTypo(world: World, random: SeededRandom, id: number): Promise<void> {
   const { call, read, write } = world;
-  const [path, service] = [`edited/data/${id}`, `sys/services/edited-${id}`];
-  const [check, expect] = [startChecks(world, 'kv-change'), startSequence(world, 3_600)];
+  const path = `edited/data/${id}`;
+  const service = `sys/services/edited-${id}`;
+  const check = startChecks(world, 'kv-change');
+  const expect = startSequence(world, 3_600);
   await write(path, { data: { key: 'good' } });
   const needs = random.pick([
     { env: { API: `edited/${id}` } },

@@ -74,7 +74,8 @@ export const workload: Workload = {
     await write('kv/metadata/versioned', { max_versions: 500 });
     await write('kv/metadata/expiring', { delete_version_after: '5m' });
     await write('kv/data/expiring', { data: {} });
-    const [scripts, expiredMs] = [createScripts(world, 'kv', script, copyScript), world.cluster.wallMs + 6 * minuteMs];
+    const scripts = createScripts(world, 'kv', script, copyScript);
+    const expiredMs = world.cluster.wallMs + 6 * minuteMs;
     const fields = ['a', 'b', 'patched', 'patched', 'patched'].map((name, key) => ({
       name,
       key,
@@ -89,7 +90,8 @@ export const workload: Workload = {
     return {
       operations: {
         write: (random, id) => {
-          const [{ name, key, register }, value] = [random.pick(fields), `kv-secret-value-${id}`];
+          const { name, key, register } = random.pick(fields);
+          const value = `kv-secret-value-${id}`;
           const operation = name === 'patched' ? 'patch' : 'write';
           world.secrets.add(value);
           return register.write(value, () => call(operation, `kv/data/${name}`, { data: { [key]: value } }));
@@ -140,13 +142,15 @@ function createVersionOperations(world: World): Operations {
       if (version !== cas + 1) fail('kv-version/check-and-set', `cas=${cas} wrote version ${version}`);
     },
     repeatWrite: async (random, id) => {
-      const [startMs, send] = [cluster.wallMs, () => add(`${id}`, {}, `kv-${id}`)];
+      const startMs = cluster.wallMs;
+      const send = () => add(`${id}`, {}, `kv-${id}`);
       const both = random.chance(0.5) ? await Promise.all([send(), send()]) : [await send(), await send()];
       const isRemembered = cluster.wallMs < startMs + 9 * minuteMs && isDurable(world, ...both);
       if (isRemembered && both[0]?.data.version !== both[1]?.data.version) fail('kv-version/idempotency', `kv-${id}`);
     },
     changeVersion: async (random) => {
-      const [one, action] = [pickRecent(random, listDurable()), random.pick(['delete', 'undelete', 'destroy'])];
+      const one = pickRecent(random, listDurable());
+      const action = random.pick(['delete', 'undelete', 'destroy']);
       const send = () => call('write', `kv/${action}/versioned`, { versions: [one.data.version] });
       await getFlag(action.replace('un', ''), one.data.version).write(action !== 'undelete', send);
       await verify(one);

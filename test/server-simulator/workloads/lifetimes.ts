@@ -55,7 +55,8 @@ function createOperation(world: World, kind: string, { create, configure, issue 
   });
   return onIssuer(async (name, { random, expect }) => {
     // Durations are whole hours, and a step ends after 25 minutes, so rounding removes the elapsed time.
-    const [inTime, hours] = [startSequence(world, 1_500), new Array<number>()];
+    const inTime = startSequence(world, 1_500);
+    const hours = new Array<number>();
     const send = ([path, body, ...limits]: Write): Promise<Issued> => {
       const drawn = limits.map((field) => [field, 3_600 * (1 + random.below(9))] as const);
       hours.push(...drawn.map(([, seconds]) => seconds / 3_600));

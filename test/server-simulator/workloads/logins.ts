@@ -30,7 +30,8 @@ export const workload: Workload = {
         usePassword: (random, id) => usePassword(world, random, `user-${id}`, accessor),
         useMfa: (random, id) => useMfa(world, random, `logins-${id}`, { ...jwt, method_id }),
         useJwt: async (random) => {
-          const [expect, now] = [startSequence(world, 3_000), Math.floor(cluster.wallMs / 1_000)];
+          const expect = startSequence(world, 3_000);
+          const now = Math.floor(cluster.wallMs / 1_000);
           const wrong = { exp: now - 120, nbf: now + 3_600, iss: 'issuer2', aud: 'api2', team: 'web2', ref: 'mai' };
           const absent = ['iss', 'aud', 'ref'].map((name) => [name, undefined] as const);
           for (const [name, value] of [...Object.entries(wrong), ...absent].filter(() => random.chance(0.3)))
@@ -75,7 +76,8 @@ async function setUpAppRole(world: World): Promise<WorkloadRun> {
   const operations: Operations = {
     issueSecretId: (random) => issue(random.pick([{}, { ttl: 120 }, { num_uses: 1 }])),
     useSecretId: async (random) => {
-      const [{ data, model }, way] = [pickRecent(random, issued), random.pick(['secret-id', 'secret-id-accessor'])];
+      const { data, model } = pickRecent(random, issued);
+      const way = random.pick(['secret-id', 'secret-id-accessor']);
       if (random.chance(0.2))
         await model.isRevoked.write(true, () =>
           call(random.pick(['write', 'delete']), `${roles}/web/${way}/destroy`, data),
@@ -88,8 +90,10 @@ async function setUpAppRole(world: World): Promise<WorkloadRun> {
 }
 
 async function misuseSecretId(world: World, random: SeededRandom, role_id: string): Promise<void> {
-  const [{ call, write, remove }, expect] = [world, startSequence(world)];
-  const [path, cidr_list] = [`${roles}/${role_id}`, random.pick(['', '127.0.0.1/32'])];
+  const { call, write, remove } = world;
+  const expect = startSequence(world);
+  const path = `${roles}/${role_id}`;
+  const cidr_list = random.pick(['', '127.0.0.1/32']);
   const create = () => write(path, { role_id, ...roleLimits });
   await create();
   const { data } = await write<SecretId>(`${path}/secret-id`, { cidr_list });
@@ -118,10 +122,12 @@ async function misuseSecretId(world: World, random: SeededRandom, role_id: strin
 
 async function usePassword(world: World, random: SeededRandom, name: string, accessor: string): Promise<void> {
   const { call, write, remove } = world;
-  const [expect, path] = [startSequence(world, 86_400), `auth/logins-userpass/users/${name}`];
+  const expect = startSequence(world, 86_400);
+  const path = `auth/logins-userpass/users/${name}`;
   const logIn = (password: string) =>
     call('write', `auth/logins-userpass/login/${random.pick([name, name.toUpperCase()])}`, { password }, anonymous);
-  const [password, length] = [`password-of-${name}`, random.pick([0, 2, 3])];
+  const password = `password-of-${name}`;
+  const length = random.pick([0, 2, 3]);
   world.secrets.add(password);
   await write(path, { password });
   await Promise.all(Array.from({ length }, () => expect('password/wrong', false, logIn('wrong'))));
@@ -144,7 +150,8 @@ async function useMfa(
   { logIn, method_id }: JwtLogin & { method_id: string },
 ): Promise<void> {
   const { call, write, remove, fail, cluster } = world;
-  const [expect, enforcement] = [startSequence(world, 3_000), `identity/mfa/login-enforcement/${name}`];
+  const expect = startSequence(world, 3_000);
+  const enforcement = `identity/mfa/login-enforcement/${name}`;
   const { entity_id } = (await expect('jwt', true, logIn(name))).auth;
   // The key of RFC 6238, appendix B.
   await write(`${totp}/admin-import`, { method_id, entity_id, key: 'GEZDGNBVGY3TQOJQ'.repeat(2) });
@@ -163,7 +170,8 @@ async function useMfa(
       return model.use(() => call('write', 'sys/mfa/validate', data, anonymous));
     };
   };
-  const [pending, step] = [await Promise.all([begin(), begin()]), Math.floor(cluster.wallMs / 3_600_000)];
+  const pending = await Promise.all([begin(), begin()]);
+  const step = Math.floor(cluster.wallMs / 3_600_000);
   if (random.chance(0.3)) {
     await Promise.all([3, 4, 5].map((age) => expect('mfa/old-passcode', false, pending[1](step - age))));
     // If the login has expired, the failures did not count, but this request must fail as well.

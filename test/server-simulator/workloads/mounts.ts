@@ -141,7 +141,8 @@ async function revokeIssued(
   revoke: () => Promise<unknown>,
 ): Promise<Revocation> {
   const obtain = async () => (mount.type === 'kv' ? [] : [await issue(world, mount)]);
-  const [before, sentMs] = [await obtain(), performance.now()];
+  const before = await obtain();
+  const sentMs = performance.now();
   const [, beside] = await Promise.all([revoke(), obtain()]);
   const toCredential = ({ auth, lease_id }: Response): Credential => ({
     kind: mount.type,

@@ -88,7 +88,8 @@ const readSecret = ({ call }: World, { token }: Tenant, { namespace }: Tenant): 
   call('read', 'own/secret', {}, { namespace, token });
 
 async function lock(world: World, { parent, child }: Family, { random, id, expect }: ModelStep): Promise<void> {
-  const [target, path] = [random.pick([parent, child]), 'sys/namespaces/api-lock'];
+  const target = random.pick([parent, child]);
+  const path = 'sys/namespaces/api-lock';
   const asParent = { token: parent.token, namespace: target.namespace };
   // The operator's lock replaces the tenant's own.
   const formerKey = random.chance(0.4) ? (await world.write<object>(`${path}/lock`, {}, asParent)).data : {};

@@ -9,7 +9,8 @@ import { checkJwt, createJwtLogin } from '../jwt.ts';
 import type { Workload } from '../workload.ts';
 import { allow, anonymous, inRoot, minuteMs, requireOk } from '../world.ts';
 
-const [oidc, names] = ['identity/oidc', ['keys-a', 'keys-b', 'keys-c', 'keys-d', 'keys-e']];
+const oidc = 'identity/oidc';
+const names = ['keys-a', 'keys-b', 'keys-c', 'keys-d', 'keys-e'];
 const settings = { algorithm: 'ES256', allowed_client_ids: '*', rotation_period: '1m', verification_ttl: '3m' };
 const changes = [{ rotation_period: '1m' }, { rotation_period: '5m' }, { algorithm: 'ES256' }, { algorithm: 'EdDSA' }];
 
@@ -32,7 +33,9 @@ export const workload: Workload = {
         updateKey: (random) => write(`${oidc}/key/${random.pick(names)}`, random.pick(changes)),
         rotateKey: (random) => write(`${oidc}/key/${random.pick(names)}/rotate`),
         verifyToken: async (random) => {
-          const [expect, name, client_id] = [startSequence(world, 180), random.pick(names), random.pick(names)];
+          const expect = startSequence(world, 180);
+          const name = random.pick(names);
+          const client_id = random.pick(names);
           // A rotation that began before a suspend would date the key's expiry too early. This write makes it conflict.
           await write(`${oidc}/key/${name}`);
           const { sub, token } = await sign(name);

@@ -15,7 +15,8 @@ type Use = () => Promise<unknown>;
 type Users = JwtLogin & { readonly assigned: Register<readonly string[]>; readonly uses: Use[] };
 
 const provider = 'identity/oidc/provider/apps';
-const [redirect_uri, client_secret] = ['http://127.0.0.1/back', 'client-secret-'.repeat(3)];
+const redirect_uri = 'http://127.0.0.1/back';
+const client_secret = 'client-secret-'.repeat(3);
 const lifetimes = { id_token_ttl: 600, access_token_ttl: 900, refresh_token_ttl: 1_800 };
 const client = { key: 'apps', assignments: 'apps', redirect_uris: redirect_uri, ...lifetimes };
 const resources = Object.entries({
@@ -79,7 +80,8 @@ function describeTokens(response: Response): string {
 
 /** Creates a client with a provider and a user of its own, and authorizes it. */
 async function authorizeNewClient({ call, write }: World, { logIn }: Users, client_id: string) {
-  const [path, clientPath] = [`identity/oidc/provider/${client_id}`, `identity/oidc/client/${client_id}`];
+  const path = `identity/oidc/provider/${client_id}`;
+  const clientPath = `identity/oidc/client/${client_id}`;
   const app = { client_id, client_secret, redirect_uri };
   const create = () => write(clientPath, { ...client, ...app, assignments: 'allow_all' });
   const [login] = await Promise.all([
@@ -168,7 +170,8 @@ function authorize(world: World, { logIn, assigned, uses }: Users): Operation {
   const results = new Map<Validity, string>();
   return async (random, id) => {
     const { client_token: token, entity_id: sub } = requireOk(await logIn(random.pick(['ann', 'bob']))).auth;
-    const [code_verifier, nonce] = [`${id}`.padEnd(43, 'v'), `nonce-${id}`];
+    const code_verifier = `${id}`.padEnd(43, 'v');
+    const nonce = `nonce-${id}`;
     const scope = random.pick(['openid', 'openid apps']);
     const pkce = { code_challenge: hash('sha256', code_verifier, 'base64url'), code_challenge_method: 'S256' };
     const request = { ...pkce, client_id: 'web', redirect_uri, response_type: 'code', scope, nonce };

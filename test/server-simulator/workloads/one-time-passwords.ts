@@ -39,8 +39,11 @@ export const workload: Workload = {
     await write('ssh/roles/a', { key_type: 'otp', default_user: 'ada', cidr_list: '127.0.0.0/8' });
     for (const name of ['a', 'guessed'])
       await write(`totp/keys/${name}`, { key: 'JBSWY3DPEHPK3PXP', digits: 8, period: 600 });
-    const [ssh, totp] = [createScripts(world, 'ssh', sshScript), createScripts(world, 'totp', totpScript)];
-    const [passwords, codes, used] = [new Array<string>(), new Array<string>(), new Set<string>()];
+    const ssh = createScripts(world, 'ssh', sshScript);
+    const totp = createScripts(world, 'totp', totpScript);
+    const passwords = new Array<string>();
+    const codes = new Array<string>();
+    const used = new Set<string>();
     const accept = (kind: string, value: string) =>
       used.has(value) ? fail(`used-twice/${kind}`, value) : used.add(value);
     const usePassword = async (otp: string) =>

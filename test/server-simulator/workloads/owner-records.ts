@@ -41,8 +41,10 @@ export const workload: Workload = {
 async function declare({ world, signJob, logIn }: Site, random: SeededRandom, team: string): Promise<void> {
   const { call, read, write } = world;
   const expect = startSequence(world, 1_800);
-  const [passed, approved] = [secrets.filter(() => random.chance(0.6)), places.filter(() => random.chance(0.8))];
-  const [secret, place] = [random.pick(secrets), random.pick(places)];
+  const passed = secrets.filter(() => random.chance(0.6));
+  const approved = places.filter(() => random.chance(0.8));
+  const secret = random.pick(secrets);
+  const place = random.pick(places);
   const { client_token: token, entity_id: member } = await logIn();
   const { sentMs } = await write(`identity/group/name/${team}`, {
     policies: ['pay-team'],

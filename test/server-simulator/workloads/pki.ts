@@ -86,12 +86,15 @@ export const workload: Workload = {
     await write('pki/roles/web', { ...initial, allow_subdomains: true, key_type: 'ec' });
     await write('pki/config/crl', { expiry: '10m' });
     await write('pki/config/auto-tidy', { ...tidy, enabled: true, interval_duration: '1h' });
-    const [ca, role] = [new X509Certificate(root.data.certificate), new Register(world, initial)];
-    const [scripts, leaves] = [createScripts(world, 'pki', roleScript, issuerScript), new Array<Leaf>()];
+    const ca = new X509Certificate(root.data.certificate);
+    const role = new Register(world, initial);
+    const scripts = createScripts(world, 'pki', roleScript, issuerScript);
+    const leaves = new Array<Leaf>();
     let highest = 0n;
     // The number never decreases, even in a rollback. Its length is at offset 8 of the extension (RFC 5280, section 5.2.3).
     const checkCrlNumber = async (): Promise<void> => {
-      const [before, { body }] = [highest, await world.read('pki/crl')];
+      const before = highest;
+      const { body } = await world.read('pki/crl');
       const at = body.indexOf('0603551d14', 'hex') + 9;
       highest = BigInt(`0x${body.toString('hex', at, at + body.readUInt8(at - 1))}`);
       if (highest < before) world.fail('certificate/crl-number', `${highest} after ${before}`);
@@ -99,7 +102,8 @@ export const workload: Workload = {
     return {
       operations: {
         writeRole: (random) => {
-          const [allowed_domains, max_ttl] = [random.pick(['a.test', 'a.test,b.test']), random.pick([900, 360_000])];
+          const allowed_domains = random.pick(['a.test', 'a.test,b.test']);
+          const max_ttl = random.pick([900, 360_000]);
           const next = { allowed_domains, max_ttl, generate_lease: random.chance(0.5) };
           return role.write(next, () => call('patch', 'pki/roles/web', next));
         },
@@ -118,7 +122,8 @@ export const workload: Workload = {
           await verifyStatus(world, ca, leaf).then(checkCrlNumber);
         },
         revokeElsewhere: async (random) => {
-          const [leaf, field] = [pickRecent(random, leaves), random.pick(['serial_number', 'certificate'] as const)];
+          const leaf = pickRecent(random, leaves);
+          const field = random.pick(['serial_number', 'certificate'] as const);
           const { ok } = await other.call('write', 'pki/revoke', { [field]: leaf.data[field] });
           if (ok) world.fail('certificate/other-namespace', field);
           await verifyStatus(world, ca, leaf);
@@ -171,7 +176,8 @@ async function verifyStatus(world: World, ca: X509Certificate, leaf: Leaf): Prom
 /** Encodes an OCSP request (RFC 6960, section 4.1.1) for a P-256 root whose subject is a common name of three letters. */
 function encodeOcspRequest({ raw, publicKey }: X509Certificate, serial: Buffer): Buffer {
   const encode = (tag: number, body: Buffer): Buffer => Buffer.concat([Buffer.of(tag, body.length), body]);
-  const [at, key] = [raw.indexOf('0603550403', 'hex'), publicKey.export({ type: 'spki', format: 'der' })];
+  const at = raw.indexOf('0603550403', 'hex');
+  const key = publicKey.export({ type: 'spki', format: 'der' });
   const hashes = [raw.subarray(at - 6, at + 10), key.subarray(-65)].map((one) =>
     encode(4, hash('sha1', one, 'buffer')),
   );

@@ -13,7 +13,8 @@ export const workload: Workload = {
     const onQuota = createModelPool(world, async (random, id) => {
       const mount = await createMount(world, random.pick(['pki', 'approle'] as const), `limited-${id}`);
       const role = mount.type === 'approle' ? random.pick(['', 'item', 'Item']) : '';
-      const [path, quota] = [`sys/quotas/lease-count/${id}`, { path: prefix + mount.path, role, max_leases: 2 }];
+      const path = `sys/quotas/lease-count/${id}`;
+      const quota = { path: prefix + mount.path, role, max_leases: 2 };
       await write(path, quota, inRoot);
       const held: string[] = [];
       return { mount, path, quota, held };
@@ -38,7 +39,8 @@ export const workload: Workload = {
           return write(path, quota, inRoot);
         }),
         limitRate: onQuota(async ({ mount, quota }, { random, id, expect }) => {
-          const [path, machine] = [`sys/quotas/rate-limit/${id}`, random.pick(cluster.machines)];
+          const path = `sys/quotas/rate-limit/${id}`;
+          const machine = random.pick(cluster.machines);
           const item = mount.type === 'pki' ? 'roles/item' : 'role/item';
           const read = (): Promise<Response> => call('read', `${mount.path}/${item}`, {}, { machine });
           await write(

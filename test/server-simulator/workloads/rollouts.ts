@@ -107,7 +107,8 @@ async function deleteAndWrite(world: World, random: SeededRandom, deployment: De
 
 async function removeGroup(world: World, random: SeededRandom, name: string): Promise<void> {
   const expect = startSequence(world, 290);
-  const [path, jobs] = [`sys/services/${name}`, `${name}-jobs`];
+  const path = `sys/services/${name}`;
+  const jobs = `${name}-jobs`;
   const place = (...hosts: readonly string[]) => world.write(path, { owner: 'roll', runs_on: { hosts } });
   const start = async (group: string) => {
     const host = await enrollHost(world, group, group);
@@ -169,7 +170,10 @@ async function deploy(world: World, random: SeededRandom, name: string): Promise
     if (random.chance(0.3)) await post();
     const { data } = await expect('rollout', true, post());
     replica.trial = data.is_trial ? data.id : '';
-    if (!data.is_trial) [replica.revision, replica.version] = [data.id, data.secrets[0]?.version ?? 0];
+    if (!data.is_trial) {
+      replica.revision = data.id;
+      replica.version = data.secrets[0]?.version ?? 0;
+    }
   };
   const describe = (): string => `${name}: ${replicas.map(({ version, trial }) => `${version} ${trial}`).join()}`;
   const allHave = (version: number): boolean => replicas.every((replica) => replica.version === version);

@@ -11,7 +11,8 @@ import { sleep } from '../platform/virtual-time.ts';
 import type { Operation, Workload } from '../workload.ts';
 import { inRoot } from '../world.ts';
 
-const [name, type] = ['kms', 'transit'];
+const name = 'kms';
+const type = 'transit';
 
 export const workload: Workload = {
   setUp: async ({ cluster, write, settle, eventually, fail }) => {

@@ -14,7 +14,8 @@ export const workload: Workload = {
   isAlways: true,
   setUp: async ({ cluster, events, secrets, fail }) => {
     const pending: [place: string, text: string][] = [];
-    const [scannedValues, scannedBytes] = [new WeakSet<Buffer>(), new Map<string, number>()];
+    const scannedValues = new WeakSet<Buffer>();
+    const scannedBytes = new Map<string, number>();
     secrets.add(rootToken);
     cluster.events.on('log', (line) => pending.push(['log', line]));
     events.on('response', ({ path }, response) => {
@@ -35,7 +36,8 @@ export const workload: Workload = {
         }
       for (const entry of readdirSync(cluster.folder.path, { recursive: true, withFileTypes: true })) {
         if (!entry.isFile()) continue;
-        const [file, isAudit] = [join(entry.parentPath, entry.name), entry.name.includes('audit')];
+        const file = join(entry.parentPath, entry.name);
+        const isAudit = entry.name.includes('audit');
         const bytes = readFileSync(file);
         pending.push([isAudit ? 'audit' : 'file', bytes.toString('latin1', scannedBytes.get(file))]);
         if (isAudit) scannedBytes.set(file, bytes.length);

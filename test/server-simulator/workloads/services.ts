@@ -75,7 +75,8 @@ export const workload: Workload = {
     await write('sys/mounts/shop-kv', { type: 'kv' });
     for (const path of secrets) await write(path, { value: path });
     await enableCa(world, 'shop-ca');
-    const [signJob, logInMember] = [await enableJobs(world, 'shop-jobs'), await createLogin(world, 'merchant', 'none')];
+    const signJob = await enableJobs(world, 'shop-jobs');
+    const logInMember = await createLogin(world, 'merchant', 'none');
     const { entity_id } = await logInMember();
     await write('sys/policies/acl/shop', allowTeam('sys/services/shop-*', 'shop-kv/*', 'shop-ca/issue/web'));
     await write('identity/group/name/shop', { policies: ['shop'], member_entity_ids: [entity_id] });
@@ -132,7 +133,8 @@ function manageServices(site: Site): Operations {
     },
     diagnose: (random) => read(`sys/services/${random.pick(services).name}/${random.pick(['check', 'status'])}`),
     enroll: (random, id) => {
-      const [group, name] = [random.pick(groups), random.pick([`shop-${id}`, ...removed.slice(-1)])];
+      const group = random.pick(groups);
+      const name = random.pick([`shop-${id}`, ...removed.slice(-1)]);
       return random.chance(0.2) ? write(`sys/hosts/groups/${group}/invite`, { name }) : addHost(site, group, name);
     },
     removeHost: (random) => removeHost(site, pickRecent(random, hosts)),
@@ -161,7 +163,8 @@ function removeHost({ world: { revoke, write }, removed }: Site, { name, group, 
 
 /** Between a save and its restore, a host is removed, one service is deleted and the other moves. Each may then return. */
 async function restoreRetirements(site: Site, random: SeededRandom, id: number): Promise<void> {
-  const [{ world, services, allowed }, origin] = [site, random.pick(['shop-web', 'acme/shop@main'])];
+  const { world, services, allowed } = site;
+  const origin = random.pick(['shop-web', 'acme/shop@main']);
   const move = (service: Service, place: string) =>
     declare(site, service, { place, secret: 'shop-kv/a', form: random.pick(forms) });
   await allowed.write(places, () => world.call('write', recordPath, toRecord(places)));
@@ -215,7 +218,9 @@ function checkCertificate({ fail }: World, { name }: Service, { data }: Response
 }
 
 async function declare({ world, allowed, logInMember }: Site, service: Service, definition: Definition): Promise<void> {
-  const [{ name }, { place, secret, form }, { client_token: token }] = [service, definition, await logInMember()];
+  const { name } = service;
+  const { place, secret, form } = definition;
+  const { client_token: token } = await logInMember();
   const files = { 'tls.pem': { from: 'shop-ca/issue/web', common_name: `${name}.example.com`, format: 'pem' } };
   const body = { owner: 'shop', runs_on: toRunsOn(place, 'shop-jobs'), ...form(secret), files };
   const response = await world.revoke(
@@ -234,7 +239,8 @@ function nameMove({ rollbacks }: World, service: string, place: string): string 
 }
 
 async function addHost({ world, hosts }: Site, group: string, name: string): Promise<Host> {
-  const [sentMs, host] = [performance.now(), await enrollHost(world, group, name)];
+  const sentMs = performance.now();
+  const host = await enrollHost(world, group, name);
   world.credentials.push({ kind: 'secret ID', sources: [host.entityId], use: host.logIn });
   world.addToken('host token', host.token, [host.entityId]);
   hosts.push({ ...host, sentMs, receivedMs: performance.now() });
@@ -261,7 +267,8 @@ function deliverInPlace(site: Site, random: SeededRandom): Promise<void> {
 }
 
 async function deliver(site: Site, { name, definition }: Service, group: string, needsToken: boolean): Promise<void> {
-  const [{ world }, host] = [site, await findHost(site, group)];
+  const { world } = site;
+  const host = await findHost(site, group);
   const sources = [...listSources(world, name, group), host.entityId];
   const { client_token: token } = requireOk(await host.logIn(), 'host login').auth;
   const response = requireOk(await requestDelivery(world, token, { name, token: needsToken ? 'always' : undefined }));
@@ -276,7 +283,8 @@ async function deliver(site: Site, { name, definition }: Service, group: string,
 }
 
 async function logInService(site: Site, service: Service, place: string, isX509: boolean): Promise<string> {
-  const [{ world }, { name }] = [site, service];
+  const { world } = site;
+  const { name } = service;
   const sources = listSources(world, name, place);
   const checkPlace = (response: Response): Response => {
     if (response.ok && !service.definition.listPossible(response).some((one) => covers(one?.place, place)))
@@ -313,7 +321,8 @@ async function readSecret(
 
 /** A declared service obtains new credentials, even if a restore has undone its deletion. */
 async function checkDelivery(site: Site, service: Service): Promise<void> {
-  const [{ world }, { name }] = [site, service];
+  const { world } = site;
+  const { name } = service;
   const stored = await world.call('read', `sys/services/${name}`);
   const isStored = (one: Definition | undefined): boolean =>
     one === undefined
@@ -343,11 +352,9 @@ async function checkConcurrentCreation({ call, remove, fail }: World): Promise<v
 
 /** A member needs a record, and cannot give a service to her other team. Not even root changes a derived object. */
 async function checkOwnerRules({ world: { call, write, remove, fail }, logInMember }: Site): Promise<void> {
-  const [path, otherGroup, otherRecord] = [
-    'sys/services/shop-bound',
-    'identity/group/name/outlet',
-    'sys/service-owners/outlet',
-  ];
+  const path = 'sys/services/shop-bound';
+  const otherGroup = 'identity/group/name/outlet';
+  const otherRecord = 'sys/service-owners/outlet';
   const { client_token: token, entity_id: member } = await logInMember();
   const declareFor = (owner: string): Promise<Response> =>
     call('write', path, { owner, runs_on: { hosts: 'shop-web' } }, { token });
@@ -370,7 +377,8 @@ async function checkOwnerRules({ world: { call, write, remove, fail }, logInMemb
 
 /** The token limits of a record apply to a service that already exists. */
 async function checkTokenLimits({ world: { write, remove, fail }, signJob }: Site): Promise<void> {
-  const [path, place] = ['sys/services/shop-limited', 'acme/shop@main'];
+  const path = 'sys/services/shop-limited';
+  const place = 'acme/shop@main';
   const logIn = signJob(place, 'service-shop-limited');
   await write(path, { owner: 'shop', runs_on: toRunsOn(place, 'shop-jobs') });
   await write(recordPath, { ...toRecord(places), token_max_ttl: 600 });

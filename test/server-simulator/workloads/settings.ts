@@ -4,7 +4,8 @@ import { createScripts, isAccepted, runScript } from '../script.ts';
 import type { Workload } from '../workload.ts';
 import { enterNamespace, minuteMs, type World } from '../world.ts';
 
-export const [url, password] = ['https://127.0.0.1:1', 'password-in-settings'];
+export const url = 'https://127.0.0.1:1';
+export const password = 'password-in-settings';
 
 /** Each function returns a request's fields, of which one contains the marker. */
 const settings: { readonly [path: string]: (marker: string) => object } = {

@@ -18,7 +18,8 @@ const role = { template: '/{{workload.name}}', allowed_workloads: 'web*', ttl: t
 export const workload: Workload = {
   setUp: async (world) => {
     const { read, write } = world;
-    const [mounts, domain] = [['sys/auth/mesh', 'sys/mounts/mesh'], { trust_domain: 'mesh.example' }];
+    const mounts = ['sys/auth/mesh', 'sys/mounts/mesh'];
+    const domain = { trust_domain: 'mesh.example' };
     for (const path of mounts) await write(path, { type: 'spiffe' });
     await write('mesh/config', {
       ...domain,
@@ -32,7 +33,8 @@ export const workload: Workload = {
     const svids: Svid[] = [];
     const taints: { endMs: number }[] = [];
     const use = async (svid: Svid): Promise<void> => {
-      const [{ certificate, sentMs }, { body }] = [svid, await read('mesh/trust_bundle/pem')];
+      const { certificate, sentMs } = svid;
+      const { body } = await read('mesh/trust_bundle/pem');
       const roots = (body.toString().match(/-----BEGIN[^]+?END CERTIFICATE-----/g) ?? []).map(
         (pem) => new X509Certificate(pem),
       );

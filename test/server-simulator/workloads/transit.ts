@@ -81,7 +81,8 @@ export const workload: Workload = {
     // A shorter period must move the timer.
     await write('transit/keys/signer/config', { auto_rotate_period: '1h' });
     const scripts = createScripts(world, 'transit', encryptionScript, signatureScript);
-    const [minimum, latest] = [new Register(world, 1), new Array<Response<Key>>()];
+    const minimum = new Register(world, 1);
+    const latest = new Array<Response<Key>>();
     const messages: (Response<Output> & { plaintext: string })[] = [];
     const decrypt = async (message: (typeof messages)[number]): Promise<void> => {
       const { ciphertext, key_version } = message.data;
@@ -97,7 +98,8 @@ export const workload: Workload = {
     return {
       operations: {
         encrypt: async (_, id) => {
-          const [plaintext, before] = [btoa(`transit-plaintext-${id}`), [...latest]];
+          const plaintext = btoa(`transit-plaintext-${id}`);
+          const before = [...latest];
           world.secrets.add(plaintext);
           const response = await write<Output>('transit/encrypt/cipher', { plaintext });
           messages.push({ ...response, plaintext });

@@ -15,7 +15,8 @@ export const workload: Workload = {
     await write('people/sys/policy/orphans', {
       policy: 'path "auth/token/create-orphan" { capabilities = ["update"] }',
     });
-    const [secrets, used] = [new Array<string>(), new Set<string>()];
+    const secrets = new Array<string>();
+    const used = new Set<string>();
     const send = (path: string, data: object) => call('write', `people/${path}`, data, anonymous);
     const invite = async (name: string) =>
       (await write<{ secret: string }>(`people/sys/users/${name}/invite`, { ttl: '10m', policies: ['orphans'] })).data

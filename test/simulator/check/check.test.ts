@@ -13,7 +13,10 @@ import { markBatchDurable, createObservedNodeState, type ObservedNodeState } fro
 import { hasQuorum, quorumsIntersect } from './quorums.ts';
 import { ReadIndexChecker } from './read-rounds.ts';
 
-const [n1, n2, n3, n4] = [NodeId(1), NodeId(2), NodeId(3), NodeId(4)];
+const n1 = NodeId(1);
+const n2 = NodeId(2);
+const n3 = NodeId(3);
+const n4 = NodeId(4);
 
 function membership(voters: readonly NodeId[], votersOutgoing: readonly NodeId[] = []): Membership {
   return { voters, votersOutgoing, learners: [], learnersNext: [], autoLeave: false };

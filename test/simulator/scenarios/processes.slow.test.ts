@@ -10,7 +10,8 @@ describe('a leader paused for three seconds', () => {
     harness.writeUntilApplied(old, 'before');
     const before = harness.cluster.checker.elections.count;
     old.pause();
-    const [write, read] = [harness.write(old, 'late'), harness.read(old)];
+    const write = harness.write(old, 'late');
+    const read = harness.read(old);
     harness.advance(3_000);
     const next = harness.leader();
     harness.writeUntilApplied(next, 'meanwhile');

@@ -77,7 +77,8 @@ describe('a switch of regions', () => {
 
 test('a slow or absent standby delays no write in the primary', () => {
   using harness = startTwoRegions();
-  const [east, west] = [harness.nodes.slice(0, 3), harness.nodes.slice(3)];
+  const east = harness.nodes.slice(0, 3);
+  const west = harness.nodes.slice(3);
   const conditions = [
     () => undefined,
     () => west.map((node) => node.disk.stall()),

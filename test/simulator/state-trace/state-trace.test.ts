@@ -50,7 +50,8 @@ test('every received message matches one earlier send', () => {
 test('leaders have a quorum of votes and commit only entries in their log', () => {
   const { events } = runTraced({ ...run, simplified: { without: faults, clients: 2 } });
   const votes = new Map<string, Set<string>>();
-  let [leaders, commits] = [0, 0];
+  let leaders = 0;
+  let commits = 0;
   for (const { name, nid, state, role, log, conf, msg } of events) {
     const key = `${nid} in ${state.term}`;
     if (name === 'ReceiveRequestVoteResponse' && msg?.reject === false && msg.term === state.term)

@@ -205,7 +205,8 @@ export class TestNode implements DevNodeFiles {
 
   /** Stops the node gracefully, and keeps its files. */
   async stop(): Promise<void> {
-    const [node, agent] = [this.#inProcess, this.#agent];
+    const node = this.#inProcess;
+    const agent = this.#agent;
     this.#inProcess = undefined;
     this.#agent = undefined;
     repeatedPolls.unsubscribe(this.#wakeLeaderTasks);
@@ -255,7 +256,9 @@ export class TestNode implements DevNodeFiles {
   async until<T>(subject: string, condition: (node: this) => T | Promise<T>): Promise<Truthy<T>> {
     let lastError = '';
     const check = async (): Promise<T | undefined> => {
-      const result = await (async () => condition(this))().catch((error: unknown) => void (lastError = String(error)));
+      const result = await (async () => condition(this))().catch((error: unknown) => {
+        lastError = String(error);
+      });
       if (!result && !this.isRunning) throw new Error(`stopped while waiting for: ${subject}`);
       return result;
     };

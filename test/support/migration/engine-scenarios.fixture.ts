@@ -17,8 +17,9 @@ export async function fillKv(source: VaultApi): Promise<MountScenario> {
   // A new mount rejects requests until it has upgraded its storage.
   await waitUntil(() => source.read('kv/config').then(Boolean, () => false));
   let count = 0;
-  const work = async (api: VaultApi): Promise<void> =>
-    void (await api.write(`kv/data/${++count}`, { data: { count } }));
+  const work = async (api: VaultApi): Promise<void> => {
+    await api.write(`kv/data/${++count}`, { data: { count } });
+  };
   await work(source);
   const verify = async (api: VaultApi): Promise<void> => {
     for (let n = 1; n <= count; n++) assert.deepEqual((await api.read(`kv/data/${n}`)).all['data'], { count: n });
@@ -99,7 +100,8 @@ export async function fillPki(source: VaultApi): Promise<MountScenario> {
   await source.write(`pki/issuer/${leaked.text('issuer_id')}/revoke`);
   await source.write('pki/roles/web', { allow_any_name: true, key_type: 'ec', ttl: '1h', issuer_ref: issuerId });
   const issue = (api: VaultApi) => api.write('pki/issue/web', { common_name: 'web.example.com' });
-  const [valid, revoked]: [string[], string[]] = [[], []];
+  const valid: string[] = [];
+  const revoked: string[] = [];
   const work = async (api: VaultApi): Promise<void> => {
     valid.push((await issue(api)).text('serial_number'));
     const serial_number = (await issue(api)).text('serial_number');

@@ -26,14 +26,16 @@ export async function fillAppRole(source: VaultApi): Promise<MountScenario> {
   let remainingUses = 100_000;
   const counted = await generate(source, { num_uses: remainingUses });
   const spent: ResponseFields[] = [];
-  let [unspent, doomed] = [await generate(source, { num_uses: 1 }), await generate(source)];
+  let unspent = await generate(source, { num_uses: 1 });
+  let doomed = await generate(source);
   const work = async (api: VaultApi): Promise<void> => {
     await logIn(api, counted);
     remainingUses -= 1;
     await logIn(api, unspent);
     await api.write(`${role}/secret-id/destroy`, { secret_id: doomed.text('secret_id') });
     spent.push(unspent, doomed);
-    [unspent, doomed] = [await generate(api, { num_uses: 1 }), await generate(api)];
+    unspent = await generate(api, { num_uses: 1 });
+    doomed = await generate(api);
   };
   await work(source);
   const verify = async (api: VaultApi): Promise<void> => {
@@ -56,7 +58,9 @@ export async function fillUserpass(source: VaultApi): Promise<MountScenario> {
     api.write(`auth/userpass/login/${name}`, { password });
   return {
     path: 'auth/userpass',
-    work: async (api) => void (await api.write('auth/userpass/users/bob/password', { password: `bob-${++changes}` })),
+    work: async (api) => {
+      await api.write('auth/userpass/users/bob/password', { password: `bob-${++changes}` });
+    },
     verify: async (api) => {
       // The first login replaces the hash.
       for (const _ of [1, 2]) assert.equal((await logIn(api, 'ann', 'ann-password')).all['lease_duration'], 600);
@@ -79,7 +83,8 @@ export async function fillLoginMfa(source: VaultApi): Promise<MountScenario> {
     const generated = await source.write('identity/mfa/method/totp/admin-generate', { method_id, entity_id });
     return { url: generated.text('url'), entity_id };
   };
-  const [carl, dora] = [await enroll('carl'), await enroll('dora')];
+  const carl = await enroll('carl');
+  const dora = await enroll('dora');
   // Existing secrets keep the settings with which they were generated.
   await source.write(`identity/mfa/method/totp/${method_id}`, { issuer: 'shop', algorithm: 'SHA1', digits: 6 });
   await source.write('identity/mfa/method/totp/admin-destroy', { method_id, entity_id: dora.entity_id });
@@ -143,8 +148,9 @@ export async function fillKubernetes(source: VaultApi, server: FakeApiServer): P
   });
   const role = { bound_service_account_names: 'web', bound_service_account_namespaces: 'shop' };
   await source.write('auth/kubernetes/role/web', role);
-  const verify = async (api: VaultApi): Promise<void> =>
-    void (await api.write('auth/kubernetes/login', { role: 'web', jwt: await server.accounts.token('shop/web') }));
+  const verify = async (api: VaultApi): Promise<void> => {
+    await api.write('auth/kubernetes/login', { role: 'web', jwt: await server.accounts.token('shop/web') });
+  };
   return { path: 'auth/kubernetes', verify };
 }
 

@@ -58,7 +58,8 @@ export function formatRefusal({ status, code, message }: Refusal): ProxyResponse
 
 async function send(relay: HttpRelay, request: ProxyRequest, token: string): Promise<ProxyResponse> {
   const { method, target, headers, body, signal } = request;
-  const [namespace, idempotencyKey] = [getHeader(headers, 'x-vault-namespace'), getHeader(headers, 'idempotency-key')];
+  const namespace = getHeader(headers, 'x-vault-namespace');
+  const idempotencyKey = getHeader(headers, 'idempotency-key');
   const result = await relay.send(
     {
       method,

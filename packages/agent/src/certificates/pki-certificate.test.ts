@@ -9,7 +9,10 @@ it('generates none of the RSA keys that a stopped workload was waiting for', asy
   const request: CertificateRequest = { kind: 'certificate', mount: 'pki', role: 'a', keyType: 'rsa-2048', ...names };
   let signedCount = 0;
   const client: Requester = {
-    request: async () => (signedCount++, { kind: 'refused', code: 'denied', message: 'denied' }),
+    request: async () => {
+      signedCount++;
+      return { kind: 'refused', code: 'denied', message: 'denied' };
+    },
   };
   const stopped = new AbortController();
   const options = { signal: stopped.signal, keyQueue: new ConcurrencyLimiter({ inFlightMax: 1 }) };

@@ -7,7 +7,10 @@ import { SvidMinter } from './svid-minter.ts';
 it('sends one request for workloads that adopt a new bundle in slow steps', async () => {
   let requestCount = 0;
   const client: Requester = {
-    request: async () => (requestCount++, { kind: 'refused', code: 'unavailable', message: 'unavailable' }),
+    request: async () => {
+      requestCount++;
+      return { kind: 'refused', code: 'unavailable', message: 'unavailable' };
+    },
   };
   const steps = new StepQueue();
   const minter = new SvidMinter(steps);

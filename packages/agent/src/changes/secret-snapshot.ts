@@ -72,7 +72,8 @@ export class SecretSnapshot {
     const latest = this.#readLatest();
     const delayMs = this.#debounce?.observe([...latest.values()].map(({ fields }) => fields)) ?? 0;
     if (delayMs > 0 || signal.aborted) return delayMs;
-    [this.#values, this.#debounce] = [latest, undefined];
+    this.#values = latest;
+    this.#debounce = undefined;
     this.#onChange();
     return Infinity;
   }

@@ -23,7 +23,8 @@ const lookupTimeoutMs = 10_000;
  * @throws {ConfigError}
  */
 export function parseAccount(workload: Setting): Account {
-  const [user, group] = [workload.get('user').optional, workload.get('group').optional];
+  const user = workload.get('user').optional;
+  const group = workload.get('group').optional;
   if (group !== undefined) {
     user?.fail('cannot be combined with group');
     const name = parseAccountName(group);

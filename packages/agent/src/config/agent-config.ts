@@ -95,11 +95,9 @@ function parseAgentSettings(root: Setting, file: string): AgentSettings {
   const overlaps = `${stateDirectory}/`.startsWith(`${directory}/`) || directory.startsWith(`${stateDirectory}/`);
   if (overlaps && stateDirectory !== join(directory, privateDirectoryName))
     root.get('state_directory').fail('must not contain directory, or be inside it');
-  const [interval, metrics, login] = [
-    root.get('refresh_interval').optional,
-    root.get('metrics_address').optional,
-    root.get('login'),
-  ];
+  const interval = root.get('refresh_interval').optional;
+  const metrics = root.get('metrics_address').optional;
+  const login = root.get('login');
   if (login.optional === undefined) login.fail('is required; to write it, run lockstep agent enroll');
   const host = root.get('host').optional?.asText();
   return {

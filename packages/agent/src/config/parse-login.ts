@@ -30,7 +30,8 @@ export function parseLogin(login: Setting, resolvePath: ResolveSetting, readVari
   login.allowKeys(['method', ...loginKeys[method]]);
   const getText = (key: string): string | undefined => login.get(key).optional?.asText();
   const readFile = (key: string): ReadCredential => readCredentialFile(resolvePath(login.get(key)));
-  const [mount, role] = [login.get('mount').optional?.asApiPath(), getText('role')];
+  const mount = login.get('mount').optional?.asApiPath();
+  const role = getText('role');
   switch (method) {
     case 'approle': {
       const roleId = getText('role_id');

@@ -46,7 +46,8 @@ export interface AgentWorkloads {
  * @throws {ConfigError}
  */
 export function parseWorkloads(root: Setting, templateDirectory: string): AgentWorkloads {
-  const [workloads, services] = [root.get('workloads').optional?.asEntries() ?? [], listServices(root.get('services'))];
+  const workloads = root.get('workloads').optional?.asEntries() ?? [];
+  const services = listServices(root.get('services'));
   if (workloads.length + services.length > workloadsPerAgentMax)
     root
       .get(services.length === 0 ? 'workloads' : 'services')
@@ -95,7 +96,8 @@ function createReservations(): <Spec extends ServiceSpec | WorkloadSpec>(spec: S
 function parseWorkload(name: string, workload: Setting, templateDirectory: string): WorkloadSpec {
   workload.allowKeys(workloadKeys);
   if (!workloadNamePattern.test(name)) workload.fail(`must be named with ${workloadNameRule}`);
-  const [spiffe, files] = [workload.get('spiffe').optional, workload.get('files').optional];
+  const spiffe = workload.get('spiffe').optional;
+  const files = workload.get('files').optional;
   const hasSpiffe = spiffe !== undefined;
   const local = parseLocalSettings(workload, { hasSpiffe, account: parseAccount(workload) });
   const spec = {
@@ -152,7 +154,8 @@ function parseApiProxy(proxy: Setting | undefined, hasSpiffe: boolean, account: 
   if (proxy === undefined || (!proxy.isMapping && !proxy.asBoolean())) return undefined;
   if (!hasSpiffe) proxy.fail("needs spiffe; the agent never uses the host's token for a workload's requests");
   if (!proxy.isMapping) return { forcesToken: false };
-  const [port, force] = [proxy.allowKeys(apiProxyKeys).get('port').optional, proxy.get('force_token').optional];
+  const port = proxy.allowKeys(apiProxyKeys).get('port').optional;
+  const force = proxy.get('force_token').optional;
   return { forcesToken: force?.asBoolean() ?? false, loopback: port && parseLoopback(port, account) };
 }
 

@@ -14,7 +14,8 @@ it.each([
   async ({ writeSeconds, expected }) => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
-    const [connection, sent] = [{ addresses: ['127.0.0.1:1'] }, new Set<unknown>()];
+    const connection = { addresses: ['127.0.0.1:1'] };
+    const sent = new Set<unknown>();
     const context = openAgentContext({ connection, now: Date.now, log: () => undefined });
     let second = 0;
     const reports = startHostReports(context, {

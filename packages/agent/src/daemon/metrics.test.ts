@@ -11,7 +11,12 @@ it('does not compute the status for each of many pipelined requests', async () =
   const { port } = probe.address() as AddressInfo;
   await once(probe.close(), 'close');
   let statusCount = 0;
-  onTestFinished(await serveMetrics({ host, port }, () => (statusCount++, { items: [], workloads: [] })));
+  onTestFinished(
+    await serveMetrics({ host, port }, () => {
+      statusCount++;
+      return { items: [], workloads: [] };
+    }),
+  );
   const request = 'GET /metrics HTTP/1.1\r\nHost: a\r\n';
   const connection = connect(port, host);
   connection.write(`${`${request}\r\n`.repeat(99)}${request}Connection: close\r\n\r\n`);

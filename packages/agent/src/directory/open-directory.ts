@@ -119,7 +119,8 @@ function setPermissions(descriptor: number, { mode, groupId }: Permissions): voi
  */
 export function createTrustedDirectory(path: string, mode: number): string {
   const names = (isAbsolute(path) ? path : `${process.cwd()}/${path}`).split('/');
-  let [resolved, linkCount] = ['/', 0];
+  let resolved = '/';
+  let linkCount = 0;
   for (let name = names.shift(); name !== undefined; name = names.shift()) {
     const next = join(resolved, name);
     if (lstatSync(next, { throwIfNoEntry: false }) === undefined) createDirectory(next, mode);

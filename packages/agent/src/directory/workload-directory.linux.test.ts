@@ -29,7 +29,8 @@ let outside: string;
 
 beforeEach(() => {
   folder = mkdtempSync(join(root, 'test-'));
-  [directory, outside] = [join(folder, 'orders'), join(folder, 'outside')];
+  directory = join(folder, 'orders');
+  outside = join(folder, 'outside');
   prepareWorkloadDirectory(directory, access);
   mkdirSync(outside);
   writeFileSync(join(outside, 'key'), 'untouched');

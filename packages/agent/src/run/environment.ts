@@ -53,7 +53,8 @@ function mapFields(mappings: readonly Mapping[], getFields: GetFields): Map<stri
   const explicitNames = new Set(
     mappings.flatMap(({ kind, name }) => (kind === 'secret' || kind === 'required' ? [] : name)),
   );
-  const [defaults, chosen] = [new Map<string, MappedField>(), new Map<string, MappedField>()];
+  const defaults = new Map<string, MappedField>();
+  const chosen = new Map<string, MappedField>();
   for (const mapping of mappings.filter((one) => 'path' in one)) {
     const { origin, path, kind } = mapping;
     const isDefault = kind === 'secret' && mapping.isFromService === true && mapping.name === undefined;

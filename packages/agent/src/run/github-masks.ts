@@ -26,7 +26,8 @@ function writeToPipe(path: string, readerPid: number, text: string): boolean {
   try {
     if (!readLink(path).startsWith('pipe:')) return false;
     descriptor = openSync(path, constants.O_WRONLY);
-    const [pipe, folder] = [`pipe:[${fstatSync(descriptor).ino}]`, `/proc/${readerPid}/fd`];
+    const pipe = `pipe:[${fstatSync(descriptor).ino}]`;
+    const folder = `/proc/${readerPid}/fd`;
     if (!readdirSync(folder).some((name) => readLink(`${folder}/${name}`) === pipe)) return false;
     writeFileSync(descriptor, text);
     return true;

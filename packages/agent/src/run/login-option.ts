@@ -90,6 +90,7 @@ function parseGitLabLogin(login: Setting, environment: Environment): RunLogin {
 
 function parseJwtKeys(login: Setting, otherKey: string) {
   login.allowKeys(['method', 'mount', 'role', otherKey]);
-  const [mount, role] = [login.get('mount').optional?.asApiPath(), login.get('role').optional?.asText()];
+  const mount = login.get('mount').optional?.asApiPath();
+  const role = login.get('role').optional?.asText();
   return { method: 'jwt', mount, role } as const;
 }

@@ -46,7 +46,8 @@ async function checkHealth(
     } catch (cause) {
       if (timeout.aborted || stopped.aborted)
         throw new Error(`the health check did not pass within ${timeoutMs / 1_000}s: ${reason}`, { cause });
-      [successes, reason] = [0, describeError(cause)];
+      successes = 0;
+      reason = describeError(cause);
     }
   }
 }

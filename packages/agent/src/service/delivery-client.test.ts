@@ -11,7 +11,10 @@ function open(respond: (names: readonly string[]) => Outcome) {
   const sent: string[] = [];
   const timeouts: (number | undefined)[] = [];
   const timers = new Map<() => void, number>();
-  const schedule = (ms: number, work: () => void) => (timers.set(work, ms), () => void timers.delete(work));
+  const schedule = (ms: number, work: () => void) => {
+    timers.set(work, ms);
+    return () => void timers.delete(work);
+  };
   /** Runs three rounds of the timers that are shorter than `delayMsMax`. */
   const runTimers = async (delayMsMax: number): Promise<void> => {
     for (const _ of [1, 2, 3]) {
@@ -76,9 +79,10 @@ test("a running host obeys a quota's Retry-After, and then has the long timeout 
       ? { kind: 'refused', code: 'rate-limited', message: '', retryAfterMs: 60_000 }
       : applied({ services: [{ absent: true }] }),
   );
-  const poll = (): Promise<unknown> => (
-    void client.request({ name: 'orders', held: 'tag' }, signal), runTimers(60_000)
-  );
+  const poll = (): Promise<unknown> => {
+    void client.request({ name: 'orders', held: 'tag' }, signal);
+    return runTimers(60_000);
+  };
   for (const _ of [1, 2]) await poll();
   expect(timeouts).toEqual([undefined, undefined]);
   await runTimers(61_000);

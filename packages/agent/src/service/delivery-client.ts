@@ -126,7 +126,8 @@ export class DeliveryClient {
 
   /** Sends one request, and returns the delay before the next. A call stays in the queue until it is settled. */
   async #run(signal: AbortSignal): Promise<number> {
-    const [services, [report]] = [[...this.#services].slice(0, servicesPerDeliveryMax), this.#reports];
+    const services = [...this.#services].slice(0, servicesPerDeliveryMax);
+    const [report] = this.#reports;
     this.#isIdle = services.length === 0 && report === undefined;
     this.#isBackingOff = false;
     if (this.#isIdle) return Infinity;
@@ -154,7 +155,8 @@ export class DeliveryClient {
     if (host === undefined)
       return this.#fail({ kind: 'unknown', message: `${deliveryPath} returned a malformed response` });
     if (!running) this.#onFirstResponse?.();
-    [this.hasResponse, this.#failures] = [true, 0];
+    this.hasResponse = true;
+    this.#failures = 0;
     this.#successesSinceOverload += 1;
     report?.resolve(host);
     for (const [index, result] of host.services.entries())

@@ -6,7 +6,8 @@ function listChanges(isRunning: (second: number) => boolean, reloads: readonly n
   const history = new HealthHistory(30_000);
   const changes: string[] = [];
   for (let second = 0; second < 600; second++) {
-    const [before, reloaded] = [history.state, reloads.findLast((at) => at <= second) ?? -Infinity];
+    const before = history.state;
+    const reloaded = reloads.findLast((at) => at <= second) ?? -Infinity;
     history.record(isRunning(second) ? undefined : 'failed', second * 1_000, reloaded * 1_000);
     if (history.state !== before) changes.push(`${history.state} ${second}`);
   }

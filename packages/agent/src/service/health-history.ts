@@ -30,7 +30,9 @@ export class HealthHistory {
     this.#passingSinceMs ??= nowMs;
     if (nowMs - this.#passingSinceMs < (this.#crashedMs > reloadedMs ? crashLoopPeriodMs : healthyAfterMs)) return;
     this.state = 'healthy';
-    [this.error, this.#failingSinceMs, this.#crashedMs] = [undefined, undefined, -Infinity];
+    this.error = undefined;
+    this.#failingSinceMs = undefined;
+    this.#crashedMs = -Infinity;
   }
 
   #recordFailure(error: string, nowMs: number, reloadedMs: number): void {

@@ -49,7 +49,8 @@ export class HealthMonitor {
 
   async #check(signal: AbortSignal): Promise<number> {
     const { health, getWorkload, onStatusChange } = this.#options;
-    const [history, before] = [this.#history, this.state];
+    const history = this.#history;
+    const before = this.state;
     const error = await runReloadCommand(health.command, this.#options, signal, health.timeoutMs).then(
       () => undefined,
       describeError,

@@ -78,7 +78,8 @@ export class HostRollout {
     };
     this.#isWaiting = true;
     const finish = (assignment: RolloutAssignment): void => {
-      [this.#assignment, this.#isWaiting] = [assignment, assignment.is_waiting];
+      this.#assignment = assignment;
+      this.#isWaiting = assignment.is_waiting;
       this.health.succeed();
       this.#watch(assignment);
       if (phase === 'passed') this.settled = held;
@@ -116,7 +117,8 @@ export class HostRollout {
   /** Forgets the revision of a service that is removed, or that takes no part in rollouts. */
   reset(): void {
     this.stop();
-    [this.settled, this.#assignment] = [undefined, undefined];
+    this.settled = undefined;
+    this.#assignment = undefined;
   }
 
   /** Follows the events of the rollout, and the credentials of a revision that the service can no longer obtain. */
@@ -161,7 +163,8 @@ export class HostRollout {
 
   #endTrial(): void {
     this.#checking.abort();
-    [this.#checking, this.#trial] = [new AbortController(), undefined];
+    this.#checking = new AbortController();
+    this.#trial = undefined;
   }
 
   /** Reports whether a credential of an earlier definition has ended, and cannot be replaced under the current policy. */

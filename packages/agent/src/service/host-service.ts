@@ -236,7 +236,8 @@ export class HostService implements Workload {
       deliveries.noteChange();
       this.#loop.wake();
     };
-    const [watch, stops] = [this.#context.changes.getWatcher(login.host), this.#stops];
+    const watch = this.#context.changes.getWatcher(login.host);
+    const stops = this.#stops;
     this.#stops = [getDefinitionPath(service), ...new Set(apiPaths)].map((path) => watch(path, notify));
     for (const stop of stops) stop();
   }

@@ -71,7 +71,8 @@ export class PodService implements Workload {
 
   /** The new watch starts first, so that the subscription of an unchanged session stays open. */
   #watch(): void {
-    const [session, stop] = [this.#service.workload?.session, this.#stopWatching];
+    const session = this.#service.workload?.session;
+    const stop = this.#stopWatching;
     if (session === undefined) return;
     const watch = this.#context.changes.getWatcher(session);
     this.#stopWatching = watch(getDefinitionPath(this.#options.service), () => this.#loop.wake());

@@ -139,7 +139,12 @@ describe('the Workload API', () => {
     const streams = Array.from({ length: 20 }, () => stream(workloadApi.fetchX509Svid, {}));
     await Promise.all(streams.map(({ next }) => next()));
     let buildCount = 0;
-    Object.defineProperty(state, 'identity', { get: () => (buildCount++, { ...identity, chainPem: pem('new') }) });
+    Object.defineProperty(state, 'identity', {
+      get: () => {
+        buildCount++;
+        return { ...identity, chainPem: pem('new') };
+      },
+    });
     socket.notify();
     await new Promise((resolve) => setImmediate(resolve));
     expect(buildCount).toBeLessThan(3);
@@ -232,7 +237,8 @@ describe('the secret discovery service', () => {
 
 describe("a workload's flood", () => {
   it('of connections is refused on its own socket only', async () => {
-    const [flooded, other] = [await open(), await open()];
+    const flooded = await open();
+    const other = await open();
     const connections = Array.from({ length: connectionsMax + 1 }, () =>
       connect(flooded.path)
         .on('error', () => undefined)

@@ -15,7 +15,8 @@ export class MountLookups {
 
   /** Returns the result of `open`, which must pass `locate` to its source. Only the first call of `locate` can use another's lookup. */
   async open<Result>(open: (locate: typeof locateSecret) => Promise<Result>): Promise<Result> {
-    let [isFirst, isShared] = [true, false];
+    let isFirst = true;
+    let isShared = false;
     const locate: typeof locateSecret = async (client, path, signal) => {
       if (!isFirst) return await locateSecret(client, path, signal);
       isFirst = false;

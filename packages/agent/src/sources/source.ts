@@ -408,7 +408,8 @@ export class Source {
       : writeSource(this.#client, location, parameters, this.#idempotencyKey));
     const { fields, lease, version, writtenMs, etag, rotationDelayMs = Infinity } = response;
     this.#options.checkFields?.(fields);
-    [this.#location, this.#idempotencyKey] = [location, randomUUID()];
+    this.#location = location;
+    this.#idempotencyKey = randomUUID();
     if (lease !== undefined) {
       const { id, durationSeconds: ttlSeconds, isRenewable } = lease;
       const expiresAtMs = sentAtMs + ttlSeconds * 1_000;

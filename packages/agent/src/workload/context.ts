@@ -67,7 +67,8 @@ export function openAgentContext(options: AgentContextOptions): AgentContext {
   };
   const client = openHttpClient({ connectBackoffMsMax, batch: { delayMs: batchDelayMs }, ...own });
   const connection = { ...own, endpoints: client.endpoints };
-  const [steps, schedule] = [new StepQueue(), new PollSchedule(refreshIntervalMs)];
+  const steps = new StepQueue();
+  const schedule = new PollSchedule(refreshIntervalMs);
   return {
     ...options,
     connection,

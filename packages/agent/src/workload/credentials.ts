@@ -129,7 +129,8 @@ export class WorkloadCredentials {
     if (source.kind === 'token') {
       const token = this.#sessions.owner === 'workload' ? this.#sessions.own.current : undefined;
       if (token === undefined) return undefined;
-      const [id, expiresMs] = [token.id.revealText(), this.#sessions.reader.getTokenExpiresMs?.()];
+      const id = token.id.revealText();
+      const expiresMs = this.#sessions.reader.getTokenExpiresMs?.();
       return { fields: { token: id }, expiresMs, version: computeDigest(id).slice(0, tokenVersionLength) };
     }
     if (source.kind === 'secret') {

@@ -284,7 +284,8 @@ class RunningWorkload implements StartedWorkload {
   /** The first delivery waits briefly for all files, so that the workload does not start with some of them. */
   #getFirstDeliveryWaitMs(): number {
     const isPending = (source: ValueSource): boolean => {
-      const [value, health] = [this.#credentials.getValue(source), this.#getHealth(getSourceKey(source))];
+      const value = this.#credentials.getValue(source);
+      const health = this.#getHealth(getSourceKey(source));
       if (value === undefined) return health.failures === 0;
       // A saved token or lease may have been revoked while the agent was stopped.
       const isRevocable = source.kind === 'token' || (source.kind === 'secret' && value.expiresMs !== undefined);
@@ -302,7 +303,8 @@ class RunningWorkload implements StartedWorkload {
     if (delivery.digest !== this.#reloadedDigest) {
       const isNeeded = reload !== undefined && delivery.files.length > 0;
       // A failed command may have stopped the program, so the previous files need a reload too.
-      [this.#reloadedDigest, this.#failedDigest] = ['', ''];
+      this.#reloadedDigest = '';
+      this.#failedDigest = '';
       if (isNeeded) this.#reloadEndMs = Infinity;
       try {
         if (isNeeded) await runReloadCommand(reload, this.#options, signal);

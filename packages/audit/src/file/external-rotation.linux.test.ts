@@ -30,7 +30,9 @@ let warnings: string[];
 beforeEach(async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
   folder = mkdtempSync(join(tmpdir(), 'lockstep-external-rotation-'));
-  [file, moved, warnings] = [join(folder, 'audit.log'), join(folder, 'audit.log.1'), []];
+  file = join(folder, 'audit.log');
+  moved = join(folder, 'audit.log.1');
+  warnings = [];
   const rules = { maxBytes: 2 ** 30, maxAgeMs: undefined, compress: false, keepFiles: undefined, keepMs: undefined };
   const rotation = { ...rules, wallMs: () => 0, onFailure: () => undefined };
   writer = await openFileWriter(file, { rotation, onWarning: (reason) => warnings.push(reason) });

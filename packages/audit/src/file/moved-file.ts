@@ -10,7 +10,8 @@ import { basename, dirname } from 'node:path';
 export async function isOnlyRenamed(file: FileHandle): Promise<boolean> {
   try {
     const path = await readlink(`/proc/self/fd/${file.fd}`);
-    const [name, names] = [basename(path), await readdir(dirname(path))];
+    const name = basename(path);
+    const names = await readdir(dirname(path));
     const isCopy = (other: string): boolean => other.startsWith(name) && /^\.[a-z]\w*$/i.test(other.slice(name.length));
     return names.includes(name) && !names.some(isCopy);
   } catch {

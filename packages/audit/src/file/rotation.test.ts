@@ -123,7 +123,8 @@ test('deletes rotated files by count and age, and ignores unrelated files', asyn
 });
 
 test('keeps files and their order under a wrong clock, and deletes them by age after a rewind', async () => {
-  const [trueMs, keepMs] = [nowMs, 3_600_000];
+  const trueMs = nowMs;
+  const keepMs = 3_600_000;
   let stableMs: number | undefined;
   const rotation = { ...rules({ keepMs }), stableMs: () => stableMs };
   for (const errorMs of [0, 1e11, 0]) {
@@ -136,7 +137,8 @@ test('keeps files and their order under a wrong clock, and deletes them by age a
     stableMs = trueMs;
   }
   expect(contents()).toEqual(['0', '100000000000', '0']);
-  [nowMs, stableMs] = [trueMs + 2 * keepMs, undefined];
+  nowMs = trueMs + 2 * keepMs;
+  stableMs = undefined;
   const writer = await openFileWriter(file, { rotation });
   stableMs = nowMs;
   await writer.write('one\n');

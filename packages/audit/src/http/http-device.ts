@@ -29,8 +29,9 @@ export const httpDevice: AuditDeviceType = defineAuditDeviceType({
       kind: 'http',
       label: `audit server ${url.host}`,
       batchLinesMax: httpDeviceConcurrentRequestsMax,
-      send: async (lines, refuse) =>
-        void (await Promise.all(lines.map((line, at) => sender.send(line, (cause) => refuse(at, cause))))),
+      send: async (lines, refuse) => {
+        await Promise.all(lines.map((line, at) => sender.send(line, (cause) => refuse(at, cause))));
+      },
       drop: sender.drop,
     });
   },

@@ -197,7 +197,8 @@ describe('secret ID', () => {
 
   it('is invalidated by a restore if it has a use limit', async () => {
     const mount = await createMount({});
-    const [once, always] = [await generateSecretId(mount, { num_uses: 1 }), await generateSecretId(mount)];
+    const once = await generateSecretId(mount, { num_uses: 1 });
+    const always = await generateSecretId(mount);
     mount.markRollback();
     expect(await captureError(mount.logIn('login', { role_id: 'web-id', secret_id: once.id }))).toBe(
       invalidCredentials,
@@ -233,10 +234,8 @@ describe('secret ID', () => {
 
   it('can be looked up and destroyed by value or by accessor', async () => {
     const mount = await createMount({ secret_id_num_uses: 3, secret_id_ttl: '1h' });
-    const [first, second] = [
-      await generateSecretId(mount, { metadata: { from: 'ci' } }),
-      await generateSecretId(mount),
-    ];
+    const first = await generateSecretId(mount, { metadata: { from: 'ci' } });
+    const second = await generateSecretId(mount);
     const listed = (await mount.request('list', 'role/web/secret-id')).data;
     expect(listed).toEqual({ keys: [first.accessor, second.accessor].toSorted() });
     mount.advance(1_000);

@@ -61,7 +61,8 @@ describe('merging entities', () => {
 
   it("moves the source's aliases and groups to the target, but not its policies", async () => {
     const fixture = new EntityFixture();
-    const [ann, admin] = [await fixture.add('ann', 'a'), await fixture.add('admin', 'b', { policies: ['admin'] })];
+    const ann = await fixture.add('ann', 'a');
+    const admin = await fixture.add('admin', 'b', { policies: ['admin'] });
     await fixture.harness.request('write', 'group', { name: 'ops', member_entity_ids: [admin], policies: ['ops'] });
     await fixture.merge(ann, admin);
     const { data: found = {} } = await fixture.harness.request('read', `entity/id/${ann}`);
@@ -71,14 +72,16 @@ describe('merging entities', () => {
 
   it('rejects conflicting aliases and merging an entity into itself', async () => {
     const fixture = new EntityFixture();
-    const [ann, other] = [await fixture.add('ann', 'a'), await fixture.add('other', 'a')];
+    const ann = await fixture.add('ann', 'a');
+    const other = await fixture.add('other', 'a');
     await expect(fixture.merge(ann, other)).rejects.toThrow('aliases of the same mount are in conflict');
     await expect(fixture.merge(ann, ann)).rejects.toThrow('to_entity_id should not be present in from_entity_ids');
   });
 
   it('rejects merging a disabled entity into an enabled one', async () => {
     const fixture = new EntityFixture();
-    const [ann, disabled] = [await fixture.add('ann', 'a'), await fixture.add('gone', 'b', { disabled: true })];
+    const ann = await fixture.add('ann', 'a');
+    const disabled = await fixture.add('gone', 'b', { disabled: true });
     await expect(fixture.merge(ann, disabled)).rejects.toThrow(
       'entity "gone" is disabled: enable it first, or delete it',
     );

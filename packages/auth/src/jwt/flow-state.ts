@@ -96,6 +96,7 @@ function derive(key: Uint8Array, ...parts: readonly string[]): string {
 }
 
 export function isEqualConstantTime(left: string, right: string): boolean {
-  const [a, b] = [Buffer.from(left), Buffer.from(right)];
+  const a = Buffer.from(left);
+  const b = Buffer.from(right);
   return a.length === b.length && timingSafeEqual(a, b);
 }

@@ -9,7 +9,8 @@ import { certificate } from '../signed-token/tls-server.fixture.ts';
 import { jwt } from './engine.ts';
 
 const url = 'https://issuer.test';
-const [first, second] = [await generateKeyPair('ES256'), await generateKeyPair('ES256')];
+const first = await generateKeyPair('ES256');
+const second = await generateKeyPair('ES256');
 
 /** Creates a JWT mount and a fake issuer. Logs in once, so that the mount caches the issuer's first signing key. */
 async function setUp(config: { readonly [field: string]: string }) {

@@ -106,7 +106,8 @@ describe('OIDC login', () => {
   });
 
   it("rejects another flow's code, unmatched bound claims and an expired state", async () => {
-    const [first, second] = [await getCallbackParams(await begin()), await getCallbackParams(await begin())];
+    const first = await getCallbackParams(await begin());
+    const second = await getCallbackParams(await begin());
     expect(await captureError(complete({ ...first, code: second['code'] ?? '' }))).toContain('invalid_grant');
     await mount.request('write', 'role/people', { bound_claims: { email: 'bob@example.com' } });
     expect(await captureError(complete(second))).toContain('claim "email" does not match');
@@ -239,7 +240,9 @@ describe('the token endpoint', () => {
 
 describe('the response mode form_post', () => {
   const settings = { oidc_response_mode: 'form_post', oidc_response_types: ['code'] };
-  beforeEach(async () => void (await mount.request('write', 'config', { ...config(), ...settings })));
+  beforeEach(async () => {
+    await mount.request('write', 'config', { ...config(), ...settings });
+  });
   const post = async (form: Raw): Promise<string> =>
     Buffer.from((await mount.request('write', 'oidc/callback', form)).raw?.body ?? []).toString();
 

@@ -73,10 +73,8 @@ describe.each([
   it('validates the audience', async () => {
     await configure(config);
     await mount.request('write', 'role/vault', { ...role, audience: 'vault' });
-    const [forVault, forApi] = [
-      await api.accounts.token('shop/web', { audience: 'vault' }),
-      await api.accounts.token('shop/web'),
-    ];
+    const forVault = await api.accounts.token('shop/web', { audience: 'vault' });
+    const forApi = await api.accounts.token('shop/web');
     expect((await logIn(forVault, 'vault')).metadata['role']).toBe('vault');
     expect(await captureError(logIn(forApi, 'vault'))).toContain('denied: invalid audience (aud) claim');
     expect((await logIn(forVault)).metadata['role']).toBe('web');
@@ -150,11 +148,12 @@ describe('API server requests', () => {
 
   it('fetch namespace labels for roles with a selector', async () => {
     await configure();
-    const select = async (team: string): Promise<void> =>
-      void (await mount.request('write', 'role/sales', {
+    const select = async (team: string): Promise<void> => {
+      await mount.request('write', 'role/sales', {
         bound_service_account_names: 'web',
         bound_service_account_namespace_selector: JSON.stringify({ matchLabels: { team } }),
-      }));
+      });
+    };
     await select('sales');
     await logIn(await api.accounts.token('shop/web'), 'sales');
     await select('other');

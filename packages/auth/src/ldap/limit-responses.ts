@@ -28,7 +28,8 @@ export function limitResponses(client: Client, socket: Socket, meter: ResponseMe
     // The library catches the errors of its parser.
     countTag();
   });
-  let [bytes, bytesAtYield] = [0, 0];
+  let bytes = 0;
+  let bytesAtYield = 0;
   // After StartTLS, `this` is the TLS socket.
   function socketDataHandler(this: Socket, chunk: Buffer): void {
     if (socket.destroyed) return;
@@ -64,7 +65,8 @@ function createMessageSplitter(onMessage: (message: Buffer) => void): (chunk: Bu
       if (filled === headerBytesMax) buffer = Buffer.concat([buffer], readMessageSize(buffer));
       else {
         onMessage(buffer);
-        [buffer, filled] = [Buffer.alloc(headerBytesMax), 0];
+        buffer = Buffer.alloc(headerBytesMax);
+        filled = 0;
       }
     }
   };

@@ -106,7 +106,8 @@ export async function startLdapServer(): Promise<TestLdapServer | undefined> {
   const configArgs = ['-f', join(folder, 'slapd.conf')];
   const seeded = run('slapadd', configArgs, entries.trimStart());
   if (seeded.status !== 0) throw new Error(`slapadd: ${seeded.stderr.toString()}`);
-  const [url, secureUrl] = [`ldap://127.0.0.1:${await findFreePort()}`, `ldaps://127.0.0.1:${await findFreePort()}`];
+  const url = `ldap://127.0.0.1:${await findFreePort()}`;
+  const secureUrl = `ldaps://127.0.0.1:${await findFreePort()}`;
   const server = spawn('slapd', [...configArgs, '-d', 'none', '-h', `${url}/ ${secureUrl}/`], { env: environment });
   const exited = new Promise((resolve) => {
     server.on('exit', resolve);

@@ -14,7 +14,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { certificate, listenTls } from '../signed-token/tls-server.fixture.ts';
 import { spiffeAuth } from './engine.ts';
 
-const [domain, foreign] = [createTestTrustDomain('example.org'), createTestTrustDomain('other.org')];
+const domain = createTestTrustDomain('example.org');
+const foreign = createTestTrustDomain('other.org');
 const id = 'spiffe://example.org/ns/Web';
 const startMs = Date.now() + 3_600_000;
 const nowSeconds = Math.floor(startMs / 1000);
@@ -148,7 +149,8 @@ test('follows the bundle of an endpoint', async () => {
   let served = domain.bundle;
   const server = await listenTls(async (_, response) => void response.end(served));
   onTestFinished(server.close);
-  const [mount, jwt] = [await openMount(), await signJwt()];
+  const mount = await openMount();
+  const jwt = await signJwt();
   const config = {
     profile: 'https_web_bundle',
     endpoint_url: server.url,
@@ -165,7 +167,8 @@ test('follows the bundle of an endpoint', async () => {
 });
 
 test.each(['jwt', 'cert'])('refuses a %s login only if the SVID expires within a delayed clock step', async (type) => {
-  const [mount, jwt] = [await openMount(signTestSvid(`URI:${id}`, domain.root)), await signJwt()];
+  const mount = await openMount(signTestSvid(`URI:${id}`, domain.root));
+  const jwt = await signJwt();
   mount.setClockStep(60_000);
   await mount.logIn('login', { type, jwt });
   mount.setClockStep(86_400_000);

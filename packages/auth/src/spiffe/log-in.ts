@@ -77,7 +77,9 @@ async function logIn(call: Call, fields: FieldValues<typeof loginFields>): Promi
 /** Implements `EngineSpec.acceptSvid`. */
 export function acceptSvid(call: Call, roleName: string, svid: UnsignedSvid): LoginGrant {
   const { spiffeId, audiences, links } = svid;
-  const [config, role, id] = [findConfig(call.state), spiffeRoles.find(call.state, roleName), parseSpiffeId(spiffeId)];
+  const config = findConfig(call.state);
+  const role = spiffeRoles.find(call.state, roleName);
+  const id = parseSpiffeId(spiffeId);
   if (id === undefined || id.trustDomain !== config?.trustDomain)
     throw createLoginError("the SPIFFE ID is not in the trust domain of the mount's config");
   if (!trustsSigner(call, config, svid))
@@ -129,7 +131,9 @@ const isAllowed = (role: Role, { workloadId }: SpiffeId): boolean =>
  */
 export async function renewLogin(call: Call, { payload }: IssuedLeaseOrToken): Promise<Decision<SpiffeauthFact>> {
   const [name = '', uri = '', keyHash = ''] = Buffer.from(payload).toString().split('\n');
-  const [config, role, id] = [findConfig(call.state), spiffeRoles.find(call.state, name), parseSpiffeId(uri)];
+  const config = findConfig(call.state);
+  const role = spiffeRoles.find(call.state, name);
+  const id = parseSpiffeId(uri);
   if (role === undefined || id === undefined || id.trustDomain !== config?.trustDomain || !isAllowed(role, id))
     throw new LockstepError('failed-precondition', `role "${name}" no longer accepts ${uri}; log in again`);
   const { roots = [], jwtKeys = [] } = (await findBundle(call, config)) ?? {};

@@ -17,7 +17,8 @@ export function validatePattern(pattern: string): void {
 /** @param workloadId - The path of a SPIFFE ID, without its leading slash. */
 export function matchesPattern(pattern: string, workloadId: string): boolean {
   chargeWorkBudget('matching workload ID patterns', 200 + 10 * (pattern.length + workloadId.length));
-  const [wanted, segments] = [normalizePattern(pattern).split('/'), workloadId.split('/')];
+  const wanted = normalizePattern(pattern).split('/');
+  const segments = workloadId.split('/');
   if (pattern.endsWith('*') ? segments.length < wanted.length : segments.length !== wanted.length) return false;
   return wanted.every((part, at) => {
     const segment = segments[at] ?? '';
@@ -27,7 +28,8 @@ export function matchesPattern(pattern: string, workloadId: string): boolean {
 
 /** Orders patterns by Vault's priority for policy paths. The result is positive if `a` takes precedence. */
 export function comparePatterns(a: string, b: string): number {
-  const [left, right] = [normalizePattern(a), normalizePattern(b)];
+  const left = normalizePattern(a);
+  const right = normalizePattern(b);
   const findWildcard = (pattern: string): number => (/[+*]/.test(pattern) ? pattern.search(/[+*]/) : patternLengthMax);
   return (
     findWildcard(left) - findWildcard(right) ||

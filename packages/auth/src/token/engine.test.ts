@@ -582,7 +582,8 @@ describe('revoke', () => {
       await store.requestAs(store.root, 'write', revocation, { token: 'chosen' });
       return clientToken;
     };
-    const [earlier, later] = [await createChild('revoke'), await createChild('revoke-orphan')];
+    const earlier = await createChild('revoke');
+    const later = await createChild('revoke-orphan');
     await store.requestAs(store.root, 'write', 'revoke', { token: earlier });
     expect(store.find(later)).toBeDefined();
   });
@@ -743,7 +744,8 @@ describe('apply', () => {
   it('is deterministic for any sequence of facts', () => {
     fc.assert(
       fc.property(fc.array(fact, { maxLength: 20 }), (history) => {
-        const [first, next] = [new MemoryState(), new MemoryState()];
+        const first = new MemoryState();
+        const next = new MemoryState();
         fold(first, history);
         fold(next, history);
         expect(first.entries()).toEqual(next.entries());

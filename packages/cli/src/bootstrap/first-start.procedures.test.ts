@@ -199,7 +199,8 @@ test('a bootstrap node that lost its disk creates no second cluster, and rejoins
 });
 
 test('with replace_after, a node that lost its disk replaces its old member, which cannot return', async () => {
-  const [directory, lost] = [join(home, 'node-3'), join(home, 'lost')];
+  const directory = join(home, 'node-3');
+  const lost = join(home, 'lost');
   const readId = (): number | undefined => new NodeIdentityStore(directory).read()?.node;
   await waitUntil(async () => {
     await lockstep('node-1', 'cluster', 'promote', 'node-1');

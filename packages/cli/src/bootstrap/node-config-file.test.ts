@@ -9,10 +9,8 @@ const { path: folder, remove } = createTemporaryFolder('lockstep-seal-settings-'
 afterAll(remove);
 
 const file = join(folder, 'file.yaml');
-const [seal, ownSeal] = [
-  { type: 'static', key_file: 'shared' },
-  { type: 'static', key_file: 'own' },
-];
+const seal = { type: 'static', key_file: 'shared' };
+const ownSeal = { type: 'static', key_file: 'own' };
 
 test.each([
   ['a node configuration', { data_dir: 'data', seal }, seal],

@@ -175,7 +175,8 @@ function runsOnHost({ name, own }: NodeEntry, hostname: string): boolean {
 function mergeListeners(common: JsonObject, own: JsonObject): JsonObject {
   return Object.fromEntries(
     Object.keys(ports).flatMap((name) => {
-      const [shared, specific] = [common[name], own[name]];
+      const shared = common[name];
+      const specific = own[name];
       return isJsonObject(shared) && isJsonObject(specific) ? [[name, { ...shared, ...specific }]] : [];
     }),
   );

@@ -87,7 +87,9 @@ function createLocator(file: string): (path: KeyPath) => { readonly place: strin
   let parsed: ReturnType<typeof parseYamlFile> | undefined;
   return (path) => {
     const { document, lines } = (parsed ??= parseYamlFile(file, readTextFile(file)));
-    let [node, offset, depth]: [unknown, number, number] = [document.contents, 0, 0];
+    let node: unknown = document.contents;
+    let offset = 0;
+    let depth = 0;
     for (const key of path) {
       const pair = isMap(node)
         ? node.items.find((item) => isScalar(item.key) && String(item.key.value) === key)
@@ -95,7 +97,9 @@ function createLocator(file: string): (path: KeyPath) => { readonly place: strin
       const element: unknown = isSeq(node) && typeof key === 'number' ? node.items[key] : undefined;
       const start = pair?.key ?? element;
       if (!isNode(start)) break;
-      [node, offset, depth] = [pair?.value ?? element, start.range?.[0] ?? offset, depth + 1];
+      node = pair?.value ?? element;
+      offset = start.range?.[0] ?? offset;
+      depth = depth + 1;
     }
     return { place: `${file}:${lines.linePos(offset).line}`, missingKeys: path.length - depth };
   };

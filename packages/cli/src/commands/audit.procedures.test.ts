@@ -13,7 +13,8 @@ let third: TestNode;
 
 beforeAll(async () => {
   first = await cluster.bootstrap('node-1');
-  [second, third] = [await cluster.createNode('node-2'), await cluster.createNode('node-3')];
+  second = await cluster.createNode('node-2');
+  third = await cluster.createNode('node-3');
   await second.joinThrough(first);
   await third.joinThrough(first);
 });

@@ -10,13 +10,15 @@ import { run } from '../program.ts';
 
 let folder: string;
 /** Audit files from two runs of a node. The older file is compressed. */
-let [older, newer] = ['', ''];
+let older = '';
+let newer = '';
 const day = Date.parse('2026-03-01T00:00:00Z');
 const hour = 3_600_000;
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'lockstep-audit-'));
-  [older, newer] = [join(folder, 'audit.log.1.gz'), join(folder, 'audit.log')];
+  older = join(folder, 'audit.log.1.gz');
+  newer = join(folder, 'audit.log');
   await writeRun('r1', [
     { id: 'a', path: 'secret/data/web/db', operation: 'read', who: 'ann', entity: 'e1', role: 'web' },
     {
@@ -70,7 +72,8 @@ async function audit(
   subcommand: string,
   ...args: readonly string[]
 ): Promise<{ code: number; out: string; err: string }> {
-  let [out, err] = ['', ''];
+  let out = '';
+  let err = '';
   const heads = subcommand === 'verify' && !args.includes('--heads') ? ['--offline'] : [];
   const code = await run(['audit', subcommand, ...heads, ...args], {
     print: (text) => (out += text),
@@ -113,7 +116,8 @@ test('reports each corruption by file and line, and exits with 2', async () => {
 });
 
 test('detects a truncated or rewritten chain from the recorded heads', async () => {
-  const [truncated, headsFile] = [join(folder, 'tail.log'), join(folder, 'heads.json')];
+  const truncated = join(folder, 'tail.log');
+  const headsFile = join(folder, 'heads.json');
   const lines = readGzipped(older).split(/(?<=\n)/);
   const links = lines.map((line) => JSON.parse(line).chain);
   const { run: name, sequence } = links.at(-1);

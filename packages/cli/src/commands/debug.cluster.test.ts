@@ -19,8 +19,12 @@ afterAll(() => cluster.close());
 function startCli(args: readonly string[], environment: { readonly [name: string]: string } = {}) {
   const output = { out: '', err: '' };
   const exit = run(args, {
-    print: (text) => void (output.out += text),
-    printError: (text) => void (output.err += text),
+    print: (text) => {
+      output.out += text;
+    },
+    printError: (text) => {
+      output.err += text;
+    },
     readStdin: async () => `${nodeAt(0).logged}password=${canary}\n{"type":"request","data":"${canary}"}\n`,
     promptHidden: undefined,
     environment: { LOCKSTEP_ADDR: nodeAt(0).http, LOCKSTEP_TOKEN: cluster.rootToken, ...environment },
@@ -92,7 +96,8 @@ describe('diagnostic commands', () => {
   });
 
   test('debug takes the cluster file, and omits its secrets and resources', async () => {
-    const [file, bundle] = [join(directory, 'cluster.yaml'), join(directory, 'from-cluster-file.tar.gz')];
+    const file = join(directory, 'cluster.yaml');
+    const bundle = join(directory, 'from-cluster-file.tar.gz');
     const entries = nodes.map(({ name, http }) => [name, { http: { address: new URL(http).host } }]);
     const seal = { type: 'transit', token: canary };
     const cluster = { secret_file: 'secret', seal, nodes: Object.fromEntries(entries) };
@@ -133,7 +138,8 @@ describe('diagnostic commands', () => {
   test('without a quorum, the node logs an error, and debug collects health, metrics and the local log', async () => {
     await nodeAt(1).stop();
     await expect.poll(() => nodeAt(0).logged).toMatch(/"level":"error".*"event":"quorum-lost"/);
-    const [bundle, tokenFile] = [join(directory, 'no-quorum.tar.gz'), join(directory, 'token-for-metrics')];
+    const bundle = join(directory, 'no-quorum.tar.gz');
+    const tokenFile = join(directory, 'token-for-metrics');
     writeFileSync(tokenFile, nodeAt(0).metricsToken);
     const local = [`-config=${nodeAt(0).configFile}`, '-log-file=-', `-metrics-token-file=${tokenFile}`];
     expect(await runCli(['debug', `-output=${bundle}`, ...local], { LOCKSTEP_CLIENT_TIMEOUT: '2' })).toContain(

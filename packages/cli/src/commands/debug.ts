@@ -70,7 +70,8 @@ async function writeSupportBundle(
     path === undefined ? undefined : await readFileOrStdin(path, terminal.readStdin, (bytes) => bytes.toString());
   const { config, file, nodeName } = options;
   const local = await readLocalFiles({ config, file, nodeName, nameOption: '--node-name' }, terminal.printError);
-  const [log, metricsToken] = [await read(options.logFile), await read(options.metricsTokenFile)];
+  const log = await read(options.logFile);
+  const metricsToken = await read(options.metricsTokenFile);
   const addresses = [...(options.node ?? []), ...local.addresses];
   terminal.printError('Collecting from the cluster…\n');
   const [{ files, nodes, missing }, findings] = await Promise.all([

@@ -90,7 +90,8 @@ async function removeHost(session: CommandSession, name: string, options: HostOp
   const group = options.group ?? (await listHosts(api.forLookup(), { name })).find((host) => host.name === name)?.group;
   if (group === undefined)
     throw new CliError(remoteErrorExitCode, `there is no host "${name}"`, 'See lockstep host list.');
-  const [path, fields] = [getGroupPath({ group }, 'remove'), { name }];
+  const path = getGroupPath({ group }, 'remove');
+  const fields = { name };
   if (!(await approveWrite(session, { operation: 'write', path, fields }, options))) return;
   const { data } = await api.call('write', path, fields);
   terminal.print(

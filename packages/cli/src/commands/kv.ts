@@ -147,7 +147,8 @@ async function patchSecret(
     .catch((error: unknown) => {
       throw isDenial(error) ? (denial ?? error) : error;
     });
-  const [before, cas] = [getObjectField(latest, 'data'), getObjectField(latest, 'metadata')?.['version']];
+  const before = getObjectField(latest, 'data');
+  const cas = getObjectField(latest, 'metadata')?.['version'];
   if (before === undefined || typeof cas !== 'number') throw createDeletedVersionError();
   if ((options.cas ?? cas) !== cas) throw new CliError(2, `check-and-set failed, because the newest version is ${cas}`);
   return await api.call('write', path, { data: mergePatch(before, data), ...formatWriteOptions({ ...options, cas }) });
@@ -156,7 +157,9 @@ async function patchSecret(
 /** The write succeeds, because a secret need not become variables. */
 function warnOfReservedFields({ terminal }: CommandSession, location: KvLocation, data: JsonObject): void {
   for (const [field, value] of Object.entries(data)) {
-    const [name, key, path] = [toVariableName(field, undefined), formatPrintable(field), location.path('')];
+    const name = toVariableName(field, undefined);
+    const key = formatPrintable(field);
+    const path = location.path('');
     if (value !== null && isReservedVariable(name))
       terminal.printError(
         `Warning: ${name} changes how programs run, so lockstep run and services refuse to set it from a whole secret.

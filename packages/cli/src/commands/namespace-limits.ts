@@ -84,7 +84,8 @@ export function buildNamespaceAccessCommand(connect: SessionFactory): Command {
       const { api, format, terminal } = connect(self);
       const { path: given, pairs } = splitArguments(first, rest);
       const path = `${api.namespace}${given === undefined ? '' : parseDescendantPath(given)}`;
-      const [root, entry] = [api.inNamespace('/'), `sys/config/namespace-access/${path}`.replace(/\/$/, '')];
+      const root = api.inNamespace('/');
+      const entry = `sys/config/namespace-access/${path}`.replace(/\/$/, '');
       const fields = await parseKeyValues(pairs, terminal.readStdin);
       await changeLimits(root, entry, { fields, known: namespaceAccessFields, isReset: reset === true });
       printResponse(terminal, await root.call('read', entry), { format, done: '' });

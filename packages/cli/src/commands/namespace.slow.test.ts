@@ -22,7 +22,8 @@ afterAll(async () => {
 async function lockstep(line: string, { file, ...environment }: { readonly [name: string]: string } = {}) {
   const path = join(home, 'cluster.yaml');
   if (file !== undefined) writeFileSync(path, file);
-  let [out, err] = ['', ''];
+  let out = '';
+  let err = '';
   const code = await run([...line.split(' '), ...(file === undefined ? [] : ['-f', path])], {
     print: (text) => (out += text),
     printError: (text) => (err += text),

@@ -11,7 +11,9 @@ afterAll(() => rmSync(home, { recursive: true }));
 
 async function check(...args: readonly string[]): Promise<{ readonly code: number; readonly out: string }> {
   let out = '';
-  const print = (text: string): void => void (out += text);
+  const print = (text: string): void => {
+    out += text;
+  };
   const terminal = { print, printError: print, readStdin: async () => '', promptHidden: undefined };
   return { code: await run(['plugin', 'check', ...args], { ...terminal, environment: {}, homeDirectory: home }), out };
 }

@@ -13,7 +13,9 @@ afterAll(() => rmSync(home, { recursive: true }));
 
 async function plugin(verb: string, name: string): Promise<{ readonly code: number; readonly out: string }> {
   let out = '';
-  const print = (text: string): void => void (out += text);
+  const print = (text: string): void => {
+    out += text;
+  };
   const code = await run(['plugin', verb, join(home, name)], {
     print,
     printError: print,
@@ -65,7 +67,8 @@ test('checks a system whose names have at most 16 characters', async ({ onTestFi
   const { address, stop } = await startLedger(admin);
   onTestFinished(stop);
   await plugin('new', 'legacy');
-  const [source, settings] = [join(home, 'legacy', 'plugin.ts'), join(home, 'legacy', 'check.json')];
+  const source = join(home, 'legacy', 'plugin.ts');
+  const settings = join(home, 'legacy', 'check.json');
   writeFileSync(source, readFileSync(source, 'utf8').replace('@-]+$/', '@-]{1,16}$/'));
   const check = (fields: object) => {
     const connection = { address, ...admin, ...fields };

@@ -17,7 +17,8 @@ function write(name: string, text: string): void {
 }
 
 async function policyTest(...args: readonly string[]): Promise<{ code: number; out: string; err: string }> {
-  let [out, err] = ['', ''];
+  let out = '';
+  let err = '';
   const code = await run(['policy', 'test', ...args.map((arg) => (arg.startsWith('-') ? arg : join(folder, arg)))], {
     print: (text) => (out += text),
     printError: (text) => (err += text),

@@ -29,7 +29,8 @@ async function restartWithError(cluster: TestCluster, errorMs: number): Promise<
 describe('a wrong clock', () => {
   test('does not move the time of a running node', async () => {
     await using cluster = await startPkiCluster(1);
-    const [short, token] = [await createToken(cluster, '-ttl=1h'), await createToken(cluster, '-ttl=10h')];
+    const short = await createToken(cluster, '-ttl=1h');
+    const token = await createToken(cluster, '-ttl=10h');
     setClocks(cluster, 9 * hourMs);
     expect(await accepts(cluster, token)).toBe(true);
     // The listener reads a large body only if the token is valid.
@@ -47,7 +48,8 @@ describe('a wrong clock', () => {
 
   test('is corrected by one command, after which credentials keep their remaining lifetimes', async () => {
     await using cluster = await startPkiCluster(1);
-    const [root, keys] = [await readRoot(cluster), await listKeys(cluster)];
+    const root = await readRoot(cluster);
+    const keys = await listKeys(cluster);
     const createBoth = (): Promise<readonly string[]> =>
       Promise.all(['service', 'batch'].map((type) => createToken(cluster, `-ttl=20m -type=${type}`)));
     const earlier = await createBoth();
@@ -93,11 +95,14 @@ describe('a wrong clock', () => {
 
   test('is corrected by a restore, whether the snapshot is from before the error or during it', async () => {
     await using cluster = await startPkiCluster(1);
-    const [root, keys] = [await readRoot(cluster), await listKeys(cluster)];
-    const [earlier, spent] = [await createToken(cluster, '-ttl=1h'), await createToken(cluster, '-use-limit=1')];
+    const root = await readRoot(cluster);
+    const keys = await listKeys(cluster);
+    const earlier = await createToken(cluster, '-ttl=1h');
+    const spent = await createToken(cluster, '-use-limit=1');
     await run(cluster, `snapshot save ${cluster.directory}/before`);
     await restartWithError(cluster, 4 * yearMs);
-    const [misdated, spentLater] = [await createToken(cluster, '-ttl=1h'), await createToken(cluster, '-use-limit=1')];
+    const misdated = await createToken(cluster, '-ttl=1h');
+    const spentLater = await createToken(cluster, '-use-limit=1');
     await run(cluster, `snapshot save ${cluster.directory}/during`);
     setClocks(cluster, 0);
 
@@ -134,7 +139,8 @@ describe('a wrong clock', () => {
     await using cluster = await startPkiCluster(3);
     await restartWithError(cluster, 9 * hourMs);
     setClocks(cluster, 0);
-    const [running, late] = [cluster.nodes.slice(0, 2), cluster.nodes[2]!];
+    const running = cluster.nodes.slice(0, 2);
+    const late = cluster.nodes[2]!;
     await late.stop();
     await waitUntil(async () => (await tryRun(cluster, 'secrets list')).code === 0);
     await rewind(cluster);

@@ -29,12 +29,17 @@ afterAll(() => node.close());
 
 async function createToken(options: string): Promise<{ readonly warning: string; readonly isAdmin: boolean }> {
   const isWrapped = options.includes('-wrap-ttl');
-  let [out, warning] = ['', ''];
+  let out = '';
+  let warning = '';
   const code = await run(
     ['token', 'create', `-field=${isWrapped ? 'wrapping_token' : 'token'}`, ...options.split(' ')],
     {
-      print: (text) => void (out += text),
-      printError: (text) => void (warning += text),
+      print: (text) => {
+        out += text;
+      },
+      printError: (text) => {
+        warning += text;
+      },
       readStdin: async () => '',
       promptHidden: undefined,
       environment: { LOCKSTEP_ADDR: node.http, LOCKSTEP_TOKEN: adminToken },

@@ -55,7 +55,8 @@ function formatStatus(data: JsonObject): string {
 }
 
 function describeNextStep(data: JsonObject): string {
-  const [active, next] = [formatValue(data['fact_version']), formatValue(data['next_fact_version'])];
+  const active = formatValue(data['fact_version']);
+  const next = formatValue(data['next_fact_version']);
   if (active === next) return `The cluster uses fact version ${active}. No upgrade is pending.`;
   const isReady = data['can_finish'] === true;
   return `The cluster uses fact version ${active} and can move to ${next}${

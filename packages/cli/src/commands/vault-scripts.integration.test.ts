@@ -72,7 +72,8 @@ describe('kv patch', () => {
 
   test('loses no concurrent change without the patch capability', async () => {
     await succeed('kv put secret/shared first=1');
-    const [token, keys] = [await createToken('read update'), ['a', 'b', 'c', 'd']];
+    const token = await createToken('read update');
+    const keys = ['a', 'b', 'c', 'd'];
     const results = await Promise.all(keys.map((key) => lockstep(`kv patch secret/shared ${key}=1`, token)));
     const written = keys.filter((_, at) => results[at]?.code === 0);
     expect(written).not.toEqual([]);

@@ -87,7 +87,9 @@ async function followContainment(
 
 /** Prints the progress, and outlasts a change of leader. Gives up if there is no progress within the client's timeout. */
 async function waitForRevocations({ api, terminal, settings }: CommandSession, id: string): Promise<void> {
-  let [printed, progress, progressMs] = ['', '', performance.now()];
+  let printed = '';
+  let progress = '';
+  let progressMs = performance.now();
   for (let polls = 0; performance.now() - progressMs < settings.timeoutMs; polls++) {
     await setTimeout(computeBackoffMs(polls, pollMsInitial, pollMsMax));
     const status = await readStatus(api, id, 1).catch((error: unknown) => {
@@ -96,7 +98,10 @@ async function waitForRevocations({ api, terminal, settings }: CommandSession, i
     });
     if (status === undefined) continue;
     if (status.containment.state !== 'ending') return;
-    if (formatProgress(status) !== progress) [progress, progressMs] = [formatProgress(status), performance.now()];
+    if (formatProgress(status) !== progress) {
+      progress = formatProgress(status);
+      progressMs = performance.now();
+    }
     // A short wait needs no explanation.
     const text = formatLines(performance.now() - progressMs > pollMsMax ? status.waiting : [progress]);
     if (text !== printed) terminal.printError(text);

@@ -14,7 +14,8 @@ export function formatFieldChange(
   field: string,
   { now, wanted: desired }: { readonly now: Json | undefined; readonly wanted: Json },
 ): string {
-  const [before, after] = [toLines(now ?? null), toLines(desired)];
+  const before = toLines(now ?? null);
+  const after = toLines(desired);
   const isDiff = typeof desired === 'string' && Math.max(before.length, after.length) > 1;
   if (!isDiff || before.length + after.length > diffLinesMax) {
     const values = now === undefined ? [desired] : [now, desired];
@@ -48,7 +49,8 @@ function toLines(value: Json): readonly string[] {
  * also runs on Node 20, which has no `util.diff`.
  */
 function diffLines(before: readonly string[], after: readonly string[]): readonly string[] {
-  const [old, next] = [before.map(removeAlignment), after.map(removeAlignment)];
+  const old = before.map(removeAlignment);
+  const next = after.map(removeAlignment);
   const stride = next.length + 1;
   const lengths = new Uint16Array((old.length + 1) * stride);
   const countCommon = (i: number, j: number): number => lengths[i * stride + j] ?? 0;

@@ -266,7 +266,8 @@ test('finds and reverts added policies, members and aliases', async () => {
   await write('identity/group/name/guests', {});
   await write('identity/group/name/admins', { member_group_ids: (await read('identity/group/name/guests'))['id'] });
   await expectRepairedDrift({ identity }, 'member_group_ids');
-  const [{ id }, { accessor }] = [await read('identity/entity/name/ann'), await read('sys/auth/ldap')];
+  const { id } = await read('identity/entity/name/ann');
+  const { accessor } = await read('sys/auth/ldap');
   await write('identity/entity-alias', { name: 'eve', canonical_id: id, mount_accessor: accessor });
   await expectRepairedDrift({ identity }, 'aliases');
 });

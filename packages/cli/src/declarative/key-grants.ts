@@ -29,7 +29,8 @@ export async function listMissingGrants(
 
 /** Warns if an existing CA will lack the grant of its current key. Removing the grant may be intended. */
 export async function warnOfUngrantedCa(context: GrantContext, resource: DeclaredResource): Promise<void> {
-  const [{ api }, { kind, path, data }] = [context, resource];
+  const { api } = context;
+  const { kind, path, data } = resource;
   if (kind !== 'authority' || data['external_key_ref'] === undefined) return;
   // After a rotation, the file still names the first key.
   const issuer = await readIfExists(api, `${path}/issuer/default`);

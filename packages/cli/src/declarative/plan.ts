@@ -104,7 +104,8 @@ export async function buildPlan(
     const isNew = newNamespaces.has(namespace);
     const prunes = pruning !== undefined && pruneSettings.get(namespace) === true && !isNew;
     const desired = prunes ? addDefaultPolicy(resources, namespace) : resources;
-    const [scoped, others] = [api.inNamespace(namespace), desired.filter(({ kind }) => kind !== 'service')];
+    const scoped = api.inNamespace(namespace);
+    const others = desired.filter(({ kind }) => kind !== 'service');
     if (!isNew) await requireUnderivedResources(scoped, others);
     const steps = await planNamespace(scoped, others, isNew);
     const context = { earlierSteps: steps, isNewNamespace: isNew };
@@ -259,7 +260,8 @@ export async function applyPlanStep(base: ApiClient, step: PlanStep): Promise<vo
   const api = base.inNamespace(namespace);
   if (declared === undefined) {
     if (isIrreplaceable !== true) await requireReplaceableMount(api, path);
-    return void (await api.call('delete', path));
+    await api.call('delete', path);
+    return;
   }
   const { read, write } = handlers[declared.kind];
   await withSourceLocation(declared, async () => {

@@ -25,7 +25,8 @@ interface ValueContext {
  * value yet.
  */
 const generated = '\0generated';
-const [generatedLengthMin, generatedLengthMax] = [8, 1024];
+const generatedLengthMin = 8;
+const generatedLengthMax = 1024;
 
 /**
  * Resolves `env`, `file` and `generate` references. Returns the values, the names of the fields that used a

@@ -38,7 +38,8 @@ export async function listWritablePaths(api: ApiClient): Promise<readonly Writab
     const at = template.slice(1);
     if (!isJsonObject(path) || !('get' in path) || excludedPaths.some((pattern) => pattern.test(at))) return [];
     const schema = getNestedObject(path, 'post', 'requestBody', 'content', 'application/json', 'schema');
-    const [fields, required] = [getNestedObject(schema, 'properties'), getStringArrayField(schema, 'required')];
+    const fields = getNestedObject(schema, 'properties');
+    const required = getStringArrayField(schema, 'required');
     const folder = collectionItem.exec(at)?.groups?.['folder'];
     if (Object.keys(fields).length === 0 || (folder === undefined && !configuration.test(at))) return [];
     const isInPlugin = isPluginPath(data, template);

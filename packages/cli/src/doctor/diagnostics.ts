@@ -23,7 +23,8 @@ const auditWriteMsMax = 250;
  * @param now - The time at which the response arrived.
  */
 export function diagnoseMembers(diagnostics: JsonObject, now: Date, isManaged = false): readonly HealthFinding[] {
-  const [nodes, failed] = [getObjectArrayField(diagnostics, 'nodes'), getObjectArrayField(diagnostics, 'failed_nodes')];
+  const nodes = getObjectArrayField(diagnostics, 'nodes');
+  const failed = getObjectArrayField(diagnostics, 'failed_nodes');
   return [
     ...nodes.flatMap((node) => diagnoseMember(node, now)),
     ...nodes.flatMap(diagnoseJobs),
@@ -82,11 +83,9 @@ function describeWorkingSeals(nodes: readonly JsonObject[], isComplete: boolean)
 }
 
 function diagnoseMember(node: JsonObject, now: Date): readonly HealthFinding[] {
-  const [name, health, expiries] = [
-    formatValue(node['name']),
-    getObjectField(node, 'health') ?? {},
-    listExpiries(node),
-  ];
+  const name = formatValue(node['name']);
+  const health = getObjectField(node, 'health') ?? {};
+  const expiries = listExpiries(node);
   const probe = {
     name,
     address: formatValue(node['api_address']),
@@ -150,7 +149,8 @@ function diagnoseAuditLatency({ name, audit_write_ms: writeMs }: JsonObject): re
 }
 
 function diagnoseFailedMember(node: JsonObject): HealthFinding {
-  const [name, address] = [formatValue(node['name']), formatValue(node['api_address'])];
+  const name = formatValue(node['name']);
+  const address = formatValue(node['api_address']);
   const inspect = `on ${name}: systemctl status lockstep; journalctl -u lockstep`;
   const unchecked = `${name} was not checked: ${formatValue(node['error'])}`;
   switch (node['reason']) {

@@ -21,7 +21,9 @@ async function write(path: string, body: JsonObject = {}): Promise<void> {
 
 async function lockstep(line: string): Promise<string> {
   let out = '';
-  const print = (text: string): void => void (out += text);
+  const print = (text: string): void => {
+    out += text;
+  };
   const environment = { VAULT_ADDR: node.http, VAULT_TOKEN: node.rootToken };
   const terminal = { print, printError: print, readStdin: async () => '', promptHidden: undefined };
   return `${await run(line.split(' '), { ...terminal, environment, homeDirectory: tmpdir() })} ${out}`;

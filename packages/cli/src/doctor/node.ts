@@ -215,7 +215,8 @@ async function fetchValidityPeriod(address: string): Promise<{ readonly start: D
     const host = url.hostname.replace(/^\[|\]$/g, '');
     const socket = connect({ host, port: Number(url.port || 443), rejectUnauthorized: false }, () => {
       const certificate = socket.getPeerCertificate();
-      const [start, end] = [new Date(certificate.valid_from), new Date(certificate.valid_to)];
+      const start = new Date(certificate.valid_from);
+      const end = new Date(certificate.valid_to);
       resolve(Number.isNaN(end.getTime()) ? undefined : { start, end });
       socket.destroy();
     });

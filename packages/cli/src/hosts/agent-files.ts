@@ -69,7 +69,8 @@ export function planServiceEntry(configFile: string, name: string, health: strin
 function planFiles(files: AgentFiles, credentials: HostCredentials): readonly PlannedFile[] {
   const { configFile, caPem, regions, namespace } = files;
   const { dir, name } = parse(configFile);
-  const [secretIdFile, caFile] = [`${name}-secret-id`, `${name}-ca.pem`];
+  const secretIdFile = `${name}-secret-id`;
+  const caFile = `${name}-ca.pem`;
   const before = readOptionalFile(configFile) ?? '';
   // The bounded parser checks the text. Its own document has lost the aliases, so it cannot be written back.
   parseSettings(before, configFile);

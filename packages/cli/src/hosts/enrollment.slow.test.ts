@@ -61,7 +61,8 @@ describe('enrollment', () => {
     const token = await invite('-group web web-1');
     expect(decodeEnrollmentToken(token).trust.kind).toBe('hash');
     expect(await findHost(node, 'web-1')).toMatchObject({ state: 'invited', last_contact_time: null });
-    const [machine, thief] = [new HostMachine(node), new HostMachine(node)];
+    const machine = new HostMachine(node);
+    const thief = new HostMachine(node);
     writeFileSync(machine.configFile, '# Kept.\ndirectory: run\nnamespace: old\nservices: [billing]\n');
     expect(await enroll(machine, token, '-service=orders', '-service=billing')).toMatchObject({ code: 0, err: '' });
     expect(machine.read('agent.yaml')).toMatch(
@@ -174,7 +175,8 @@ describe('enrollment', () => {
   });
 
   test('a second invitation withdraws the first', async () => {
-    const [first, second] = [await invite('-group twice lost'), await invite('-group twice lost')];
+    const first = await invite('-group twice lost');
+    const second = await invite('-group twice lost');
     const machine = new HostMachine(node);
     expect(await enroll(machine, first)).toMatchObject({ code: 2, err: expect.stringContaining('withdrawn') });
     expect(existsSync(join(machine.folder, 'agent-secret-id'))).toBe(false);

@@ -109,7 +109,8 @@ interface JsonReport {
 async function runImport(
   ...args: readonly string[]
 ): Promise<{ readonly code: number; readonly report: JsonReport; readonly errors: string }> {
-  let [printed, errors] = ['', ''];
+  let printed = '';
+  let errors = '';
   const code = await run(['import', 'vault', '--json', ...args], {
     print: (text) => (printed += text),
     printError: (text) => (errors += text),

@@ -35,7 +35,8 @@ afterAll(async () => {
 });
 
 async function runImport(args: readonly string[], environment: object = {}) {
-  let [printed, errors] = ['', ''];
+  let printed = '';
+  let errors = '';
   const code = await run(['import', 'vault', '--json', ...args], {
     print: (text) => (printed += text),
     printError: (text) => (errors += text),

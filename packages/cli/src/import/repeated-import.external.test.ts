@@ -103,7 +103,8 @@ test('a conflicting policy is named as a gain, cannot lock the caller out, and c
   await source.write('sys/policies/acl/admin', allow('team/*'));
   await source.write('auth/token/roles/ops', { allowed_policies: ['admin'], disallowed_policies: ['admin'] });
   await source.write('identity/entity/name/olga', { policies: ['admin'] });
-  const [ours, theirs] = [await createToken(cluster, 'admin'), await createToken(source, 'admin')];
+  const ours = await createToken(cluster, 'admin');
+  const theirs = await createToken(source, 'admin');
   expect((await runImport('vault --dry-run', ours)).text).toMatch(/widens sys\/policies\/acl\/admin: .*sudo on \*/);
   expect((await runImport('vault --overwrite', ours)).text).toMatch(
     /failed sys\/policies\/acl\/admin: .*removes your access/,

@@ -9,7 +9,8 @@ export async function runImportCommand(
   cluster: { readonly address: string; readonly token: string },
   args: string,
 ): Promise<{ readonly code: number; readonly text: string }> {
-  let [printed, errors] = ['', ''];
+  let printed = '';
+  let errors = '';
   const code = await run(['import', ...args.split(' '), '--json'], {
     print: (text) => (printed += text),
     printError: (text) => (errors += text),

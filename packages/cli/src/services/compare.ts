@@ -63,7 +63,8 @@ async function comparePair(from: ServiceReference, to: ServiceReference): Promis
     Object.keys(wanted).flatMap((name) =>
       Object.hasOwn(declared, name) ? [] : { kind, name, detail: 'it is not declared' },
     );
-  const [wanted, declared] = [listSources(model), listSources(target ?? {})];
+  const wanted = listSources(model);
+  const declared = listSources(target ?? {});
   const findings: Finding[] = [
     ...(target === undefined
       ? [{ kind: 'service', name: to.name, detail: 'it is not declared' } as const]
@@ -78,7 +79,8 @@ async function comparePair(from: ServiceReference, to: ServiceReference): Promis
   ];
   const added = wanted.filter(({ entry }) => !declared.some((one) => one.entry === entry));
   for (const [path, sources] of Map.groupBy(added, (source) => source.path)) {
-    const [modelStep, step] = [findSecret(modelSteps, path), steps.find(({ subject }) => subject === path)];
+    const modelStep = findSecret(modelSteps, path);
+    const step = steps.find(({ subject }) => subject === path);
     if (step?.result === 'failed' && step.field_names === undefined) continue;
     if (modelStep === undefined) findings.push(...(step ? [] : await probeRole(to.api, path)));
     else findings.push(...(await probeSecret(to.api, sources, modelStep, step?.field_names)));

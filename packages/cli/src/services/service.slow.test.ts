@@ -152,10 +152,8 @@ test('delete asks on a terminal, also if the token cannot check the impact', asy
 test('doctor reports a missing object, a lost need and a narrowed PKI role', async () => {
   const listFindings = async (): Promise<readonly string[]> =>
     (await lockstep('doctor', root)).out.split('\n').filter((line) => /^\w+ +(the )?service/.test(line));
-  const [failed, warned] = [
-    expect.stringContaining('shop-host, place web-1'),
-    expect.stringContaining('shop-api, place web-2'),
-  ];
+  const failed = expect.stringContaining('shop-host, place web-1');
+  const warned = expect.stringContaining('shop-api, place web-2');
   expect(await listFindings()).toEqual([failed, warned]);
   expect(await lockstep('doctor', root)).toMatchObject({
     code: 2,
@@ -264,7 +262,8 @@ describe('compare', () => {
   );
 
   test('lists the services, variables, files, secrets and fields that are missing, with a token that reads no value', async () => {
-    const [staging, production] = [root.in('staging'), root.in('production')];
+    const staging = root.in('staging');
+    const production = root.in('production');
     await staging.write('secret/data/shop/orders', { data: { key: 'hunter2', url: 'hunter2', region: 'hunter2' } });
     await staging.write('secret/data/shop/mail', { data: { key: 'hunter2' } });
     const env = { ...orders.env, MAIL: 'secret/shop/mail#key' };
@@ -283,7 +282,8 @@ describe('compare', () => {
   });
 
   test('lists what an undeclared service or variable would lack, or says that the token may not look', async () => {
-    const [staging, production] = [root.in('staging'), root.in('production')];
+    const staging = root.in('staging');
+    const production = root.in('production');
     await staging.write('secret/data/shop/new', { data: { token: 'hunter2' } });
     for (const [admin, data] of [
       [staging, { a: 'x', b: 'x', c: 'x' }],

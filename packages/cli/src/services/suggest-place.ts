@@ -38,7 +38,8 @@ export function suggestPlace(
 }
 
 function takePod(take: Take, mount: string): ServicePlace {
-  const [namespace, account] = [take('bound_service_account_namespaces'), take('bound_service_account_names')];
+  const namespace = take('bound_service_account_namespaces');
+  const account = take('bound_service_account_names');
   return {
     kubernetes: `${namespace ?? '<NAMESPACE>'}/${account ?? '<ACCOUNT>'}`,
     ...(mount !== 'kubernetes' && { mount }),

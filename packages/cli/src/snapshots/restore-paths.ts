@@ -127,7 +127,8 @@ async function restoreNewest(
   mount: string,
   path: string,
 ): Promise<void> {
-  const [at, name] = [`${mount}data/${path}`, `${mount}${path}`];
+  const at = `${mount}data/${path}`;
+  const name = `${mount}${path}`;
   const data = (await from.request('GET', at))?.['data'];
   if (data === undefined || data === null) return report.addFinding(name, 'cannot-move', notInSnapshot);
   const current = await to.request('GET', at);

@@ -64,7 +64,8 @@ function removeItem(text: string, list: YAMLSeq, name: string): string {
   const item = list.items.filter(isScalar).find(({ value, anchor }) => value === name && anchor === undefined);
   const [start, end] = item?.range ?? [];
   if (start === undefined) return text;
-  const [before, after] = [text.slice(0, start), text.slice(end)];
+  const before = text.slice(0, start);
+  const after = text.slice(end);
   if (list.flow === true)
     return /^\s*,/.test(after) ? before + after.replace(/^\s*, */, '') : before.replace(/,\s*$/, '') + after;
   // A group without a list would keep its members.

@@ -16,7 +16,8 @@ import { type NodeSession, withRootToken } from './node-session.ts';
 /** Keeps the context current and saves the daily snapshots, until the process exits. */
 export async function maintainNode(session: NodeSession): Promise<never> {
   let addresses = '';
-  let [maintainedMs, renewedMs] = [Date.now(), Date.now()];
+  let maintainedMs = Date.now();
+  let renewedMs = Date.now();
   const renew = async (): Promise<void> => {
     // A token that has expired during a long suspend is replaced. One that was revoked stays so until the next start.
     await (Date.now() - renewedMs >= tokenPeriodSeconds * 1_000 ? saveContext : renewToken)(session);
@@ -46,7 +47,9 @@ export async function saveDailySnapshot(session: NodeSession): Promise<void> {
     if ((await listBackups(store)).some((backup) => backup.name > dayAgo && backup.name <= name)) return;
     await store.removeIncomplete(nowMs - abandonedUploadAgeMs);
     await withRootToken(session, (api) =>
-      store.add(name, async (write) => void (await downloadVerifiedSnapshot({ api, terminal }, write))),
+      store.add(name, async (write) => {
+        await downloadVerifiedSnapshot({ api, terminal }, write);
+      }),
     );
     await pruneBackups(store, snapshotsMax, name);
   });

@@ -27,7 +27,9 @@ export function pauseUnit(folder: NodeFolder): () => void {
   const control = (verb: string): boolean => spawnSync('systemctl', ['--user', verb, getUnitName(folder)]).status === 0;
   const wasActive = control('is-active');
   control('stop');
-  return () => void (wasActive && control('start'));
+  return () => {
+    if (wasActive) control('start');
+  };
 }
 
 /** Installs and starts a user unit that runs this program's `up`. It has the settings of deploy/systemd that need no privilege. */

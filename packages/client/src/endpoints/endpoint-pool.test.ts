@@ -141,7 +141,12 @@ test.each([
 });
 
 test('uses saved members only with the addresses for which they were saved', async () => {
-  const memberStore = { saved: '{', onChange: (text: string) => void (memberStore.saved = text) };
+  const memberStore = {
+    saved: '{',
+    onChange: (text: string) => {
+      memberStore.saved = text;
+    },
+  };
   await open([member(2)], { memberStore }).learn();
   expect(await open([], { memberStore }).fail()).toBe(2);
   expect(await open([], { memberStore, addresses: [at(9)] }).fail()).toBe(9);
@@ -149,7 +154,12 @@ test('uses saved members only with the addresses for which they were saved', asy
 });
 
 test("learns a member only after it has proven the cluster's keys, and then keeps it", async () => {
-  const memberStore = { saved: '', onChange: (text: string) => void (memberStore.saved = text) };
+  const memberStore = {
+    saved: '',
+    onChange: (text: string) => {
+      memberStore.saved = text;
+    },
+  };
   const unproven = (port: number): JsonObject => ({ ...member(port), keys_proven: false });
   const { cluster, learn, fail } = open([unproven(2), member(3)], { memberStore });
   await learn();

@@ -38,7 +38,9 @@ export class MemberRefresher {
     this.#subscriptionCount += 1;
     this.#isStale = true;
     this.noteRequest();
-    return () => void (this.#subscriptionCount -= 1);
+    return () => {
+      this.#subscriptionCount -= 1;
+    };
   }
 
   close(): void {

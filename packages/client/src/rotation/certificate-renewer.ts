@@ -84,7 +84,9 @@ export class CertificateRenewer<Issued extends IssuedChain, Bundle extends Trust
       const roots = await this.#fetchRoots(this.#next);
       const waitMs = this.#getUsableTimeMs(this.#next, roots) - now();
       if (waitMs > 0) return waitMs;
-      [this.#current, this.#currentRoots, this.#next] = [this.#next, roots, undefined];
+      this.#current = this.#next;
+      this.#currentRoots = roots;
+      this.#next = undefined;
       this.#notify();
     }
     // Timers stand still while a machine is suspended, so compare with the wall clock at each interval.

@@ -27,7 +27,10 @@ test('retries sooner as its credential nears the expiry, and backs off after it'
   const clock = new FakeClock();
   const remainingSeconds: number[] = [];
   let second = 0;
-  const run = (): Promise<number> => (remainingSeconds.push(120 - second), Promise.reject(new Error('no leader')));
+  const run = (): Promise<number> => {
+    remainingSeconds.push(120 - second);
+    return Promise.reject(new Error('no leader'));
+  };
   const task = { action: 'renew', run, onError: () => undefined, schedule: clock.schedule };
   const loop = new RefreshLoop({ ...task, getRemainingMs: () => (120 - second) * 1_000 }, 0);
   for (; second < 240; second++) await clock.advance(1_000);

@@ -150,7 +150,8 @@ export function invokeCallbackCatchingErrors(callback: () => unknown, onFailure:
  * while a machine is suspended, so the timer also fires when the wall clock has passed its time.
  */
 function scheduleUnreferenced(ms: number, work: () => void): () => void {
-  const [wallDueMs, monotonicDueMs] = [Date.now() + ms, performance.now() + ms];
+  const wallDueMs = Date.now() + ms;
+  const monotonicDueMs = performance.now() + ms;
   const check = (): void => {
     timer = start(Math.max(0, Math.min(wallDueMs - Date.now(), monotonicDueMs - performance.now())));
   };

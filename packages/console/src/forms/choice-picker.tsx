@@ -51,7 +51,8 @@ export function ChoicePicker({ field, items, onChange }: ChoicePickerProps): JSX
     change([...items, ...names.map((name) => choices.find(({ label }) => label === name)?.key ?? name)]);
   };
   const labels = new Map(choices.map(({ key, label }) => [key, label]));
-  const [needle, selected] = [text.trim().toLowerCase(), new Set(items)];
+  const needle = text.trim().toLowerCase();
+  const selected = new Set(items);
   const matching = choices.filter(
     ({ key, label }) => hasBeenFocused && !selected.has(key) && label.toLowerCase().includes(needle),
   );

@@ -43,7 +43,8 @@ export function ResourceForm(props: ResourceFormProps): JSX.Element {
       declare={declare}
       onCancel={props.onCancel}
       onSubmit={async (values) => {
-        const [name, { changes }] = [getName(values), values];
+        const name = getName(values);
+        const { changes } = values;
         const response = await (stored === undefined ? createResource : editResource)(request, { type, name }, changes);
         onSaved({ name, changes, response, entry: declare(values) });
       }}

@@ -150,7 +150,8 @@ function parseForm(mount: string, operation: JsonObject): FormSchema {
   const body = asObject(
     asObject(asObject(asObject(operation['requestBody'])['content'])['application/json'])['schema'],
   );
-  const [declared, extra] = [asObject(body['properties']), asObject(hints['properties'])];
+  const declared = asObject(body['properties']);
+  const extra = asObject(hints['properties']);
   const schemas = Object.keys({ ...declared, ...extra })
     .map((name): readonly [string, JsonObject] => [name, { ...asObject(declared[name]), ...asObject(extra[name]) }])
     .filter(([, schema]) => !('x-alias-of' in schema) && asObject(schema['x-vault-displayAttrs'])['hidden'] !== true)

@@ -161,7 +161,8 @@ function RequestButton({
   const { request } = useSession();
   const [chosen, choose] = useState<RequestableGroup>();
   if (groups.length === 0) return null;
-  const [label, close] = [isEmergency ? 'Take emergency access' : 'Request access', () => choose(undefined)];
+  const label = isEmergency ? 'Take emergency access' : 'Request access';
+  const close = () => choose(undefined);
   const submit = async (field: (name: string) => string): Promise<void> => {
     const body = { group: field('group'), reason: field('reason'), ttl: field('ttl').trim(), emergency: isEmergency };
     await request(path, { method: 'POST', body });

@@ -109,9 +109,10 @@ function Inventory({ mount }: { readonly mount: string }): JSX.Element {
   const shown =
     span === undefined ? all : all.filter(({ untilMs }) => untilMs >= span.fromMs && untilMs < span.untilMs);
   const days = expiryWindows.find(([within]) => within === filter.within)?.[1] ?? 30;
-  const updateFilter = (change: Partial<CertificateFilter>): void => (
-    setSpan(undefined), setFilter({ ...filter, ...change })
-  );
+  const updateFilter = (change: Partial<CertificateFilter>): void => {
+    setSpan(undefined);
+    setFilter({ ...filter, ...change });
+  };
   return (
     <>
       <div class="filter">
@@ -148,7 +149,15 @@ function Inventory({ mount }: { readonly mount: string }): JSX.Element {
       {found.kind === 'loaded' && all.length === 0 ? <EmptyInventory name={filter.name} /> : null}
       <TruncationNotice read={all.length} shown={shown.length} />
       {shown.length > 0 ? <Table mount={mount} certificates={shown} onChange={refresh} /> : null}
-      {isIssuing ? <IssueCertificateDialog mount={mount} onClose={() => (setIssuing(false), refresh())} /> : null}
+      {isIssuing ? (
+        <IssueCertificateDialog
+          mount={mount}
+          onClose={() => {
+            setIssuing(false);
+            refresh();
+          }}
+        />
+      ) : null}
     </>
   );
 }
@@ -232,7 +241,14 @@ function Table({ mount, certificates, onChange }: TableProps): JSX.Element {
         </tbody>
       </table>
       {revoked === undefined ? null : (
-        <RevokeDialog mount={mount} certificate={revoked} onClose={() => (setRevoked(undefined), onChange())} />
+        <RevokeDialog
+          mount={mount}
+          certificate={revoked}
+          onClose={() => {
+            setRevoked(undefined);
+            onChange();
+          }}
+        />
       )}
     </div>
   );

@@ -49,7 +49,15 @@ function MetadataButton(props: MetadataFormProps): JSX.Element | null {
       <button type="button" class="quiet" onClick={() => setOpen(true)}>
         {title}
       </button>
-      {isOpen ? <MetadataDialog {...props} onDone={() => (setOpen(false), onDone())} /> : null}
+      {isOpen ? (
+        <MetadataDialog
+          {...props}
+          onDone={() => {
+            setOpen(false);
+            onDone();
+          }}
+        />
+      ) : null}
     </>
   );
 }

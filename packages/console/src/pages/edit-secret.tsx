@@ -66,7 +66,10 @@ export function SecretEditor(props: EditProps): JSX.Element {
       <SaveForm
         {...props}
         getValue={() => (json === undefined ? rowsToSecret(rows) : parseSecret(json))}
-        onMerge={(value) => (setRows(secretToRows(value)), setJson(undefined))}
+        onMerge={(value) => {
+          setRows(secretToRows(value));
+          setJson(undefined);
+        }}
       >
         {json === undefined ? (
           <SecretRows rows={rows} onChange={setRows} />
@@ -150,7 +153,8 @@ function mergeChanges(
   edited: JsonObject,
   latest: JsonObject,
 ): { readonly value: JsonObject; readonly message: string } {
-  const [ours, theirs] = [new Set(listChangedFields(base, edited)), listChangedFields(base, latest)];
+  const ours = new Set(listChangedFields(base, edited));
+  const theirs = listChangedFields(base, latest);
   const value = Object.fromEntries([
     ...Object.entries(latest).filter(([key]) => !ours.has(key) || Object.hasOwn(edited, key)),
     ...Object.entries(edited).filter(([key]) => ours.has(key)),

@@ -180,7 +180,8 @@ function LeaseRow({ lease, onChange }: { readonly lease: Lease; readonly onChang
 
 function LeaseHolder({ id, credentialName, holder }: Lease): JSX.Element {
   const field = (name: string): string => asString(holder[name]);
-  const [name, hostName] = [field('display_name') || field('entity_name'), field('host_entity_name')];
+  const name = field('display_name') || field('entity_name');
+  const hostName = field('host_entity_name');
   return (
     <p class="notes muted">
       {credentialName === '' ? null : <code>{credentialName}</code>}

@@ -43,7 +43,10 @@ export function SecretFolderPage({ mount, folder }: { readonly mount: KvMount; r
             type="search"
             aria-label="Filter names"
             placeholder={`Filter ${all.length.toLocaleString()} names`}
-            onInput={(event) => (setFilter(event.currentTarget.value), setVisibleCount(pageSize))}
+            onInput={(event) => {
+              setFilter(event.currentTarget.value);
+              setVisibleCount(pageSize);
+            }}
           />
           <span class="muted" role="status">
             {filter === '' ? '' : `${matching.length.toLocaleString()} match`}

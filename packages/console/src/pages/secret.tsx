@@ -56,7 +56,10 @@ export function SecretPage({ mount, name, query }: SecretProps): JSX.Element {
         name={name}
         initialValue={value.kind === 'failed' ? undefined : (secret?.fields ?? {})}
         cas={Math.max(info.current, secret?.version ?? 0)}
-        onDone={() => (reload(), navigate(secretLink))}
+        onDone={() => {
+          reload();
+          navigate(secretLink);
+        }}
         onCancel={() => (exists ? navigate(secretLink) : window.history.back())}
       />
     );

@@ -69,7 +69,8 @@ function listChoices(methods: JsonObject): readonly { readonly value: string; re
 }
 
 function GeneratedSecret({ secret }: { readonly secret: JsonObject }): JSX.Element {
-  const [barcode, url] = [asString(secret['barcode']), asString(secret['url'])];
+  const barcode = asString(secret['barcode']);
+  const url = asString(secret['url']);
   return (
     <>
       <p role="status">

@@ -32,7 +32,8 @@ export class RaftLogTimestampSource {
   }
 
   now(): TimeMs {
-    const [nowMs, targetMs] = [this.#clock.nowMs(), this.#clocks.nowMs() + (this.#machine.timeOffsetMs?.() ?? 0)];
+    const nowMs = this.#clock.nowMs();
+    const targetMs = this.#clocks.nowMs() + (this.#machine.timeOffsetMs?.() ?? 0);
     if (this.#lastMs - targetMs > logTimePauseMsMax) this.#lastMs += (nowMs - this.#lastReadMs) * logTimeSlewRate;
     this.#lastReadMs = nowMs;
     this.#lastMs = Math.max(this.#lastMs, targetMs, this.#machine.lastTimeMs());

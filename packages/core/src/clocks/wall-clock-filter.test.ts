@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest';
 import { WallClockFilter } from './wall-clock-filter.ts';
 
-const [second, minute, hour, day] = [1_000, 60_000, 3_600_000, 86_400_000];
+const second = 1_000;
+const minute = 60_000;
+const hour = 3_600_000;
+const day = 86_400_000;
 const startMs = Date.UTC(2026, 0, 1);
 
 /** A machine whose wall clock is `errorMs` ahead of what its monotonic clock predicts. */
@@ -53,7 +56,8 @@ test('does not add up the durations of separate steps', () => {
 });
 
 test('follows a slow drift, but not a quick series of small steps', () => {
-  const [slow, quick] = [new Machine(), new Machine()];
+  const slow = new Machine();
+  const quick = new Machine();
   for (let count = 1; count <= 100; count++) {
     expect(slow.run(count * 9 * second, hour)).toBe(count * 9 * second);
     expect(quick.run(count * 9 * second, second)).toBeLessThan(10 * second);

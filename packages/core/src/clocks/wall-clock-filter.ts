@@ -36,7 +36,8 @@ export class WallClockFilter {
   /** Returns the filtered time, in milliseconds since the Unix epoch. Call it on every tick, so that it sees each step. */
   read(): number {
     const { clock, machine } = this.#options;
-    const [wallMs, nowMs] = [clock.wallMs(), clock.nowMs()];
+    const wallMs = clock.wallMs();
+    const nowMs = clock.nowMs();
     const baseMs = wallMs - nowMs;
     const driftMs = (nowMs - this.#readAtMs) * clockDriftRateMax;
     this.#readAtMs = nowMs;

@@ -169,7 +169,8 @@ describe('a stalled disk', () => {
     const before = propose(nodes.get(1), 'before');
     nodes.time.pass(100);
     nodes.stalledDisks.add(nodes.get(1).id);
-    const [own, forwarded] = [propose(nodes.get(1), 'own'), propose(nodes.get(2), 'forwarded')];
+    const own = propose(nodes.get(1), 'own');
+    const forwarded = propose(nodes.get(2), 'forwarded');
     nodes.time.pass(3 * electionMs);
     expect(before.outcome?.kind).toBe('appended');
     const leader = findLeader(nodes);

@@ -4,7 +4,9 @@ import { consecutiveSkippedHeartbeatsMax } from '../limits.ts';
 import { RedundantHeartbeatFilter } from './heartbeat-filter.ts';
 import type { Message } from '../raft/types.ts';
 
-const [n1, n2, n3] = [NodeId(1), NodeId(2), NodeId(3)];
+const n1 = NodeId(1);
+const n2 = NodeId(2);
+const n3 = NodeId(3);
 const toPeer = { from: n1, to: n2, term: Term(3) };
 const toLeader = { from: n2, to: n1, term: Term(3) };
 const noHints = { hintIndex: LogIndex(0), hintTerm: Term(0) };

@@ -4,7 +4,9 @@ import { PeerOutbox } from './outbox.ts';
 import type { PeerMessage, PeerTransport } from '../peers/peers.ts';
 import type { Entry, Message } from '../raft/types.ts';
 
-const [n1, n2, n3] = [NodeId(1), NodeId(2), NodeId(3)];
+const n1 = NodeId(1);
+const n2 = NodeId(2);
+const n3 = NodeId(3);
 
 function raft(message: Message): PeerMessage {
   return { kind: 'raft', message };

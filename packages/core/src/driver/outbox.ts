@@ -99,7 +99,8 @@ export class PeerOutbox {
 /** Returns whether `next` makes the immediately preceding `message` redundant. */
 function isSupersededBy(message: PeerMessage, next: PeerMessage): boolean {
   if (message.kind !== 'raft' || next.kind !== 'raft' || message.message.term !== next.message.term) return false;
-  const [before, after] = [message.message, next.message];
+  const before = message.message;
+  const after = next.message;
   if (before.type === 'append' && after.type === 'append') {
     // An append without entries is redundant if the next append starts at the same log index.
     return before.entries.length === 0 && before.prevIndex === after.prevIndex && before.commit <= after.commit;

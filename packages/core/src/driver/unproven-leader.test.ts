@@ -5,7 +5,9 @@ import { encodeMembers } from '../raft/member-list-codec.ts';
 import type { Member, MembershipStep } from '../raft/types.ts';
 import { checkUnauthenticatedLeaderMessage } from './unproven-leader.ts';
 
-const [leader, self, joiningNode] = [NodeId(2), NodeId(1), NodeId(3)];
+const leader = NodeId(2);
+const self = NodeId(1);
+const joiningNode = NodeId(3);
 const member = (node: NodeId, incarnation: number, pin = 'pin'): Member => ({
   node,
   name: `node-${node}`,

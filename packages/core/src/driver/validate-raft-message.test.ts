@@ -6,7 +6,9 @@ import type { Entry, Message } from '../raft/types.ts';
 import { TestNodes } from '../test-nodes.fixture.ts';
 import { computeHighestAcceptedRaftTerm, findProtocolViolation } from './validate-raft-message.ts';
 
-const [member, leader, self] = [NodeId(3), NodeId(2), NodeId(1)];
+const member = NodeId(3);
+const leader = NodeId(2);
+const self = NodeId(1);
 const index = LogIndex(0);
 const highest = Number.MAX_SAFE_INTEGER;
 

@@ -212,7 +212,8 @@ describe('forcing the membership', () => {
 
 test('a torn write of a forced membership leaves either the old or the new membership', async () => {
   const before = await createLog(membershipWithLearner);
-  const [old, directory] = [await readSummary(before), newDirectory()];
+  const old = await readSummary(before);
+  const directory = newDirectory();
   cpSync(before, directory, { recursive: true });
   await force(directory);
   const log = readdirSync(directory).find((name) => name.endsWith('.log')) ?? expect.unreachable();

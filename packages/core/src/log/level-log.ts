@@ -147,7 +147,8 @@ const initialMarkerState: SyncedLogState = { term: Term(0), vote: NodeId(0), las
 
 /** Reads the log's metadata and hard state. Returns undefined if the database is empty. */
 export async function readLogHeader(database: LogDatabase): Promise<LogHeader | undefined> {
-  const [meta, hardState] = [database.get(logMetadataStorageKey), database.get(hardStateStorageKey)];
+  const meta = database.get(logMetadataStorageKey);
+  const hardState = database.get(hardStateStorageKey);
   if (meta !== undefined && hardState !== undefined) {
     return { meta: decodeLogMeta(meta), hardState: decodeHardState(hardState) };
   }

@@ -53,7 +53,8 @@ export class LogSizeIndex {
 
   /** Returns the last sample of the prefix that satisfies `isInPrefix`, or the first sample if none does. */
   #findLast(isInPrefix: (sample: Sample) => boolean): Sample {
-    let [low, high] = [0, this.#samples.length - 1];
+    let low = 0;
+    let high = this.#samples.length - 1;
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
       const sample = this.#samples[middle];

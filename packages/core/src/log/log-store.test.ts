@@ -237,10 +237,9 @@ describe.each([
     const { store } = await (await newDisk()).open();
     let completions = 0;
     const startRead = (): void =>
-      store.read(
-        { from: createEntry(1, 1).index, until: createEntry(2, 1).index, bytesMax: 9 },
-        () => void completions++,
-      );
+      store.read({ from: createEntry(1, 1).index, until: createEntry(2, 1).index, bytesMax: 9 }, () => {
+        completions++;
+      });
     await writeBatches(store, createBatch({ entries: createEntries(1, 1) }));
     for (let call = 0; call < logStoreQueueLengthMax; call++) startRead();
     expect(startRead).toThrow(/at most 1024 calls/);

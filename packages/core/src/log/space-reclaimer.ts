@@ -55,7 +55,8 @@ export class LevelDbSpaceReclaimer {
 
   async #reclaim(last: number): Promise<void> {
     const database = this.#database;
-    const [from, until] = [new LogEntryKeyEncoder().encode(0), new LogEntryKeyEncoder().encode(last)];
+    const from = new LogEntryKeyEncoder().encode(0);
+    const until = new LogEntryKeyEncoder().encode(last);
     if ((await database.approximateSize(from, until)) < this.#thresholdBytes) return;
     await database.compactRange(from, until);
     this.#thresholdBytes = Math.max(this.#bytesMin, 2 * (await database.approximateSize(from, until)));

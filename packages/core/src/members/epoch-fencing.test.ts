@@ -5,7 +5,9 @@ import { TestStateMachine } from '../test-nodes.fixture.ts';
 import { issueEpochProof } from './epoch-fencing.ts';
 import { getTestIncarnation, startTestCluster } from './test-members.fixture.ts';
 
-const [n1, n2, n3] = [NodeId(1), NodeId(2), NodeId(3)];
+const n1 = NodeId(1);
+const n2 = NodeId(2);
+const n3 = NodeId(3);
 const prove = (epoch: number): EpochProof =>
   issueEpochProof(new TestStateMachine(n2).memberSealer() ?? expect.unreachable(), epoch);
 

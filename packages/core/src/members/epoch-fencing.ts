@@ -61,7 +61,8 @@ export class EpochFencing {
     const { membership, log } = this.#options;
     // A joining node has no epoch yet.
     if (membership.membershipStatus !== 'member' || epoch <= membership.newestEpoch) return;
-    const [given, expected] = [Buffer.from(mac), Buffer.from(issueEpochProof(cipher, epoch).mac)];
+    const given = Buffer.from(mac);
+    const expected = Buffer.from(issueEpochProof(cipher, epoch).mac);
     if (given.length === expected.length && timingSafeEqual(given, expected)) return membership.exclude(at, epoch);
     if (!this.#logged.has(at)) log('unproven-refusal', { by: at, epoch, reason: 'the epoch proof is invalid' });
     this.#logged.add(at);

@@ -5,7 +5,9 @@ import { TestStateMachine, type TestNodes } from '../test-nodes.fixture.ts';
 import { encodeConnectionRefusalAsMacInput } from './fencing.ts';
 import { startTestCluster, getTestIncarnation, writeAndWait } from './test-members.fixture.ts';
 
-const [n1, n2, n3] = [NodeId(1), NodeId(2), NodeId(3)];
+const n1 = NodeId(1);
+const n2 = NodeId(2);
+const n3 = NodeId(3);
 const voters = [n1, n2].map((node) => ({ node, address: `${node}:1` }));
 const removed = voters.map(({ node }) => ({ node, pin: '' }));
 

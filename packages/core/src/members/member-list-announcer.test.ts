@@ -6,7 +6,10 @@ import { mergePeerAddresses } from './bootstrap.ts';
 import { MemberListAnnouncer, shouldAcceptMemberList } from './member-list-announcer.ts';
 import { buildMember } from './test-members.fixture.ts';
 
-const [n1, n2, n3, n4] = [NodeId(1), NodeId(2), NodeId(3), NodeId(4)];
+const n1 = NodeId(1);
+const n2 = NodeId(2);
+const n3 = NodeId(3);
+const n4 = NodeId(4);
 
 function memberList(index: number, changes: Partial<MemberList> = {}): MemberList {
   return {

@@ -3,7 +3,8 @@ import { expect, test } from 'vitest';
 import { StatusReportExchange, type MemberStatusReport } from './member-reports.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 
-const [self, other] = [NodeId(1), NodeId(2)];
+const self = NodeId(1);
+const other = NodeId(2);
 const own: MemberStatusReport = {
   term: 1,
   lastIndex: LogIndex(0),

@@ -80,7 +80,8 @@ export class MembershipChanges {
     const { core, problems } = this.#options;
     const { change, ifMembershipIndex, votersMin } = request;
     const wanted = { steps: change.steps, ...decodeMemberListUpdate(change.context) };
-    const [view, rules] = [this.view(), getDefaultMembershipChangeRules(this.#options.timings)];
+    const view = this.view();
+    const rules = getDefaultMembershipChangeRules(this.#options.timings);
     const plan = planMembershipChange(view, wanted, {
       ...rules,
       ifMembershipIndex: ifMembershipIndex === 0 ? undefined : LogIndex(ifMembershipIndex),

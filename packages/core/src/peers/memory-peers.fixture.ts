@@ -142,7 +142,8 @@ export class MemoryNetwork {
 
   /** Simulates a disconnect and reconnect between two nodes. In-flight frames may still arrive. */
   disconnect(a: NodeId, b: NodeId): void {
-    const [memberA, memberB] = [this.#members.get(a), this.#members.get(b)];
+    const memberA = this.#members.get(a);
+    const memberB = this.#members.get(b);
     if (memberA !== undefined) this.#breakStream(memberA, b);
     if (memberB !== undefined) this.#breakStream(memberB, a);
   }

@@ -5,7 +5,9 @@ import { TestStateMachine } from '../test-nodes.fixture.ts';
 import { ForgedMessageCounter } from '../driver/forgery-counter.ts';
 import { EncryptedPeerChannel } from './encrypted-channel.ts';
 
-const [requester, leader, other] = [NodeId(1), NodeId(2), NodeId(3)];
+const requester = NodeId(1);
+const leader = NodeId(2);
+const other = NodeId(3);
 const request: PeerMessage = { kind: 'propose', from: requester, id: 5, transactions: [Uint8Array.of(97)] };
 const refusal: PeerMessage = { kind: 'proposed', id: 5, outcome: { kind: 'refused', reason: 'sealed' } };
 
@@ -21,12 +23,10 @@ interface Endpoint {
 /** Creates an endpoint that knows the given process ids. */
 function createEndpoint(id: NodeId, runs: ReadonlyMap<NodeId, number>): Endpoint {
   const machine = new TestStateMachine(id);
-  const [sent, received, transferTargets, logged]: [PeerMessage[], PeerMessage[], NodeId[], string[]] = [
-    [],
-    [],
-    [],
-    [],
-  ];
+  const sent: PeerMessage[] = [];
+  const received: PeerMessage[] = [];
+  const transferTargets: NodeId[] = [];
+  const logged: string[] = [];
   const clock = { nowMs: () => 0, wallMs: () => 0, setTimer: () => () => undefined };
   const messages = new EncryptedPeerChannel({
     id,

@@ -5,7 +5,8 @@ import type { PeerMessage } from '../peers/peers.ts';
 import { TestCluster } from '../raft/test-cluster.fixture.ts';
 import { defaultRaftTimings } from '../clocks/timings.ts';
 
-const [self, other] = [NodeId(1), NodeId(2)];
+const self = NodeId(1);
+const other = NodeId(2);
 
 /** Creates a client on a follower whose leader, node 2, never responds. */
 function createClient(): {

@@ -62,7 +62,8 @@ test('a sealed leader commits its no-op and refuses transactions', () => {
   nodes.time.pass(200);
   const { term, commit, lastIndex } = leader.node.status().raft;
   expect(commit).toBe(lastIndex);
-  const [write, pendingRead] = [propose(leader, 'sealed'), read(leader)];
+  const write = propose(leader, 'sealed');
+  const pendingRead = read(leader);
   nodes.time.pass(defaultRaftTimings.readDeadlineMs + 1000);
   expect([write.outcome, pendingRead.outcome?.kind]).toEqual([{ kind: 'refused', reason: 'sealed' }, 'refused']);
   expect(leader.node.status().raft).toMatchObject({ role: 'leader', term, lastIndex });
@@ -140,7 +141,8 @@ test('the first node unsealed after a full restart becomes leader without a peer
 
 test('a follower that has just unsealed does not count its leader’s entries as forgeries', () => {
   const nodes = new TestNodes(3);
-  const [leader, follower] = [nodes.get(1), nodes.get(2)];
+  const leader = nodes.get(1);
+  const follower = nodes.get(2);
   follower.machine.isSealed = true;
   leader.node.campaign();
   nodes.time.pass(2_500);

@@ -10,7 +10,8 @@ import { type TestNode, TestNodes } from '../test-nodes.fixture.ts';
 
 // An attacker with a member's disk can impersonate it with its TLS key, but does not have the cluster keys.
 
-const [attacker, member] = [NodeId(3), NodeId(2)];
+const attacker = NodeId(3);
+const member = NodeId(2);
 
 /** Stops node 3 and connects an attacker with its identity. */
 function impersonateMember({ afterMs = 0, isLearner = false } = {}): {
@@ -66,7 +67,8 @@ test.each(requests)('a stolen TLS key cannot authorize a request that %s', (_, r
 
 test("a leader's stolen TLS key cannot make a follower confirm the leader's earlier term", () => {
   const nodes = new TestNodes(3);
-  const [from, to] = [NodeId(1), member];
+  const from = NodeId(1);
+  const to = member;
   nodes.get(from).node.campaign();
   nodes.time.pass(210);
   nodes.partitioned.add(from);

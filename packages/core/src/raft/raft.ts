@@ -343,7 +343,9 @@ function handleLowerTerm(core: RaftState, message: Message): void {
     if (!core.checkQuorum && !core.preVote) return;
     // Reply so that the stale leader learns this node's higher term. With check-quorum or pre-vote enabled, no other
     // message would update the leader, and this node could never rejoin.
-    const [index, hintIndex, hintTerm] = [LogIndex(0), LogIndex(0), Term(0)];
+    const index = LogIndex(0);
+    const hintIndex = LogIndex(0);
+    const hintTerm = Term(0);
     core.messagesAfterPersist.push({
       type: 'append-reply',
       from,

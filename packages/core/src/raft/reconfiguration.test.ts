@@ -399,7 +399,8 @@ describe('a campaign', () => {
     const cluster = new TestCluster([1], { membership: createMembership([1], [2]) });
     cluster.add(2, { membership: createMembership([1], [2]) });
     cluster.elect(1);
-    const [leader, { commit }] = [cluster.node(1), cluster.raft(1)];
+    const leader = cluster.node(1);
+    const { commit } = cluster.raft(1);
     // Node 2 stores its promotion and another entry. The leader commits the first, and loses the second in a crash.
     cluster.shouldDrop = (message) => message.type === 'append' && message.commit > commit;
     leader.isDiskSlow = true;

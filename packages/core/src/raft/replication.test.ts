@@ -536,7 +536,8 @@ describe('ready', () => {
     const cluster = createElectedCluster([1, 2, 3]);
     cluster.raft(1).propose([encodeText('a')]);
     cluster.settle();
-    const [last, before] = [cluster.node(1).batches.at(-1), cluster.node(1).batches.at(-2)];
+    const last = cluster.node(1).batches.at(-1);
+    const before = cluster.node(1).batches.at(-2);
     expect(before).toMatchObject({ mustSync: true, entries: [{ index: 2 }] });
     expect(last).toMatchObject({ mustSync: false, entries: [], hardState: { commit: 2 } });
   });

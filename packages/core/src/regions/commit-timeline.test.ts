@@ -16,7 +16,8 @@ test('keeps a day of commits in a small space, and never understates a lag', () 
   for (let index = 1; index <= count; index++) timeline.record(index, index * 100);
   expect(timeline.size).toBeLessThan(1_000);
   for (const missing of [1, 10, 1_000, 36_000, 500_000, count]) {
-    const [lagMs, exactMs] = [timeline.getLagMs(count - missing, count * 100), (missing - 1) * 100];
+    const lagMs = timeline.getLagMs(count - missing, count * 100);
+    const exactMs = (missing - 1) * 100;
     expect(lagMs).toBeGreaterThanOrEqual(exactMs);
     expect(lagMs).toBeLessThanOrEqual(exactMs * (1 + commitTimelineErrorRatio));
   }

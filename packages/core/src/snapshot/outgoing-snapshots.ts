@@ -102,7 +102,8 @@ export class OutgoingSnapshots {
 
   #buildMeta({ id, index }: OpenSnapshot): SnapshotMeta | undefined {
     const { memberships, feed } = this.#options;
-    const [term, membership] = [feed.knownTermAt(index), memberships.at(index)];
+    const term = feed.knownTermAt(index);
+    const membership = memberships.at(index);
     return term === undefined || membership === undefined ? undefined : { id, index, term, membership };
   }
 }

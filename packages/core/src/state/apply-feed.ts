@@ -72,7 +72,8 @@ export class EntryApplier {
    * @param when - `next-turn` applies the entries in the next loop iteration, after this one's I/O has started.
    */
   committed(entries: readonly Entry[], unsaved: readonly LogIndex[], when: 'now' | 'next-turn' = 'now'): void {
-    const [first, last] = [entries.at(0), entries.at(-1)];
+    const first = entries.at(0);
+    const last = entries.at(-1);
     if (first === undefined || last === undefined) return;
     assert(
       first.index === this.#committedIndex + 1,

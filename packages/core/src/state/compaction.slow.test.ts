@@ -26,7 +26,8 @@ function write(nodes: TestNodes, count: number, bytes: number): void {
 
 test('a follower catches up from retained entries that are no longer in memory', () => {
   const nodes = startCluster({ retainedBytes: 8 * MiB, bytesMax: 16 * MiB });
-  const [leader, behind] = [nodes.get(1).node, nodes.get(3).node];
+  const leader = nodes.get(1).node;
+  const behind = nodes.get(3).node;
   nodes.partitioned.add(nodes.get(3).id);
   write(nodes, 60, 10 * KiB);
   nodes.partitioned.clear();
@@ -52,7 +53,8 @@ test('every node keeps its share of the disk, and shrinks its log when the share
 
 test('a transfer holds the log only while it fits on the disk', () => {
   const nodes = startCluster({ retainedBytes: MiB, bytesMax: 6 * MiB });
-  const [leader, behind] = [nodes.get(1).node, nodes.get(3)];
+  const leader = nodes.get(1).node;
+  const behind = nodes.get(3);
   nodes.partitioned.add(behind.id);
   write(nodes, 30, 100 * KiB);
   nodes.partitioned.clear();

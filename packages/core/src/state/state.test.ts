@@ -60,7 +60,8 @@ describe('a corrupt state', () => {
   test('can be replaced by an older snapshot and a log replay', () => {
     const nodes = startCluster();
     write(nodes, 'a', 'b');
-    const [leader, other] = [nodes.get(1), nodes.get(2)];
+    const leader = nodes.get(1);
+    const other = nodes.get(2);
     // Seal node 2 during the next writes, so that its state falls behind. It will be the only node that can supply a
     // snapshot.
     other.machine.isSealed = true;

@@ -47,13 +47,21 @@ function openDatabase(
     throw new LockstepError(error['kind'] === 'unavailable' ? 'unavailable' : 'failed-precondition', message);
   };
   return {
-    verify: async (signal) => void (await call('verify', {}, signal)),
-    createUser: async ({ credential, ...user }, signal) =>
-      void (await call('createUser', { ...user, password: revealPassword(credential) }, signal)),
-    changeUser: async ({ credential, ...user }, signal) =>
-      void (await call('changePassword', { ...user, password: revealPassword(credential) }, signal)),
-    extendUser: async (user, signal) => void (await call('extendUser', { ...user }, signal)),
-    dropUser: async (user, signal) => void (await call('dropUser', { ...user }, signal)),
+    verify: async (signal) => {
+      await call('verify', {}, signal);
+    },
+    createUser: async ({ credential, ...user }, signal) => {
+      await call('createUser', { ...user, password: revealPassword(credential) }, signal);
+    },
+    changeUser: async ({ credential, ...user }, signal) => {
+      await call('changePassword', { ...user, password: revealPassword(credential) }, signal);
+    },
+    extendUser: async (user, signal) => {
+      await call('extendUser', { ...user }, signal);
+    },
+    dropUser: async (user, signal) => {
+      await call('dropUser', { ...user }, signal);
+    },
     listUsers: async (signal) => {
       const names = await call('listUsers', {}, signal);
       if (Array.isArray(names)) return names.map(String);

@@ -52,7 +52,8 @@ export async function requireUnmanagedAccounts(
     if (holder.kind === 'static role') {
       // Allow two roles to share an account if their credential types or custom rotation statements differ. They may
       // manage separate credentials, such as a Snowflake user's two keys.
-      const [ours, theirs] = [role.rotationStatements.join(';'), holder.role.rotationStatements.join(';')];
+      const ours = role.rotationStatements.join(';');
+      const theirs = holder.role.rotationStatements.join(';');
       const isSeparate = holder.role.credentialType !== role.credentialType || (ours && theirs && ours !== theirs);
       if (holder.name === role.name || isSeparate) continue;
       throw fieldError('username', `is already managed by ${formatHolder(call, holder)}; use that role or delete it`);

@@ -40,7 +40,8 @@ function parseBuiltInLogin(
   login: Login,
 ): (Login & { readonly hosts: readonly Host[] }) | undefined {
   try {
-    const [url, ca] = [readStringSetting(fields, 'connection_url'), readStringSetting(fields, 'tls_ca')];
+    const url = readStringSetting(fields, 'connection_url');
+    const ca = readStringSetting(fields, 'tls_ca');
     const tls = { ca, certificate: '', privateKey: '', certificateKey: '', serverName: '', isUnverified: false };
     if (postgresql.names.includes(name))
       return parsePostgresqlUrl(url, { ...login, isEscaped: readBooleanSetting(fields, 'disable_escaping') }, tls);

@@ -135,7 +135,8 @@ const encodePackets = (first: number, bodies: readonly string[]): string =>
     .map((body, at) => String.fromCharCode(body.length % 256, body.length >> 8, 0, (first + at) % 256) + body)
     .join('');
 const greeting = `\x0a8.0.0\0\x01\0\0\0saltsalt\0\0\x82\x21\x02\0\0\0\x15${'\0'.repeat(10)}saltsaltsalt\0`;
-const [ok, eof] = ['\0\0\0\x02\0\0\0', '\xfe\0\0\x02\0'];
+const ok = '\0\0\0\x02\0\0\0';
+const eof = '\xfe\0\0\x02\0';
 const verifyMysql = (...responses: readonly string[]): Promise<unknown> =>
   verify('mysql', encodePackets(0, [greeting]), [...responses, encodePackets(1, [ok])]);
 const encodeSwitch = (plugin: string): string => `\xfe${plugin}\0${'s'.repeat(20)}`;

@@ -22,7 +22,9 @@ export function openMonitoredDatabase(name: string, open: () => Database): Monit
     dropUser: (user, signal) => breaker.watch(signal, (watched) => pooled.dropUser(user, watched)),
     ...(listUsers === undefined ? {} : { listUsers: (signal) => breaker.watch(signal, listUsers) }),
     canLogIn: (account, signal) => breaker.watch(signal, (watched) => pooled.canLogIn(account, watched)),
-    close: async () => void (await Promise.all([breaker.dispose(), pooled.close()])),
+    close: async () => {
+      await Promise.all([breaker.dispose(), pooled.close()]);
+    },
   };
   return { database, breaker };
 }

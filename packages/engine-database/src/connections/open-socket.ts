@@ -16,13 +16,16 @@ export async function openSocket(network: OutboundNetwork, target: SocketTarget,
  * exhaust memory. Counting on the raw socket works with any driver and with TLS.
  */
 function limitResponseSize(socket: Socket, budget: ResponseBudget | undefined): void {
-  let [lastBytesWritten, responseStart] = [socket.bytesWritten, socket.bytesRead];
+  let lastBytesWritten = socket.bytesWritten;
+  let responseStart = socket.bytesRead;
   // A driver buffers an unfinished message before `ResultSizeLimit` sees it.
   let meter = budget?.createMeter();
   const timer = setInterval(() => {
-    if (socket.bytesWritten !== lastBytesWritten)
-      [lastBytesWritten, responseStart, meter] = [socket.bytesWritten, socket.bytesRead, budget?.createMeter()];
-    else if (socket.bytesRead - responseStart > databaseResponseBytesMax)
+    if (socket.bytesWritten !== lastBytesWritten) {
+      lastBytesWritten = socket.bytesWritten;
+      responseStart = socket.bytesRead;
+      meter = budget?.createMeter();
+    } else if (socket.bytesRead - responseStart > databaseResponseBytesMax)
       socket.destroy(new Error(`the server response exceeds ${databaseResponseBytesMax} bytes`));
     const error = meter?.(socket.bytesRead - responseStart, 0);
     if (error !== undefined) socket.destroy(error);

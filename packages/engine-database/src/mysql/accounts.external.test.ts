@@ -121,7 +121,8 @@ test("returns the server's error unchanged if it contains a percent sign", async
 // Covers the problem described in https://github.com/hashicorp/vault/issues/10476
 test('generates distinct names of 16 characters for the legacy plugin, unless a template allows more', async () => {
   const engine = await setUp('lockstep', { plugin_name: 'mysql-legacy-database-plugin' });
-  const [one, other] = [await engine.issue(create()), await engine.issue(create())];
+  const one = await engine.issue(create());
+  const other = await engine.issue(create());
   expect([one.user.length, one.user === other.user]).toEqual([16, false]);
   await engine.request('write', 'config/db', { username_template: 'v_{{.RoleName}}_{{random 20}}' });
   await connect(await engine.issue(create()));

@@ -76,7 +76,9 @@ class MysqlDatabase implements Database {
   }
 
   async verify(signal: AbortSignal): Promise<void> {
-    await this.#sessions.use(signal, async (connection) => void (await connection.query('SELECT 1')));
+    await this.#sessions.use(signal, async (connection) => {
+      await connection.query('SELECT 1');
+    });
   }
 
   /** Creates an account, and drops it if a statement fails, because MySQL cannot roll back account creation. */

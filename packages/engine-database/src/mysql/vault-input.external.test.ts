@@ -82,7 +82,9 @@ test('issues and rotates on the next host when its server becomes read-only', as
   for (const one of [server, tlsServer]) await one?.query('CREATE USER reports');
   await engine.request('write', 'static-roles/reports', { db_name: 'db', username: 'reports', rotation_period: '1h' });
   await server?.query('SET GLOBAL read_only = ON');
-  onTestFinished(async () => void (await server?.query('SET GLOBAL read_only = OFF')));
+  onTestFinished(async () => {
+    await server?.query('SET GLOBAL read_only = OFF');
+  });
   await checkCredentialLifecycle(engine, (user, password) => logIn(user, password, tlsServer?.port));
   await engine.request('write', 'rotate-role/reports');
   await logIn(...(await readCredentials(engine, 'static-creds/reports')), tlsServer?.port);

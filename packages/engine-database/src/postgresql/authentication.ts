@@ -46,7 +46,9 @@ export function enforceAuthenticationPolicy(
       methods.add(scram);
       isBound &&= mechanisms.includes('SCRAM-SHA-256-PLUS');
     })
-    .on('authenticationSASLFinal', () => void (hasServerProof = true));
+    .on('authenticationSASLFinal', () => {
+      hasServerProof = true;
+    });
   const checkRequest = (): void => {
     for (const method of methods.size === 0 ? ['none'] : methods) {
       if (!policy.methods.includes(method))

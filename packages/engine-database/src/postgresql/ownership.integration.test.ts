@@ -51,7 +51,8 @@ async function tryRole(statements: string): ReturnType<AccountHarness['request']
 
 test("with the guide's recipe, accounts share the tables that they create, and are dropped", async () => {
   const engine = await setUp();
-  const [first, second] = [await engine.issue(creation, revocation), await engine.issue(creation, revocation)];
+  const first = await engine.issue(creation, revocation);
+  const second = await engine.issue(creation, revocation);
   await query(first, 'CREATE TABLE orders (id serial)', 'INSERT INTO orders DEFAULT VALUES');
   // Connection pools reset a session in these ways.
   await query(first, 'RESET ROLE', 'DISCARD ALL', 'CREATE TABLE pooled ()');
@@ -108,12 +109,16 @@ test('a test of the role warns about privileges that accounts commonly have with
   const onDatabase = `${create}; GRANT CREATE ON DATABASE postgres TO "{{name}}"`;
   expect(await tryRole(onDatabase)).toMatchObject(warns('can create schemas'));
   await server.query('GRANT CREATE ON SCHEMA public TO PUBLIC');
-  onTestFinished(async () => void (await server.query('REVOKE CREATE ON SCHEMA public FROM PUBLIC')));
+  onTestFinished(async () => {
+    await server.query('REVOKE CREATE ON SCHEMA public FROM PUBLIC');
+  });
   expect(await tryRole(create)).toMatchObject(warns('can create tables in the schema "public"'));
 });
 
 test('a test of the role warns if it cannot read the catalog', async () => {
   await server.query('REVOKE SELECT ON pg_db_role_setting FROM PUBLIC');
-  onTestFinished(async () => void (await server.query('GRANT SELECT ON pg_db_role_setting TO PUBLIC')));
+  onTestFinished(async () => {
+    await server.query('GRANT SELECT ON pg_db_role_setting TO PUBLIC');
+  });
   expect(await tryRole(member)).toMatchObject({ warnings: [expect.stringContaining('ownership was not checked')] });
 });

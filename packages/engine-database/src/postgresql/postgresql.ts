@@ -72,7 +72,9 @@ class PostgresqlDatabase implements Database {
   }
 
   async verify(signal: AbortSignal): Promise<void> {
-    await this.#sessions.use(signal, async (client) => void (await client.query('SELECT 1')));
+    await this.#sessions.use(signal, async (client) => {
+      await client.query('SELECT 1');
+    });
   }
 
   async createUser(user: CreateUserParams, signal: AbortSignal): Promise<void> {

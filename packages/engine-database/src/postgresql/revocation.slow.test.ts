@@ -193,7 +193,9 @@ test("does not run an account's functions as the administrator", async () => {
     CREATE FUNCTION lower(name) RETURNS text LANGUAGE sql AS $$ SELECT nextval('public.calls')::text $$;
     CREATE FUNCTION trap(oid, regclass) RETURNS bool LANGUAGE sql AS $$ SELECT nextval('public.calls') > 0 $$;
     CREATE OPERATOR = (FUNCTION = trap, LEFTARG = oid, RIGHTARG = regclass)`);
-  onTestFinished(async () => void (await server.query(`DROP OWNED BY "${login.user}"`)));
+  onTestFinished(async () => {
+    await server.query(`DROP OWNED BY "${login.user}"`);
+  });
   await engine.revokeAll().catch(() => undefined);
   expect(await server.query('SELECT is_called FROM calls')).toEqual([{ is_called: false }]);
   await expect(engine.revokeAll()).rejects.toThrow('owns objects');

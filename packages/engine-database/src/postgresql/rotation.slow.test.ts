@@ -128,7 +128,8 @@ test.for([
   ['later', 'custom', alter],
 ] as const)('succeeds if the %s password is set before the test login, with %s statements', async (row) => {
   const [other, kind, rotation_statements] = row;
-  const [{ proxy, url }, user] = [await openProxy(), `${other}_${kind}`];
+  const { proxy, url } = await openProxy();
+  const user = `${other}_${kind}`;
   const engine = await setUp(user, { connection_url: url });
   await engine.writeStaticRole(user, { rotation_statements });
   const before = await engine.readStaticLogin();

@@ -84,7 +84,9 @@ export function parseConnectionUrl(
 function parseHosts(parameters: ReadonlyMap<string, string>): readonly ServerHost[] {
   const readList = (name: string): readonly string[] =>
     (parameters.get(name) || undefined)?.split(',').map((item) => item.trim()) ?? [];
-  const [names, addresses, ports] = [readList('host'), readList('hostaddr'), readList('port')];
+  const names = readList('host');
+  const addresses = readList('hostaddr');
+  const ports = readList('port');
   const length = names.length || addresses.length || 1;
   if (![0, length].includes(addresses.length) || ![0, 1, length].includes(ports.length))
     throw fieldError('connection_url', 'must list as many ports and hostaddr values as hosts');

@@ -79,7 +79,8 @@ async function readValue(
   total: { values: number; readonly meter: ResponseMeter | undefined },
 ): Promise<unknown> {
   const line = await reader.readLine();
-  const [kind, rest] = [line[0], line.slice(1)];
+  const kind = line[0];
+  const rest = line.slice(1);
   if (kind === '+') return rest;
   if (kind === '-') throw new RedisReplyError(rest);
   const number = Number(rest);

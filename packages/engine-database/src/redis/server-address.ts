@@ -15,7 +15,8 @@ interface RedisSettings {
 /** Reads the address and credentials from `host` and `port`, or from `connection_url`. */
 export function parseRedisSettings(fields: JsonObject, password: string): RedisSettings {
   const login = { username: readStringSetting(fields, 'username') || 'default', password };
-  const [url, host] = [readStringSetting(fields, 'connection_url'), readStringSetting(fields, 'host')];
+  const url = readStringSetting(fields, 'connection_url');
+  const host = readStringSetting(fields, 'host');
   // If `host` is set, ignore a `connection_url` that is not a Redis URL. It may be left over from another database
   // type.
   if (host === '' ? url !== '' : /^\s*(redis|valkey)/i.test(url)) return parseConnectionUrl(fields, login);

@@ -4,11 +4,16 @@ import { defineDatabasePlugin, type DatabasePlugin, type PluginConnection } from
 
 export const plugin: DatabasePlugin = defineDatabasePlugin({
   verify: async () => undefined,
-  createUser: async (connection, { username }) => void (await call(connection, 'create', username)),
+  createUser: async (connection, { username }) => {
+    await call(connection, 'create', username);
+  },
   changePassword: async () => undefined,
-  extendUser: async (connection, { username }) => void (await call(connection, 'renew', username)),
-  dropUser: async (connection, { username, statements }) =>
-    void (await call(connection, statements.includes('create') ? 'create' : 'revoke', username)),
+  extendUser: async (connection, { username }) => {
+    await call(connection, 'renew', username);
+  },
+  dropUser: async (connection, { username, statements }) => {
+    await call(connection, statements.includes('create') ? 'create' : 'revoke', username);
+  },
   listUsers: async (connection) => (await call(connection, 'list', 'all')).split(' '),
   canLogIn: async () => true,
 });

@@ -93,7 +93,12 @@ export class FaultInjectingProxy {
   }
 
   #delayResponse(): Pick<ProxyFault, 'run'> {
-    return { run: async (piece) => (await this.beforeResponse(), piece) };
+    return {
+      run: async (piece) => {
+        await this.beforeResponse();
+        return piece;
+      },
+    };
   }
 
   #takeDueFault(chunk: Buffer): ProxyFault | undefined {

@@ -21,7 +21,8 @@ export async function startMysql(): Promise<MysqlTestServer> {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-mysql-'));
   const common = ['--no-defaults', `--datadir=${folder}/data`, `--user=${userInfo().username}`];
   execFileSync('mysqld', [...common, '--initialize-insecure'], { stdio: 'pipe' });
-  const [port, socketPath] = [await findFreePort(), join(folder, 'socket')];
+  const port = await findFreePort();
+  const socketPath = join(folder, 'socket');
   const server = await startServer({
     command: [
       'mysqld',

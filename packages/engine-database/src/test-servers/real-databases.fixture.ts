@@ -67,7 +67,9 @@ export const databaseTestServers: { readonly [name: string]: () => Promise<Datab
       creationStatement: `CREATE USER '{{name}}'@'%' IDENTIFIED BY '{{password}}'; GRANT SELECT ON *.* TO '{{name}}'@'%'`,
       listAccounts: async () =>
         (await query(`SELECT User AS name FROM mysql.user WHERE User LIKE 'v-%'`)).map(({ name }) => String(name)),
-      createAccount: async (name) => void (await query(`CREATE USER '${name}'@'%' IDENTIFIED BY 'old'`)),
+      createAccount: async (name) => {
+        await query(`CREATE USER '${name}'@'%' IDENTIFIED BY 'old'`);
+      },
       countSessions: async () =>
         (await query(`SELECT ID FROM information_schema.PROCESSLIST WHERE USER = 'lockstep'`)).length,
       process,

@@ -43,7 +43,9 @@ export async function startContainer({
   const kill = (signal: NodeJS.Signals): void => void execFileSync('docker', ['kill', '-s', signal, container.getId()]);
   return {
     log: () => spawnSync('docker', ['logs', container.getId()], { encoding: 'utf8' }).output.join(''),
-    stop: async () => void (await container.stop()),
+    stop: async () => {
+      await container.stop();
+    },
     pause: () => kill('SIGSTOP'),
     resume: () => kill('SIGCONT'),
     crash: async (signal = 'SIGKILL') => {

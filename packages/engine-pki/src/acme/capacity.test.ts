@@ -55,7 +55,8 @@ test('two accounts that fill the mount with orders do not block a third', async 
 });
 
 test("many small accounts of one network cannot evict another network's orders", async () => {
-  const [attacker, client] = [await register('127.0.0.2'), await register()];
+  const attacker = await register('127.0.0.2');
+  const client = await register();
   addOrders(ordersPerMountMax, (at) => `${getAccountId(attacker)}${at}`);
   const orders = [await client.post('new-order', order), await client.post('new-order', order)];
   expect((await attacker.post('new-order', order)).status).toBe(201);

@@ -207,7 +207,9 @@ function isInNetworks(text: string, { allow_ip_sans, allowed_ip_sans_cidr: netwo
 function findViolations(pem: string, rules: TestRole): readonly string[] {
   const certificate = new x509.X509Certificate(pem);
   const violations: string[] = [];
-  const check = (holds: boolean, violation: string): void => void (holds || violations.push(violation));
+  const check = (holds: boolean, violation: string): void => {
+    if (!holds) violations.push(violation);
+  };
   const commonNames = certificate.subjectName.getField('CN');
   check(commonNames.length > 0 || !rules.require_cn, 'no common name');
   for (const text of commonNames) {
@@ -253,7 +255,9 @@ function findViolations(pem: string, rules: TestRole): readonly string[] {
 
 function findValidityViolations(certificate: x509.X509Certificate, rules: TestRole): readonly string[] {
   const violations: string[] = [];
-  const [beginsMs, endsMs, nowMs] = [certificate.notBefore.getTime(), certificate.notAfter.getTime(), mount.nowMs()];
+  const beginsMs = certificate.notBefore.getTime();
+  const endsMs = certificate.notAfter.getTime();
+  const nowMs = mount.nowMs();
   const defaultMs = Math.floor(nowMs / 1000) * 1000 - rules.not_before_duration * 1000;
   if (rules.not_before_bound !== 'permit' && beginsMs < defaultMs) violations.push('begins too early');
   if (rules.not_before_bound === 'forbid' && beginsMs !== defaultMs) violations.push('uses a forbidden not_before');

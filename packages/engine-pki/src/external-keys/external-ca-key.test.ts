@@ -110,7 +110,8 @@ test('key_type defaults to RSA for a software key, and to the type of an externa
 test('creates an intermediate CA with an external key', async () => {
   const namespace = new TestNamespace();
   const key = namespace.addExternalKey('hsm:a');
-  const [parent, child] = [await namespace.mountRoot(), namespace.mount('child')];
+  const parent = await namespace.mountRoot();
+  const child = namespace.mount('child');
   const { csr } = await write(child, 'issuers/generate/intermediate/kms', { ...root, common_name: 'Child' });
   const { certificate } = await write(parent, 'root/sign-intermediate', { csr, ttl: '240h' });
   await write(child, 'intermediate/set-signed', { certificate });

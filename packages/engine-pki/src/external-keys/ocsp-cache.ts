@@ -48,7 +48,10 @@ export class OcspCache {
   #start(signing: OcspSigning): Promise<Buffer | undefined> | undefined {
     const { content, kind, nowMs } = signing;
     const minute = Math.floor(nowMs / 60_000);
-    if (minute !== this.#minute) [this.#minute, this.#started] = [minute, { stored: 0, other: 0 }];
+    if (minute !== this.#minute) {
+      this.#minute = minute;
+      this.#started = { stored: 0, other: 0 };
+    }
     if (this.#started[kind] >= externalOcspSignaturesPerMinuteMax[kind]) return undefined;
     if (this.#running[kind] >= concurrentExternalOcspSignaturesMax) return undefined;
     this.#started[kind] += 1;

@@ -28,12 +28,14 @@ async function setUp() {
 
 test('an outage that starts just before a rotation stops nothing for a third of the lifetime', async () => {
   const { namespace, key, root, child, passHours } = await setUp();
-  const [first, roots] = [await readIssuerId(child), await readRoots(root)];
+  const first = await readIssuerId(child);
+  const roots = await readRoots(root);
   await passHours(6 * 24 - 1);
   key.failure = 'unavailable';
   const budgetMs = Number((await read(root, 'rotation'))['outage_budget']) * 1000;
   expect(budgetMs).toBeGreaterThan(4 * dayMs);
-  const [startMs, lowHours] = [namespace.nowMs, [] as number[]];
+  const startMs = namespace.nowMs;
+  const lowHours = [] as number[];
   for (let hour = 1; hour <= 4 * 24; hour++) {
     await passHours(1);
     if (readCrlSigning(root.state.readable)?.isBudgetLow === true) lowHours.push(hour);

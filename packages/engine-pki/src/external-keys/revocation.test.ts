@@ -81,7 +81,8 @@ describe('CRLs', () => {
     await revoke(serial);
     await namespace.pass(1000);
     expect([await listRevoked(mount), await listRevoked(mount, 'crl/delta'), key.signCount]).toEqual([[], [serial], 1]);
-    const [[complete = 0n], [delta, base]] = [await readNumbers(mount), await readNumbers(mount, 'crl/delta')];
+    const [complete = 0n] = await readNumbers(mount);
+    const [delta, base] = await readNumbers(mount, 'crl/delta');
     expect(base).toBe(complete);
     expect(delta).toBeGreaterThan(complete);
     await namespace.pass(dayMs);

@@ -128,7 +128,8 @@ describe('an imported CA', () => {
       key_type: 'ec',
       ttl: '700h',
     });
-    const [key, certificate] = [getStringField(created, 'private_key'), getStringField(created, 'certificate')];
+    const key = getStringField(created, 'private_key');
+    const certificate = getStringField(created, 'certificate');
     for (const parts of [[`${key}\n${certificate}`], [certificate, key], [key, certificate]]) {
       const mount = createEmptyMount();
       for (const part of parts) await write(mount, part === key ? 'keys/import' : 'config/ca', { pem_bundle: part });

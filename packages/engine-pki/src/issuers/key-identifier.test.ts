@@ -51,7 +51,8 @@ test.each(['ec', 'rsa', 'ed25519'])('a new %s key is identified by its SHA-1 has
 describe.each(['hash', otherKeyId, 'none'])('a root with the key identifier %s', (keyId) => {
   test('verifies its earlier certificates after a renewal, and keeps their revocations', async () => {
     const { mount } = await importRoot(keyId);
-    const [leaf, revoked] = [await issueLeaf(mount), await issueLeaf(mount)];
+    const leaf = await issueLeaf(mount);
+    const revoked = await issueLeaf(mount);
     const root = await write(mount, 'root/generate/existing', renewal);
     const expectRevocation = async (): Promise<void> => {
       const crl = getStringField(getReplyData(await mount.request('read', 'issuer/new/crl')), 'crl');

@@ -23,7 +23,8 @@ async function createExternalCa(name: string) {
   };
   return { root: getStringField(data, 'certificate'), key: getStringField(data, 'private_key'), sign };
 }
-const [offline, hostile] = [await createExternalCa('Offline'), await createExternalCa('Hostile')];
+const offline = await createExternalCa('Offline');
+const hostile = await createExternalCa('Hostile');
 
 /** Mounts an intermediate CA below `offline`. */
 async function mountIntermediate(space: TestNamespace): Promise<{ mount: EngineHarness; csr: unknown }> {
@@ -40,8 +41,10 @@ test.each([
   ['config/ca', hostile.key],
 ])('%s adds a trust anchor to a mount and its child only with sudo', async (path, key) => {
   const space = new TestNamespace();
-  const [root, child] = [await space.mountRoot(), await space.mountChild('child', 'root', 18)];
-  const [before, request] = [await readRoots(root), { pem_bundle: `${hostile.root}\n${key}` }];
+  const root = await space.mountRoot();
+  const child = await space.mountChild('child', 'root', 18);
+  const before = await readRoots(root);
+  const request = { pem_bundle: `${hostile.root}\n${key}` };
   space.caller = withoutSudo;
   const { warnings } = await root.request('write', path, request);
   await space.pass(60_000);
@@ -120,7 +123,8 @@ test("unrelated CAs do not displace the parent's root in a child", async () => {
 
 test("a certificate for a revoked root's key does not hide the revocation from a child", async () => {
   const space = new TestNamespace();
-  const [root, child] = [await space.mountRoot(60, subject), await space.mountChild('child', 'root', 18)];
+  const root = await space.mountRoot(60, subject);
+  const child = await space.mountChild('child', 'root', 18);
   const childId = await readIssuerId(child);
   const { csr } = await write(root, 'intermediate/cross-sign', { common_name: 'CA', key_ref: 'default' });
   await write(root, 'rotation/taint', { issuer_ref: 'default', grace_period: 0 });
@@ -142,7 +146,8 @@ test("an import from Vault's storage trusts only the roots of the mount's own CA
 test('an imported CA inherits its root despite a manual chain, and a cross certificate adds no other', async () => {
   const space = new TestNamespace();
   const { csr, private_key } = await write(space.mount('vault'), 'intermediate/generate/exported', subject);
-  const [mount, id] = [space.mount('pki'), randomUUID()];
+  const mount = space.mount('pki');
+  const id = randomUUID();
   const certificate = new X509Certificate(await offline.sign(csr)).toString();
   await write(mount, `import/keys/${randomUUID()}`, { pem_bundle: String(private_key) });
   await write(mount, `import/issuers/${id}`, { certificate, manual_chain: id });

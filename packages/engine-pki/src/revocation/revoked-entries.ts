@@ -90,7 +90,8 @@ export class CrlEntryCache {
    * Counts the leading entries that satisfy the predicate, by binary search. Entries are sorted in order of revocation.
    */
   #countWhile(predicate: (entry: Entry) => boolean): number {
-    let [low, high] = [0, this.#entries.length];
+    let low = 0;
+    let high = this.#entries.length;
     while (low < high) {
       const middle = (low + high) >> 1;
       const entry = this.#entries[middle];
@@ -135,7 +136,8 @@ export class CrlEntryCache {
     const isKept = ({ notAfterSeconds }: Entry): boolean => notAfterSeconds >= seconds;
     const keptCount = this.#entries.reduce((sum, entry) => sum + Number(isKept(entry)), 0);
     if (keptCount * 2 > this.#entries.length) return;
-    const [old, oldBytes] = [this.#entries, this.#bytes];
+    const old = this.#entries;
+    const oldBytes = this.#bytes;
     this.#entries = [];
     this.#bytes = Buffer.alloc(4096);
     this.#length = 0;

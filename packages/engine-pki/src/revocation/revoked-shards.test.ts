@@ -44,7 +44,8 @@ test('a revoked certificate appears only in the shard that its distribution poin
 
 test('OpenSSL accepts only the certificate’s own shard', async ({ skip }) => {
   if (!hasOpenssl) skip('openssl is not installed');
-  const [good, bad] = [await issueLeaf(), await issueLeaf()];
+  const good = await issueLeaf();
+  const bad = await issueLeaf();
   await mount.request('write', 'revoke', { serial_number: bad.serial });
   const root = getStringField(mount.root, 'certificate');
   const verify = async (certificate: typeof good, shard: number): Promise<string> => {

@@ -30,7 +30,8 @@ async function passWithReports(
 async function openDelayedRoot(): Promise<{ space: TestNamespace; root: EngineHarness; oldId: string; old: number }> {
   const space = new TestNamespace();
   const root = await space.mountRoot(12);
-  const [oldId, old] = [await readIssuerId(root), await readSequence(root)];
+  const oldId = await readIssuerId(root);
+  const old = await readSequence(root);
   await passWithReports(space, root, old, 8);
   return { space, root, oldId, old };
 }

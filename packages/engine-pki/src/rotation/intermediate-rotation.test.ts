@@ -147,7 +147,8 @@ describe('below another mount', () => {
     const root = await space.mountRoot();
     await space.mountChild('middle', 'root', 18, { max_path_length: 1 });
     const child = await space.mountChild('child', 'middle', 6);
-    const [oldLeaf, oldRoots] = [await issueLeaf(child), await readRoots(root)];
+    const oldLeaf = await issueLeaf(child);
+    const oldRoots = await readRoots(root);
     await root.request('write', 'rotation/taint', { issuer_ref: 'default' });
     await space.pass(60_000);
     const leaf = await issueLeaf(child);

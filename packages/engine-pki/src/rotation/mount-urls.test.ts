@@ -35,7 +35,8 @@ async function listKeptPaths(mount: EngineHarness): Promise<readonly string[]> {
   };
   const kept: string[] = [];
   for (const [path, own] of Object.entries(paths)) {
-    const [served, expected] = [await readBody(mount, path), await readBody(mount, `issuer/default/${own}`)];
+    const served = await readBody(mount, path);
+    const expected = await readBody(mount, `issuer/default/${own}`);
     if (served.toString('latin1').trimEnd() !== expected.toString('latin1').trimEnd()) kept.push(path);
   }
   return kept;

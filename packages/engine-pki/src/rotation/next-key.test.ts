@@ -107,7 +107,8 @@ test('moves a software root and an intermediate CA to external keys', async () =
   const namespace = new TestNamespace();
   const root = await namespace.mountRoot();
   const child = await namespace.mountChild('child', 'root', 9);
-  const [roots, first] = [await readRoots(root), await readIssuerId(child)];
+  const roots = await readRoots(root);
+  const first = await readIssuerId(child);
   for (const [mount, reference] of [
     [root, 'hsm:a'],
     [child, 'hsm:b'],

@@ -21,7 +21,8 @@ const untrusted = /unable to get local issuer|self-signed certificate in/;
 test('prepares, activates and retires a root on schedule', async () => {
   const space = new TestNamespace();
   const root = await space.mountRoot();
-  const [oldId, oldRoots] = [await readIssuerId(root), await readRoots(root)];
+  const oldId = await readIssuerId(root);
+  const oldRoots = await readRoots(root);
   await space.pass(29 * dayMs);
   expect(await read(root, 'rotation')).toMatchObject({ stage: 'active', next_step: 'prepare' });
 
@@ -69,7 +70,8 @@ test('rotates an imported RSA root, and keeps its constraints and its OCSP servi
   const root = space.mount('root');
   await root.request('write', 'issuers/import/bundle', { pem_bundle: bundle });
   await writeWebRole(root, 20);
-  const [oldLeaf, oldRoots] = [await issueLeaf(root), await readRoots(root)];
+  const oldLeaf = await issueLeaf(root);
+  const oldRoots = await readRoots(root);
   await root.request('write', 'config/rotation', { enabled: true, ttl: '60d' });
   await root.request('write', 'rotation/start');
   await root.request('write', 'rotation/activate');
@@ -158,7 +160,8 @@ describe('commands', () => {
     const firstId = await readIssuerId(root);
     await root.request('write', 'rotation/start');
     await root.request('write', 'rotation/activate');
-    const [stolenId, forged] = [await readIssuerId(root), await issueLeaf(root)];
+    const stolenId = await readIssuerId(root);
+    const forged = await issueLeaf(root);
     const oldRoots = await readRoots(root);
 
     const { data } = await root.request('write', 'rotation/taint', { issuer_ref: 'default' });

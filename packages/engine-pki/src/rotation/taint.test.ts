@@ -26,7 +26,8 @@ const taint = (mount: EngineHarness, grace = '10m'): ReturnType<EngineHarness['r
 
 test('a tainted issuer cannot be deleted before its parent has revoked it', async () => {
   const { space, root, child } = await mountTwoLevels();
-  const [id, serial] = [await readIssuerId(child), getSerial((await issueLeaf(child)).chain[0])];
+  const id = await readIssuerId(child);
+  const serial = getSerial((await issueLeaf(child)).chain[0]);
   await taint(child);
   for (const path of [`issuer/${id}`, 'root'])
     await expect(child.request('delete', path)).rejects.toThrow('is tainted');
@@ -69,7 +70,8 @@ test('an update of a tainted issuer does not let it issue again', async () => {
 
 test('another certificate for a tainted key neither issues nor hides the taint from a child', async () => {
   const { space, root, child } = await mountTwoLevels();
-  const [childId, { key_id }] = [await readIssuerId(child), await read(root, 'issuer/default')];
+  const childId = await readIssuerId(child);
+  const { key_id } = await read(root, 'issuer/default');
   await taint(root);
   const twin = { common_name: 'Root', key_ref: String(key_id), issuer_name: 'twin' };
   await root.request('write', 'root/generate/existing', twin);

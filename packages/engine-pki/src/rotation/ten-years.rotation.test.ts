@@ -37,7 +37,8 @@ test('no issuance fails in ten years with a leader change at every step and a re
       // The restore loses the prepared root.
       const lost = await read(root, 'trust-bundle');
       restore();
-      [restore, hasRestored] = [undefined, true];
+      restore = undefined;
+      hasRestored = true;
       space.advance(dayMs);
       await runTimers();
       const bundle = await read(root, 'trust-bundle');

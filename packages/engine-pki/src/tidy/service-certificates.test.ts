@@ -30,7 +30,8 @@ async function listAfter(hours: number): Promise<unknown> {
 }
 
 test("deletes only a service's certificate, 72 hours after its expiry", async () => {
-  const [own, other] = [await issueFrom('service-orders'), await issueFrom('service-mesh')];
+  const own = await issueFrom('service-orders');
+  const other = await issueFrom('service-mesh');
   expect(await listAfter(72)).toContain(own);
   expect(await listAfter(2)).not.toContain(own);
   expect(await listAfter(1_000)).toContain(other);

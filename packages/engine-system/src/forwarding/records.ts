@@ -49,7 +49,8 @@ export function readSourceVaultConfig(state: Readable): SourceVault | undefined 
 export function readForwardedMounts(state: Readable): readonly ForwardedMount[] {
   const stored = state.get(forwardedMountsKey);
   if (stored === undefined) return none;
-  const [mounts, rewoundMs] = [parseMounts(stored), state.rewoundMs(forwardedMountsKey)];
+  const mounts = parseMounts(stored);
+  const rewoundMs = state.rewoundMs(forwardedMountsKey);
   return rewoundMs === 0 ? mounts : mounts.map((mount) => shiftFieldsBack(mount, ['heldUntilMs'], rewoundMs));
 }
 

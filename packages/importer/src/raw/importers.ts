@@ -34,7 +34,9 @@ function createPluginImporter(mount: RawMount): RawImporter {
     collections: [staged.collection],
     staged,
     // Only an auth method can be switched while the source Vault runs.
-    takeOver: async ({ to }) => void (await to.request('POST', 'sys/import/take-over', { mounts: [mount.path] })),
+    takeOver: async ({ to }) => {
+      await to.request('POST', 'sys/import/take-over', { mounts: [mount.path] });
+    },
   };
 }
 

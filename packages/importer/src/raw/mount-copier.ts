@@ -35,7 +35,8 @@ export async function openRawMountCopier(
   if (uuid === '') throw new StorageFormatError(mount.path, 'has no uuid in the mount table');
   const folder = `${mount.path.startsWith('auth/') ? 'auth' : 'logical'}/${uuid}/`;
   const root = await openNamespaceStorage(raw, migration);
-  const [storage, leases] = [root.below(folder), root.below(`sys/expire/id/${mount.path}`)];
+  const storage = root.below(folder);
+  const leases = root.below(`sys/expire/id/${mount.path}`);
   const takeOver = root.below(`lockstep-take-over/${uuid}/`);
   return new RawMountCopier(
     mount.path,
@@ -91,7 +92,8 @@ export class RawMountCopier {
       segments.has(name.toLowerCase()) ||
       this.#copied.get(this.#getPath(collection, name))?.isVolatile !== false;
     const changed = await mapConcurrently(names.filter(isStale), parallel, async (name) => {
-      const [path, entry] = [this.#getPath(collection, name), await collection.read(name)];
+      const path = this.#getPath(collection, name);
+      const entry = await collection.read(name);
       if (entry === undefined) return [];
       const digest = hash('sha256', JSON.stringify(entry.state), 'base64');
       return this.#copied.get(path)?.digest === digest ? [] : [{ path, entry, digest }];

@@ -177,7 +177,8 @@ function* splitBySize(entries: readonly StagedEntry[]): Generator<readonly Stage
     const size = entry[0].length + entry[1].length;
     if (batch.length === rawImportBatchSize || (batch.length > 0 && bytes + size > secretImportBatchBytesMax)) {
       yield batch;
-      [batch, bytes] = [[], 0];
+      batch = [];
+      bytes = 0;
     }
     batch.push(entry);
     bytes += size;

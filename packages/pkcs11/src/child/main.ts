@@ -13,7 +13,8 @@ function serve(path: string): void {
     try {
       const cryptoki = loaded?.cryptoki ?? (await loadCryptoki(path));
       loaded ??= { cryptoki, session: new TokenSession(cryptoki) };
-      const [{ session }, login] = [loaded, { pin: Buffer.from(pin), mayLogIn }];
+      const { session } = loaded;
+      const login = { pin: Buffer.from(pin), mayLogIn };
       const open = (handle: bigint): TokenOperations =>
         createOperations(cryptoki, handle, (start) => session.startWithLogin(token, login, handle, start));
       // The cast is safe because `Pkcs11Libraries.call` relates the argument to the operation.

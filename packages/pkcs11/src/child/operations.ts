@@ -135,7 +135,8 @@ function transform(
   { mechanism: { type, parameters }, key }: { readonly mechanism: Mechanism; readonly key: bigint },
   input: Uint8Array,
 ): Buffer {
-  const [output, length] = [Buffer.alloc(outputBytesMax), pack(outputBytesMax)];
+  const output = Buffer.alloc(outputBytesMax);
+  const length = pack(outputBytesMax);
   const start = (): void =>
     call(`C_${operation}Init`, handle, pack(type, parameters ?? 0, parameters?.length ?? 0), key);
   if (type !== CKM_AES_GCM && keys.needsOwnLogin(key)) startWithLogin(start);

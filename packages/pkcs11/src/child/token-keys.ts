@@ -68,7 +68,8 @@ export class TokenKeys {
     ];
     const given = values.filter(([, value]) => value.length > 0);
     const template = pack(...given.flatMap(([name, value]) => [attributes[name], value, value.length]));
-    const [handles, count] = [pack(0, 0), pack(0)];
+    const handles = pack(0, 0);
+    const count = pack(0);
     call('C_FindObjectsInit', this.#session, template, given.length);
     call('C_FindObjects', this.#session, handles, 2, count);
     call('C_FindObjectsFinal', this.#session);
@@ -106,7 +107,8 @@ export class TokenKeys {
   readPublicKey({ handle, type }: TokenKey, selector: KeySelector): { readonly [name: string]: string } {
     const encode = (bytes: Buffer): string => bytes.toString('base64url');
     if (type === 'rsa') {
-      const [n, e] = [this.#read(handle, 'CKA_MODULUS'), this.#read(handle, 'CKA_PUBLIC_EXPONENT')];
+      const n = this.#read(handle, 'CKA_MODULUS');
+      const e = this.#read(handle, 'CKA_PUBLIC_EXPONENT');
       return { kty: 'RSA', n: encode(n), e: encode(e) };
     }
     const curve = curves[this.#read(handle, 'CKA_EC_PARAMS').toString('hex')];

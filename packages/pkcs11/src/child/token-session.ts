@@ -126,7 +126,8 @@ export class TokenSession {
   }
 
   #findToken(selector: TokenSelector): Token {
-    const [slots, count] = [Buffer.alloc(slotsMax * wordBytes), this.#cryptoki.pack(slotsMax)];
+    const slots = Buffer.alloc(slotsMax * wordBytes);
+    const count = this.#cryptoki.pack(slotsMax);
     this.#cryptoki.call('C_GetSlotList', 1, slots, count);
     const [token, other] = readWords(slots, count)
       .filter((slot) => selector.slot === '' || slot === BigInt(selector.slot))

@@ -218,7 +218,8 @@ export async function startVaultPluginProcess(
       void program.ended.then(() => client.close());
       drainOutput(program, client);
       const isMultiplexed = handshake.version >= protocol.multiplexingVersion && (await supportsMultiplexing(client));
-      const [secrets, { quotesOutput }] = [Object.values(configuredEnv), protocol];
+      const secrets = Object.values(configuredEnv);
+      const { quotesOutput } = protocol;
       return new VaultPluginProcess(file.name, { program, client, isMultiplexed, folder, secrets, quotesOutput });
     } catch (error) {
       throw abortStartup(error);

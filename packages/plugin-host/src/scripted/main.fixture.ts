@@ -29,7 +29,8 @@ const settings: { type: 'secret' | 'auth'; version: string; isMultiplexed: boole
 );
 const identity = await generateClientIdentity();
 const ca = Buffer.from(process.env['PLUGIN_CLIENT_CERT'] ?? '');
-const [key, chain] = [Buffer.from(identity.key), Buffer.from(identity.certificate)];
+const key = Buffer.from(identity.key);
+const chain = Buffer.from(identity.certificate);
 const server = new Server({ 'grpc.max_receive_message_length': -1 });
 const addresses = new Map<number, string>();
 const broker = new EventEmitter();

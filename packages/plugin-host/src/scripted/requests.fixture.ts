@@ -207,9 +207,11 @@ async function runStep(context: Context, step: ScriptStep): Promise<unknown> {
     case 'get':
       return await get(context, step.key);
     case 'put':
-      return void (await put(context, step.key, step.value.repeat(step.repeat ?? 1)));
+      await put(context, step.key, step.value.repeat(step.repeat ?? 1));
+      return;
     case 'delete':
-      return void (await context.call(host.deleteMethod, step));
+      await context.call(host.deleteMethod, step);
+      return;
     case 'list':
       return (await context.call(host.listMethod, { prefix: step.key })).keys;
     case 'entity':

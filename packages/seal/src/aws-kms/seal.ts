@@ -20,7 +20,8 @@ export const awskms: AutoSealDefinition = defineSeal<AwsKmsSettings>({
     shared_creds_profile: 'set the environment variable AWS_PROFILE instead',
   },
   read: (entry) => {
-    const [accessKey, secretKey] = [entry.setting('access_key'), entry.setting('secret_key')];
+    const accessKey = entry.setting('access_key');
+    const secretKey = entry.setting('secret_key');
     if ((accessKey === undefined) !== (secretKey === undefined))
       entry.refuse('access_key', 'and secret_key must be set together');
     return {

@@ -123,7 +123,8 @@ function getStateForFact(writer: LogEntryWriteBuffer, { mount }: FactRecord): Wr
     wake: (key, atMs) => {
       state.wake(key, atMs);
       if (atMs !== undefined) return;
-      const [internal, retryKey] = [writer.mount(internalMountId), jobRetryStorageKey({ mount, key })];
+      const internal = writer.mount(internalMountId);
+      const retryKey = jobRetryStorageKey({ mount, key });
       if (internal.get(retryKey) !== undefined) internal.delete(retryKey);
     },
   };

@@ -7,7 +7,9 @@ import { applyTransaction } from './apply-transaction.ts';
 import { runUntil } from './work.ts';
 import { applyTimeFact, listTimeGaps, sumTimeGaps } from './cluster-time.ts';
 
-const [minute, hour, year] = [60_000, 3_600_000, 365 * 86_400_000];
+const minute = 60_000;
+const hour = 3_600_000;
+const year = 365 * 86_400_000;
 
 class Timeline {
   readonly writer = createEmptyStateWriter(1);
@@ -65,7 +67,8 @@ test('merges gaps beyond the limit without losing any', () => {
 });
 
 test('a rewind removes its length from the gaps, and keeps the remaining duration of a timer', () => {
-  const [timeline, job] = [new Timeline(), { mount: 'a', key: 'b' }];
+  const timeline = new Timeline();
+  const job = { mount: 'a', key: 'b' };
   timeline.checkpointAfter(year + hour);
   setJobRunTime(timeline.state, job, timeline.timeMs + minute);
   timeline.rewind(year);

@@ -145,7 +145,8 @@ export function* iterateEventBlocksAfter(
 ): Generator<EventBlock & { readonly rewoundMs: number }, void> {
   const bounds = readEventHistoryBounds(state, restore);
   requireRetained(bounds, position, restore);
-  let [low, high] = [Math.max(bounds.first, bounds.firstSinceRestore), bounds.next];
+  let low = Math.max(bounds.first, bounds.firstSinceRestore);
+  let high = bounds.next;
   // Check the two newest blocks before the binary search, because most subscribers are nearly up to date.
   if (high > low && isBehind(requireBlock(state, high - 1), position)) return;
   if (high - 1 > low && isBehind(requireBlock(state, high - 2), position)) low = high - 1;

@@ -29,7 +29,9 @@ test('shortening makes no wait longer', async () => {
 test('a settled wait does not time out later', async () => {
   const waits = new DeadlineTracker();
   let lateCount = 0;
-  const late = (): void => void lateCount++;
+  const late = (): void => {
+    lateCount++;
+  };
   expect(await waits.until(hourMs, (resolve) => resolve('yes'), late)).toBe('yes');
   await expect(waits.until(hourMs, (_, reject) => reject(new Error('no')), late)).rejects.toThrow('no');
   waits.shorten(1);

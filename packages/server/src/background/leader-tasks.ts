@@ -85,7 +85,8 @@ export class LeaderTaskRunner {
   /** Never rejects. */
   async #runRound(name: string, run: LeaderTask['run'], wake: () => void): Promise<unknown> {
     const { runtime, log } = this.#options;
-    const [{ restoredIndex }, { signal }] = [runtime, this.#closing];
+    const { restoredIndex } = runtime;
+    const { signal } = this.#closing;
     const isCurrent = (): boolean =>
       !signal.aborted && isUnsealedLeader(this.#options) && runtime.restoredIndex === restoredIndex;
     if (this.#running.has(name) || !isCurrent()) return false;

@@ -23,7 +23,8 @@ test('runs searches in order, continues after a failure, and rejects when the qu
 
 test('a tenant that fills its queue delays another tenant by one query, and the root namespace not at all', async () => {
   const queues = new TenantQueryQueues();
-  const [shop, bank] = [NamespaceId('shop'), NamespaceId('bank')];
+  const shop = NamespaceId('shop');
+  const bank = NamespaceId('bank');
   const { promise: slowPeer, resolve } = Promise.withResolvers<void>();
   const finished: string[] = [];
   const query = (tenant: NamespaceId, name: string): Promise<number> =>

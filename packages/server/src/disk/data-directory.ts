@@ -27,7 +27,8 @@ import type { DiskArea } from '@lockstep/storage/disk-budget';
 export const directoryFormat = 13;
 const identityFileName = 'NODE';
 /** Names of the files whose presence shows that the Raft log and the state database have been created. */
-const [logPointer, statePointer] = ['CURRENT', 'current'];
+const logPointer = 'CURRENT';
+const statePointer = 'current';
 
 /**
  * A node's data directory. Opening fails if the Raft log was lost. With an empty log, the node could vote twice in one

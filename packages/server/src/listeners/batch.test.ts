@@ -6,11 +6,9 @@ import { runBatch } from './batch.ts';
 import { batchWriteBytesMax } from './limits.ts';
 
 test('keeps no result after its client has disconnected, although an item is still running', async () => {
-  const [disconnect, slow, written] = [
-    new AbortController(),
-    Promise.withResolvers<void>(),
-    Promise.withResolvers<void>(),
-  ];
+  const disconnect = new AbortController();
+  const slow = Promise.withResolvers<void>();
+  const written = Promise.withResolvers<void>();
   const results: WeakRef<object>[] = [];
   const serveItem = async (isSlow: boolean): Promise<{ readonly length: number }> => {
     if (isSlow) await slow.promise;

@@ -116,10 +116,12 @@ function tryGrow(reservation: MemoryReservation, bytes: number): boolean {
 
 /** Removes the first result, and the following ones that fit into the same write. */
 function takeResults<Result extends { readonly length: number }>(ready: Result[]): readonly Result[] {
-  let [count, bytes] = [0, 0];
+  let count = 0;
+  let bytes = 0;
   for (const { length } of ready) {
     if (count > 0 && bytes + length > batchWriteBytesMax) break;
-    [count, bytes] = [count + 1, bytes + length];
+    count = count + 1;
+    bytes = bytes + length;
   }
   return ready.splice(0, count);
 }

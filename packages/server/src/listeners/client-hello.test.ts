@@ -44,6 +44,7 @@ test('OpenSSL answers a ClientHello in two records only in a turn of the schedul
   expect(client.bytesRead).toBe(0);
   loop.runTurn();
   const [response] = await once(client, 'data');
-  const [handshake, serverHello] = [22, 2];
+  const handshake = 22;
+  const serverHello = 2;
   expect([response[0], response[5]]).toEqual([handshake, serverHello]);
 });

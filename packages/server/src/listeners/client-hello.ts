@@ -42,7 +42,8 @@ export function awaitClientHello(socket: Socket, onComplete: () => void): void {
 /** Invalid input must not reach OpenSSL, which may skip it and then answer a ClientHello whenever that arrives. */
 function inspectRecords(bytes: Buffer): 'complete' | 'partial' | 'invalid' {
   const header = Buffer.alloc(messageHeaderBytes);
-  let [offset, messageBytes] = [0, 0];
+  let offset = 0;
+  let messageBytes = 0;
   for (let count = 0; count < clientHelloRecordsMax; count++) {
     const start = offset + recordHeaderBytes;
     if (bytes.length < start) return 'partial';

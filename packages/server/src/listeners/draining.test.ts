@@ -7,7 +7,8 @@ import { startHttpListener } from './http/http-server.ts';
 import { grpcKeepaliveMs } from './limits.ts';
 import type { ListenerOptions } from './listener.ts';
 
-let [started, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+let started = Promise.withResolvers<void>();
+let released = Promise.withResolvers<void>();
 let isDraining = false;
 
 const options: ListenerOptions = {
@@ -26,7 +27,9 @@ const options: ListenerOptions = {
 };
 
 beforeEach(() => {
-  [started, released, isDraining] = [Promise.withResolvers(), Promise.withResolvers(), false];
+  started = Promise.withResolvers();
+  released = Promise.withResolvers();
+  isDraining = false;
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'setTimeout', 'clearTimeout'] });
   return () => void vi.useRealTimers();
 });
@@ -46,7 +49,9 @@ test('the HTTP listener ends each connection after its request, and keeps a new 
   const { port, close } = await startHttpListener(options);
   onTestFinished(close);
   const open = (): Socket => connect(port, options.host);
-  const [idle, busy, slow] = [open(), open(), open()];
+  const idle = open();
+  const busy = open();
+  const slow = open();
   const slowResponse = send(slow, 'slow');
   await Promise.all([send(idle), send(busy), started.promise]);
   advance(500, 'draining');

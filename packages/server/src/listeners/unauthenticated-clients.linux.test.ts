@@ -144,7 +144,9 @@ describe('unauthenticated HTTP clients', () => {
   test('catches up to verify a new token, and returns the error if that fails', async () => {
     let known = '';
     const isAlive: TokenChecker['isAlive'] = (token) => token.revealText() === known;
-    const catchUp = async (): Promise<void> => void (known = 'new');
+    const catchUp = async (): Promise<void> => {
+      known = 'new';
+    };
     const late = await startHttp({ callers: { isAlive, catchUp } });
     expect(await send(await open(late.port), post(unauthenticatedBodyBytesMax, 'new'))).toBe('200');
     const sealed = await startHttp({
@@ -207,7 +209,9 @@ describe('unauthenticated gRPC clients', () => {
     const stream = fragmenting.request(headers).on('error', () => undefined);
     stream.write(Buffer.from([0, 0, 0, 255, 255]));
     // Write sequentially, because queued writes are merged into one frame.
-    const sendMore = (): void => void (fragmenting.destroyed || stream.write(Buffer.alloc(1), sendMore));
+    const sendMore = (): void => {
+      if (!fragmenting.destroyed) stream.write(Buffer.alloc(1), sendMore);
+    };
     sendMore();
     await new Promise((resolve) => fragmenting.once('close', resolve));
     expect(await begin(session(port), unauthenticatedBodyBytesMax + 1)).toBe('8');
@@ -233,7 +237,9 @@ describe('unauthenticated gRPC clients', () => {
     cleanups.push(() => otherNetwork.destroy());
     const modest = watch(otherNetwork);
     await waitForData(modest);
-    const [first, second, third] = [session(port), session(port), session(port)];
+    const first = session(port);
+    const second = session(port);
+    const third = session(port);
     const watches = Array.from({ length: healthWatchesMax }, (_, at) =>
       watch(at < 100 ? first : at < 200 ? second : third),
     );

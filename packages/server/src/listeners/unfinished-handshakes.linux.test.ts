@@ -42,7 +42,9 @@ test.for([
     (socket) => socket.on('error', () => undefined).pipe(socket),
   );
   let exchangeCount = 0;
-  server.on('keylog', (line: Buffer) => void (exchangeCount += Number(line.toString().startsWith(label))));
+  server.on('keylog', (line: Buffer) => {
+    exchangeCount += Number(line.toString().startsWith(label));
+  });
   tracker.watch(server, new HandshakeQueue({ scheduler: new TurnScheduler(), nowMs: () => 0, onShed: () => {} }));
   const port = await bindServer(server, { host: '127.0.0.1', port: 0 });
   onTestFinished(() => {

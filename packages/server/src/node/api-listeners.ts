@@ -76,7 +76,13 @@ export async function startApiListeners(settings: ApiListenerSettings, hooks: Ap
       nowMs,
     });
     // Close the listeners concurrently, since each waits for its requests in flight.
-    return { http, grpc, close: async () => void (await Promise.all([http.close(), grpc.close()])) };
+    return {
+      http,
+      grpc,
+      close: async () => {
+        await Promise.all([http.close(), grpc.close()]);
+      },
+    };
   } catch (error) {
     await http.close();
     throw error;

@@ -8,7 +8,10 @@ import { getClusterName, type NodeContext } from './node-context.ts';
 
 /** Serves `sys/host-info` with the Vault fields that Node.js can measure. */
 export async function handleHostInfo(node: NodeContext): Promise<Reply> {
-  const [nowMs, processors, total, available] = [node.wallMs(), cpus(), totalmem(), freemem()];
+  const nowMs = node.wallMs();
+  const processors = cpus();
+  const total = totalmem();
+  const available = freemem();
   const data = {
     timestamp: new Date(nowMs).toISOString(),
     cpu: processors.map(({ model, speed }, cpu) => ({ cpu, modelName: model, mhz: speed })),
@@ -36,7 +39,8 @@ export async function handleHostInfo(node: NodeContext): Promise<Reply> {
 
 async function getDiskUsage(path: string): Promise<JsonObject> {
   const { bsize, blocks, bfree, bavail } = await statfs(path);
-  const [used, free] = [(blocks - bfree) * bsize, bavail * bsize];
+  const used = (blocks - bfree) * bsize;
+  const free = bavail * bsize;
   return { path, total: blocks * bsize, free, used, usedPercent: (100 * used) / (used + free) };
 }
 

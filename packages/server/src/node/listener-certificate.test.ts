@@ -49,7 +49,8 @@ test.each([
 });
 
 test('logs once that the certificate has expired while the node runs', async () => {
-  let [logged, timeMs] = ['', nowMs];
+  let logged = '';
+  let timeMs = nowMs;
   const log = createLogger({ node: 'node-1', wallMs: () => timeMs, write: (line) => (logged += line) });
   using reloader = new CertificateReloader({ ...listener, log, wallMs: () => timeMs });
   timeMs = reloader.status.expiresMs + 1;

@@ -81,7 +81,8 @@ export async function openNode(
   const { suspendedMs = () => uptime() * 1000 - performance.now() } = system;
   const { listen = startApiListeners, openPeers = openGrpcPeers, postToMember = postWithPinnedCa } = system;
   const { restart = () => log.warn('restart-needed'), restartCount = 0 } = system;
-  const [metrics, diskBudget] = [new Metrics(), new DiskBudget(config.disk.stopFreeBytes)];
+  const metrics = new Metrics();
+  const diskBudget = new DiskBudget(config.disk.stopFreeBytes);
   const hsmLogins = opened.use(new ClusterLoginGuard(config.dataDirectory, log.named('seal')));
   try {
     return await openComponents({

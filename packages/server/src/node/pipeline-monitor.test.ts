@@ -9,7 +9,8 @@ async function run(
   const audit = { acceptedCount: 0, hasUnacceptedLine: false };
   const monitor = new PipelineMonitor(audit);
   const resumed = Promise.withResolvers<void>();
-  let [state, problems] = ['', ''];
+  let state = '';
+  let problems = '';
   monitor.probes.add(async () => {
     if (state === 'i') return false;
     if (state === 'h') await resumed.promise;
@@ -29,7 +30,11 @@ async function run(
 
 test('stays healthy while clients cause internal errors or unacceptable audit lines', async () => {
   expect(await run('w'.repeat(30), (monitor) => monitor.requestProbe())).toBe('.'.repeat(30));
-  expect(await run('w'.repeat(30), (_, audit) => void (audit.hasUnacceptedLine = true))).toBe('.'.repeat(30));
+  expect(
+    await run('w'.repeat(30), (_, audit) => {
+      audit.hasUnacceptedLine = true;
+    }),
+  ).toBe('.'.repeat(30));
 });
 
 test('sends no probe until a request fails', async () => {

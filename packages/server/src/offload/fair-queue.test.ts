@@ -29,7 +29,9 @@ it('a hung group does not block other groups', () => {
 it('starts a group’s next job when one finishes, and reports when the group is drained', async () => {
   const { begun: started, work, end } = createTestJobs();
   let drainCount = 0;
-  const queue = new FairQueue(bounds, () => void drainCount++);
+  const queue = new FairQueue(bounds, () => {
+    drainCount++;
+  });
   for (const name of ['a1', 'a2', 'a3']) queue.add(work('a', name));
   end('a1');
   await Promise.resolve();

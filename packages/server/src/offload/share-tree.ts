@@ -70,7 +70,8 @@ function selectItem<T>(share: Share<T>, mayStart: (share: Share<T>) => boolean):
   for (const child of share.backlogged) {
     const item = child.running < bestRunning && mayStart(child) ? selectItem(child, mayStart) : undefined;
     if (item === undefined) continue;
-    [best, bestRunning] = [item, child.running];
+    best = item;
+    bestRunning = child.running;
     if (bestRunning === 0) break;
   }
   return best;

@@ -43,8 +43,10 @@ export async function tryRecordInBatches<T>(
     try {
       const batch = await build(part);
       if (runtime.restoredIndex !== restoredIndex) throw createRestoredError();
-      if (part.length === 1 || measureBatch(batch) <= bytesMax)
-        return void (await runtime.recordFacts({ expects: [], ...batch, decidedMs }, deadline));
+      if (part.length === 1 || measureBatch(batch) <= bytesMax) {
+        await runtime.recordFacts({ expects: [], ...batch, decidedMs }, deadline);
+        return;
+      }
     } catch (error) {
       if (error instanceof ConflictError && error.conflict?.kind === 'restored') throw createRestoredError();
       if (isClusterFailure(error)) throw error;

@@ -221,7 +221,8 @@ export class NestedRequests {
     const { facts = [], expects = [], events, effect, lease, login, builtIn, refusal } = decision;
     assert((effect ?? lease ?? login ?? builtIn ?? refusal) === undefined, 'a nested request must only record facts');
     assert(typeof decision.reply !== 'function', 'the reply of a nested request must not depend on apply');
-    const [{ mount }, reply] = [target, decision.reply.data ?? {}];
+    const { mount } = target;
+    const reply = decision.reply.data ?? {};
     for (const expect of expects) this.#track(mount.view.id, expect);
     for (const fact of facts) this.record(mount.view.id, fact);
     this.#facts.push(...buildEventFacts(mount.view, events, this.call.factVersion));
@@ -231,7 +232,8 @@ export class NestedRequests {
 
   /** Adds a stated expectation to the read set, from which the transaction takes its own. */
   #track(mount: MountId, expect: Expectation): void {
-    const [stored, { key }] = [this.runtime.state(mount), expect];
+    const stored = this.runtime.state(mount);
+    const { key } = expect;
     if (expect.kind !== 'below') return void stored.version(key);
     // Each earlier change of this mount may have raised the counter. Near the limit, the counter must not rise at all.
     const limit = expect.limit - this.#changes.filter((change) => change.mount.view.id === mount).length;

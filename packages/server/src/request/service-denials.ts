@@ -41,7 +41,8 @@ export function describeServiceDenial(failed: FailedRequest): RecordedServiceDen
   const { request, error, token, login, nowMs: atMs } = failed;
   const { scope, operation } = request;
   if (login?.role.startsWith('service-') === true) {
-    const [service, path] = [login.role.slice('service-'.length), `${login.mount.slice(scope.path.length)}login`];
+    const service = login.role.slice('service-'.length);
+    const path = `${login.mount.slice(scope.path.length)}login`;
     const { user, reason } = login;
     return { namespace: scope.id, service, atMs, operation: 'login', path, hostId: '', user, reason };
   }

@@ -44,7 +44,9 @@ export class LogMonitor {
       if (this.hasEnded) break;
       const gap = this.#dropped === 0 ? '' : this.#formatNotice('monitor-lines-dropped', { lines: this.#dropped });
       const text = this.#queued + gap;
-      [this.#queued, this.#dropped, this.#lastReadMs] = ['', 0, performance.now()];
+      this.#queued = '';
+      this.#dropped = 0;
+      this.#lastReadMs = performance.now();
       yield Buffer.from(text);
     }
     yield Buffer.from(this.#formatNotice('monitor-ended', { reason: this.#endReason }));

@@ -75,7 +75,11 @@ export function createLogger(options: {
         if (isWritten(level)) write(formatLogLine(line, format));
         tail.append(level, line);
       };
-    const [error, warn, info, debug, trace] = [at('error'), at('warn'), at('info'), at('debug'), at('trace')];
+    const error = at('error');
+    const warn = at('warn');
+    const info = at('info');
+    const debug = at('debug');
+    const trace = at('trace');
     return { error, warn, info, debug, trace, isEnabled, named };
   };
   return { ...named('core'), levels, format, tail };

@@ -17,7 +17,8 @@ export function parseTemplateSetting(
   sourceNames: readonly string[] | undefined,
   directory: string | undefined,
 ): TemplateFormat | undefined {
-  const [inline, path] = [file.get('template').optional, file.get('template_file').optional];
+  const inline = file.get('template').optional;
+  const path = file.get('template_file').optional;
   const setting = inline ?? path;
   if (setting === undefined) return undefined;
   for (const key of ['format', 'field', 'prefix', 'password', ...(inline === undefined ? [] : ['template_file'])])

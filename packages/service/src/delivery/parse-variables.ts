@@ -18,8 +18,11 @@ export const variableKeys: readonly string[] = ['value', 'from', 'sources', 'tem
  * @throws {ConfigError}
  */
 export function parseServiceVariables(root: Setting): readonly Mapping[] {
-  const [whole, env, required] = [root.get('env_from'), root.get('env'), root.get('require')];
-  const [paths, entries] = [whole.asOptionalList(), env.optional?.asEntries() ?? []];
+  const whole = root.get('env_from');
+  const env = root.get('env');
+  const required = root.get('require');
+  const paths = whole.asOptionalList();
+  const entries = env.optional?.asEntries() ?? [];
   if (paths.length + entries.length > sourcesPerWorkloadMax)
     env.fail(`must have at most ${sourcesPerWorkloadMax} entries, together with env_from`);
   const mappings = [

@@ -16,7 +16,8 @@ import { padToBlock, tarBlockBytes, tarHeader } from '../tar.ts';
 // `tar -xO` does.
 
 const fileName = 'state.lockstep';
-const [sumsName, sealedName] = ['SHA256SUMS', 'SHA256SUMS.sealed'];
+const sumsName = 'SHA256SUMS';
+const sealedName = 'SHA256SUMS.sealed';
 const storedBytesMax = 65_535;
 /** Maximum size of an archive entry other than the snapshot file. */
 const otherEntryBytesMax = 1024 * 1024;

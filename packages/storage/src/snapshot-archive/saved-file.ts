@@ -216,7 +216,8 @@ export class SavedSnapshotParser {
 
   #readTotals(field: Buffer): void {
     assert(this.#saved !== undefined, 'the header must precede the totals');
-    const [bytes, records] = [Number(field.readBigUInt64BE()), Number(field.readBigUInt64BE(8))];
+    const bytes = Number(field.readBigUInt64BE());
+    const records = Number(field.readBigUInt64BE(8));
     if (bytes !== this.#plainBytes)
       throw invalidFileError(`has ${this.#plainBytes} bytes of content, but its trailer declares ${bytes}`);
     const position = buildChunkAssociatedData(this.#headHash, this.#chunks, true);

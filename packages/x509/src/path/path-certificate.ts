@@ -32,7 +32,8 @@ export interface PathValidationCertificate extends ParsedCertificate {
   readonly hasUnknownCriticalExtension: boolean;
 }
 
-const [keyCertSign, crlSign] = [0x04, 0x02];
+const keyCertSign = 0x04;
+const crlSign = 0x02;
 
 /**
  * Parses a DER certificate for path validation.
@@ -43,10 +44,8 @@ export function parseCertificateForPathValidation(der: Uint8Array, field: string
   const parsed = parseCertificate(der, field);
   requireConsistentHeader(parsed, field);
   const extensions = new Extensions(parsed, field);
-  const [subjectName, issuerName] = [
-    canonicalizeDistinguishedName(parsed.subject),
-    canonicalizeDistinguishedName(parsed.issuer),
-  ];
+  const subjectName = canonicalizeDistinguishedName(parsed.subject);
+  const issuerName = canonicalizeDistinguishedName(parsed.issuer);
   const usage = extensions.take(oids.keyUsage, (from) => from.next(0x03).content[1] ?? 0) ?? 0xff;
   const authorityKeyId = extensions.take(oids.authorityKeyIdentifier, (from) => from.enter(0x30).optional(0x80));
   // Mark basicConstraints as recognized, so that it is not rejected as an unknown critical extension.

@@ -14,7 +14,8 @@ import { isWithinSubtree, type NameConstraintSubtrees, readNameConstraints } fro
  */
 export function findWidenedConstraint(before: readonly Uint8Array[], after: readonly Uint8Array[]): string | undefined {
   return constraints.find(({ id, isKept }) => {
-    const [old, replacement] = [findValue(before, id), findValue(after, id)];
+    const old = findValue(before, id);
+    const replacement = findValue(after, id);
     return old !== undefined && (replacement === undefined || !isKept(old, replacement));
   })?.name;
 }

@@ -17,7 +17,8 @@ export interface ClientSuiteResult {
 export function parseClientSuiteResult({ status, output }: ProgramResult): ClientSuiteResult {
   const after = (word: string): string[] =>
     output.split('\n').flatMap((line) => (line.startsWith(`${word} `) ? [line.slice(word.length + 1)] : []));
-  const [passed, failed] = [after('ok'), after('FAIL')];
+  const passed = after('ok');
+  const failed = after('FAIL');
   if (status !== 0) failed.push(`the client exited with ${status}: ${output.trim().slice(-tailMax)}`);
   else if (passed.length + failed.length === 0) failed.push('the client ran no check');
   return { version: after('version')[0] ?? '', passed, failed, skipped: after('skip') };

@@ -15,7 +15,8 @@ export interface ProgramResult {
 export function runProgram([command, ...args]: Command, options: SpawnOptions): Promise<ProgramResult> {
   return new Promise((resolve) => {
     const child = spawn(command, args, { ...options, stdio: ['ignore', 'pipe', 'pipe'] });
-    let [out, errors] = ['', ''];
+    let out = '';
+    let errors = '';
     child.stdout.setEncoding('utf8').on('data', (text: string) => (out += text));
     child.stderr.setEncoding('utf8').on('data', (text: string) => (errors += text));
     child.on('error', (error) => resolve({ status: 127, output: error.message }));

@@ -3,7 +3,9 @@ import { type ApiRequest, defineOperation, get, post, remove, type Scenario } fr
 import { saveTokenAs, writePolicy } from './steps.ts';
 
 // The second child's name starts with the first's, so that a comparison by prefix confuses them.
-const [parent, child, sibling] = ['$run', '$run/team', '$run/team2'] as const;
+const parent = '$run';
+const child = '$run/team';
+const sibling = '$run/team2';
 const tenants = [parent, child, sibling];
 const namespaces = [...tenants, ''];
 

@@ -40,7 +40,8 @@ export async function rejectAncestorMembers(call: Call, ids: readonly string[]):
   // The loop also visits the elements that it adds.
   for (const id of members) {
     if (readGroup(call.state, id) !== undefined) {
-      const [prefix, limit] = [groupMembersPrefix(id), enforcedMembersCheckedMax - members.size];
+      const prefix = groupMembersPrefix(id);
+      const limit = enforcedMembersCheckedMax - members.size;
       for (const key of limit > 0 ? await call.state.keys({ prefix, limit }) : [])
         members.add(key.slice(prefix.length));
     } else if (readEntity(call.state, id) === undefined && call.cluster.findAncestorIdentity(id) !== undefined)

@@ -27,7 +27,10 @@ export const caResourceHandler: ResourceHandler = {
       return await installCertificate(api, path, formatValue(certificate));
     }
     const source = getKeySource(data);
-    if (issuer === undefined) return void (await api.call('write', `${path}/root/generate/${source}`, data));
+    if (issuer === undefined) {
+      await api.call('write', `${path}/root/generate/${source}`, data);
+      return;
+    }
     const { owner, name } = resolveAncestorReference(api, formatValue(issuer));
     const request = await api.call('write', `${path}/intermediate/generate/${source}`, data);
     const { external_key_ref: _, ...signing } = data;

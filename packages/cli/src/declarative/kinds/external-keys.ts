@@ -77,7 +77,8 @@ export const keyGrantsHandler: ResourceHandler = {
       ? undefined
       : { mounts: normalizeMounts(await listFolderEntries(api, path)) },
   write: async (api, { path, data }, current = {}) => {
-    const [wanted, granted] = [getStringArrayField(data, 'mounts'), getStringArrayField(current, 'mounts')];
+    const wanted = getStringArrayField(data, 'mounts');
+    const granted = getStringArrayField(current, 'mounts');
     for (const mount of wanted) if (!granted.includes(mount)) await api.call('write', `${path}/${mount}`, {});
     for (const mount of granted) if (!wanted.includes(mount)) await api.call('delete', `${path}/${mount}`);
   },

@@ -43,7 +43,8 @@ export const mfaEnforcementHandler: ResourceHandler = {
   read: (api, { path }) => readEnforcement(api, path),
   addDefaults: (_, { data }, current) => ({ ...pickChangedFields(current, mfaEnforcementDefaults), ...data }),
   write: async (api, { path, data }) => {
-    const [methods, mounts] = [await listMethods(api), await listAuthMounts(api)];
+    const methods = await listMethods(api);
+    const mounts = await listAuthMounts(api);
     await api.call('write', path, {
       mfa_method_ids: toList(data['methods']).map((name) => requireEntry(methods, name, 'MFA method')['id'] ?? ''),
       auth_method_accessors: toList(data['auth']).map(

@@ -30,7 +30,8 @@ export const mountResourceHandler: ResourceHandler = {
     return { ...current, config: toTuneRequestConfig(getNestedObject(current, 'config')) };
   },
   addDefaults: (_, { data }, current) => {
-    const [config, declared] = [getNestedObject(current, 'config'), getNestedObject(data, 'config')];
+    const config = getNestedObject(current, 'config');
+    const declared = getNestedObject(data, 'config');
     // A mount's settings may be declared inside `config` or next to it, because the API accepts both.
     const defaults = Object.entries(config).map(([name, value]) => [
       name,
@@ -63,7 +64,10 @@ export const mountResourceHandler: ResourceHandler = {
     };
   },
   write: async (api, { path, data }, current) => {
-    if (current === undefined) return void (await api.call('write', path, data));
+    if (current === undefined) {
+      await api.call('write', path, data);
+      return;
+    }
     const { config, description, options } = data;
     const allowsTemporary = getNestedObject(data, 'options')[temporaryAccessOption];
     await api.call('write', `${path}/tune`, {

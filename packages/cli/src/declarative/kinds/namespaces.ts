@@ -11,7 +11,9 @@ export const namespaceHandler: ResourceHandler = {
       throw new CliError(remoteErrorExitCode, 'the namespace is being deleted', 'Wait until the deletion has ended.');
     return current;
   },
-  write: async (api, { path, data }) => void (await api.call('write', path, data)),
+  write: async (api, { path, data }) => {
+    await api.call('write', path, data);
+  },
 };
 
 /** Manages the quotas of a child namespace. An omitted quota is unlimited. */
@@ -19,7 +21,9 @@ export const namespaceQuotaHandler: ResourceHandler = {
   read: async (api, { path }) => await readIfExists(api, path),
   addDefaults: (_, { data }) => ({ ...unlimitedQuotas, ...data }),
   // Send every field, because a new namespace starts with the cluster's default quotas.
-  write: async (api, { path, data }) => void (await api.call('write', path, { ...unlimitedQuotas, ...data })),
+  write: async (api, { path, data }) => {
+    await api.call('write', path, { ...unlimitedQuotas, ...data });
+  },
 };
 
 /** Manages the addresses and plugins that a child namespace may use. Only the root namespace has these settings. */
@@ -28,7 +32,9 @@ export const namespaceAccessHandler: ResourceHandler = {
     const current = await readIfExists(api.inNamespace('/'), toRootPath(api, path));
     return current?.['inherited'] === true ? undefined : current;
   },
-  write: async (api, { path, data }) => void (await api.inNamespace('/').call('write', toRootPath(api, path), data)),
+  write: async (api, { path, data }) => {
+    await api.inNamespace('/').call('write', toRootPath(api, path), data);
+  },
 };
 
 /** Replaces the child's name at the end of an API path with its full path. */

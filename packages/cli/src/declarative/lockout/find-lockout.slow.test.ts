@@ -10,7 +10,9 @@ import { run } from '../../program.ts';
 const home = mkdtempSync(join(tmpdir(), 'lockstep-lockout-'));
 const allow = (path: string): string =>
   `path "${path}" { capabilities = ["create", "read", "update", "delete", "list", "sudo"] }\n`;
-const [ann, bob, ci] = ['auth/people/users/ann', 'auth/people/users/bob', 'auth/approle/role/ci'];
+const ann = 'auth/people/users/ann';
+const bob = 'auth/people/users/bob';
+const ci = 'auth/approle/role/ci';
 const base = {
   auth: { people: { type: 'userpass' }, approle: { type: 'approle' } },
   policies: { admin: allow('*'), web: allow('web/*'), team: allow('sys/policies/acl/web') },

@@ -91,7 +91,8 @@ async function prepareIdentityUses(namespace: string): Promise<{ readonly [templ
   }
   for (const folder of aliasFolders) {
     const kind = folder === 'group-alias' ? 'group' : 'entity';
-    const [path, owner] = [`identity/${folder}`, `identity/${kind}/name/${folder}`];
+    const path = `identity/${folder}`;
+    const owner = `identity/${kind}/name/${folder}`;
     uses[path] = [path, { name: `${folder}-new`, mount_accessor, canonical_id: await getId(kind, folder) }, owner];
     const id =
       kind === 'entity'
@@ -100,7 +101,8 @@ async function prepareIdentityUses(namespace: string): Promise<{ readonly [templ
     const moved = { name: `${folder}-moved`, canonical_id: await getId(kind, `${folder}-2`) };
     uses[`${path}/id/{id}`] = [`${path}/id/${formatValue(id)}`, moved, `${owner}-2`];
   }
-  const [record, rule] = ['sys/service-owners/by-id', 'sys/access-rules/by-id'];
+  const record = 'sys/service-owners/by-id';
+  const rule = 'sys/access-rules/by-id';
   uses['sys/service-owners/{name}'] = [record, { runs_on: [], policies }, record];
   uses['sys/access-rules/{name}'] = [rule, { requesters: 'by-id', approvers: 'by-id', auth_mount: 'userpass' }, rule];
   const source = await create('identity/entity/name/source');

@@ -57,7 +57,8 @@ export async function findUndeclaredGrants(
   // A member replaces an earlier entry with the same path.
   const byPath = new Map(found.map((grant) => [grant.path, grant]));
   const listed = new Set(byPath.keys());
-  const [isDeclared, isNamed] = [createDeclarationTest(compared, listed), createDeclarationTest(declared, listed)];
+  const isDeclared = createDeclarationTest(compared, listed);
+  const isNamed = createDeclarationTest(declared, listed);
   // A team that declares only services and secrets is not expected to see the auth methods and identities.
   const kinds = new Set(declared.map(({ kind }) => kind).filter((kind) => kind !== 'secret'));
   const isTeamFile = kinds.size === 1 && kinds.has('service');

@@ -84,7 +84,8 @@ function diffDefinitions(current: JsonObject, desired: JsonObject): readonly Fie
           : [[key, value] as const],
       ),
     );
-  const [before, after] = [flatten(current), flatten(desired)];
+  const before = flatten(current);
+  const after = flatten(desired);
   return [...new Set([...after.keys(), ...before.keys()])]
     .filter((field) => !isDeepStrictEqual(before.get(field), after.get(field)))
     .map((field) => ({ field, now: before.get(field), wanted: after.get(field) ?? null }));

@@ -43,7 +43,8 @@ export async function reviewServices(session: Session, plan: Plan, purpose: 'pla
   for (const [namespace, steps] of Map.groupBy(plan.steps, (step) => step.namespace ?? '')) {
     const services = steps.filter(isServiceStep);
     if (services.length === 0) continue;
-    const [api, isNew] = [session.api.inNamespace(namespace), created.includes(namespace)];
+    const api = session.api.inNamespace(namespace);
+    const isNew = created.includes(namespace);
     const earlier = listPrerequisites(steps);
     const predict = createServicePredictor(api, earlier, isNew);
     const found = await checkEach(session, services, async ({ declared }) => {
@@ -64,7 +65,8 @@ export async function reviewServices(session: Session, plan: Plan, purpose: 'pla
  * @returns The steps of its services.
  */
 export async function confirmServices(session: Session, steps: readonly PlanStep[]): Promise<Plan> {
-  const [services, earlier] = [steps.filter(isServiceStep), listPrerequisites(steps)];
+  const services = steps.filter(isServiceStep);
+  const earlier = listPrerequisites(steps);
   const outcomes = await checkEach(
     session,
     services.filter(({ declared }) => dependsOn(declared.service, earlier)),

@@ -78,7 +78,8 @@ function withCertificate(role: object = {}, commonName = 'shop.example.com') {
 }
 
 test('an owner record is applied between its group and its services, and is exported', async () => {
-  const [file, path] = [parse(example), 'sys/service-owners/shop'];
+  const file = parse(example);
+  const path = 'sys/service-owners/shop';
   const record = { runs_on: [{ hosts: 'web' }, { github: { branch: 'main', repository: 'acme/shop' } }] };
   file.objects[path] = record;
   const { lockstep, succeed } = await openNamespace(file);
@@ -96,7 +97,8 @@ test('an owner record is applied between its group and its services, and is expo
 });
 
 test("one file can declare an owner record's policies and a service that needs them", async () => {
-  const [file, path] = [parse(example), 'sys/service-owners/shop'];
+  const file = parse(example);
+  const path = 'sys/service-owners/shop';
   file.objects[path] = {
     runs_on: [{ hosts: 'web' }],
     policies: ['production'],

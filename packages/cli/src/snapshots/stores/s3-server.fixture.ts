@@ -18,7 +18,8 @@ export interface S3Server {
 
 const readyTimeoutMs = 60_000;
 const pollIntervalMs = 100;
-const [id, secret] = ['backup', 'canary-s3-secret'];
+const id = 'backup';
+const secret = 'canary-s3-secret';
 
 /**
  * S3 servers to test against. `.ci/run setup` installs moto. SeaweedFS also verifies signatures and stores objects on disk.

@@ -59,7 +59,10 @@ export function ContainPage({ principal }: { readonly principal: string }): JSX.
             label="Situation"
             value={situation}
             choices={situations}
-            onChange={(value) => (setSituation(value), onInput())}
+            onChange={(value) => {
+              setSituation(value);
+              onInput();
+            }}
           />
           {situation === 'since' ? (
             <TextField

@@ -15,7 +15,8 @@ import { getEntityPath, PrincipalLink } from '../../reports/links.tsx';
 import { containmentBreadcrumbs, stateLabels } from './containments.tsx';
 import { CredentialTable, ExposedLists, formatCredentialCounts, Limits } from './lists.tsx';
 
-const [endingPollIntervalMs, idlePollIntervalMs] = [2_000, 60_000];
+const endingPollIntervalMs = 2_000;
+const idlePollIntervalMs = 60_000;
 
 /** Page that shows the progress of a containment, and its lists. */
 export function ContainmentPage({ id }: { readonly id: string }): JSX.Element {

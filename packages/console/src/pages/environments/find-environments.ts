@@ -12,7 +12,9 @@ const stages = [
   'prd|prod|production|live',
 ].map((words) => new RegExp(`(?<![a-z])(${words})(?![a-z])`, 'i'));
 /** Limits on the requests that one page view sends. */
-const [foldersMax, namesPerFolderMax, namespaceGroupsMax] = [30, 200, 5];
+const foldersMax = 30;
+const namesPerFolderMax = 200;
+const namespaceGroupsMax = 5;
 
 export const environmentsMax = 6;
 

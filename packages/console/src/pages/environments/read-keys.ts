@@ -8,7 +8,9 @@ import { toApiError } from '../../api/use-query.ts';
 import { buildLink } from '../../router.ts';
 
 /** Limits on the requests for one environment. */
-const [foldersMax, namesPerFolderMax, failuresMax] = [20, 1_000, 3];
+const foldersMax = 20;
+const namesPerFolderMax = 1_000;
+const failuresMax = 3;
 
 type Unknown = { readonly kind: 'denied' | 'failed' | 'unsupported'; readonly reason: string };
 
@@ -40,7 +42,9 @@ export async function listEnvironment(session: Session, path: string, signal: Ab
   const location = await locate(session, trimSlashes(path), signal);
   if (location.kind !== 'found') return { path, location, names: [], gaps: [location.reason] };
   const { mount, base } = location;
-  const [folders, names, gaps] = [[''], new Set<string>(), new Set<string>()];
+  const folders = [''];
+  const names = new Set<string>();
+  const gaps = new Set<string>();
   try {
     // The loop also visits the folders that it appends.
     for (const [at, folder] of folders.entries()) {

@@ -15,7 +15,8 @@ import { buildLink } from '../../router.ts';
 import { IssueCertificateDialog } from '../issue-certificate.tsx';
 import { advance, Guide, initialProgress, MountStep, type Progress, ResourceStep } from './steps.tsx';
 
-const [rootTtl, intermediateTtl] = ['87600h', '43800h'];
+const rootTtl = '87600h';
+const intermediateTtl = '43800h';
 const rolePresets = { allow_subdomains: 'true', max_ttl: '720h' };
 
 /** Guides the user from an empty mount to a CA with a role that issues certificates. */

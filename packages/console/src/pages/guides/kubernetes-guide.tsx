@@ -41,9 +41,10 @@ export function KubernetesGuide({ path }: { readonly path: string }): JSX.Elemen
             name=""
             isNew
             presets={{ token_ttl: '1h' }}
-            onSaved={({ name, entry, response }) => (
-              setRole(name), setProgress(advance(progress, entry, response.warnings))
-            )}
+            onSaved={({ name, entry, response }) => {
+              setRole(name);
+              setProgress(advance(progress, entry, response.warnings));
+            }}
           />
         </>
       ) : null}

@@ -69,7 +69,8 @@ async function runCheck(check: Check, session: Session, signal: AbortSignal): Pr
 
 function summarize(results: readonly Result[]): readonly [style: string, text: string] {
   const count = (wanted: Result['state']): number => results.filter(({ state }) => state === wanted).length;
-  const [problems, unknown] = [count('Attention'), count('Not checked') + count('Incomplete')];
+  const problems = count('Attention');
+  const unknown = count('Not checked') + count('Incomplete');
   if (results.length === 0) return ['unknown', 'Nothing was checked'];
   if (count('Checking') > 0) return ['unknown', 'Checking …'];
   if (problems + unknown === 0) return ['', `${formatCount(results.length, 'check')} passed`];

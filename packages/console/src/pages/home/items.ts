@@ -23,7 +23,9 @@ export interface ItemList {
 
 export const visibleItemsMax = 5;
 /** Limits on the requests that one page view sends. */
-const [foldersMax, namesPerFolderMax, pkiMountsMax] = [20, 200, 20];
+const foldersMax = 20;
+const namesPerFolderMax = 200;
+const pkiMountsMax = 20;
 
 export const itemLists: readonly ItemList[] = [
   {
@@ -62,7 +64,8 @@ async function listSecrets(session: Session, signal: AbortSignal): Promise<reado
   const isReadable = ({ mount, name }: { readonly mount: KvMount; readonly name: string }): boolean =>
     (/(^|\/)$/.test(name) ? canBelow : can)(buildKvPolicyPath(mount, 'data', name), 'read');
   const folders = (await listKvMounts(session, signal)).map((mount) => ({ mount, name: '' })).filter(isReadable);
-  const [secrets, unlisted]: [Item[], Item[]] = [[], []];
+  const secrets: Item[] = [];
+  const unlisted: Item[] = [];
   // The loop also visits the folders that it appends.
   for (const [at, { mount, name: folder }] of folders.entries()) {
     if (at >= foldersMax || secrets.length > visibleItemsMax) break;

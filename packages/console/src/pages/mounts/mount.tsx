@@ -53,7 +53,9 @@ async function readMountContents(request: Requester, path: string, signal: Abort
   return { mount, types: listResourceTypes(document), failure: '' };
 }
 
-const [issuersView, configurationView, settingsView] = ['-issuers', '-configuration', '-settings'];
+const issuersView = '-issuers';
+const configurationView = '-configuration';
+const settingsView = '-settings';
 
 /**
  * Administers one mount. `parts` is `[VIEW]` for a tab, `[COLLECTION, NAME]` or `[CONFIGURATION]` for a resource, and

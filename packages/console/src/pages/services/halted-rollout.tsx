@@ -50,7 +50,10 @@ export function HaltedRollout({ name, rollout, onChange }: HaltedRolloutProps): 
           question={`Roll back ${name}?`}
           isDangerous={false}
           onConfirm={rollBack}
-          onClose={() => (setOpen(false), onChange())}
+          onClose={() => {
+            setOpen(false);
+            onChange();
+          }}
         >
           This restores {steps.map(({ description }) => description).join(' and ')}, and starts a new rollout.
           {changes.some(({ path }) => path !== undefined)
@@ -90,7 +93,8 @@ function planRollback(
   }
   const found = mounts.find((mount) => path.startsWith(`${mount.path}/`));
   if (found === undefined || from === 0 || to === 0) return undefined;
-  const [mount, secret] = [{ ...found, description: '', isVersioned: true }, path.slice(found.path.length + 1)];
+  const mount = { ...found, description: '', isVersioned: true };
+  const secret = path.slice(found.path.length + 1);
   if (!permissions.can(buildKvPolicyPath(mount, 'data', secret), 'update')) return undefined;
   const body = { version: from, options: { cas: to } };
   return { description, run: () => request(buildKvApiPath(mount, 'rollback', secret), { method: 'POST', body }) };

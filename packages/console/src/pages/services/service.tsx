@@ -43,7 +43,11 @@ function ServiceDetails(props: { readonly service: Service; readonly onRefresh: 
   }));
   const [status, refreshStatus] = useQuery(name, (signal) => readServiceStatus(request, name, signal));
   const rollout = status.kind === 'loaded' ? status.value.rollout : undefined;
-  const refresh = (): void => (props.onRefresh(), refreshCheck(), refreshStatus());
+  const refresh = (): void => {
+    props.onRefresh();
+    refreshCheck();
+    refreshStatus();
+  };
   // Agents report some seconds after a repair. A failed refresh would close the dialog of a secret that is still missing.
   const [hasRepaired, setRepaired] = useState(false);
   useEffect(() => {
@@ -70,7 +74,15 @@ function ServiceDetails(props: { readonly service: Service; readonly onRefresh: 
         <HaltedRollout key={rollout.newest.id} name={name} rollout={rollout} onChange={refresh} />
       ) : null}
       <QueryResult query={check} resource="the check">
-        {(value) => <CheckResult check={value} onChange={() => (setRepaired(true), refresh())} />}
+        {(value) => (
+          <CheckResult
+            check={value}
+            onChange={() => {
+              setRepaired(true);
+              refresh();
+            }}
+          />
+        )}
       </QueryResult>
       <QueryResult query={status} resource="the status">
         {(value) => <Denials status={value} />}

@@ -94,9 +94,10 @@ function TransitForm({ keys }: { readonly keys: readonly string[] | undefined })
               name="operation"
               label="Operation"
               choices={operations.map(({ path, label }) => ({ value: path, label }))}
-              onChange={(value) => (
-                setResult(undefined), setOperation(operations.find(({ path }) => path === value) ?? encrypt)
-              )}
+              onChange={(value) => {
+                setResult(undefined);
+                setOperation(operations.find(({ path }) => path === value) ?? encrypt);
+              }}
             />
           </div>
           <TextAreaField key={operation.input} name="text" label={inputLabels[operation.input]} />

@@ -123,7 +123,8 @@ function describeRuleChange(
   mount: MountId,
   { id, before, after, keys }: GroupChange,
 ): readonly Change[] {
-  const [state, written] = [writer.mount(mount), keys.find(({ key }) => key === accessRulePrefix + id)];
+  const state = writer.mount(mount);
+  const written = keys.find(({ key }) => key === accessRulePrefix + id);
   if (isEqual(written?.readBefore(), written?.after) && before?.name.toLowerCase() === after?.name.toLowerCase())
     return [];
   const stored = state.get(accessRulePrefix + id);
@@ -173,7 +174,8 @@ function isEqual(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean 
 }
 
 function getDeletedBytesMax(writer: LogEntryWriteBuffer, mount: MountId): number {
-  const [namespaces, id] = [writer.mount(clusterMounts.namespace), getMountNamespace(mount)];
+  const namespaces = writer.mount(clusterMounts.namespace);
+  const id = getMountNamespace(mount);
   const quotas = [id, ...(readNamespace(namespaces, id)?.ancestorIds ?? [])].map(
     (one) => (readNamespace(namespaces, one)?.quota?.storageBytes ?? 0) || Infinity,
   );

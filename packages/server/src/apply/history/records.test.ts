@@ -7,7 +7,8 @@ import { appendVersion, deletionQueueKey, readVersionIndex, trimDeletions } from
 const dayMs = 86_400_000;
 
 test('expires deleted objects after 90 days of stable time, and then leaves no key', () => {
-  const [writer, mount] = [createEmptyStateWriter(1), rootNamespaceMounts.history];
+  const writer = createEmptyStateWriter(1);
+  const mount = rootNamespaceMounts.history;
   const state = writer.mount(mount);
   const change = { actor: '', entityId: '', content: undefined, addedMembers: [], removedMembers: [] };
   for (const day of [10, 20])

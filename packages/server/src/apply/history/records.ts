@@ -39,7 +39,8 @@ export function readVersion(state: Reader, path: string, version: number): Store
 
 /** Stores the next version of a path, and removes its oldest ones. */
 export function appendVersion(state: WritableState, path: string, stored: StoredVersion): void {
-  const [before, encoded] = [readVersionIndex(state, path), storedVersionCodec.encode(stored)];
+  const before = readVersionIndex(state, path);
+  const encoded = storedVersionCodec.encode(stored);
   const version = before.lastVersion + 1;
   const sizes = [encoded.length + 2 * Buffer.byteLength(path) + versionOverheadBytes, ...before.sizes];
   while (sizes.length > (sum(sizes) > objectHistoryBytesMax ? versionsMin : versionsMax)) {

@@ -97,7 +97,8 @@ function countUse(state: WritableState, stored: StoredCaller, use: StoredUse, ch
   assert(caller !== undefined, "a caller's record must include the caller");
   const changed = getUsePool(use);
   const counts = Object.values(usePools).map((pool) => (stored.counts[pool] ?? 0) + (pool === changed ? change : 0));
-  const [isFirst, isLast] = [stored.counts.length === 0, counts.every((count) => count === 0)];
+  const isFirst = stored.counts.length === 0;
+  const isLast = counts.every((count) => count === 0);
   const indexKey = namespaceIndexPrefix(caller.namespace) + caller.id;
   if (isFirst) state.put(indexKey, emptyValue);
   if (isLast) for (const key of [indexKey, callerKey(caller.id)]) state.delete(key);

@@ -16,7 +16,8 @@ const read = (path: string, rest = {}): object => ({
 });
 
 const start = async (refusesBatches = false, threadCount = 1) => {
-  const [handled, faults]: [ApiRequest[], unknown[]] = [[], []];
+  const handled: ApiRequest[] = [];
+  const faults: unknown[] = [];
   const listener = await startGrpcListener({
     host: '127.0.0.1',
     port: 0,
@@ -58,7 +59,8 @@ const start = async (refusesBatches = false, threadCount = 1) => {
 };
 
 test('refuses an invalid or disabled batch before any call starts', async () => {
-  const [{ handled, send }, disabled] = [await start(), await start(true)];
+  const { handled, send } = await start();
+  const disabled = await start(true);
   await expect(send(Array(batchItemsMax + 1).fill(read('a')))).rejects.toThrow('at most 128 requests');
   await expect(send([read('a')], { authorization: 'Bearer a' })).rejects.toMatchObject({
     code: status.INVALID_ARGUMENT,

@@ -82,7 +82,9 @@ const createStreamResponse = (request: ApiRequest, chunks: AsyncIterable<Uint8Ar
   contentType: 'application/octet-stream',
   fileName: 'a.snapshot',
   chunks,
-  close: async () => void closed++,
+  close: async () => {
+    closed++;
+  },
 });
 const denied: ApiResponse = { kind: 'error', code: 'denied', messages: ['permission denied'] };
 

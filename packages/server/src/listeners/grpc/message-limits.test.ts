@@ -40,11 +40,17 @@ function frame(flag: number, message: Buffer): Buffer {
 /** Sends each chunk in its own DATA frame. Returns the call's status, and the number of decompressors that it started. */
 async function send(path: string, chunks: readonly Buffer[]): Promise<{ code: number; decompressors: number }> {
   let decompressors = 0;
-  const hook = createHook({ init: (_id, type) => void (decompressors += type === 'ZLIB' ? 1 : 0) }).enable();
+  const hook = createHook({
+    init: (_id, type) => {
+      decompressors += type === 'ZLIB' ? 1 : 0;
+    },
+  }).enable();
   const headers = { 'content-type': 'application/grpc', te: 'trailers', 'grpc-encoding': 'gzip' };
   const stream = session.request({ ':method': 'POST', ':path': path, ...headers });
   let code = Number.NaN;
-  const onHeaders = (received: IncomingHttpHeaders): void => void (code = Number(received['grpc-status']));
+  const onHeaders = (received: IncomingHttpHeaders): void => {
+    code = Number(received['grpc-status']);
+  };
   const ended = once(stream.on('response', onHeaders).on('trailers', onHeaders).resume(), 'end');
   for (const chunk of chunks) {
     stream.write(chunk);

@@ -22,15 +22,23 @@ const reply = ({ requestId, path }: ApiRequest): ApiResponse => ({
 const get = (path: string, headers = {}): object => ({ method: 'GET', path: `/v1/${path}`, headers });
 
 async function start(options: Partial<HttpListenerOptions> = {}) {
-  const [handled, refused, faults]: [ApiRequest[], RejectedRequest[], unknown[]] = [[], [], []];
+  const handled: ApiRequest[] = [];
+  const refused: RejectedRequest[] = [];
+  const faults: unknown[] = [];
   const listener = await startHttpListener({
     host: '127.0.0.1',
     port: 0,
     stateIndex: { clusterId: 'c', epoch: () => 2, applied: () => 7 },
     onFault: (error) => faults.push(error),
-    onRefused: async (rejected) => (refused.push(rejected), rejected.refusal),
+    onRefused: async (rejected) => {
+      refused.push(rejected);
+      return rejected.refusal;
+    },
     ...options,
-    handle: async (request) => (handled.push(request), await (options.handle ?? reply)(request)),
+    handle: async (request) => {
+      handled.push(request);
+      return await (options.handle ?? reply)(request);
+    },
   });
   onTestFinished(async () => {
     await listener.close();

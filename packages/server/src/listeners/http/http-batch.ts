@@ -133,7 +133,8 @@ async function serveItem(
 function buildResult(index: number, reply: HttpReply, stateIndex: VaultIndexHeaderInputs | undefined): Result {
   const headers: { [name: string]: string } = { 'content-type': reply.contentType };
   for (let at = 0; at < reply.headers.length; at += 2) {
-    const [name, value = ''] = [reply.headers[at]?.toLowerCase() ?? '', reply.headers[at + 1]];
+    const name = reply.headers[at]?.toLowerCase() ?? '';
+    const value = reply.headers[at + 1] ?? '';
     headers[name] = Object.hasOwn(headers, name) ? `${headers[name]}, ${value}` : value;
   }
   if (stateIndex !== undefined) headers[epochHeader] = formatEpochHeader(stateIndex);

@@ -228,7 +228,8 @@ function parseOperation(method: string, path: string, query: Parameters): Parsed
 
 function parseGetOperation(query: Parameters): { operation: Operation; query: Parameters } {
   const isSet = (name: string): boolean => Object.hasOwn(query, name) && parseBoolean(name, query[name]);
-  const [isList, isScan] = [isSet('list'), isSet('scan')];
+  const isList = isSet('list');
+  const isScan = isSet('scan');
   if (isList && isScan) throw new LockstepError('invalid-input', 'list and scan are mutually exclusive');
   return {
     operation: isList ? 'list' : isScan ? 'scan' : 'read',

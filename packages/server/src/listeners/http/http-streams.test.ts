@@ -128,7 +128,9 @@ let closed = 0;
 function createStreamResponse(request: ApiRequest, chunks: AsyncIterable<Uint8Array>): ApiResponse {
   closed = 0;
   const { requestId } = request;
-  const close = async (): Promise<void> => void closed++;
+  const close = async (): Promise<void> => {
+    closed++;
+  };
   const contentType = 'application/octet-stream';
   return { kind: 'stream', requestId, contentType, fileName: 'a.snapshot', chunks, close };
 }

@@ -153,7 +153,8 @@ function loadTls(given: Settings, { file, isDev }: ListenerContext): ListenerCon
     const path = resolve(dirname(file), given[key] ?? rejectConfigValue([key], 'must be a string, not empty'));
     return { path, pem: readReferencedFile(file, path, [key]) };
   };
-  const [cert, key] = [read('tls_cert_file'), read('tls_key_file')];
+  const cert = read('tls_cert_file');
+  const key = read('tls_key_file');
   const tls = { certPem: cert.pem, keyPem: key.pem, files: { chain: [cert.path], key: key.path } };
   const problem = findCertificateProblem(tls);
   return problem === undefined ? tls : rejectConfigValue(['tls_cert_file'], problem);

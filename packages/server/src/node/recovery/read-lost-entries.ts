@@ -63,7 +63,8 @@ export async function readLostEntries(options: {
   return await withStoppedLog({ ...identity, directory: logDirectory }, async ({ database, recovered: { stored } }) => {
     const forkIndex = findForkIndex(stored, recovery);
     let batch: Entry[] = [];
-    let [bytes, controlCount] = [0, 0];
+    let bytes = 0;
+    let controlCount = 0;
     for await (const entry of iterateLogEntriesAfter(database, LogIndex(Math.max(forkIndex, stored.snapshot.index)))) {
       if (entry.type === 'control' || entry.type === 'membership') controlCount += 1;
       if (entry.type !== 'transactions') continue;
@@ -71,7 +72,8 @@ export async function readLostEntries(options: {
       bytes += entry.data.length;
       if (bytes < failbackBatchBytes && batch.length < failbackEntriesPerRequestMax) continue;
       await onBatch(batch);
-      [batch, bytes] = [[], 0];
+      batch = [];
+      bytes = 0;
     }
     if (batch.length > 0) await onBatch(batch);
     const { lastIndex, hardState, snapshot } = stored;

@@ -71,7 +71,9 @@ export class RequestWorker {
     const replica = this.#replica;
     setInterval(() => replica.refresh(), replicaRefreshIntervalMs);
     this.#main.channel.serve<WorkerMethods>({
-      listen: async (settings) => void (await (this.#listeners = startApiListeners(settings, this.#createHooks()))),
+      listen: async (settings) => {
+        await (this.#listeners = startApiListeners(settings, this.#createHooks()));
+      },
       setCertificate: ({ transport, tls }) =>
         void this.#listeners?.then((started) => started[transport].setCertificate(tls)),
       setStatus: (status) => {

@@ -43,7 +43,9 @@ async function resolvePorts(
   const resolve = async (listener: ListenerConfig): Promise<ListenerConfig> => {
     const probe = createServer((socket) => socket.destroy());
     const port = await bindServer(probe, listener);
-    probes.defer(async () => void (await once(probe.close(), 'close')));
+    probes.defer(async () => {
+      await once(probe.close(), 'close');
+    });
     return { ...listener, port };
   };
   return [await resolve(http), await resolve(grpc)];

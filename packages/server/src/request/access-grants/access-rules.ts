@@ -15,7 +15,8 @@ export async function* scanAccessRules(
   const state = ignoreConflicts(identities, 'no write depends on the scan');
   for await (const key of scanKeys(state, accessRulePrefix)) {
     const id = key.slice(accessRulePrefix.length);
-    const [rule, group] = [readAccessRule(state, id), readGroup(state, id)];
+    const rule = readAccessRule(state, id);
+    const group = readGroup(state, id);
     if (rule !== undefined && group !== undefined) yield { rule, group };
   }
 }

@@ -13,7 +13,9 @@ test.each([
     () => turn.promise,
   );
   let written = 0;
-  const write = async (): Promise<void> => void written++;
+  const write = async (): Promise<void> => {
+    written++;
+  };
   const response = { requestId: 'a', lines: { request: write, response: write, refusal: write }, reply: {} };
   const attempts = Array.from({ length: 20 }, () => new ReadSet());
   for (const attempt of attempts) for (let line = 0; line < lineCount; line++) await deferred.add(response, attempt);

@@ -69,7 +69,8 @@ export class ConflictRetrier {
   /** Returns the hashes of the keys to reserve. */
   #noteConflict(conflict: MountKey): readonly string[] {
     const versions = (this.#versions ??= new Map<string, number>());
-    const [hash, version] = [hashKey(conflict), this.#queues.readVersion(conflict)];
+    const hash = hashKey(conflict);
+    const version = this.#queues.readVersion(conflict);
     if (versions.get(hash) === version) this.#countStall();
     else this.#stalledCount = 0;
     versions.delete(hash);

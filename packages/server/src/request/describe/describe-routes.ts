@@ -50,7 +50,8 @@ export function apiDescriptionRoutes(runtime: MountRouter): readonly Route<never
               'invalid-input',
               'generic_mount_paths is not supported: the document uses actual mount paths',
             );
-          const [mounts, plugins] = [await listVisibleMounts(runtime, call), await describePlugins(runtime, call)];
+          const mounts = await listVisibleMounts(runtime, call);
+          const plugins = await describePlugins(runtime, call);
           const body = await serializeOpenApi(mounts, version, plugins);
           return { reply: { raw: { contentType: 'application/json', body } } };
         },

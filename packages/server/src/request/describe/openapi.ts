@@ -134,7 +134,8 @@ function mergeOperations(
   added: JsonObject,
   { operation }: DocumentedRoute,
 ): JsonObject | undefined {
-  const [before, more] = [getParameters(existing), getParameters(added)];
+  const before = getParameters(existing);
+  const more = getParameters(added);
   const isKnown = isListOperation(operation)
     ? before.some(({ name }) => name === operation)
     : !('x-vault-list' in existing);

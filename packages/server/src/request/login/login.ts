@@ -313,7 +313,8 @@ function chargeLoginQuota(
     quotas.find(({ role }) => role.toLowerCase() === token.loginRole.toLowerCase()) ??
     quotas.find(({ role }) => role === '');
   if (quota === undefined) return undefined;
-  const [mount, role] = [clusterMounts.token, quota.role.toLowerCase()];
+  const mount = clusterMounts.token;
+  const role = quota.role.toLowerCase();
   const key = loginCountKey(authMount.id, role);
   if (readCounter(runtime.state(mount).get(key)) >= quota.leasesMax)
     throw new LockstepError('rate-limited', `lease count quota "${quota.name}" exceeded`);

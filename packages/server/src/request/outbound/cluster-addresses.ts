@@ -25,7 +25,8 @@ export class ClusterAddresses {
       .listMembers()
       .flatMap((member) => [member.apiAddress, `tcp://${member.peerAddress}`, `tcp://${member.grpcAddress}`]);
     const names = new Set(urls.flatMap((url) => URL.parse(url)?.hostname.replace(/^\[(.*)\]$/, '$1') || []));
-    const [hosts, atMs] = [[...names].join(' '), performance.now()];
+    const hosts = [...names].join(' ');
+    const atMs = performance.now();
     if (this.#cached?.hosts !== hosts || atMs - this.#cached.atMs > clusterAddressesTtlMs)
       this.#cached = { hosts, atMs, addresses: this.#resolve([...names]) };
     return this.#cached.addresses;

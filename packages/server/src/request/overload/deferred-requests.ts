@@ -33,7 +33,8 @@ export class DeferredRequests {
   tryAdd(ordinaryKeys: readonly string[], timeoutMs: number, nowMs: number): Deferral | undefined {
     const hasToken = ordinaryKeys[0] !== unauthenticatedShare;
     const shareKeys = ['deferred', ...(hasToken ? ordinaryKeys.slice(0, -1) : ordinaryKeys)];
-    const [share, token] = [shareKeys.join(' '), ordinaryKeys.join(' ')];
+    const share = shareKeys.join(' ');
+    const token = ordinaryKeys.join(' ');
     const waiting = this.#byShare.get(share) ?? new Set();
     const oldestMs = waiting.values().next().value?.queuedMs ?? nowMs;
     const isTokenFull = hasToken && (this.#countsByToken.get(token) ?? 0) >= deferredRequestsPerTokenMax;

@@ -26,7 +26,8 @@ async function runTimers(): Promise<void> {
 
 function createNode(getDurationMs: (running: number) => number = () => 1_000, timeoutMs = 10_000) {
   const counts = { running: 0, late: 0 };
-  const [queue, started] = [new DeliveryQueue({ nowMs: () => nowMs, after }), new Map<string, number | undefined>()];
+  const queue = new DeliveryQueue({ nowMs: () => nowMs, after });
+  const started = new Map<string, number | undefined>();
   const send = (host: string, { running = false, tenant = 'root', signal = new AbortController().signal } = {}) => {
     const request: ApiRequest = {
       operation: 'write',
@@ -68,7 +69,8 @@ function createNode(getDurationMs: (running: number) => number = () => 1_000, ti
 
 test('starts 500 hosts with at most three requests each, and close to the shortest time', async () => {
   const { startHost } = createNode();
-  const [startMs, starts] = [nowMs, Array.from({ length: 500 }, (_, index) => startHost(`host-${index}`))];
+  const startMs = nowMs;
+  const starts = Array.from({ length: 500 }, (_, index) => startHost(`host-${index}`));
   await runTimers();
   const counts = await Promise.all(starts);
   expect(Math.max(...counts)).toBeLessThanOrEqual(3);
@@ -85,7 +87,8 @@ test('serves a running host and another tenant before a backlog of starts', asyn
 });
 
 test('starts new hosts while running hosts keep the queue occupied', async () => {
-  const [{ send, startHost }, endMs] = [createNode(), nowMs + 120_000];
+  const { send, startHost } = createNode();
+  const endMs = nowMs + 120_000;
   const poll = async (host: string): Promise<void> => {
     if ((await send(host, { running: true })).kind === 'shed') await advance(1_000);
     if (nowMs < endMs) await poll(host);
@@ -106,7 +109,8 @@ test('gives a host two places, however many tokens it has', async () => {
 });
 
 test('never starts the delivery of a host that has disconnected', async () => {
-  const [{ send, started, startFleet }, connection] = [createNode(), new AbortController()];
+  const { send, started, startFleet } = createNode();
+  const connection = new AbortController();
   const responses = [...startFleet(16), send('gone', { signal: connection.signal }), send('waiting')];
   connection.abort();
   await runTimers();
@@ -116,7 +120,8 @@ test('never starts the delivery of a host that has disconnected', async () => {
 
 test('starts no delivery that misses its deadline on a node that completes two a second', async () => {
   const { startHost, counts } = createNode((running) => 500 * running);
-  const [startMs, starts] = [nowMs, Array.from({ length: 100 }, (_, index) => startHost(`host-${index}`))];
+  const startMs = nowMs;
+  const starts = Array.from({ length: 100 }, (_, index) => startHost(`host-${index}`));
   await runTimers();
   expect((await Promise.all(starts)).reduce((sum, count) => sum + count)).toBeLessThan(250);
   expect(counts.late).toBe(0);
@@ -128,14 +133,16 @@ test.each([
   { hosts: 400, requestsMax: 2 },
 ])('starts $hosts hosts with long timeouts in at most $requestsMax requests each', async ({ hosts, requestsMax }) => {
   const { startHost, counts } = createNode((running) => 500 * running, 55_000);
-  const [startMs, starts] = [nowMs, Array.from({ length: hosts }, (_, index) => startHost(`host-${index}`))];
+  const startMs = nowMs;
+  const starts = Array.from({ length: hosts }, (_, index) => startHost(`host-${index}`));
   await runTimers();
   expect([Math.max(...(await Promise.all(starts))), counts.late]).toEqual([requestsMax, 0]);
   expect(nowMs - startMs).toBeLessThan(1.05 * 500 * hosts);
 });
 
 test('frees the places of a host as soon as it disconnects', async () => {
-  const [{ send, started, startFleet }, connection] = [createNode(), new AbortController()];
+  const { send, started, startFleet } = createNode();
+  const connection = new AbortController();
   const { signal } = connection;
   const responses = [...startFleet(16), send('restarted', { signal }), send('restarted', { signal })];
   connection.abort();
@@ -145,7 +152,8 @@ test('frees the places of a host as soon as it disconnects', async () => {
 });
 
 test("one host's refused requests do not delay the return of another", async () => {
-  const [{ send }, connections] = [createNode(), Array.from({ length: 1_028 }, () => new AbortController())];
+  const { send } = createNode();
+  const connections = Array.from({ length: 1_028 }, () => new AbortController());
   // Four deliveries run, and the others fill the queue.
   const backlog = connections.map(({ signal }, index) => send(`host-${index}`, { signal }));
   nowMs += 900;

@@ -68,7 +68,8 @@ export class DeliveryQueue {
       (one) => !queue.places.has(one),
     );
     if (place === undefined) return { kind: 'shed', retryAfterSeconds: shedRetryAfterSeconds };
-    const [queuedMs, timeoutMs] = [nowMs(), getRequestDeadline(request, 0)];
+    const queuedMs = nowMs();
+    const timeoutMs = getRequestDeadline(request, 0);
     const isStarting = request.data['running'] !== true;
     this.#tenants.set(tenant, queue);
     queue.places.add(place);

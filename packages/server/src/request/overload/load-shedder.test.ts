@@ -54,7 +54,8 @@ test('lets a limited number of requests wait on request, in order, and sheds the
     classify: ({ path }) => ({ kind: 'ordinary', isProtected: false, shareKeys: ['tenant', 'root', path] }),
     onRefused: ({ refusal }) => Promise.resolve(refusal),
   });
-  const [started, resumed] = [new Array<string>(), Promise.withResolvers<void>()];
+  const started = new Array<string>();
+  const resumed = Promise.withResolvers<void>();
   const handle = async ({ path, requestId }: ApiRequest): Promise<ApiResponse> => {
     started.push(path);
     await resumed.promise;

@@ -50,7 +50,8 @@ test('stays full for the duration of work that was refused at once', () => {
 
 test('continues after a proposal without an outcome, and never starts a removed one', () => {
   const { window, advance, started, create } = createFullWindow();
-  const [removed, kept] = [create('a', '1'), create('a', '2')];
+  const removed = create('a', '1');
+  const kept = create('a', '2');
   expect([window.add(removed), window.add(kept), window.remove(removed)]).toEqual([true, true, true]);
   advance(proposedWorkTimeoutMs);
   expect([started, window.remove(kept)]).toEqual([['a2'], false]);

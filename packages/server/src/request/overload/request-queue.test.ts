@@ -241,7 +241,9 @@ test('counts a combined request by its weight, in the window and among the share
       ['combined', 32],
       ['single', 1],
     ] as const) {
-      const start = (): void => void (started[client] += weight);
+      const start = (): void => {
+        started[client] += weight;
+      };
       queue.add({
         shareKeys: [client],
         weight,

@@ -56,14 +56,19 @@ export async function handleRequest(
   measured: RequestMeasurements = {},
 ): Promise<ApiResponse> {
   const deadline = getRequestDeadline(received, performance.now());
-  const [retrier, first] = [new ConflictRetrier(runtime.conflicts), {}];
+  const retrier = new ConflictRetrier(runtime.conflicts);
+  const first = {};
   let begun: BegunRequest | undefined;
   let progress: RequestProgressAtFailure | undefined;
   let admitted: AdmittedRequest | undefined;
   let subject: LoginRoleAndUser = {};
-  const noteLogin = (noted: LoginRoleAndUser): void => void (subject = { ...subject, ...noted });
+  const noteLogin = (noted: LoginRoleAndUser): void => {
+    subject = { ...subject, ...noted };
+  };
   let isApplied = false;
-  const noteApplied = (): void => void (isApplied = true);
+  const noteApplied = (): void => {
+    isApplied = true;
+  };
   try {
     for (let attempt = 1; ; attempt++) {
       const startMs = performance.now();

@@ -67,7 +67,8 @@ test.for<[string, Omit<MemberHealth, 'node'>[], number[], 'confirmed' | 'waiting
 
 test('a wait that joins an earlier one is not confirmed by the earlier index', async () => {
   const membership = buildMembership('east', [1, 2, 3]);
-  let [commit, match] = [LogIndex(10), LogIndex(10)];
+  let commit = LogIndex(10);
+  let match = LogIndex(10);
   const consensus: Pick<Consensus, 'status' | 'members'> = {
     status: () => Object({ membership, raft: { commit }, reports: new Map() }),
     members: (done) => {

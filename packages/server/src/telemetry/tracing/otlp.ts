@@ -5,7 +5,8 @@ import type { TracedRequest } from './request-trace.ts';
 // The JSON encoding of OTLP (opentelemetry-proto, trace/v1): ids are hexadecimal, enums are numbers, and 64-bit
 // integers are strings.
 
-const [kindInternal, kindServer] = [1, 2];
+const kindInternal = 1;
+const kindServer = 2;
 const statusError = 2;
 const sampledFlag = 1;
 

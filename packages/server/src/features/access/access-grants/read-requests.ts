@@ -35,7 +35,8 @@ export const isFinished = (request: AccessRequest): boolean => request.endedMs >
 export function formatRequest(party: Party, request: AccessRequest): ReportedAccessRequest {
   const { startedMs, endedMs, reviewerName } = request;
   const formatTime = (logTimeMs: number): string => new Date(logTimeMs - party.runtime.time.offsetMs).toISOString();
-  const [ifOpen, ifClosed] = [startedMs === 0 ? 'pending' : 'active', request.isDenied ? 'denied' : 'ended'] as const;
+  const ifOpen = startedMs === 0 ? 'pending' : 'active';
+  const ifClosed = request.isDenied ? 'denied' : 'ended';
   return {
     id: request.id,
     group: request.groupName,

@@ -38,7 +38,8 @@ export class RetirementCollector {
 
   /** Returns all retirements. It reads only the keys of those that an earlier call has returned. */
   async collect(): Promise<readonly PrincipalRetired[]> {
-    const [store, all] = [getStore(this.#runtime), this.#byPrincipal];
+    const store = getStore(this.#runtime);
+    const all = this.#byPrincipal;
     for await (const key of scanKeys(store, retirementExpiryPrefix)) {
       if (this.#seenKeys.has(key)) continue;
       this.#seenKeys.add(key);

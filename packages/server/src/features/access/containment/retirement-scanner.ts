@@ -41,10 +41,8 @@ export class RetirementScanner {
     const startMs = performance.now();
     await writeCarriedRetirements(runtime);
     const store = getStore(runtime);
-    const [pending, oldest] = [
-      startMs < this.#pausedUntilMs ? [] : await store.keys({ prefix: retiringPrefix, limit: 1 }),
-      await store.keys({ prefix: retirementExpiryPrefix, limit: recordsPerBatchMax }),
-    ];
+    const pending = startMs < this.#pausedUntilMs ? [] : await store.keys({ prefix: retiringPrefix, limit: 1 });
+    const oldest = await store.keys({ prefix: retirementExpiryPrefix, limit: recordsPerBatchMax });
     const isExpired = (nowMs: number) => (key: string) => {
       const { timeMs, principal } = parseRetirementKey(key);
       const stableMs = nowMs - sumTimeGaps(listTimeGaps(runtime.state(internalMountId), nowMs));

@@ -187,7 +187,8 @@ function listLogins(
   scope: Scope,
   { principals }: Containment,
 ): { readonly stored: readonly string[]; readonly external: readonly string[] } {
-  const [identities, routing] = [getScanState(runtime, scope.mounts.identity), getRoutingState(runtime, scope.mounts)];
+  const identities = getScanState(runtime, scope.mounts.identity);
+  const routing = getRoutingState(runtime, scope.mounts);
   const entity = readEntity(identities, parsePrincipal(principals[0] ?? '', 'entity')?.id ?? '');
   const stored: string[] = [];
   const external: string[] = [];

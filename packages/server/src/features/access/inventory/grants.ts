@@ -46,7 +46,9 @@ export interface RoleIndex {
 }
 
 export async function readRoleIndex({ runtime, requester, pace }: EdgeContext, scope: Scope): Promise<RoleIndex> {
-  const [all, byLogin, byPath] = [new Array<Grant>(), new Map<string, Grant>(), new Map<string, Grant>()];
+  const all = new Array<Grant>();
+  const byLogin = new Map<string, Grant>();
+  const byPath = new Map<string, Grant>();
   for await (const grant of iterateGrants(runtime, scope, requester)) {
     await pace();
     all.push(grant);

@@ -53,7 +53,8 @@ function moveRootQuotas(
   from: string,
   to: string,
 ): readonly ParentFact[] {
-  const [mount, prefix] = [clusterMounts.system, namespace.path + from];
+  const mount = clusterMounts.system;
+  const prefix = namespace.path + from;
   return (namespace.id === rootNamespace ? [] : readQuotas(runtime.state(mount)))
     .filter(({ path }) => path.startsWith(prefix))
     .map((quota) => ({ ...quota, path: namespace.path + to + quota.path.slice(prefix.length) }))
@@ -66,7 +67,8 @@ async function describeDependents(
   { id, path }: MountRecord,
   isDeleted: boolean,
 ): Promise<string | undefined> {
-  const [graph, scope] = [new AccessGraph(runtime, call), getCallScope(call)];
+  const graph = new AccessGraph(runtime, call);
+  const scope = getCallScope(call);
   const all = await listDependents(graph, scope, {
     isRemoved: ({ from, followsMount }) => (isDeleted ? findNodeMount(graph, from)?.id === id : followsMount === true),
     findFailure: ({ to }) =>

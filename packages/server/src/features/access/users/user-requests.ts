@@ -28,7 +28,8 @@ export interface UserRequests {
 
 /** @throws {LockstepError} `failed-precondition` if `auth/userpass` is not a built-in method with passwords. */
 export function openUser(runtime: Runtime, call: Call, name: string, author: Token | undefined): UserRequests {
-  const [scope, path] = [getCallScope(call), `auth/userpass/users/${name}`];
+  const scope = getCallScope(call);
+  const path = `auth/userpass/users/${name}`;
   const acl = author && resolvePermissions(runtime, author, scope)?.acl;
   if (acl === undefined) throw new LockstepError('denied', 'permission denied');
   const target = findTarget(runtime, scope, 'write', path);

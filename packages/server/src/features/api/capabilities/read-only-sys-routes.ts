@@ -80,7 +80,8 @@ async function countKeys(state: ReadableState, prefix: string, signal: AbortSign
 }
 
 function decodeToken(encoded: string, otp: string): string {
-  const [bytes, pad] = [Buffer.from(encoded, 'base64'), Buffer.from(otp)];
+  const bytes = Buffer.from(encoded, 'base64');
+  const pad = Buffer.from(otp);
   if (bytes.length === 0) throw fieldError('encoded_token', 'must be base64 and not empty');
   if (bytes.length !== pad.length) throw fieldError('otp', `must be ${bytes.length} characters long, like the token`);
   return Buffer.from(bytes.map((byte, at) => byte ^ pad.readUInt8(at))).toString();

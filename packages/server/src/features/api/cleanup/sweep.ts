@@ -76,7 +76,8 @@ export async function sweepExpiredRecords(
   const round = { runtime, cursor, range: { nowMs: now, createdFromMs }, context, onRemoved };
   const prepared = steps.map(([job, prepare]) => ({ job, commit: prepare(round) }));
   await Promise.allSettled(prepared.map(({ commit }) => commit));
-  let [keys, isMore] = [0, false];
+  let keys = 0;
+  let isMore = false;
   for (const { job, commit } of prepared) {
     const swept = await runtime.jobFailures.attempt(job, async () => await (await commit)());
     keys += swept?.keys ?? 0;

@@ -28,7 +28,8 @@ export async function buildTokenStoreFacts(
   const mount = clusterMounts.token;
   const state = runtime.state(mount);
   const keys = await state.keys({ prefix: namespaceTokenKeysPrefix(namespace), limit });
-  const [roles, holders] = [rolePrefix(namespace), tokensWithDependentsPrefix(namespace)];
+  const roles = rolePrefix(namespace);
+  const holders = tokensWithDependentsPrefix(namespace);
   const toFact = (key: string): TokenFact => {
     if (key.startsWith(roles)) return { type: 'roleRemoved', name: key.slice(roles.length), namespace };
     if (key.startsWith(holders))

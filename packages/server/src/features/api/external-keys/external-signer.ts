@@ -63,7 +63,8 @@ export class ExternalSigner {
       mount,
     );
     const use = { namespace, config, signal: AbortSignal.any([signal, AbortSignal.timeout(signTimeoutMs)]) };
-    const [id, log] = [`${namespace}/${reference}`, this.#options.log.named('core')];
+    const id = `${namespace}/${reference}`;
+    const log = this.#options.log.named('core');
     try {
       const signature = await this.#sign(use, { ...key, publicKey }, message, scheme);
       if (this.#failingKeys.delete(id)) log.info('external-key-recovered', { namespace, key: reference });

@@ -106,7 +106,8 @@ function buildBatch(
   let bytes = 0;
   for (const [index, stateKey] of keys.entries()) {
     if (index === stagedEntriesPerRequestMax || bytes > takeOverBatchBytesMax) return { facts, isLast: false };
-    const [key, value] = [stateKey.slice(stagedPrefix.length), runtime.state(id).get(stateKey)];
+    const key = stateKey.slice(stagedPrefix.length);
+    const value = runtime.state(id).get(stateKey);
     if (value === undefined) continue;
     bytes += 3 * key.length + value.length;
     const converted = convertEntry(call, mount, key, value);

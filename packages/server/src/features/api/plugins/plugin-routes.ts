@@ -222,7 +222,8 @@ async function deregister(
   fields: FieldValues<typeof pluginFields>,
 ): Promise<Decision<SystemFact>> {
   const { name } = fields;
-  const [engineClass, version] = [getEngineClass(requireType(fields.type)), canonicalizeVersion(fields.version)];
+  const engineClass = getEngineClass(requireType(fields.type));
+  const version = canonicalizeVersion(fields.version);
   const removed = { name, version, engineClass };
   const versions = readPlugins(call.state)
     .filter(({ registered }) => registered.engineClass === engineClass && registered.name === name)

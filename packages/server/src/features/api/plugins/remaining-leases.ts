@@ -30,7 +30,8 @@ function findLeasingMount(runtime: StateReader, plugin: PluginId): string | unde
 
 async function findLeasingDatabase(runtime: StateReader, plugin: PluginId): Promise<string | undefined> {
   for await (const { mounts, path: prefix } of scanScopes(runtime, rootScope)) {
-    const [system, leases] = [getScanState(runtime, mounts.system), getScanState(runtime, mounts.lease)];
+    const system = getScanState(runtime, mounts.system);
+    const leases = getScanState(runtime, mounts.lease);
     for (const { id, path } of countLeases(leases) > 0 ? readMountTable(system).all : []) {
       const mount = findMountById(system, id);
       const hasLeases = mount && findEngine(mount)?.inventory?.hasPluginLeases;

@@ -19,7 +19,8 @@ it('holds only the deletion of a WAL entry, and only during a request', () => {
 
 it('makes the requests in flight wait for each other, but not for a later one', async () => {
   const { hold, deleted } = createHold();
-  const [first, second] = [hold.begin(), hold.begin()];
+  const first = hold.begin();
+  const second = hold.begin();
   hold.hold('wal/a');
   hold.begin();
   const released = first.release();
@@ -31,7 +32,8 @@ it('makes the requests in flight wait for each other, but not for a later one', 
 
 it('keeps the entry if a request is abandoned, and fails the others that may have deleted it', async () => {
   const { hold, deleted } = createHold();
-  const [first, second] = [hold.begin(), hold.begin()];
+  const first = hold.begin();
+  const second = hold.begin();
   hold.hold('wal/a');
   const released = first.release();
   second.abandon();
@@ -41,7 +43,9 @@ it('keeps the entry if a request is abandoned, and fails the others that may hav
 
 it('stops waiting for a request that hangs, but not for one whose lease is being recorded', async () => {
   const { hold, deleted } = createHold(0);
-  const [finished, recording] = [hold.begin(), hold.begin(), hold.begin()];
+  const finished = hold.begin();
+  const recording = hold.begin();
+  hold.begin();
   hold.hold('wal/a');
   recording.markAnswered();
   const released = finished.release();

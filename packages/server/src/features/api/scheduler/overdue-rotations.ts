@@ -99,13 +99,15 @@ async function* examineMounts(runtime: MountRouter, scope: Scope, start: readonl
     if (from === '') yield { position: [namespace, id] };
     const mount = findEngineForScheduledJob(runtime, id);
     if (mount === undefined) continue;
-    const [state, rules] = [runtime.state(mount.view.id), mount.engine.timers ?? []];
+    const state = runtime.state(mount.view.id);
+    const rules = mount.engine.timers ?? [];
     const firstRule = rules.findIndex(({ prefix }) => from.startsWith(prefix));
     for (const { prefix, findDueMs, rotationPath } of rules.slice(Math.max(0, firstRule))) {
       if (findDueMs === undefined || rotationPath === undefined) continue;
       for await (const key of scanKeys(state, prefix, from.startsWith(prefix) ? from : prefix)) {
         const name = key.slice(prefix.length);
-        const [path, dueMs = Infinity] = [scope.path + mount.view.path + rotationPath + name, findDueMs(state, name)];
+        const path = scope.path + mount.view.path + rotationPath + name;
+        const dueMs = findDueMs(state, name) ?? Infinity;
         yield { position: [namespace, id, key], rotation: { path, dueMs, job: { mount: id, key } } };
       }
     }

@@ -278,7 +278,10 @@ export class ScheduledJobWorker implements LeaderTask {
     const runtime = this.#runtime;
     const { mount } = due;
     const { lease, leaseUnchanged, completion } = this.#readEndedLease(due, context.now);
-    if (lease === undefined) return void (await this.#recordIf(leaseUnchanged, completion, context));
+    if (lease === undefined) {
+      await this.#recordIf(leaseUnchanged, completion, context);
+      return;
+    }
     if (!mayEndLease(runtime, lease)) return;
     const isExternal =
       findMountedEngine(runtime.state(getSiblingMounts(mount).system), lease.mount)?.engine.revoke !== undefined;

@@ -8,7 +8,8 @@ const parent = createQuota('parent', 5);
 
 test('limits large timers to the rate, and starves none of them', () => {
   const quotas = new TimerQuotas();
-  const [bytes, seconds] = [250_000, 8 * 3_600];
+  const bytes = 250_000;
+  const seconds = 8 * 3_600;
   const timers = Array.from({ length: 64 }, () => ({ dueMs: 0, runs: 0 }));
   for (let nowMs = 0; nowMs < seconds * 1_000; nowMs += 1_000)
     for (const timer of timers.filter(({ dueMs }) => dueMs <= nowMs)) {

@@ -80,7 +80,8 @@ export function registerPauseGauge(
 }
 
 function listWorkIndexes(runtime: GaugeDependencies['runtime']): readonly WorkIndex[] {
-  const [jobs, tokens] = [runtime.state(internalMountId), runtime.state(clusterMounts.token)];
+  const jobs = runtime.state(internalMountId);
+  const tokens = runtime.state(clusterMounts.token);
   const rewoundMs = readTotalRewoundMs(jobs);
   return [
     {

@@ -70,7 +70,8 @@ export function createAuditQueryRoute(search: ClusterAuditSearch, resolvePath: A
     isNamespaced: true,
     fields,
     handle: async (call, input) => {
-      const [node, device] = [emptyToUndefined(input.node), emptyToUndefined(input.device)];
+      const node = emptyToUndefined(input.node);
+      const device = emptyToUndefined(input.device);
       const query = buildQuery(call, input);
       const apiPath = query.path && resolvePath(call, query.namespace ?? '', query.path);
       const { path } = query;
@@ -115,7 +116,8 @@ type Query = AuditFileSearchParams['query'];
 
 function buildQuery(call: Call, input: FieldValues<typeof fields>): Query {
   const { operation, outcome, since, until, limit } = input;
-  const [spiffeId, host] = [emptyToUndefined(input.spiffe_id), emptyToUndefined(input.host)];
+  const spiffeId = emptyToUndefined(input.spiffe_id);
+  const host = emptyToUndefined(input.host);
   return {
     role: emptyToUndefined(input.role),
     user: emptyToUndefined(input.user),

@@ -69,7 +69,9 @@ function defineRekeyRoutes(
   prefix: string,
   run: (node: SealManagementDependencies, step: KeyCeremonyStep) => Promise<NodeReply>,
 ): readonly NodeRoute<SealManagementDependencies>[] {
-  const [init, update, verify] = [`${prefix}/init`, `${prefix}/update`, `${prefix}/verify`];
+  const init = `${prefix}/init`;
+  const update = `${prefix}/update`;
+  const verify = `${prefix}/verify`;
   // Any share may complete the rekey. A standby that missed it would accept only the old shares.
   const submit = async (
     node: SealManagementDependencies,

@@ -97,10 +97,8 @@ function selectTarget(guarded: WrappedRootKey, current: string): WrappedRootKey 
 async function advanceRewrap(node: Node, query: KeyQuery, name: string, signal: AbortSignal): Promise<void> {
   const { configuration, autoSeals, barrier } = node.sealController;
   const own = await checkSealKey({ configuration, autoSeals }, name);
-  const [seal, guarded] = [
-    autoSeals.find((one) => one.name === name),
-    configuration?.seals.find((one) => one.name === name),
-  ];
+  const seal = autoSeals.find((one) => one.name === name);
+  const guarded = configuration?.seals.find((one) => one.name === name);
   if (!configuration || !seal || !guarded || own?.error !== '' || own.stored.join() === own.current) return;
   // If another seal has unsealed the node, this one may point to the wrong service, which must not get the root key.
   if (!hasUnwrappedRootKey(seal) && (await testSeals({ configuration, autoSeals }, [name])) !== '') return;

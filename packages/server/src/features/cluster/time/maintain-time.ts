@@ -53,7 +53,8 @@ async function wakeTimers(
   { key, from, flag, rollbackId }: TimerSearch,
   deadline: number,
 ): Promise<number> {
-  const [mount, prefix] = [internalMountId, jobRunTimeStoragePrefix];
+  const mount = internalMountId;
+  const prefix = jobRunTimeStoragePrefix;
   const state = runtime.state(mount);
   const expects = [{ kind: 'unchanged', mount, key, version: state.version(key) }] as const;
   const keys = await state.keys({ prefix, from, limit: timersExaminedPerRoundMax });

@@ -62,7 +62,8 @@ export function defineClockSurvey(
 
 function findConfirmedLeadMs(clocks: ClockSurvey['clocks'], voterCount: number): number | undefined {
   const leads = clocks.map(({ leadMs }) => leadMs).sort((a, b) => a - b);
-  const [atMostMs, atLeastMs] = [leads[voterCount >> 1], leads.toReversed()[voterCount >> 1]];
+  const atMostMs = leads[voterCount >> 1];
+  const atLeastMs = leads.toReversed()[voterCount >> 1];
   if (atMostMs === undefined || atLeastMs === undefined) return undefined;
   return atLeastMs > 0 ? atLeastMs : Math.min(atMostMs, 0);
 }

@@ -41,7 +41,9 @@ export function implyLogin(context: DeliveryContext, service: string): ImpliedLo
   const svid = runtime.trackReads(mint.reads, () => mint.engine.describeSvid?.(mint.call, mint.fields as never));
   const request = buildRequest(context, 'write', describeLogin(service));
   const admitted = admitWrite(context, request);
-  const [{ call, engine, storedPath: path }, role, reads] = [admitted, getServiceRoleName(service), new ReadSet()];
+  const { call, engine, storedPath: path } = admitted;
+  const role = getServiceRoleName(service);
+  const reads = new ReadSet();
   const takeExpects = (): AdmittedRequest['expects'] =>
     [mint.reads, admitted.reads, reads].flatMap((one) => one.take<never>([]));
   try {

@@ -66,7 +66,8 @@ export async function readService(context: DeliveryContext, query: ServiceQuery)
     if (implied.kind === 'needs-entity')
       return { kind: 'needs-entity', storeEntity: () => storeEntity(context, name, implied) };
     const reader = new ServiceReader(context, implied.login, held);
-    const [definition, assignment] = [reader.readDefinition(service), getAssignment(rollout)];
+    const definition = reader.readDefinition(service);
+    const assignment = getAssignment(rollout);
     const { wanted, databasePaths, hasOtherNeeds } = listSecrets(context, record, rollout);
     const secrets = await mapYielding(wanted, (secret) => reader.readSecret(secret));
     const bytes = reader.bytes + record.deliveryJson.length;

@@ -68,7 +68,8 @@ export function createHostRoutes(runtime: Runtime, deps: HostRouteDependencies):
         summary: 'Create a host, and return its login in a single-use token',
         fields: hostFields,
         handle: async (call, fields) => {
-          const [group, name] = [requireName('group', fields.group), requireHostName(fields.name)];
+          const group = requireName('group', fields.group);
+          const name = requireHostName(fields.name);
           const members = listInvitationMembers(deps.consensus);
           return await inviteHost(runtime, call, { group, name, members, requests: deps.openGroup(call, group) });
         },

@@ -8,7 +8,8 @@ const declare = (identity: ServiceIdentity | undefined, definition: object = {})
 });
 
 test('a service of 0.1.0-rc.1 keeps both credentials until its definition has identity', () => {
-  const [earlier, asking] = [declare(undefined), declare(['svid'], { identity: ['svid'] })];
+  const earlier = declare(undefined);
+  const asking = declare(['svid'], { identity: ['svid'] });
   expect(keepEarlierIdentity(declare([]), earlier)).toStrictEqual(earlier.delivery);
   expect(keepEarlierIdentity(asking, earlier)).toEqual(asking.delivery);
   for (const before of [undefined, asking])

@@ -27,7 +27,8 @@ export async function reconcileObjects(
   const obsolete = owned.filter((old) => !references.some((reference) => isSameObject(reference, old)));
   await deleteObjects(requests, obsolete);
   for (const object of objects) {
-    const [stored, old] = [await requests.read(object.path), findOwned(requests, object, owned)];
+    const stored = await requests.read(object.path);
+    const old = findOwned(requests, object, owned);
     if (stored !== undefined && old === undefined)
       throw refuse(object, `needs to create ${object.path}, which already exists; delete it, or choose another name`);
     if (stored !== undefined && listEditedFields(object, stored).length === 0) continue;

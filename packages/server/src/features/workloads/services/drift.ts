@@ -139,7 +139,8 @@ function findRoleDrift(
   const violation = findNameViolation(requests.runtime, requests.scope, need);
   if (violation !== undefined) return report(new ServiceError(service.name, need.keyPath, violation).message);
   const path = getNamedRolePath(need);
-  const [named, copy] = [environment.readObject(path), readCopy(requests, service, need)];
+  const named = environment.readObject(path);
+  const copy = readCopy(requests, service, need);
   if (named === undefined || copy === undefined) return [];
   const fields = listEditedFields({ kind: 'pki-role', data: narrowPkiRole(named, need) }, copy);
   return fields.length === 0 ? [] : report(`${path} has changed in ${fields.join(', ')} since the service copied it`);

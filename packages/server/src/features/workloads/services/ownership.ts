@@ -56,7 +56,8 @@ export function requireAllowedOwner(
   currentOwner: string | undefined,
 ): void {
   if (call.caller?.hasSudo === true) return;
-  const [scope, path] = [getCallScope(call), getServicePath(name)];
+  const scope = getCallScope(call);
+  const path = getServicePath(name);
   const refuse = (rule: string): never => {
     throw new ServiceError(name, ['owner'], rule, 'denied');
   };

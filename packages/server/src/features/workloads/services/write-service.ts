@@ -76,7 +76,8 @@ export async function writeService(
       'failed-precondition',
     );
   if (before === undefined) expectBelow(call.state, serviceCountKey, servicesPerNamespaceMax);
-  const [groups, oldGroups] = [listPlaceGroups(definition.runs_on), listPlaceGroups(before?.definition.runs_on)];
+  const groups = listPlaceGroups(definition.runs_on);
+  const oldGroups = listPlaceGroups(before?.definition.runs_on);
   // Each group can need a retirement of its own.
   if (before === undefined || (groups.length > 1 && groups.some((group) => !oldGroups.includes(group))))
     requireRoomToRetire(runtime, call, { kind: 'owner', name: definition.owner });
@@ -214,7 +215,8 @@ function buildRecord(
   before: StoredService | undefined,
 ): Omit<ServiceRecord, 'derived'> {
   const { name, definition } = service;
-  const [definitionJson, deliveryJson] = [JSON.stringify(definition), JSON.stringify(delivery)];
+  const definitionJson = JSON.stringify(definition);
+  const deliveryJson = JSON.stringify(delivery);
   const loginMount = findMountByPath(runtime.state(scope.mounts.system), getLoginMount(definition.runs_on))?.view.id;
   assert(loginMount !== undefined, 'the expansion checks the auth method');
   const lastVersion =

@@ -28,7 +28,8 @@ export function canonicalizeRequestTarget(request: Requested, mountPath: string,
   );
   if (Object.keys(parameters).every((name) => fields[name]?.canonical === undefined))
     return { path: policyPath(request), storedPath: request.path, equivalentPaths, fields, pathParameters: parameters };
-  const [pathParameters, canonical] = [{ ...parameters }, { ...parameters }];
+  const pathParameters = { ...parameters };
+  const canonical = { ...parameters };
   for (const [name, value] of Object.entries(parameters)) {
     const form = fields[name]?.canonical?.(value) ?? value;
     canonical[name] = form;

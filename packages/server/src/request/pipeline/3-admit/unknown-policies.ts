@@ -18,7 +18,8 @@ export function findUnknownPolicyWarning(
   if (route.operation === 'read' || acl === undefined) return undefined;
   const named = new Set<string>();
   for (const field of Object.keys(route.fields)) {
-    const [grants, value] = [route.fields[field]?.grantsPolicies, fields[field]];
+    const grants = route.fields[field]?.grantsPolicies;
+    const value = fields[field];
     if (grants === 'names' || grants === 'choices') for (const name of listPolicyNames(value)) named.add(name);
   }
   // A JWT role's template is not a policy name.

@@ -23,7 +23,8 @@ export async function listDependents(
 ): Promise<readonly Dependent[]> {
   const found = new Map<string, Dependent>();
   const add = ({ from, to, condition }: AccessEdge, failure: Failure): void => {
-    const [key, isCertain] = [getNodeKey(from), failure.is_certain && condition === undefined];
+    const key = getNodeKey(from);
+    const isCertain = failure.is_certain && condition === undefined;
     const known = found.get(key);
     if (known === undefined || (isCertain && !known.is_certain))
       found.set(key, { ...describeNode(from), needs: to.name, ...failure, is_certain: isCertain });

@@ -25,7 +25,8 @@ export const mountEdges: EdgeSupplier = {
 
 function resolveReference(scope: Scope, source: string, target: string): readonly AccessEdge[] {
   if (!target.includes('://')) return [buildPathDependency(scope, source, target)];
-  const [prefix, path] = [`/v1/${scope.path}`, URL.parse(target)?.pathname ?? ''];
+  const prefix = `/v1/${scope.path}`;
+  const path = URL.parse(target)?.pathname ?? '';
   if (!path.startsWith(prefix)) return [];
   return [
     { ...buildPathDependency(scope, source, path.slice(prefix.length)), condition: 'the URL leads to this cluster' },

@@ -81,7 +81,8 @@ function describeConstraints(access: Access, target: AclRequestPath, capability:
 }
 
 function findFolderLoss(folder: string, capability: Capability, before: Access, after: Access): Loss | undefined {
-  const [had, has] = [describeRulesBelow(before, folder, capability), describeRulesBelow(after, folder, capability)];
+  const had = describeRulesBelow(before, folder, capability);
+  const has = describeRulesBelow(after, folder, capability);
   const grants = (rule: Rule): boolean => rule.capabilities.has(capability);
   const hasLostGrant = [...had].some(([text, rule]) => grants(rule) && !has.has(text));
   const hasNewRestriction = [...has].some(

@@ -66,7 +66,8 @@ export function formatUse(context: ReportContext, use: Use): ReportedUse {
 function formatCaller(context: ReportContext, caller: Caller): ReportedCaller {
   const { runtime } = context;
   const { scope, entityId, loginMount } = caller;
-  const [entity, role] = [referToEntity(context, scope, entityId), referToRole(context, scope, caller.role)];
+  const entity = referToEntity(context, scope, entityId);
+  const role = referToRole(context, scope, caller.role);
   const logins = listLogins(context, scope, readEntity(runtime.state(scope.mounts.identity), entityId));
   const entityName = entity?.name === entityId ? undefined : (entity?.login_name ?? entity?.name);
   // The hosts of a group share its login name.

@@ -186,14 +186,13 @@ async function addIdentities(context: ReportContext, scope: Scope, add: (candida
     const key = `${entityId} ${role?.path} ${policies.join()}`;
     if (entityId === '' || role === undefined || seen.has(key)) return;
     seen.add(key);
-    const [subject, node] = [{ scope, entityId, policies }, { kind: 'entity', scope, name: entityId } as const];
+    const subject = { scope, entityId, policies };
+    const node = { kind: 'entity', scope, name: entityId } as const;
     add({ subject, role, node, conditions: ['login'], baseline: { scope, entityId, policies: [] } });
   };
   for await (const entity of iterateEntities(context, scope)) {
-    const [subject, node] = [
-      { scope, entityId: entity.id, policies: [] },
-      { kind: 'entity', scope, name: entity.id } as const,
-    ];
+    const subject = { scope, entityId: entity.id, policies: [] };
+    const node = { kind: 'entity', scope, name: entity.id } as const;
     add({ subject, node, conditions: [] });
     const accessGrants = listAccessGrants(context.runtime, scope.id, entity, context.call.now);
     if (accessGrants.length > 0)

@@ -102,7 +102,8 @@ function createStage({ plan, acls }: Pick<Stage, 'plan' | 'acls'>, step: number)
 
 /** Returns the index of the change that causes an outcome, by binary search. */
 async function findCause(context: ReportContext, last: Stage, { use, hasTokens, outcome }: Finding): Promise<number> {
-  let [low, high] = [0, last.step];
+  let low = 0;
+  let high = last.step;
   while (low < high) {
     await context.pace();
     const middle = (low + high) >> 1;
@@ -129,7 +130,8 @@ async function extendToChildTokens(context: ReportContext, { logins, roleChanges
   for await (const caller of iterateCallers(context, await listRelatives(context, context.scope))) {
     const { entityId, loginMount } = caller;
     for (const key of entityId === '' || loginMount === '' ? [] : listLoginKeys(caller)) {
-      const [effect, changes] = [logins.get(key), roleChanges.get(key)];
+      const effect = logins.get(key);
+      const changes = roleChanges.get(key);
       if (effect !== undefined) logins.set(entityId, { ...effect, isCertain: false });
       if (changes !== undefined)
         roleChanges.set(entityId, [...new Set([...(roleChanges.get(entityId) ?? []), ...changes])]);
@@ -193,7 +195,8 @@ function readPermissionInputs(context: ReportContext, stage: Stage, subject: Sub
  * changed, its old policies matter only until those tokens expire.
  */
 function createTokenTest(context: ReportContext): (caller: Caller) => Promise<boolean> {
-  const [scanned, live] = [new Set<string>(), new Set<string>()];
+  const scanned = new Set<string>();
+  const live = new Set<string>();
   const isStale = (one: Subject & Login): boolean => one.isRoleDeleted || listVariants(one).length > 1;
   const identify = (one: Subject & Login): string => [one.loginMount, one.entityId, ...one.policies].join();
   return async (caller) => {
@@ -217,7 +220,8 @@ function createJudge(
   hasTokens: boolean,
 ): (use: Use) => Verdict | undefined {
   const compare = (before: Subject, after: Subject): ((use: Use) => Loss | undefined) => {
-    const [had, has] = [cacheAccess(context.current, before), cacheAccess(stage, after)];
+    const had = cacheAccess(context.current, before);
+    const has = cacheAccess(stage, after);
     return (use) => findLoss(context, use, had(use), has(use));
   };
   const current = { ...caller, policies: caller.nextPolicies ?? caller.policies };
@@ -337,7 +341,8 @@ function listNextSubjects(context: ReportContext, stage: Stage, caller: Caller):
 /** Returns the entity of a caller's next login. The ID is empty if its alias is deleted, because a new entity has no policies. */
 function findNextEntityId(context: ReportContext, stage: Stage, { scope, entityId, loginMount }: Caller): string {
   if (!stage.plan.overlay.hasWrites(scope.mounts.identity)) return entityId;
-  const [before, after] = [context.runtime.state(scope.mounts.identity), stage.state(scope.mounts.identity)];
+  const before = context.runtime.state(scope.mounts.identity);
+  const after = stage.state(scope.mounts.identity);
   const login = listLogins(context, scope, readEntity(before, entityId)).find(({ mountId }) => mountId === loginMount);
   return login === undefined ? entityId : (findAliasByName(after, login.alias)?.ownerId ?? '');
 }

@@ -62,7 +62,8 @@ async function findLostHosts(
   judge: DependencyJudge,
   group: AccessNode,
 ): Promise<Failure | undefined> {
-  const [{ graph }, { scope }] = [context, group];
+  const { graph } = context;
+  const { scope } = group;
   if (removedHosts.size + scopes.size === 0) return undefined;
   const edges = await graph.listEdges('from', group, ['depends-on']);
   const requests = edges.filter(({ capability }) => capability !== undefined);

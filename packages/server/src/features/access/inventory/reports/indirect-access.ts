@@ -42,7 +42,8 @@ export async function findIndirectAccess(
   scope: Scope,
   direct: readonly DirectGrant[],
 ): Promise<Pick<PathReport, 'indirect' | 'administrators' | 'indirect_notes'>> {
-  const [listed, administering]: [ListedCapabilities, ListedCapabilities] = [new Map(), new Map()];
+  const listed: ListedCapabilities = new Map();
+  const administering: ListedCapabilities = new Map();
   const administrators = new PageCollector<IndirectGrant>(report.range);
   const indirect = new PageCollector<IndirectGrant>(
     report.range,

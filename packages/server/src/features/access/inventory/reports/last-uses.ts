@@ -30,7 +30,8 @@ export interface LastUses {
 export async function collectLastUses(context: ReportContext, scopes: readonly Scope[]): Promise<LastUses> {
   const { call } = context;
   const found: LastUses = { certain: new Map(), possible: new Set(), held: new Set(), needed: new Set() };
-  const [listKeys, marked] = [createUseKeyLister(context.runtime), new Set<string>()];
+  const listKeys = createUseKeyLister(context.runtime);
+  const marked = new Set<string>();
   for await (const caller of iterateCallers(context, await listRelatives(context, context.scope)))
     await addCaller(context, found, caller, { keys: await listKeys(caller), marked });
   for (const scope of scopes) {
@@ -101,7 +102,8 @@ async function addCaller(
   const variants = listVariants(caller).map((subject) => cacheAccess(context.current, subject));
   // The namespaces in which each of the caller's policies already has a use in the period.
   const settled = new Set<string>();
-  let [lastMs, runsPlan] = [0, false];
+  let lastMs = 0;
+  let runsPlan = false;
   // The uses without a mount come first, because they identify a plan.
   for (const key of keys.toSorted((a, b) => Number(b.includes('//')) - Number(a.includes('//')))) {
     const shared = key.slice(0, -caller.id.length);

@@ -59,7 +59,8 @@ async function completeRule(
     if (accessor === undefined || identity.forDenyRules !== undefined) return false;
     return accessors.length === 0 || (field === 'metadata' && accessors.includes(accessor));
   };
-  const [next, names] = [{ ...identity, groups }, attributes.values()];
+  const next = { ...identity, groups };
+  const names = attributes.values();
   const parts = rule.template.map((part) => {
     const isOpen = typeof part !== 'string' && isChosen(names.next().value ?? '') && part(next) === undefined;
     return isOpen ? chosenValue : part;

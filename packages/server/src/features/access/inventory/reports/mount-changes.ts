@@ -18,7 +18,8 @@ export const unknownAcmeClients = 'the requests of ACME clients are not recorded
 
 /** Adds the effect of a change to a whole mount or namespace. A write to an existing mount tunes it, as in a cluster file. */
 export async function addMountChange(context: ReportContext, plan: Plan, change: RoutedChange): Promise<void> {
-  const [{ runtime }, { scope, operation, index, match }] = [context, change];
+  const { runtime } = context;
+  const { scope, operation, index, match } = change;
   const folder = getChangedFolder(change);
   const child = descendByPath(runtime, scope, folder);
   const mount = resolveMount(runtime, scope, 'read', folder);

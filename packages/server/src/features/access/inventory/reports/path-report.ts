@@ -41,7 +41,8 @@ export async function reportPath(context: ReportContext, located: LocatedPath): 
   const { runtime } = context;
   const { shortPath } = resolveKvPath(runtime, scope, path);
   await addNotes(context, located, shortPath);
-  const [did, outdated] = [new UseCollector(context), new UseCollector(context)];
+  const did = new UseCollector(context);
+  const outdated = new UseCollector(context);
   const readers = new Map<string, Use>();
   const writers = new Set<string>();
   // The author of a patch knows the whole secret only if it has read the previous version.

@@ -82,7 +82,8 @@ async function addMove(context: ReportContext, plan: Plan, change: Change): Prom
   const { secret, apiPath } = resolveKvPath(context.runtime, scope, path);
   if (secret === undefined || apiPath === path || !('to' in fields) || !path.startsWith(`${secret.mount.path}move/`))
     return false;
-  const [{ mount, catalog }, source] = [secret, secret.name.slice('move/'.length)];
+  const { mount, catalog } = secret;
+  const source = secret.name.slice('move/'.length);
   const isFolder = parseBoolean('recursive', fields['recursive'] ?? false);
   const toRemoval = (name: string): Change => ({
     ...change,
@@ -273,8 +274,10 @@ async function addLoginChange(context: ReportContext, plan: Plan, change: Routed
       policies = parseNames(name, fields);
     else if (!harmlessField.test(name)) note(false, `${name} changes, and what a login presents is not recorded`);
   }
-  const [had, has] = [listRolePolicies(before), listRolePolicies({ policies, addsDefault })];
-  const [added, removed] = [has.filter((name) => !had.includes(name)), had.filter((name) => !has.includes(name))];
+  const had = listRolePolicies(before);
+  const has = listRolePolicies({ policies, addsDefault });
+  const added = has.filter((name) => !had.includes(name));
+  const removed = had.filter((name) => !has.includes(name));
   if (added.some((name) => name.includes('{{'))) note(false, 'its policies depend on claims, which are not recorded');
   plan.roles.set(getRoleKey(scope, path), { policies, addsDefault });
   plan.roleChanges.set(key, [...(plan.roleChanges.get(key) ?? []), { change: index, added, removed }]);

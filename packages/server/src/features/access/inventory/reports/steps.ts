@@ -70,7 +70,8 @@ function listCredentialRequests({ inventory, mount, name, data }: Grant): readon
 }
 
 async function listServiceSteps(context: ReportContext, service: AccessNode): Promise<readonly UntargetedStep[]> {
-  const [{ runtime, graph }, { scope, name }] = [context, service];
+  const { runtime, graph } = context;
+  const { scope, name } = service;
   const record = readServiceRecord(runtime.state(scope.mounts.service), name);
   if (record === undefined) return [];
   const steps: UntargetedStep[] = [];

@@ -172,7 +172,8 @@ async function allowsRecordedUses(context: ReportContext, name: string, proposal
   }
   for await (const { subjects, uses } of iteratePolicyCallers(context, context.scope, name))
     for (const subject of subjects) {
-      const [before, after] = [cacheAccess(context.current, subject), cacheAccess(proposed, subject)];
+      const before = cacheAccess(context.current, subject);
+      const after = cacheAccess(proposed, subject);
       for (const use of uses) {
         await context.pace();
         if (findLoss(context, use, before(use), after(use)) !== undefined) return false;

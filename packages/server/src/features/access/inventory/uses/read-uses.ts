@@ -117,7 +117,8 @@ export function createUseKeyLister(runtime: Runtime): (caller: Pick<UseCaller, '
       if (at < page.length || isLastPage) return found;
       const from = `${prefix}${found.at(-1) ?? ''}\0`;
       page = await getUsesState(runtime).keys({ prefix: callerIndexRoot, from, limit: readAheadKeys });
-      [at, isLastPage] = [0, page.length < readAheadKeys];
+      at = 0;
+      isLastPage = page.length < readAheadKeys;
     }
   };
 }

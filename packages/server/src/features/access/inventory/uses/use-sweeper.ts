@@ -143,11 +143,9 @@ function isLoginWithDeletedSecretId(runtime: LogWriter, key: string, stableMs: n
 /** Returns the recorded login at a key without the accessor of its secret ID. */
 function omitAccessor(runtime: LogWriter, key: string): readonly CallerUses[] {
   const state = getUsesState(runtime);
-  const [stored, use, owner] = [
-    readStoredUse(state, key),
-    readUse(runtime, key),
-    readStoredCaller(state, parseCallerId(key)),
-  ];
+  const stored = readStoredUse(state, key);
+  const use = readUse(runtime, key);
+  const owner = readStoredCaller(state, parseCallerId(key));
   if (stored === undefined || use === undefined || owner === undefined) return [];
   return [{ caller: use.caller, tenant: owner.tenant, uses: [{ ...stored, lastMs: use.lastMs, detail: '' }] }];
 }

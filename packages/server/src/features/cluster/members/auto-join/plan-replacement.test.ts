@@ -22,7 +22,9 @@ const defaults = {
 /** Plans the replacement of node 3, with node 1 as the leader. */
 function findBlocker(changes: Partial<typeof defaults>): string | undefined {
   const spec = { ...defaults, ...changes };
-  const [voters, learners, index] = [spec.voters.map(NodeId), spec.learners.map(NodeId), LogIndex(9)];
+  const voters = spec.voters.map(NodeId);
+  const learners = spec.learners.map(NodeId);
+  const index = LogIndex(9);
   const members = [...voters, ...learners].map((node) => ({
     node,
     term: 1,

@@ -47,7 +47,8 @@ test('classifies the first of several cleanup batches after one token', async ()
 });
 
 test('a repeated revocation does not conflict with a renewal', () => {
-  const [state, reads] = [new MemoryState().readable, new ReadSet()];
+  const state = new MemoryState().readable;
+  const reads = new ReadSet();
   const facts = [token, { ...lease, mount: MountId('lease') }];
   const transaction = { facts, expects: [], idempotency: undefined, restoredIndex: 0 };
   expect(

@@ -42,8 +42,11 @@ function checkGroup({ runtime, service, call }: ServiceContext, group: string, h
   const invite = `lockstep host invite --group ${group} HOST, and then lockstep agent enroll on that host`;
   const naming = hosts.filter(({ report }) => report !== undefined);
   const select = (wanted: GroupHost['state']): readonly GroupHost[] => naming.filter(({ state }) => state === wanted);
-  const [contained, revoked, disabled] = [select('contained'), select('revoked'), select('disabled')];
-  const [silent, working] = [select('silent'), select('enrolled')];
+  const contained = select('contained');
+  const revoked = select('revoked');
+  const disabled = select('disabled');
+  const silent = select('silent');
+  const working = select('enrolled');
   const conclude = working.length === 0 ? fail : warn;
   if (contained.length > 0)
     return conclude(

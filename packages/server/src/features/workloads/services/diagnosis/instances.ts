@@ -29,7 +29,8 @@ export interface BoundedList<T> {
 export async function listGroupHosts(context: ServiceContext): Promise<BoundedList<GroupHost>> {
   const { runtime, scope, call, service, needs } = context;
   const latest = listLatestVersions({ runtime, scope, nowMs: call.now }, needs);
-  const [entries, paths] = [new Set(latest.map(formatRetainedVersion)), new Set(latest.map(({ path }) => path))];
+  const entries = new Set(latest.map(formatRetainedVersion));
+  const paths = new Set(latest.map(({ path }) => path));
   const isEarlier = (entry: string): boolean => !entries.has(entry) && paths.has(parseRetainedVersion(entry).path);
   const items: GroupHost[] = [];
   for (const group of listPlaceGroups(service.definition.runs_on))

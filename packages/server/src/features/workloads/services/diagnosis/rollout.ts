@@ -41,7 +41,8 @@ export function checkRollout(context: ServiceContext, hosts: BoundedList<GroupHo
   const { name, definition } = context.service;
   if (!('hosts' in definition.runs_on)) return [];
   const { state, halt } = formatRollout(openRollout(context), hosts);
-  const [step, command] = [{ kind: 'rollout', subject: name } as const, `lockstep service rollout ${name}`];
+  const step = { kind: 'rollout', subject: name } as const;
+  const command = `lockstep service rollout ${name}`;
   if (halt !== null) {
     const nextStep = `correct the change or roll it back; ${command} shows how`;
     return [{ ...step, ...fail(`halted by ${halt.host}: ${halt.reason}`, nextStep) }];

@@ -137,7 +137,8 @@ async function countCredentials(
   { runtime, call, scope, service }: ServiceContext,
   notes: Set<string>,
 ): Promise<ServiceStatus['credentials'] & { readonly pods: readonly ServiceInstance[] }> {
-  const [state, prefix] = [runtime.state(clusterMounts.token), tokensByAuthMountPrefix(service.loginMount)];
+  const state = runtime.state(clusterMounts.token);
+  const prefix = tokensByAuthMountPrefix(service.loginMount);
   const podLoginsMs = new Map<string, number>();
   const counts = { tokens: 0, leases: 0 };
   let scanned = 0;

@@ -40,7 +40,8 @@ interface Target {
 
 /** Like the list of services, the route needs no capability of its own, and a `deny` rule for its path applies. */
 export function createServiceHealthRoute(runtime: Runtime): Route<never> {
-  const [queues, results] = [new TenantQueryQueues(), createLruCache<Result>(examinedServicesMax)];
+  const queues = new TenantQueryQueues();
+  const results = createLruCache<Result>(examinedServicesMax);
   const report = async (call: Call, input: FieldValues<typeof fields>, endMs: number): Promise<ServiceHealth> => {
     const { targets, isTruncated } = await listTargets(runtime, call, input.include_child_namespaces, results);
     const check = startScan(runtime, call.signal, requestDutyCycle);

@@ -146,7 +146,8 @@ function findLatestVersion(context: RolloutContext, need: Pick<Need, 'path' | 'm
   const found = findMountByPath(runtime.state(scope.mounts.system), path);
   if (found?.kind !== 'kv' || found.view.path !== need.mount || forwarded.some((one) => path.startsWith(one.path)))
     return undefined;
-  const [mount, name] = [found.view.id, path.slice(need.mount.length)];
+  const mount = found.view.id;
+  const name = path.slice(need.mount.length);
   const last = listVersions(context, mount, name).at(-1);
   const { version = 0, writtenMs = 0 } = last?.isReadable === true ? last : {};
   return { path, mount, name, createdMs: last?.createdMs ?? 0, version, writtenMs };
