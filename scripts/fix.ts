@@ -1,4 +1,5 @@
-// `npm run fix` formats the code, checks types, applies lint fixes and adds new proto definitions to the proto lock file.
+// `npm run fix` formats the code, checks types, applies lint fixes and adds new proto definitions to the proto lock
+// file.
 // `npm run fix -- FILE…` formats and lints only the given files.
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';

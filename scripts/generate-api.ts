@@ -55,9 +55,9 @@ function listServices(node: protobuf.ReflectionObject): readonly protobuf.Servic
 }
 
 /**
- * Builds a gRPC service config with deadlines and retry policies (gRFCs A2, A6 and A17). UNAVAILABLE is retried only for RPCs that
- * are safe to repeat, because gRPC libraries also report it if the connection breaks after the request was sent.
- * ABORTED is always safe to retry, because nodes return it only if nothing changed.
+ * Builds a gRPC service config with deadlines and retry policies (gRFCs A2, A6 and A17). UNAVAILABLE is retried only
+ * for RPCs that are safe to repeat, because gRPC libraries also report it if the connection breaks after the request
+ * was sent. ABORTED is always safe to retry, because nodes return it only if nothing changed.
  */
 function buildServiceConfig(services: readonly protobuf.Service[]): object {
   const retryPolicy = (retryableStatusCodes: readonly string[]): object => ({

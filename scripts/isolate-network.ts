@@ -2,8 +2,8 @@ import { spawnSync } from 'node:child_process';
 import { networkInterfaces } from 'node:os';
 
 /**
- * Starts this program again in a network namespace that has only loopback, unless it already runs in one. Plugins and cloud
- * SDKs contact a metadata address by default, and `loopback-only.mjs` cannot stop a program that is not Node.js.
+ * Starts this program again in a network namespace that has only loopback, unless it already runs in one. Plugins and
+ * cloud SDKs contact a metadata address by default, and `loopback-only.mjs` cannot stop a program that is not Node.js.
  *
  * Call it before the program starts anything. It exits with code 2 if the machine cannot create the namespace.
  */
@@ -26,7 +26,8 @@ function buildIsolationArgs(): readonly string[] {
   const user = process.getuid?.();
   const group = process.getgid?.();
   if (user === 0) return ['unshare', '--net', ...enableLoopback];
-  // The second user namespace restores the user's ids and drops the capabilities, so that file permissions apply as usual.
+  // The second user namespace restores the user's ids and drops the capabilities, so that file permissions apply as
+  // usual.
   const restoreUser = ['unshare', `--map-user=${user}`, `--map-group=${group}`];
   return ['unshare', '--net', '--map-root-user', ...enableLoopback, ...restoreUser];
 }

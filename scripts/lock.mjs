@@ -6,8 +6,8 @@ const lockWaitMs = 5 * 60_000;
 const lockPollMs = 100;
 
 /**
- * Blocks until this process holds the lock `folder`, and calls `onWait` once if another holds it. A held lock contains one
- * file, which is named after its owner's PID.
+ * Blocks until this process holds the lock `folder`, and calls `onWait` once if another holds it.
+ * A held lock contains one file, which is named after its owner's PID.
  *
  * @returns A function that releases the lock. The end of the process also releases it.
  */

@@ -26,8 +26,8 @@ export function listSuiteTestFiles(suites: readonly string[]): readonly string[]
 }
 
 /**
- * Reports whether a test file must run in a network namespace, because its suite starts plugins or cloud SDKs. The tests of
- * the database engine start neither, and must be able to reach a container's port.
+ * Reports whether a test file must run in a network namespace, because its suite starts plugins or cloud SDKs.
+ * The tests of the database engine start neither, and must be able to reach a container's port.
  */
 export function needsNetworkNamespace(file: string): boolean {
   return ['external', 'docs', 'console'].includes(getSuiteName(file)) && !file.startsWith('packages/engine-database/');

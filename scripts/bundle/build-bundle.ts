@@ -70,7 +70,10 @@ export async function writeCodeCaches(folder: string): Promise<void> {
   await Promise.all([write([]), write(nodeJsArguments)]);
 }
 
-/** Generates CommonJS, because importing Node's own modules from an ES module also loads their lazy parts, such as `fetch`. */
+/**
+ * Generates CommonJS, because importing Node's own modules from an ES module also loads their lazy parts, such as
+ * `fetch`.
+ */
 export async function generateChunks(options: BuildOptions): Promise<readonly OutputChunk[]> {
   const { output } = await build({
     ...options,
@@ -112,8 +115,8 @@ function writeChunk(folder: string, { fileName, code, map, isEntry, exports }: O
 }
 
 /**
- * Replaces the getters at the end of a chunk with assignments, for constants and functions. Otherwise every call into the
- * chunk would call a getter first.
+ * Replaces the getters at the end of a chunk with assignments, for constants and functions.
+ * Otherwise every call into the chunk would call a getter first.
  */
 function exportConstantsDirectly(code: string): string {
   const constants = new Set(

@@ -18,7 +18,8 @@ function acquireBundle() {
     const { name, inputs } = JSON.parse(current);
     if (inputs.some(([path, changedMs]) => readChangeTimeMs(path) !== changedMs)) return undefined;
     writeFileSync(join(bundlesFolder, name, 'users', `${getPidNamespace()}-${process.pid}`), '');
-    // A builder publishes its bundle before it lists the users of the others. If none has published, it will see this user.
+    // A builder publishes its bundle before it lists the users of the others.
+    // If none has published, it will see this user.
     return readFileSync(currentFile, 'utf8') === current ? join(bundlesFolder, name) : undefined;
   } catch (error) {
     // A power cut can leave an empty file.
@@ -28,8 +29,8 @@ function acquireBundle() {
 }
 
 /**
- * Returns when a file of the checkout last changed, or 0 if it is missing. No program can set a file's ctime, but that of
- * a dependency also changes when pnpm links the file into another checkout.
+ * Returns when a file of the checkout last changed, or 0 if it is missing. No program can set a file's ctime, but that
+ * of a dependency also changes when pnpm links the file into another checkout.
  */
 function readChangeTimeMs(path) {
   const status = statSync(`${root}/${path}`, { throwIfNoEntry: false });

@@ -56,8 +56,8 @@ function listPreloads() {
 }
 
 /**
- * Reports whether a preloaded module could change one of ours, which would have no effect on the bundle. Only a module that
- * registers no hooks and imports nothing but Node's own modules cannot.
+ * Reports whether a preloaded module could change one of ours, which would have no effect on the bundle.
+ * Only a module that registers no hooks and imports nothing but Node's own modules cannot.
  */
 function mayPatchModules({ option, value }) {
   const source = option === '--import' ? readPreload(value) : undefined;

@@ -14,7 +14,9 @@ const settings = [
   'scripts/bundle/*.{ts,cjs,mjs}',
 ];
 
-/** Builds a bundle in a new folder. Discards it if an input changes meanwhile, because it may have read either version. */
+/**
+ * Builds a bundle in a new folder. Discards it if an input changes meanwhile, because it may have read either version.
+ */
 async function update() {
   const name = `bundle-${randomUUID()}`;
   const folder = join(bundlesFolder, name);

@@ -25,8 +25,8 @@ export interface Step {
 }
 
 /**
- * Selects steps by `[TIER] [NAME…]`, in the table's order. The default tier is `full`. A part stands for its steps in the
- * tier, or for all its steps if the tier has none of them.
+ * Selects steps by `[TIER] [NAME…]`, in the table's order. The default tier is `full`.
+ * A part stands for its steps in the tier, or for all its steps if the tier has none of them.
  *
  * @throws If a name is neither a step nor a part.
  */

@@ -279,8 +279,8 @@ export const systemTests: Tasks = Object.fromEntries(
 );
 
 /**
- * The folders of each suite, relative to the repository root. A file named `NAME.SUITE.test.ts` belongs to that suite in any
- * folder. Another file belongs to the suite of its innermost listed folder, or to `unit`.
+ * The folders of each suite, relative to the repository root. A file named `NAME.SUITE.test.ts` belongs to that suite
+ * in any folder. Another file belongs to the suite of its innermost listed folder, or to `unit`.
  */
 export const suiteFolders: SuiteFolders = Object.fromEntries(rows.flatMap(({ suites = {} }) => Object.entries(suites)));
 

@@ -8,8 +8,9 @@ import { createArchive } from './archive.ts';
 import { readReleaseVersion } from './manifests.ts';
 
 /**
- * Writes an archive with the protos of the gRPC API, and with their Go stubs as the module `goModule` in the folder `go`.
- * The sources declare the Go packages `lockstep/api/…`, because only the publisher knows where the module will be.
+ * Writes an archive with the protos of the gRPC API, and with their Go stubs as the module `goModule` in the folder
+ * `go`. The sources declare the Go packages `lockstep/api/…`, because only the publisher knows where the module will
+ * be.
  */
 export function buildProtosArchive(out: string, goModule: string): void {
   if (!/^[a-z0-9-]+(\.[a-z0-9-]+)+(\/[\w.~-]+)+$/.test(goModule))

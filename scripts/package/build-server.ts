@@ -31,8 +31,8 @@ const pnpm = ['--yes', '--prefer-offline', 'pnpm@12.21.0'];
 /** The bundle's folder in an archive. */
 export const bundlePath = 'node_modules/@lockstep/cli/lib';
 /**
- * Packages whose files are shipped in addition to the bundle. Database plugins import the first two, and `lockstep plugin
- * new` needs their TypeScript sources for its example and for editor type checking.
+ * Packages whose files are shipped in addition to the bundle. Database plugins import the first two, and
+ * `lockstep plugin new` needs their TypeScript sources for its example and for editor type checking.
  */
 const unbundledPackages = ['@lockstep/contract', '@lockstep/database-plugin', '@lockstep/protos'];
 
@@ -67,7 +67,10 @@ export async function buildServerArchives(
   }
 }
 
-/** Builds the program for this machine in the new directory `folder`, with the running Node.js and without documentation. */
+/**
+ * Builds the program for this machine in the new directory `folder`, with the running Node.js and without
+ * documentation.
+ */
 export async function buildLocalProgram(folder: string): Promise<void> {
   await buildProgramDirectory(folder, false);
   cpSync(process.execPath, join(folder, 'node/bin/node'));
@@ -82,7 +85,9 @@ function readNodeVersion(): string {
   );
 }
 
-/** Downloads the package `NAME@VERSION`, checks it against the lock file, and extracts `paths`, or all, into `folder`. */
+/**
+ * Downloads the package `NAME@VERSION`, checks it against the lock file, and extracts `paths`, or all, into `folder`.
+ */
 function installLockedPackage(name: string, folder: string, downloads: string, paths: readonly string[] = []): void {
   const pack = ['pack', '--silent', '--prefer-offline', name];
   const file = join(downloads, execFileSync('npm', pack, { cwd: downloads, encoding: 'utf8' }).trim());
@@ -94,8 +99,8 @@ function installLockedPackage(name: string, folder: string, downloads: string, p
 }
 
 /**
- * Builds a directory with `bin/lockstep`, an SBOM and a symlink-free `node_modules` with locked dependency versions. The
- * dependencies' install scripts are not run.
+ * Builds a directory with `bin/lockstep`, an SBOM and a symlink-free `node_modules` with locked dependency versions.
+ * The dependencies' install scripts are not run.
  */
 async function buildProgramDirectory(folder: string, isMinimal: boolean): Promise<void> {
   mkdirSync(folder);
@@ -138,7 +143,8 @@ async function buildProgramDirectory(folder: string, isMinimal: boolean): Promis
 
 /**
  * Throws unless each bundled module of a dependency equals a copy in `folder`. The bundler reads the checkout's
- * `node_modules`, which may have been edited, while the SBOM describes the copies that were installed from the lock file.
+ * `node_modules`, which may have been edited, while the SBOM describes the copies that were installed from the lock
+ * file.
  */
 function requireLockedModules(modules: readonly string[], folder: string): void {
   const parents = [folder, ...listInstalledPackages(folder)];
@@ -154,7 +160,9 @@ function requireLockedModules(modules: readonly string[], folder: string): void 
     );
 }
 
-/** Lists the installed packages and Node.js. `npm sbom` also fails if a dependency is missing or has the wrong version. */
+/**
+ * Lists the installed packages and Node.js. `npm sbom` also fails if a dependency is missing or has the wrong version.
+ */
 function writeSbom(folder: string): void {
   const args = ['sbom', '--sbom-format', 'cyclonedx', '--sbom-type', 'application'];
   const sbom: { readonly components: object[] } = JSON.parse(

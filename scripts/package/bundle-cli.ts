@@ -12,8 +12,8 @@ export const cliNodeVersionMin = '20.12.0';
 const source = join(repositoryRoot, 'packages/cli/src');
 
 /**
- * Bundles the CLI with all its dependencies and without server code, as `main.cjs` in `folder`. A Node.js version before
- * 24 must load `polyfills.cjs` first.
+ * Bundles the CLI with all its dependencies and without server code, as `main.cjs` in `folder`.
+ * A Node.js version before 24 must load `polyfills.cjs` first.
  *
  * @returns The absolute paths of the bundled source files.
  */

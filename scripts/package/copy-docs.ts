@@ -13,7 +13,9 @@ const included = [
   'packages/database-plugin/README.md',
 ];
 
-/** Copies the documentation and the deployment files into `folder`. A link to a file that `folder` lacks becomes text. */
+/**
+ * Copies the documentation and the deployment files into `folder`. A link to a file that `folder` lacks becomes text.
+ */
 export function copyDocs(folder: string): void {
   const output = execFileSync('git', ['ls-files', ...included], { cwd: repositoryRoot, encoding: 'utf8' });
   const files = output.trim().split('\n');

@@ -31,7 +31,9 @@ export function listInstalledPackages(folder: string): readonly string[] {
     .flatMap((found) => [found, ...listInstalledPackages(found)]);
 }
 
-/** Returns the fields that identify a build. `gitHead` is npm's name for the commit, and `lockstep version` prints it. */
+/**
+ * Returns the fields that identify a build. `gitHead` is npm's name for the commit, and `lockstep version` prints it.
+ */
 export function readReleaseVersion(): { readonly version: string; readonly gitHead: string } {
   const { version } = readManifest(repositoryRoot);
   // A downloaded copy of the sources has no history, and its machine may have no Git.

@@ -3,7 +3,9 @@ import { renderMermaidSVG } from 'beautiful-mermaid';
 /** The HTML that pages may use. Other text in angle brackets, such as `<NAME>`, is a placeholder. */
 const allowedHtml = /^\s*<(?:!--|\/?(?:a|br|details|img|p|picture|source|sub|summary|sup)[\s/>])/;
 
-/** A markdown-it plugin for pages that are written for GitHub. Without it, Vue would compile their text as a template. */
+/**
+ * A markdown-it plugin for pages that are written for GitHub. Without it, Vue would compile their text as a template.
+ */
 export function renderLikeGitHub({ renderer, utils }) {
   const { rules } = renderer;
   rules.html_block = rules.html_inline = (tokens, index) => {

@@ -3,8 +3,8 @@ import { dirname, join, posix } from 'node:path';
 import { listFilesByExtension, repositoryRoot } from '../../scripts/source-tree.ts';
 
 /**
- * A markdown-it plugin that points each relative link at a page of the site, or else at a copy of the source file. It adds
- * the paths of those files to the set `sources`.
+ * A markdown-it plugin that points each relative link at a page of the site, or else at a copy of the source file.
+ * It adds the paths of those files to the set `sources`.
  */
 export function rewriteLinks({ renderer: { rules } }, sources) {
   const renderLink = rules.link_open;

@@ -1,5 +1,5 @@
-// A go-spiffe client talks to Envoy, and psql queries PostgreSQL, with everything that they need from one `lockstep agent`.
-// Meanwhile every credential rotates on its own schedule, leaders are killed and the agent restarts.
+// A go-spiffe client talks to Envoy, and psql queries PostgreSQL, with everything that they need from one
+// `lockstep agent`. Meanwhile every credential rotates on its own schedule, leaders are killed and the agent restarts.
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';

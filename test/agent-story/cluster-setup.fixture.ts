@@ -11,8 +11,8 @@ path "spiffe/trust_bundle/web" {
 }`;
 
 /**
- * Returns the writes that configure the cluster, in order. The root lives for six minutes. Half of each credential's lifetime must
- * outlast an election or a restart of the agent on a busy machine.
+ * Returns the writes that configure the cluster, in order. The root lives for six minutes.
+ * Half of each credential's lifetime must outlast an election or a restart of the agent on a busy machine.
  */
 export function listSetupWrites({
   port,

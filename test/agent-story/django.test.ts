@@ -1,4 +1,5 @@
-// Django with DATABASE_URL runs on three hosts behind nginx. Each reload stops the replica and starts it again, as systemd would.
+// Django with DATABASE_URL runs on three hosts behind nginx. Each reload stops the replica and starts it again, as
+// systemd would.
 import { execFileSync, spawn } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';

@@ -1,4 +1,5 @@
-// Unmodified secret and auth plugins of both SDKs, against their real servers. Each test continues from the previous one.
+// Unmodified secret and auth plugins of both SDKs, against their real servers.
+// Each test continues from the previous one.
 import { execFile, spawnSync } from 'node:child_process';
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

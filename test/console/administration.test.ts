@@ -140,7 +140,9 @@ async function setUpDatabase(page: Page): Promise<string> {
   return yaml;
 }
 
-/** Focuses the submit button as soon as a form has the given label. Reports whether it has the focus three frames later. */
+/**
+ * Focuses the submit button as soon as a form has the given label. Reports whether it has the focus three frames later.
+ */
 async function keepsFocus(page: Page, label: string, showForm: () => Promise<void>): Promise<unknown> {
   await page.evaluate(`void (window.keepsFocus = new Promise((resolve) => new MutationObserver(async (_, observer) => {
     const found = [...document.querySelectorAll('form label')].find((one) => one.textContent === ${JSON.stringify(label)});

@@ -27,7 +27,9 @@ const mounts = [...engines, 'identity', ...[...methods, 'token'].map((type) => `
 const secret = 'made-up-secret';
 const certificate = rootCertificates[0];
 
-/** The fields without which a resource cannot be created, and its secrets. Other required fields get arbitrary values. */
+/**
+ * The fields without which a resource cannot be created, and its secrets. Other required fields get arbitrary values.
+ */
 const samples: { readonly [path: string]: JsonObject } = {
   'auth/aws/config/client': {
     access_key: 'AKIAMADEUP',

@@ -20,8 +20,8 @@ path "auth/approle/role/reports/secret-id" { capabilities = ["update"] }
 };
 
 /**
- * Creates people in nested groups and a workload on two hosts, and lets them use `secret/payments/stripe`. Grace writes its
- * second version, which only `web-1` reads. The mount `secret` must exist.
+ * Creates people in nested groups and a workload on two hosts, and lets them use `secret/payments/stripe`.
+ * Grace writes its second version, which only `web-1` reads. The mount `secret` must exist.
  */
 export async function seedAccess(node: TestNode): Promise<SeededAccess> {
   const write = (path: string, body: JsonFields): Promise<JsonFields> => node.data('POST', path, body);

@@ -37,8 +37,8 @@ const services = {
 };
 
 /**
- * Declares the services of two teams. `shop-orders` lacks the secret `secret/shop/stripe`. The mounts `secret`, `spiffe`,
- * `auth/spiffe`, `auth/approle` and `auth/userpass` must exist.
+ * Declares the services of two teams. `shop-orders` lacks the secret `secret/shop/stripe`.
+ * The mounts `secret`, `spiffe`, `auth/spiffe`, `auth/approle` and `auth/userpass` must exist.
  */
 export async function seedServices(node: TestNode): Promise<void> {
   const write = (path: string, body: JsonFields): Promise<JsonFields> => node.data('POST', path, body);

@@ -1,4 +1,5 @@
-// Uses the pages of services and hosts in a real browser, with a real agent. The later tests change what the earlier ones read.
+// Uses the pages of services and hosts in a real browser, with a real agent.
+// The later tests change what the earlier ones read.
 import { readFileSync } from 'node:fs';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

@@ -1,5 +1,5 @@
-// Follows the guides in docs/start as a reader with several terminals does. The network and PID namespaces are new, so the
-// guides' ports are free, and no process outlives the test.
+// Follows the guides in docs/start as a reader with several terminals does.
+// The network and PID namespaces are new, so the guides' ports are free, and no process outlives the test.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

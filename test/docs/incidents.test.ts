@@ -11,7 +11,9 @@ const secrets = { DB: 'secret/shop/db' };
 let site: ServiceSite;
 let root: Session;
 let mia: string;
-/** Gives `access` and `contain` the documented on-call policy, and other commands an administrator's. Neither is root. */
+/**
+ * Gives `access` and `contain` the documented on-call policy, and other commands an administrator's. Neither is root.
+ */
 let selectToken: string;
 
 async function logIn(path: string, body: { readonly [field: string]: unknown } = { password: 'example' }) {

@@ -66,7 +66,10 @@ export function listBlocks(page: string): readonly PageBlock[] {
 /** Removes the sample output of a page, for a test whose cluster differs from the one that the page describes. */
 export const omitSamples = (page: string): string => page.replaceAll(/^```text\n.*?^```$/gms, '');
 
-/** Reads a page by its path in the repository. It omits the samples that describe the cluster of test/sequence, which checks them. */
+/**
+ * Reads a page by its path in the repository. It omits the samples that describe the cluster of test/sequence, which
+ * checks them.
+ */
 export function readGuidePage(path: string): string {
   const page = readFileSync(join(repositoryRoot, path), 'utf8');
   return /\/(prepare|vm|stolen-host|departed-colleague)\.md$/.test(path) ? omitSamples(page) : page;

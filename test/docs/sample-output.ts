@@ -1,4 +1,5 @@
-// Compares the output of a block with its sample. The check is plain bash, because blocks also run on machines without Node.js.
+// Compares the output of a block with its sample. The check is plain bash, because blocks also run on machines without
+// Node.js.
 
 const duration = '([0-9]+([.][0-9]+)? ?(ms|s|m|h|d|(second|minute|hour|day)s?) ?)+';
 const size = '[0-9]+([.][0-9]+)? ?(bytes|[kKMG]?i?B)';
@@ -6,7 +7,10 @@ const date = '[0-9]{4}-[0-9]{2}-[0-9]{2}';
 const time = '[0-9]{2}:[0-9]{2}(:[0-9]{2}([.][0-9]+)?)?Z?';
 const version = '[0-9]+[.][0-9]+[.][0-9]+(-rc[.][0-9]+)?';
 
-/** The parts of a sample that vary between runs, each with the POSIX extended regular expression that the output must match. */
+/**
+ * The parts of a sample that vary between runs, each with the POSIX extended regular expression that the output must
+ * match.
+ */
 const variableParts: readonly (readonly [inSample: string, inOutput: string])[] = [
   ['…', '[^$newline]*'],
   [String.raw`\b([0-9a-f]{2}[:-]){7,}[0-9a-f]{2}\b`, '[0-9a-f:-]+'],
@@ -66,7 +70,10 @@ check_output "$output_file.done"
 /** Quotes text as one word of a shell command. */
 export const quote = (text: string): string => `'${text.replaceAll("'", String.raw`'\''`)}'`;
 
-/** Literal text is quoted and not escaped, so a test that replaces an address in the script also replaces it in the sample. */
+/**
+ * Literal text is quoted and not escaped, so a test that replaces an address in the script also replaces it in the
+ * sample.
+ */
 function compileSample(sample: string): string {
   const lines = sample.split('\n').map((line) => line.trim().replaceAll(/\s+/g, ' '));
   return lines

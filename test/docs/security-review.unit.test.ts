@@ -10,7 +10,9 @@ const rows = [...read('docs/design/security-review.md').matchAll(/^\| (.+) \| (.
   ([, name = '', tests = '', steps = '']) => ({ name, tests, steps }),
 );
 
-/** Lists the items of the section "Guarantees", each attacker of a threat model, and the title of each other section. */
+/**
+ * Lists the items of the section "Guarantees", each attacker of a threat model, and the title of each other section.
+ */
 function listGuarantees(section: string): readonly string[] {
   const [title = '', ...lines] = section.split('\n');
   const extract = (pattern: RegExp) => lines.flatMap((line) => pattern.exec(line)?.[1] ?? []);

@@ -1,4 +1,5 @@
-// Applies the definitions of docs/services/applications.md as a member of the team, and checks what each application gets.
+// Applies the definitions of docs/services/applications.md as a member of the team, and checks what each application
+// gets.
 import { spawn } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { writeFileSync } from 'node:fs';

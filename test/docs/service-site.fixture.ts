@@ -1,4 +1,5 @@
-// The systems that the guides in docs/services name: a cluster, PostgreSQL, a CI system's issuer, a workstation and the host web-1.
+// The systems that the guides in docs/services name: a cluster, PostgreSQL, a CI system's issuer, a workstation and the
+// host web-1.
 import { execFile } from 'node:child_process';
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { once } from 'node:events';
@@ -90,7 +91,9 @@ export class ServiceSite {
     await this.run('lockstep login --no-print --method=userpass username=ann password=example');
   }
 
-  /** Runs a script on the workstation, and returns its output. Without a token in `env`, it has that of the last login. */
+  /**
+   * Runs a script on the workstation, and returns its output. Without a token in `env`, it has that of the last login.
+   */
   async run(script: string, env: NodeJS.ProcessEnv = {}): Promise<string> {
     const variables = {
       ...docCommandEnv,

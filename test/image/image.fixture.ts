@@ -7,8 +7,9 @@ import { bash } from '../install/release.fixture.ts';
 export const sudo: string = process.env['SUDO'] ?? '';
 
 /**
- * Builds the minimal server archive in `FOLDER/release`, and from it the image `localhost/lockstep`. It needs root, or `SUDO=sudo`.
- * It pulls no base image. It assembles `localhost/base` from what the real one has: Debian's minimal system and Node.js.
+ * Builds the minimal server archive in `FOLDER/release`, and from it the image `localhost/lockstep`. It needs root, or
+ * `SUDO=sudo`. It pulls no base image. It assembles `localhost/base` from what the real one has: Debian's minimal
+ * system and Node.js.
  */
 export async function buildImage(folder: string): Promise<void> {
   const buildah = getBuildahCommand(folder);

@@ -8,7 +8,10 @@ import { extractShellScript } from '../docs/page-commands.ts';
 
 declare module 'vitest' {
   interface ProvidedContext {
-    /** Has the artifacts in `release`, the unpacked archive in `opt/lockstep`, the CLI package in `npm`, and cosign in `tools`. */
+    /**
+     * Has the artifacts in `release`, the unpacked archive in `opt/lockstep`, the CLI package in `npm`, and cosign in
+     * `tools`.
+     */
     readonly installFolder: string;
   }
 }

@@ -1,4 +1,5 @@
-// Runs docs/delivery/kubernetes.md with a real kubelet, and then interrupts the driver and Lockstep. The tests run in order.
+// Runs docs/delivery/kubernetes.md with a real kubelet, and then interrupts the driver and Lockstep.
+// The tests run in order.
 import { execFile, execFileSync, spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync } from 'node:fs';
@@ -142,7 +143,9 @@ async function waitForMountFailure(name: string): Promise<string> {
   return await read();
 }
 
-/** Returns the first response of a call. It connects through a link, because a volume's path is too long for an address. */
+/**
+ * Returns the first response of a call. It connects through a link, because a volume's path is too long for an address.
+ */
 async function call<Request, Response>(
   socket: string,
   method: MethodDefinition<Request, Response>,

@@ -25,8 +25,8 @@ interface PodSpec {
 }
 
 /**
- * Like a container, the driver gets a mount namespace with a read-only root. The kubelet has made its own directory a shared
- * mount, so mounts below it propagate in both directions.
+ * Like a container, the driver gets a mount namespace with a read-only root.
+ * The kubelet has made its own directory a shared mount, so mounts below it propagate in both directions.
  */
 const container = [
   '-m',

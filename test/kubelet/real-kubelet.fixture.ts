@@ -1,4 +1,5 @@
-// A real kubelet with a container runtime that runs nothing. The kubelet mounts a pod's volumes before it asks for a sandbox.
+// A real kubelet with a container runtime that runs nothing. The kubelet mounts a pod's volumes before it asks for a
+// sandbox.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';

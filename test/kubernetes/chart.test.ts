@@ -1,4 +1,5 @@
-// Installs the chart with helm into a real control plane, and runs the Kubernetes commands of the docs. The tests run in order.
+// Installs the chart with helm into a real control plane, and runs the Kubernetes commands of the docs.
+// The tests run in order.
 import { execFile, spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,5 @@
-// Runs a pod's first container in a bubblewrap sandbox, as user 1000 on a read-only root. The checkout replaces the image.
+// Runs a pod's first container in a bubblewrap sandbox, as user 1000 on a read-only root.
+// The checkout replaces the image.
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

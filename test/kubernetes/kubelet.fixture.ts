@@ -11,9 +11,9 @@ const syncIntervalMs = 250;
 export const dnsCacheTtlMs = 30_000;
 
 /**
- * Stands in for the scheduler, the kubelet and the cluster's DNS in one namespace. Each pod gets a new loopback address,
- * and its first container runs in a sandbox. Containers are not restarted; an unexpected exit or a failed liveness
- * probe aborts `failed`.
+ * Stands in for the scheduler, the kubelet and the cluster's DNS in one namespace. Each pod gets a new loopback
+ * address, and its first container runs in a sandbox. Containers are not restarted; an unexpected exit or a failed
+ * liveness probe aborts `failed`.
  */
 export class Kubelet {
   readonly #failure = new AbortController();

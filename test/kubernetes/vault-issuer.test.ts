@@ -88,7 +88,10 @@ async function createCertificate(spec: KubernetesObject, issuer = 'lockstep'): P
   return name;
 }
 
-/** Waits until cert-manager has issued the given revision of a Certificate, and returns a reader for its Secret. Throws if issuance fails. */
+/**
+ * Waits until cert-manager has issued the given revision of a Certificate, and returns a reader for its Secret.
+ * Throws if issuance fails.
+ */
 async function waitForSecret(name: string, revision: number): Promise<(key: string) => string> {
   await plane.waitFor(`revision ${revision} of the certificate`, async () => {
     const { status } = await plane.request('GET', `${certManagerPath}/certificates/${name}`);

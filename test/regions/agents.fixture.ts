@@ -23,7 +23,10 @@ path "spiffe/trust_bundle/web" {
   subscribe_event_types = ["*"]
 }`;
 
-/** Half of an SVID's lifetime must outlast a promotion on a busy machine, and the agent's retry delay of up to 30 seconds. */
+/**
+ * Half of an SVID's lifetime must outlast a promotion on a busy machine, and the agent's retry delay of up to 30
+ * seconds.
+ */
 const setupWrites: { readonly [path: string]: JsonObject } = {
   'sys/policies/acl/hosts': { policy },
   'sys/auth/approle': { type: 'approle' },
@@ -45,7 +48,9 @@ const setupWrites: { readonly [path: string]: JsonObject } = {
   'spiffe/role/hosts': { template: '/{{workload.name}}', allowed_workloads: 'web', ttl: svidTtlSeconds },
 };
 
-/** One `lockstep agent` in each region. Checks continuously that each workload's SVID is valid for the other workload. */
+/**
+ * One `lockstep agent` in each region. Checks continuously that each workload's SVID is valid for the other workload.
+ */
 export class Agents implements AsyncDisposable {
   /** Each distinct reason for which a workload would have rejected its peer. */
   readonly violations: Set<string> = new Set();
@@ -60,7 +65,9 @@ export class Agents implements AsyncDisposable {
     this.#children = regions.map((region) => this.#spawn(region));
   }
 
-  /** Mounts a rotating root at `pki` with the role `web`, a SPIFFE issuer below it, and AppRole. Then starts the agents. */
+  /**
+   * Mounts a rotating root at `pki` with the role `web`, a SPIFFE issuer below it, and AppRole. Then starts the agents.
+   */
   static async start(cluster: RegionCluster): Promise<Agents> {
     const client = cluster.openClient('east');
     for (const [path, data] of Object.entries(setupWrites)) await requestOrThrow(client, ['write', path, data]);

@@ -1,5 +1,5 @@
-// Measures the primary's writes with and without a running standby. All nodes share this machine, so the standby's own work
-// lowers the throughput. The leader's CPU time for each write shows the cost on separate machines.
+// Measures the primary's writes with and without a running standby. All nodes share this machine, so the standby's own
+// work lowers the throughput. The leader's CPU time for each write shows the cost on separate machines.
 import { expect, test } from 'vitest';
 import { requestOrThrow } from '../faults/grants/request-or-throw.ts';
 import { readCpuSeconds } from '../support/cpu-time.ts';

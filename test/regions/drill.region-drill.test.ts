@@ -1,5 +1,5 @@
-// Runs the commands of docs/operations/regions.md: switch, switch back, lose the primary and its KMS, promote, and fail back.
-// The tests are the steps of one drill, and run in order.
+// Runs the commands of docs/operations/regions.md: switch, switch back, lose the primary and its KMS, promote, and fail
+// back. The tests are the steps of one drill, and run in order.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { AppliedOutcome, Client, JsonObject } from '@lockstep/client/client';

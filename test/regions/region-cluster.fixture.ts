@@ -18,7 +18,10 @@ import { RegionNetwork } from './region-network.fixture.ts';
 import { type ListeningMachine, lockstepArguments, RegionNode } from './region-node.fixture.ts';
 
 export interface RegionClusterOptions {
-  /** The number of nodes in each region. The first region is the primary. Defaults to three in `east` and three in `west`. */
+  /**
+   * The number of nodes in each region. The first region is the primary.
+   * Defaults to three in `east` and three in `west`.
+   */
   readonly sizes?: { readonly [region: string]: number };
   /** The round-trip time between regions. Defaults to 80. */
   readonly roundTripMs?: number;
@@ -38,8 +41,8 @@ const resources = {
 };
 
 /**
- * Node processes that start from one cluster file, with a transit seal in each region. The nodes are named `east-1`, `east-2` and so
- * on, and the KMS of a region is the machine `east-kms`.
+ * Node processes that start from one cluster file, with a transit seal in each region.
+ * The nodes are named `east-1`, `east-2` and so on, and the KMS of a region is the machine `east-kms`.
  *
  * @example
  * await using cluster = await RegionCluster.start({ sizes: { east: 1, west: 1 } });
@@ -182,8 +185,9 @@ export class RegionCluster implements AsyncDisposable {
   }
 
   /**
-   * Runs a bash script as an administrator, and returns its output. The script can use `lockstep`, `systemctl`, `sudo` and
-   * `ssh NODE COMMAND…`, and the path `/etc/lockstep/cluster.yaml`. Like the real ones, `ssh` and `sudo` without `-E` drop the login.
+   * Runs a bash script as an administrator, and returns its output. The script can use `lockstep`, `systemctl`, `sudo`
+   * and `ssh NODE COMMAND…`, and the path `/etc/lockstep/cluster.yaml`.
+   * Like the real ones, `ssh` and `sudo` without `-E` drop the login.
    *
    * @param node - The machine that runs the script, and the node in `LOCKSTEP_ADDR`. Defaults to the last one.
    */

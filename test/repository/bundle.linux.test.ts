@@ -33,7 +33,10 @@ function write(path: string, content: string): void {
 }
 
 const writeValue = (value: string): void => write(valueModule, `export const value = '${value}';`);
-/** Writes a module whose source has `LOAD` in place of `import`, so that the checks of imports ignore this file's strings. */
+/**
+ * Writes a module whose source has `LOAD` in place of `import`, so that the checks of imports ignore this file's
+ * strings.
+ */
 const writeModule = (path: string, source: string): void => write(path, source.replaceAll('LOAD', 'import'));
 const listBundles = (): string[] => globSync(join(root, 'node_modules/.cache/bundles/bundle-*'));
 

@@ -198,8 +198,8 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
 };
 
 /**
- * The layers of `packages/server/src`, from top to bottom. A layer imports only the layers below it, even for types. Features may
- * import each other, but not in a cycle.
+ * The layers of `packages/server/src`, from top to bottom. A layer imports only the layers below it, even for types.
+ * Features may import each other, but not in a cycle.
  */
 export const serverLayers: readonly string[] = [
   'main.ts',
@@ -222,7 +222,9 @@ export const serverLayers: readonly string[] = [
   'version.ts',
 ];
 
-/** The groups in `features`, with the other groups that each may import. Vault's API must not depend on Lockstep's own. */
+/**
+ * The groups in `features`, with the other groups that each may import. Vault's API must not depend on Lockstep's own.
+ */
 export const featureGroupImports: { readonly [group: string]: readonly string[] } = {
   cluster: ['api'],
   api: ['cluster'],
@@ -291,7 +293,10 @@ export const dependenciesAllowedInScripts: ReadonlySet<string> = new Set(['core-
 /** Packages that are bundled for the browser, so their source may import devDependencies. */
 export const browserBundledPackages: ReadonlySet<string> = new Set(['console']);
 
-/** The server's files that import a mountable engine's modules, apart from `engines.ts`. Never add one: extend `EngineSpec`. */
+/**
+ * The server's files that import a mountable engine's modules, apart from `engines.ts`.
+ * Never add one: extend `EngineSpec`.
+ */
 export const serverFilesThatImportEngines: readonly string[] = [
   'features/api/migration/staged-entries.ts',
   'features/api/plugins/plugin-routes.ts',

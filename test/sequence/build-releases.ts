@@ -12,8 +12,8 @@ const { version } = readReleaseVersion();
 export const nextVersion: string = `${Number.parseInt(version, 10) + 1}.0.0`;
 
 /**
- * Writes two signed releases to `folder`, each with the server archive, the CLI package and `cosign.pub`. `lockstep-release`
- * is this checkout. `lockstep-next` differs in its version and its newest fact version.
+ * Writes two signed releases to `folder`, each with the server archive, the CLI package and `cosign.pub`.
+ * `lockstep-release` is this checkout. `lockstep-next` differs in its version and its newest fact version.
  */
 export async function buildReleases(folder: string): Promise<void> {
   const current = join(folder, 'lockstep-release');

@@ -1,5 +1,5 @@
-// Follows the sequence of docs/README.md on one cluster, with the pages' own commands and a release's files. The test adds only
-// checks, the theft and the loss of machines. Each step continues from the previous one.
+// Follows the sequence of docs/README.md on one cluster, with the pages' own commands and a release's files.
+// The test adds only checks, the theft and the loss of machines. Each step continues from the previous one.
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { appendFileSync, cpSync, globSync, mkdirSync, mkdtempDisposableSync, readFileSync } from 'node:fs';

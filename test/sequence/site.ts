@@ -6,11 +6,11 @@ import { dirname, join } from 'node:path';
 import { docCommandEnv, findTool } from '../docs/page-commands.ts';
 
 /**
- * Starts a workstation and a database in network, mount and PID namespaces of their own. `ssh root@NAME` creates a machine
- * there; see test/docs/machines. It needs root, and ends with this process.
+ * Starts a workstation and a database in network, mount and PID namespaces of their own.
+ * `ssh root@NAME` creates a machine there; see test/docs/machines. It needs root, and ends with this process.
  *
- * It writes the program `FOLDER/shell`, which runs its argument on the workstation, or else an interactive shell. A call has the
- * variables and the directory that the previous one left.
+ * It writes the program `FOLDER/shell`, which runs its argument on the workstation, or else an interactive shell.
+ * A call has the variables and the directory that the previous one left.
  *
  * @param releases - The output of `buildReleases`.
  */

@@ -1,4 +1,5 @@
-// The server's modules must load after the platform and the mutant are installed, so this file imports them dynamically.
+// The server's modules must load after the platform and the mutant are installed, so this file imports them
+// dynamically.
 import { enableCompileCache } from 'node:module';
 import { registerModuleResolver } from '@lockstep/server/module-resolver';
 import { runProgram } from '../simulator/arguments.ts';

@@ -49,7 +49,9 @@ export async function removeMember({ call }: World, { name }: Pick<Machine, 'nam
   if (response.code !== 'not-found') requireOk(response, `the removal of ${name}`);
 }
 
-/** Turns a machine on, and waits until it serves. Invites it if it has no invitation, or one that is no longer valid. */
+/**
+ * Turns a machine on, and waits until it serves. Invites it if it has no invitation, or one that is no longer valid.
+ */
 export function waitUntilJoined(world: World, machine: Machine): Promise<void> {
   machine.isOff = false;
   return retry(async () => {

@@ -2,7 +2,9 @@ import type { Interval, Response } from './client.ts';
 import { sleep } from './platform/virtual-time.ts';
 import { requireOk, type World } from './world.ts';
 
-/** A write that has been sent. `receivedMs` is infinite until it is acknowledged, and `isVoid` is set if it is refused. */
+/**
+ * A write that has been sent. `receivedMs` is infinite until it is acknowledged, and `isVoid` is set if it is refused.
+ */
 export type Write = { readonly sentMs: number; receivedMs: number; isVoid?: boolean };
 
 /**

@@ -12,7 +12,8 @@ import { ignoreFailure, RequestFailure, requireOk, type World } from './world.ts
  *
  * `!` requires a rejection. A path is relative to the mount unless it starts with `sys/`, `auth/` or `identity/`.
  * `(a|b)` is a random choice, but a line with `!` runs with every choice.
- * `$name` is a variable, or the latest response field of that name. A value that starts with a bracket or quote is JSON.
+ * `$name` is a variable, or the latest response field of that name.
+ * A value that starts with a bracket or quote is JSON.
  *
  * @param type - The type of the mounts. A violation is named `rule/TYPE`.
  */

@@ -82,7 +82,9 @@ export async function searchMutants(options: SearchOptions, mutants: readonly Se
   return detected === mutants.length;
 }
 
-/** Returns the first seed that violates the mutant's invariant. Of several seeds, only those of the mutant's kind run. */
+/**
+ * Returns the first seed that violates the mutant's invariant. Of several seeds, only those of the mutant's kind run.
+ */
 async function findSeed(options: SearchOptions & { readonly mutant: ServerMutant }): Promise<number | undefined> {
   const { name, invariant, seedKind } = options.mutant;
   const deadline = readCpuSeconds() + options.cpuSeconds;
@@ -101,7 +103,9 @@ async function findSeed(options: SearchOptions & { readonly mutant: ServerMutant
 const formatCommand = ({ command, mutant }: SearchOptions, seed: number): string =>
   `${command}${mutant ? ` --mutant ${mutant.name}` : ''} --seeds ${seed}`;
 
-/** Removes ever smaller ranges of steps while the violation remains (Zeller and Hildebrandt's delta debugging, 2002). */
+/**
+ * Removes ever smaller ranges of steps while the violation remains (Zeller and Hildebrandt's delta debugging, 2002).
+ */
 export async function shrink(given: SearchOptions, violation: string): Promise<boolean> {
   const options = { ...given, mutant: given.mutants?.[0] };
   const [seed = 1] = options.seeds;

@@ -93,7 +93,10 @@ export async function mintSvid(
   return { ...minted, logIn };
 }
 
-/** Requests one service with a host's token. The response is `ok` only if the service is delivered, and has its result as `data`. */
+/**
+ * Requests one service with a host's token. The response is `ok` only if the service is delivered, and has its result
+ * as `data`.
+ */
 export async function requestDelivery(
   { call }: World,
   token: string,

@@ -1,4 +1,6 @@
-/** The kinds of fact that no operation records, by the reason. `--complete` fails for any other that no seed reaches. */
+/**
+ * The kinds of fact that no operation records, by the reason. `--complete` fails for any other that no seed reaches.
+ */
 export const unreachedFacts: { readonly [reason: string]: readonly string[] } = {
   'needs 1,000 blocks in a tenant, and 32 days of stable time': ['token: containmentArchived'],
   'needs a connection to IAM': [

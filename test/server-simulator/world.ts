@@ -125,7 +125,9 @@ export class World {
   readonly addToken = (kind: string, token: string, sources: readonly string[]): void =>
     void this.credentials.push({ kind, sources: [...sources, token], use: () => this.lookUp(token) });
 
-  /** Sends a revocation of `source`. If it succeeds, the credentials that clients had before it must never work again. */
+  /**
+   * Sends a revocation of `source`. If it succeeds, the credentials that clients had before it must never work again.
+   */
   readonly revoke = async <Data>(
     source: string,
     rules: Pick<Revocation, 'kind' | 'survivesRestore'>,

@@ -26,8 +26,8 @@ export const retainedBackupsMax = 3;
 export const clientWriteRetriesMax = 8;
 
 /**
- * Maximum random seeds simulated to detect one mutant (a deliberately injected bug). The rarest mutants show in about one
- * seed of 300.
+ * Maximum random seeds simulated to detect one mutant (a deliberately injected bug).
+ * The rarest mutants show in about one seed of 300.
  */
 export const seedsPerMutantMax = 2_000;
 

@@ -34,7 +34,9 @@ export interface SimulationContext {
   readonly withFrameKind: (kind: NetworkFrameKind, send: () => void) => void;
   readonly onApply: (node: SimulatedNode, entry: CommittedEntry, applied: readonly AppliedTransaction[]) => void;
   readonly onInstall: (node: SimulatedNode, index: number) => void;
-  /** Reports the error of a wall clock that a node cannot check, because it has had no plausible time since its start. */
+  /**
+   * Reports the error of a wall clock that a node cannot check, because it has had no plausible time since its start.
+   */
   readonly onClockTrusted: (errorMs: number) => void;
   readonly onCrash: (node: SimulatedNode) => void;
 }

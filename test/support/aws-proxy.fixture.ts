@@ -12,7 +12,9 @@ export interface AwsResponse {
   readonly body: string;
 }
 
-/** Handles a call to AWS in place of the proxy. If it returns undefined, the connection is closed without a response. */
+/**
+ * Handles a call to AWS in place of the proxy. If it returns undefined, the connection is closed without a response.
+ */
 export type Interceptor = (
   call: { readonly [parameter: string]: string },
   forward: () => Promise<AwsResponse>,
@@ -47,7 +49,9 @@ export const buildAwsError = (status: number, code: string): AwsResponse => ({
   body: `<ErrorResponse><Error><Type>Sender</Type><Code>${code}</Code><Message>from the proxy</Message></Error></ErrorResponse>`,
 });
 
-/** The account has the managed policy `read` and the group `team`. moto lets anyone assume a role that does not exist. */
+/**
+ * The account has the managed policy `read` and the group `team`. moto lets anyone assume a role that does not exist.
+ */
 export async function startAwsProxy(motoCommand: string): Promise<AwsProxy> {
   const moto = await startMoto(motoCommand);
   const settings = { endpoint: moto.endpoint, region: 'us-east-1' };

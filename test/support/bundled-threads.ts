@@ -10,8 +10,8 @@ const { acquireBundle }: { readonly acquireBundle: () => string | undefined } = 
 );
 
 /**
- * Starts the storage threads and request workers of in-process nodes from the checkout's bundle, if that is current. It builds
- * no bundle, which would take longer than a single test file gains.
+ * Starts the storage threads and request workers of in-process nodes from the checkout's bundle, if that is current.
+ * It builds no bundle, which would take longer than a single test file gains.
  */
 export function useBundledThreads(): void {
   let bundle: string | undefined;

@@ -3,7 +3,9 @@ export function buildConsoleHeaders(mode: 'login' | 'session', cookie = ''): { r
   return { 'X-Lockstep-Console': mode, 'Sec-Fetch-Site': 'same-origin', Cookie: cookie };
 }
 
-/** Exchanges a token for a session cookie at a plain HTTP address. Returns `NAME=VALUE`, or '' if the node sets none. */
+/**
+ * Exchanges a token for a session cookie at a plain HTTP address. Returns `NAME=VALUE`, or '' if the node sets none.
+ */
 export async function startConsoleSession(address: string, token: string): Promise<string> {
   const headers = { ...buildConsoleHeaders('login'), 'X-Vault-Token': token };
   const response = await fetch(`${address}/v1/sys/console/session`, { method: 'POST', headers });

@@ -2,7 +2,9 @@ import type { EngineClass } from '@lockstep/contract/engine';
 import * as engines from '@lockstep/server/engines';
 import type { TestNode } from './cluster/test-node.ts';
 
-/** Returns the `type` that mounts each registered engine of a class, so that tests cover new engines without a change. */
+/**
+ * Returns the `type` that mounts each registered engine of a class, so that tests cover new engines without a change.
+ */
 export function listMountTypes(engineClass: EngineClass): readonly string[] {
   return Object.values(engines)
     .filter((engine) => engine.class === engineClass)

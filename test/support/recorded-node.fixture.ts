@@ -203,7 +203,9 @@ export function startLeaderTasks(
   return new LeaderTaskRunner({ ...node, log, setTimer: node.clock.setTimer }, tasks);
 }
 
-/** Returns a function that stores the node's uses. No timer does that here, so the log holds only what a test writes. */
+/**
+ * Returns a function that stores the node's uses. No timer does that here, so the log holds only what a test writes.
+ */
 export function createUseFlush(runtime: Runtime, consensus: ConsensusNode): FlushMembers {
   const writer = new UseWriter({
     runtime,
@@ -216,8 +218,8 @@ export function createUseFlush(runtime: Runtime, consensus: ConsensusNode): Flus
 }
 
 /**
- * A clock whose wall time changes only when a test moves it, so that responses do not depend on machine speed. Monotonic
- * time runs normally for Raft.
+ * A clock whose wall time changes only when a test moves it, so that responses do not depend on machine speed.
+ * Monotonic time runs normally for Raft.
  */
 export class ManualWallClock implements Clock {
   #startMs: number;

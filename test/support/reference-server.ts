@@ -45,7 +45,10 @@ export interface ReferenceServer {
 /** The first election takes seconds, and much longer on a busy machine. */
 const timeoutMs = 120_000;
 const devRootToken = 'old-root';
-/** Turns off update checks, usage reports and the AWS metadata service. Go uses the proxy for all but loopback addresses. */
+/**
+ * Turns off update checks, usage reports and the AWS metadata service.
+ * Go uses the proxy for all but loopback addresses.
+ */
 const environment = {
   PATH: process.env['PATH'],
   CHECKPOINT_DISABLE: '1',

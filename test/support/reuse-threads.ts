@@ -28,7 +28,9 @@ export function reuseThreads(): void {
   syncBuiltinESMExports();
 }
 
-/** One owner's use of a thread. After `terminate`, its methods do nothing, because the thread may have another owner. */
+/**
+ * One owner's use of a thread. After `terminate`, its methods do nothing, because the thread may have another owner.
+ */
 class PooledThread {
   readonly #events = new EventEmitter();
   readonly #idle: Worker[];

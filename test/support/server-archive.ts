@@ -32,7 +32,10 @@ export async function provideServerArchive(out: string, edition: Edition): Promi
   );
 }
 
-/** Runs `build`, which writes a server archive to `out`. The archive replaces the cached one, unless a file changed meanwhile. */
+/**
+ * Runs `build`, which writes a server archive to `out`. The archive replaces the cached one, unless a file changed
+ * meanwhile.
+ */
 export async function buildAndCache(out: string, edition: Edition, build: () => Promise<unknown>): Promise<void> {
   const before = readWorkingTree(repositoryRoot);
   await build();

@@ -31,7 +31,10 @@ mkdir -p /etc/pods /var/lib/kubelet/{pods,plugins_registry}
 systemctl start containerd
 systemd-run --unit kubelet kubelet --config $PWD/kubelet.yaml --root-dir /var/lib/static-pods`;
 
-/** Returns the pod template of the chart's server or CSI driver. The driver uses the namespace `team-a` of the guest's node. */
+/**
+ * Returns the pod template of the chart's server or CSI driver.
+ * The driver uses the namespace `team-a` of the guest's node.
+ */
 export async function renderPodSpec(kind: 'StatefulSet' | 'DaemonSet'): Promise<PodSpec> {
   const values = [
     'server.image.repository=localhost/lockstep,server.image.tag=test,server.image.pullPolicy=Never',
@@ -43,7 +46,10 @@ export async function renderPodSpec(kind: 'StatefulSet' | 'DaemonSet'): Promise<
   return objects.find((object) => object?.kind === kind).spec.template.spec;
 }
 
-/** Returns a script that starts a pod in the guest's network, and waits until it is ready. It fails if a container exits. */
+/**
+ * Returns a script that starts a pod in the guest's network, and waits until it is ready.
+ * It fails if a container exits.
+ */
 export function buildStartPodScript(name: string, spec: object): string {
   const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name }, spec: { ...spec, hostNetwork: true } };
   return `base64 -d <<< ${btoa(JSON.stringify(pod))} > pod.json; mv pod.json /etc/pods/${name}.json

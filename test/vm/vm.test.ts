@@ -46,7 +46,10 @@ function readSection(page: string, title: string): string {
   return sections.find((text) => text.startsWith(title)) ?? assert.fail(`${page} has no section "${title}"`);
 }
 
-/** Runs numbered steps of the production guide for a cluster of one node. The guest is also the workstation, with the archive's CLI. */
+/**
+ * Runs numbered steps of the production guide for a cluster of one node.
+ * The guest is also the workstation, with the archive's CLI.
+ */
 function runProductionSteps(...steps: readonly number[]): Promise<string> {
   const script = extractShellScript(
     steps.map((step) => omitSamples(readSection('operations/production.md', `${step}.`))).join('\n'),
@@ -71,7 +74,10 @@ function write(path: string, body: object = {}): Promise<string> {
 const waitFor = (condition: string): Promise<string> => guest.run(`until ${condition}; do sleep 1; done`);
 const show = (unit: string, property: string): Promise<string> => guest.run(`systemctl show -P ${property} ${unit}`);
 
-/** Waits until the service `orders` runs and no reload is pending. Returns the value that each start since the boot has received. */
+/**
+ * Waits until the service `orders` runs and no reload is pending.
+ * Returns the value that each start since the boot has received.
+ */
 async function listServiceStarts(): Promise<readonly string[]> {
   await waitFor('systemctl is-active orders && [ -z "$(systemctl list-jobs --no-legend)" ]');
   return (await guest.run('cat /dev/shm/orders')).split('\n');

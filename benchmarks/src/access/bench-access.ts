@@ -167,7 +167,9 @@ async function measureSteps(
   };
 }
 
-/** Returns the highest term, and the longest event loop delay of any node since the previous scrape, plus up to 50 ms. */
+/**
+ * Returns the highest term, and the longest event loop delay of any node since the previous scrape, plus up to 50 ms.
+ */
 export async function scrape(cluster: TestCluster): Promise<{ readonly term: number; readonly delayMs: number }> {
   const metrics = await Promise.all(cluster.nodes.map((node) => node.call('GET', 'sys/metrics')));
   const readMax = (name: string): number =>

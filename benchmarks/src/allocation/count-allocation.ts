@@ -14,8 +14,9 @@ export interface CountSettings extends CountedNodeOptions {
 }
 
 /**
- * The settings of the budgets. Optimized code allocates less, and the time at which V8 optimizes a function depends on the
- * machine's load. So the optimizing compilers are off. The size of a batch depends on the load too, so there is one client.
+ * The settings of the budgets. Optimized code allocates less, and the time at which V8 optimizes a function depends on
+ * the machine's load. So the optimizing compilers are off. The size of a batch depends on the load too, so there is one
+ * client.
  */
 export const repeatableSettings: CountSettings = {
   nodeArguments: ['--no-turbofan', '--no-maglev'],

@@ -1,5 +1,5 @@
-// Preloaded into a node with `--import counter.ts?port=PORT`. `GET /KIND` on that port starts a count on the main thread.
-// The next request stops it, and receives the result as JSON. `GET /stop-timers` ends the node's periodic work.
+// Preloaded into a node with `--import counter.ts?port=PORT`. `GET /KIND` on that port starts a count on the main
+// thread. The next request stops it, and receives the result as JSON. `GET /stop-timers` ends the node's periodic work.
 import { createServer } from 'node:http';
 import { Session } from 'node:inspector/promises';
 import { GCProfiler, getHeapStatistics, promiseHooks } from 'node:v8';

@@ -11,8 +11,8 @@ export const samplesMax = 1_000;
 
 /**
  * Returns the median of independent samples, with a confidence interval of at least 95%. The bounds are order
- * statistics, so they assume no distribution (Le Boudec, "Performance Evaluation of Computer and Communication Systems",
- * theorem 2.1).
+ * statistics, so they assume no distribution (Le Boudec, "Performance Evaluation of Computer and Communication
+ * Systems", theorem 2.1).
  *
  * @throws {RangeError} Unless there are `samplesMin` to `samplesMax` samples.
  */

@@ -1,4 +1,5 @@
-// A process that runs the agents of a part of the fleet. It answers each message of its parent with its counts and one current error.
+// A process that runs the agents of a part of the fleet. It answers each message of its parent with its counts and one
+// current error.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { subscribe } from 'node:diagnostics_channel';
 import type { ClientRequest } from 'node:http';
@@ -53,7 +54,10 @@ export interface FleetAnswer extends FleetCounts {
   readonly utilization: number;
   /** The longest time of the current phase in which no agent of the process could read a response. */
   readonly loopDelayMs: number;
-  /** The requests that have ended in the current phase. A key is such as `starting sys/batch 503` or `running sys/health 200`. */
+  /**
+   * The requests that have ended in the current phase. A key is such as `starting sys/batch 503` or
+   * `running sys/health 200`.
+   */
   readonly requestsByKind: { readonly [kind: string]: number };
   readonly error: string | undefined;
 }

@@ -1,4 +1,5 @@
-// Measures a cluster under a fleet of agents: a cold start, a steady period, a changed secret, a killed leader and a taint.
+// Measures a cluster under a fleet of agents: a cold start, a steady period, a changed secret, a killed leader and a
+// taint.
 import { execFileSync, execSync, spawn } from 'node:child_process';
 import type { Client } from '@lockstep/client/client';
 import type { BenchmarkArgs } from '@lockstep/test/support/benchmark-args';

@@ -23,7 +23,10 @@ export async function prepareTeam(node: TestNode): Promise<void> {
   await node.data('POST', 'sys/service-owners/shop', { runs_on: [{ hosts: '*' }] });
 }
 
-/** Declares a group's services. Each reads `secret/fleet` and two secrets of its own, and the first has a database account. */
+/**
+ * Declares a group's services. Each reads `secret/fleet` and two secrets of its own, and the first has a database
+ * account.
+ */
 export async function declareServices(root: Client, group: string): Promise<void> {
   const secrets = listServices(group).flatMap((service) => [`${service}/api`, `${service}/key`]);
   await Promise.all(

@@ -43,7 +43,10 @@ const createRecord = (): ServiceRecord => ({ svidCount: 0, lapseCount: 0, failur
 /** Fails for version 0 of the common secret. */
 const reload = ['sh', '-c', '! grep -qsx COMMON_VERSION=0 "$LOCKSTEP_DIRECTORY/env"'];
 
-/** Starts the whole agent of an enrolled host in a new folder below `parent`. Its records follow the files that it writes. */
+/**
+ * Starts the whole agent of an enrolled host in a new folder below `parent`.
+ * Its records follow the files that it writes.
+ */
 export async function startEnrolledAgent(
   connection: ClientOptions,
   login: AgentLogin,

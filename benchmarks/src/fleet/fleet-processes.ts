@@ -68,7 +68,8 @@ export class FleetProcesses {
   /**
    * Waits until each count has its goal.
    *
-   * @returns For each count, the seconds from `startedMs`, on the `performance.now` clock, until it last reached its goal.
+   * @returns For each count, the seconds from `startedMs`, on the `performance.now` clock, until it last reached its
+   *   goal.
    */
   async timeGoals(
     goals: readonly (readonly [label: string, name: keyof FleetCounts, goal: number])[],

@@ -1,4 +1,5 @@
-// Preloaded into a node with `--import heap-probe.ts?folder=FOLDER`. Each SIGUSR2 writes the heap's size to FOLDER/PID.json.
+// Preloaded into a node with `--import heap-probe.ts?folder=FOLDER`.
+// Each SIGUSR2 writes the heap's size to FOLDER/PID.json.
 import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { getHeapCodeStatistics, setFlagsFromString } from 'node:v8';

@@ -91,7 +91,9 @@ interface PreparedScenario {
   readonly signal?: AbortSignal;
 }
 
-/** Warms the cluster up, and then measures it once or searches for its highest rate. Prints a row for each measurement. */
+/**
+ * Warms the cluster up, and then measures it once or searches for its highest rate. Prints a row for each measurement.
+ */
 export async function measureScenario(
   prepared: PreparedScenario,
   options: MeasurementOptions,
@@ -156,7 +158,10 @@ async function measureOnce(
   return { figures, costs, curve };
 }
 
-/** Sets up the scenarios on a temporary cluster, and runs `use` while a fake Kubernetes API server and, if needed, PostgreSQL are available. */
+/**
+ * Sets up the scenarios on a temporary cluster, and runs `use` while a fake Kubernetes API server and, if needed,
+ * PostgreSQL are available.
+ */
 export async function withBenchmarkScenarios<T>(
   target: BenchmarkTarget,
   wanted: readonly Scenario[],

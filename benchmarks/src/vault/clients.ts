@@ -9,7 +9,10 @@ import { HttpSender, FailureCounts, type RequestSender } from './sender.ts';
 import type { BenchmarkTarget } from '@lockstep/test/support/targets/target';
 
 export interface LoadClientOptions {
-  /** Number of concurrent clients. HTTP clients have one connection each, and the others share one TypeScript client per node. */
+  /**
+   * Number of concurrent clients. HTTP clients have one connection each, and the others share one TypeScript client per
+   * node.
+   */
   readonly connections: number;
   /** `client` is the TypeScript client over HTTP. Like the gRPC client, it combines concurrent calls into batches. */
   readonly transport: Transport | 'client';

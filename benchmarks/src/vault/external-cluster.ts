@@ -14,8 +14,8 @@ const removalAttemptsMax = 3;
 const stopSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**
- * Measures a scenario on a running cluster with Vault's API. It removes what it has created there, also after a failure or a
- * signal. If a removal fails, it reports the request and sets the process's exit code.
+ * Measures a scenario on a running cluster with Vault's API. It removes what it has created there, also after a failure
+ * or a signal. If a removal fails, it reports the request and sets the process's exit code.
  *
  * @throws {BenchmarkError} If the set-up or every request of the warm-up fails, or a signal arrives.
  */

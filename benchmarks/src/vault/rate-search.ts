@@ -44,7 +44,10 @@ export async function searchRate<Step extends { readonly verdict: Verdict }>(
   return { highest, limit: steps.findLast(({ verdict }) => verdict !== 'ok'), steps };
 }
 
-/** Returns enough connections that a request waits for one only if an earlier request has exceeded the bound (Little's law). */
+/**
+ * Returns enough connections that a request waits for one only if an earlier request has exceeded the bound (Little's
+ * law).
+ */
 export function countConnections(perSecond: number, boundMs: number): number {
   return Math.min(connectionsMax, Math.ceil((perSecond * boundMs) / 1000));
 }

@@ -1,4 +1,5 @@
-// Formats a scenario's measurements. The columns have fixed widths, because each row is printed as soon as it is measured.
+// Formats a scenario's measurements. The columns have fixed widths, because each row is printed as soon as it is
+// measured.
 import type { RateSearch, Verdict } from './rate-search.ts';
 import { getResultName, type Scenario } from './scenarios.ts';
 import type { LoadSummary } from './summary.ts';

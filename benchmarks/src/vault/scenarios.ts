@@ -40,7 +40,9 @@ const mintsSvids = (scenario: Scenario): boolean => scenario.startsWith('spiffe-
 /** Returns the number of results, such as certificates, in each response of a scenario. */
 export const getBatchSize = (scenario: Scenario): number => (mintsSvids(scenario) ? svidsPerBatch : 1);
 
-/** Returns the scenario that OpenBao runs in a comparison. It has no SPIFFE engine, and signs one CSR in each request. */
+/**
+ * Returns the scenario that OpenBao runs in a comparison. It has no SPIFFE engine, and signs one CSR in each request.
+ */
 export const getOpenBaoScenario = (scenario: Scenario): Scenario =>
   mintsSvids(scenario) ? 'pki-sign-no-store' : scenario;
 
@@ -177,7 +179,9 @@ async function setUpMounts(
   };
 }
 
-/** Creates a mount or a policy. The deletion removes what a killed run has left, and shows that the token can clean up. */
+/**
+ * Creates a mount or a policy. The deletion removes what a killed run has left, and shows that the token can clean up.
+ */
 async function create({ admin, removals }: ScenarioSetup, path: string, data: JsonObject): Promise<void> {
   await admin.request('DELETE', path);
   removals?.push(['delete', path]);

@@ -20,8 +20,8 @@ export class StatusError extends Error {
 }
 
 /**
- * Returns the status for an error. Errors other than {@link StatusError} count as a failed dependency. A message may quote the
- * caller's input, and grpc-js throws outside the handler if it has half of a surrogate pair.
+ * Returns the status for an error. Errors other than {@link StatusError} count as a failed dependency.
+ * A message may quote the caller's input, and grpc-js throws outside the handler if it has half of a surrogate pair.
  */
 export const toStatus = (error: unknown): { readonly code: status; readonly details: string } => ({
   code: error instanceof StatusError ? error.code : status.UNAVAILABLE,

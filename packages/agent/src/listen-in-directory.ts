@@ -4,8 +4,8 @@ import { chmod, open, rename, rm } from 'node:fs/promises';
 import type { Server } from 'node:net';
 
 /**
- * Makes `server` listen on the Unix socket `name` in `directory`, and atomically replaces a previous socket. On Linux the
- * directory's path may exceed the limit of 107 bytes for a socket's address.
+ * Makes `server` listen on the Unix socket `name` in `directory`, and atomically replaces a previous socket.
+ * On Linux the directory's path may exceed the limit of 107 bytes for a socket's address.
  *
  * @returns A function that stops listening. It leaves the socket's file, which a successor may have replaced already.
  */

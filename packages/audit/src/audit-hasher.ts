@@ -49,8 +49,8 @@ export class AuditHasher {
   }
 
   /**
-   * Returns the fingerprints of a list of strings as a JSON array. The result is cached under the HMAC of the whole list,
-   * so a repeated list costs one HMAC, and the cache holds no plaintext.
+   * Returns the fingerprints of a list of strings as a JSON array. The result is cached under the HMAC of the whole
+   * list, so a repeated list costs one HMAC, and the cache holds no plaintext.
    */
   hashList(values: readonly string[]): string {
     const key = createHmac('sha256', this.#key).update(JSON.stringify(values)).digest('base64url');

@@ -5,7 +5,9 @@ import type { AuditHasher } from './audit-hasher.ts';
 import { replaceTokensWithHmacs } from './fingerprint-tokens.ts';
 import type { AuditLineFormat } from './line-format.ts';
 
-/** Identity of an authenticated caller, from the token lookup. The node's own requests have only the required fields. */
+/**
+ * Identity of an authenticated caller, from the token lookup. The node's own requests have only the required fields.
+ */
 export interface AuditedCaller extends Pick<Caller, 'accessor' | 'displayName' | 'policies'> {
   readonly metadata?: AuthReply['metadata'];
   readonly tokenType?: AuthReply['tokenType'];
@@ -25,7 +27,9 @@ export interface AuditedWorkload {
   readonly host?: string;
 }
 
-/** The parts of a caller's `auth` object that differ between requests. `token` and `accessor` are in their logged form. */
+/**
+ * The parts of a caller's `auth` object that differ between requests. `token` and `accessor` are in their logged form.
+ */
 interface RequestAuth {
   readonly token: string | undefined;
   readonly accessor: string | undefined;
@@ -34,7 +38,9 @@ interface RequestAuth {
   readonly identityPolicies?: readonly string[] | undefined;
 }
 
-/** The last `auth` object of each caller. A token's requests pass the same caller, and usually the same `RequestAuth`. */
+/**
+ * The last `auth` object of each caller. A token's requests pass the same caller, and usually the same `RequestAuth`.
+ */
 const formattedByCaller = new WeakMap<AuditedCaller, { readonly given: RequestAuth; readonly json: string }>();
 
 /** Formats the `auth` object of a caller as JSON. As in Vault, it omits empty fields. */

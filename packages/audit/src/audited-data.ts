@@ -23,7 +23,10 @@ export interface UnhashedAuditFields {
 /** How a field's strings are logged. All values nested in a `secret` field are secret too. */
 type Exposure = 'hashed' | 'plain' | 'secret';
 
-/** Matches private keys, such as in a PEM bundle or a base64 PKCS #12 file, and the password in a URL or connection string. */
+/**
+ * Matches private keys, such as in a PEM bundle or a base64 PKCS #12 file, and the password in a URL or connection
+ * string.
+ */
 const secretText = /PRIVATE KEY|^MI(?:.{4}IBAz|.{6}AQMw)|:[^\s:@/]+@|password=/i;
 
 /**

@@ -5,7 +5,9 @@ import { serializeWithHashedValues } from './audited-data.ts';
 import { replaceTokensWithHmacs } from './fingerprint-tokens.ts';
 import { deliveredFieldCharsMax, deliveredFieldsMax } from './limits.ts';
 
-/** Serializes the `deliveries` of a response line. After `deliveredFieldCharsMax`, each secret has one HMAC of its JSON. */
+/**
+ * Serializes the `deliveries` of a response line. After `deliveredFieldCharsMax`, each secret has one HMAC of its JSON.
+ */
 export function serializeDeliveries(hasher: AuditHasher, deliveries: readonly AuditedDelivery[]): string {
   let leftChars = deliveredFieldCharsMax;
   const hashFields = ({ fields, json }: NonNullable<AuditedRead['data']>): string => {

@@ -30,7 +30,10 @@ export const shortenedTextLengths: readonly number[] = [auditedTextLengthMax, 51
 /** Size of the entry that replaces one that a server has refused. The server's limit is unknown, but rarely lower. */
 export const refusedEntryReplacementBytesMax: number = 16 * KiB;
 
-/** Maximum characters for the HMACs of single fields in the line of a delivery, so that the line usually fits a datagram. */
+/**
+ * Maximum characters for the HMACs of single fields in the line of a delivery, so that the line usually fits a
+ * datagram.
+ */
 export const deliveredFieldCharsMax: number = 16 * KiB;
 /** The HMACs of more fields than this exceed that limit. */
 export const deliveredFieldsMax = 256;
@@ -95,7 +98,10 @@ export const problemsPerAuditTrailReportMax = 100;
 export const auditFileCheckDelayMs = 20;
 /** Time for another program to create a new audit file after it has renamed the old one. logrotate needs far less. */
 export const auditFileReplacementWaitMs = 1_000;
-/** Characters at the end of an audit file that a reader recognizes if the next file repeats them. Fits four full batches. */
+/**
+ * Characters at the end of an audit file that a reader recognizes if the next file repeats them.
+ * Fits four full batches.
+ */
 export const repeatedAuditCharsMax: number = 16 * MiB;
 
 /** Burst size of the rate limit on audit lines for rejected unauthenticated requests. */

@@ -51,7 +51,10 @@ export interface AuditActionsPage {
   readonly gaps?: readonly AuditGap[];
 }
 
-/** The distance between the offsets of a line's parts, so that a page can end within a line. A line has fewer than 1,024. */
+/**
+ * The distance between the offsets of a line's parts, so that a page can end within a line.
+ * A line has fewer than 1,024.
+ */
 const readOffsetStep = 1 / 1024;
 
 interface Match {
@@ -83,7 +86,10 @@ export async function listNewestAuditedActions(path: string, query: AuditPageQue
   }
 }
 
-/** Returns the time of the oldest line in an audit file and its rotated files (RFC 3339), or an empty string if there is none. */
+/**
+ * Returns the time of the oldest line in an audit file and its rotated files (RFC 3339), or an empty string if there is
+ * none.
+ */
 export async function readAuditLogStartTime(path: string): Promise<string> {
   const oldest = (await listFilesNewestFirst(path)).at(-1) ?? path;
   const { sequence, time } = await readFirstHashChainLink((await resolveAuditFile(oldest)).name);

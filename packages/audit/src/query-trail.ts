@@ -18,8 +18,9 @@ export interface AuditQuery {
   /** Path of a namespace, whose descendants match too. `root` matches only the root namespace. */
   readonly namespace?: string | undefined;
   /**
-   * Pattern for the path: `+` matches one segment, and a trailing `*` matches any suffix. It may start with the request's
-   * namespace. The short form of a KV path, such as `secret/web`, matches `secret/data/web`, `secret/metadata/web` and so on.
+   * Pattern for the path: `+` matches one segment, and a trailing `*` matches any suffix. It may start with the
+   * request's namespace. The short form of a KV path, such as `secret/web`, matches `secret/data/web`,
+   * `secret/metadata/web` and so on.
    */
   readonly path?: string | undefined;
   /** `write` matches both `create` and `update`. */
@@ -91,7 +92,8 @@ export function formatAuditedAction(action: AuditedAction): { readonly [name: st
 }
 
 /**
- * Yields each request that matches `query` once, in the order of the responses. Each of `listParts` counts as a request.
+ * Yields each request that matches `query` once, in the order of the responses.
+ * Each of `listParts` counts as a request.
  *
  * @param files - Audit files, oldest first.
  * @param onUnreadable - Called for each line that is not a valid audit line.
@@ -186,7 +188,9 @@ function createFilter(query: AuditQuery): ActionFilter {
 const kvSegmentPattern =
   /^(?:data|metadata|detailed-metadata|subkeys|delete|undelete|destroy|import|rollback|move|copy)\//;
 
-/** Uses the mount in each line, so it also works on files, in every namespace, and after a mount is moved or disabled. */
+/**
+ * Uses the mount in each line, so it also works on files, in every namespace, and after a mount is moved or disabled.
+ */
 function createPathFilter(text: string, searchedNamespace: string): ActionFilter {
   const pattern = compilePathPattern(text);
   // The path of a list ends with a slash, which a pattern may omit.
@@ -231,7 +235,9 @@ export function listParts(line: ParsedAuditLine): readonly ParsedAuditLine[] {
   return itemErrors.map((error) => ({ ...line, action: { ...action, outcome: 'refused', error } }));
 }
 
-/** Returns what a delivery has sent or refused, as the reads of its services. They share its ID and the host's accessor. */
+/**
+ * Returns what a delivery has sent or refused, as the reads of its services. They share its ID and the host's accessor.
+ */
 function listDeliveredReads({ action, namespaceIds, deliveries }: ParsedAuditLine): readonly ParsedAuditLine[] {
   return asObjects(deliveries).flatMap((delivery) => {
     const spiffeId = asString(delivery['spiffe_id']);

@@ -11,8 +11,8 @@ export interface QueuedWriterOptions {
   /** Maximum line size. A longer line is rejected before queuing, so that it cannot fail its whole batch. */
   readonly lineBytesMax?: number | undefined;
   /**
-   * Sends lines in order and resolves when all are accepted or refused. Must enforce its own timeout. `refuse` fails only
-   * the line at an index, and starts no backoff.
+   * Sends lines in order and resolves when all are accepted or refused. Must enforce its own timeout.
+   * `refuse` fails only the line at an index, and starts no backoff.
    */
   readonly send: (lines: readonly string[], refuse: (at: number, cause: Error) => void) => Promise<void>;
   /** Closes open connections. The next send reconnects. */
@@ -28,8 +28,8 @@ export interface PendingLine {
 }
 
 /**
- * A device with a bounded queue, for network devices. After a failure it rejects all lines for a backoff period, so that
- * a hung device does not slow down the others.
+ * A device with a bounded queue, for network devices. After a failure it rejects all lines for a backoff period, so
+ * that a hung device does not slow down the others.
  */
 export class QueuedWriter implements AuditDeviceWriter {
   readonly kind: string;

@@ -1,6 +1,8 @@
 import type { HashChainLink } from './read-trail.ts';
 
-/** A period whose lines are not in the searched files. The times are those of the adjacent lines (RFC 3339), or empty. */
+/**
+ * A period whose lines are not in the searched files. The times are those of the adjacent lines (RFC 3339), or empty.
+ */
 export type AuditGap = { readonly from: string; readonly to: string };
 
 type Link = Pick<HashChainLink, 'run' | 'sequence' | 'time'>;
@@ -8,7 +10,9 @@ type Link = Pick<HashChainLink, 'run' | 'sequence' | 'time'>;
 export interface GapQuery {
   readonly sinceMs?: number | undefined;
   readonly untilMs?: number | undefined;
-  /** Times of the device's recorded chain heads. They reveal the missing end of a run, which no later line refers to. */
+  /**
+   * Times of the device's recorded chain heads. They reveal the missing end of a run, which no later line refers to.
+   */
   readonly headTimesMs?: readonly number[] | undefined;
 }
 

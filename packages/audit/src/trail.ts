@@ -95,8 +95,8 @@ export class AuditTrail {
   }
 
   /**
-   * Appends an audit line and resolves when the device accepts it. Lines are written in call order. A device that cannot
-   * take the line gets a shortened one.
+   * Appends an audit line and resolves when the device accepts it. Lines are written in call order.
+   * A device that cannot take the line gets a shortened one.
    *
    * @param members - JSON content, without the outer braces.
    * @throws {LockstepError} `unavailable` if writing a request line fails or times out. The request has not run yet.
@@ -181,8 +181,8 @@ export class AuditTrail {
     writer.write(`${prefix}${line}`).then(
       () => {
         const { sequence, hash: lineHash, timeMs } = waiting;
-        // The device has accepted this line, so record it as the newest in the hash chain, even if the caller has already
-        // received a timeout.
+        // The device has accepted this line, so record it as the newest in the hash chain, even if the caller has
+        // already received a timeout.
         if (sequence > (this.#head?.sequence ?? 0))
           this.#head = { run: this.#options.run, sequence, hash: lineHash, timeMs };
         if (this.#waiting.delete(waiting)) waiting.resolve();

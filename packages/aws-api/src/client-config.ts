@@ -11,7 +11,9 @@ interface ClientConfig {
 
 type Setting = 'region' | 'endpoint' | 'accessKeyId' | 'secretAccessKey' | 'sessionToken';
 
-/** Returns a client's options. The SDK takes undefined settings from the environment, a profile or the machine's role. */
+/**
+ * Returns a client's options. The SDK takes undefined settings from the environment, a profile or the machine's role.
+ */
 export function buildClientConfig(settings: { readonly [name in Setting]?: string | undefined }): ClientConfig {
   const { region, endpoint, accessKeyId, secretAccessKey, sessionToken } = settings;
   return {
@@ -24,8 +26,9 @@ export function buildClientConfig(settings: { readonly [name in Setting]?: strin
 }
 
 /**
- * Bounds the responses of a client that uses the SDK's own transport. A call fails with `unavailable` as soon as its response
- * exceeds `bytesMax`. The object that S3's GetObject returns is exempt, because the caller reads it as a stream.
+ * Bounds the responses of a client that uses the SDK's own transport. A call fails with `unavailable` as soon as its
+ * response exceeds `bytesMax`. The object that S3's GetObject returns is exempt, because the caller reads it as a
+ * stream.
  */
 export function limitResponses<Input extends object, Output extends MetadataBearer>(
   client: Pick<Client<unknown, Input, Output, never>, 'middlewareStack'>,
@@ -46,8 +49,9 @@ export function limitResponses<Input extends object, Output extends MetadataBear
 }
 
 /**
- * Returns the body, or a substitute that fails to parse, so that the status still decides on a retry. AWS sends no document type
- * declaration. For each one, the SDK's parser converts the whole response to lower case, which can block the event loop for a minute.
+ * Returns the body, or a substitute that fails to parse, so that the status still decides on a retry. AWS sends no
+ * document type declaration. For each one, the SDK's parser converts the whole response to lower case, which can block
+ * the event loop for a minute.
  */
 export function replaceExpensiveXml(body: Buffer): Uint8Array {
   const text = body.toString('latin1');

@@ -1,5 +1,5 @@
-// Creates clients of the AWS SDK for a mount. No client or credential is cached, so a call for one account can never use
-// those of another (CVE-2025-11621).
+// Creates clients of the AWS SDK for a mount. No client or credential is cached, so a call for one account can never
+// use those of another (CVE-2025-11621).
 import type { IAM, IAMClientConfig } from '@aws-sdk/client-iam';
 import type { KMS } from '@aws-sdk/client-kms';
 import type { STS } from '@aws-sdk/client-sts';

@@ -165,7 +165,10 @@ async function call(
   }
 }
 
-/** Repeats a request that had no effect, at most once on each other node. Returns the last result, and the settings of its node. */
+/**
+ * Repeats a request that had no effect, at most once on each other node.
+ * Returns the last result, and the settings of its node.
+ */
 async function sendWithFailover(
   nodes: NodeSelector,
   settings: ClientSettings,

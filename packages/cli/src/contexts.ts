@@ -40,7 +40,9 @@ export function writeContext(home: string, { name, ...content }: NamedContext): 
   writePrivateFile(getContextPath(home, name), `${JSON.stringify(content, undefined, 2)}\n`);
 }
 
-/** Keeps a context's learned addresses. They have their own file, so that saving them cannot undo a concurrent login. */
+/**
+ * Keeps a context's learned addresses. They have their own file, so that saving them cannot undo a concurrent login.
+ */
 export function openMemberStore(home: string, name: string): ClientOptions['memberStore'] {
   const file = getMembersPath(home, name);
   const onChange = (text: string): void => {

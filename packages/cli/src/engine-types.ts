@@ -5,8 +5,8 @@ import { CliError, createLocalError } from './failure.ts';
 
 /**
  * Reads the server's description of its engine types, by class (`secret` or `auth`) and type. Throws if the
- * server publishes none, as Vault does. The first request has no token, so the document lists no paths and is small. If a
- * proxy or a rate limit refuses it, the request is repeated with the client's token.
+ * server publishes none, as Vault does. The first request has no token, so the document lists no paths and is small.
+ * If a proxy or a rate limit refuses it, the request is repeated with the client's token.
  */
 export async function readEngineTypes(client: ApiClient): Promise<JsonObject> {
   const api = client.forLookup();

@@ -64,8 +64,8 @@ const checkExitCodes = { none: 0, found: 2, unknown: 3 } as const;
 export type CheckResult = keyof typeof checkExitCodes;
 
 /**
- * Runs a command whose exit code is its answer, such as `drift`: 0 if it found nothing, 2 if it found something, and 3 if
- * it found nothing in incomplete evidence. Every error therefore exits with 1.
+ * Runs a command whose exit code is its answer, such as `drift`: 0 if it found nothing, 2 if it found something, and 3
+ * if it found nothing in incomplete evidence. Every error therefore exits with 1.
  */
 export async function runCheck(exitWith: (code: number) => void, check: () => Promise<CheckResult>): Promise<void> {
   try {

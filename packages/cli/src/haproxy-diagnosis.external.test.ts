@@ -9,9 +9,9 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { haproxyProgram, readDocumentedProxySettings, startHaproxy } from '@lockstep/test/support/haproxy.fixture';
 import { type CliResult, createTerminal, runCli } from './run-cli.fixture.ts';
 
-// Plants faults on different nodes, and compares the diagnostic commands through HAProxy and through each node. The nodes
-// advertise API addresses at which nothing listens, so no command can bypass the address that it was given. The tests
-// share one cluster, and run in order.
+// Plants faults on different nodes, and compares the diagnostic commands through HAProxy and through each node. The
+// nodes advertise API addresses at which nothing listens, so no command can bypass the address that it was given.
+// The tests share one cluster, and run in order.
 const { proxy = {} } = readTestConfig({
   http: { address: '127.0.0.1:1', ...readDocumentedProxySettings('passthrough') },
 }).http;

@@ -37,7 +37,8 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   process.exit(error.code === 'EPIPE' ? 0 : 1);
 });
 
-// By default, SIGUSR1 makes Node.js open a debugger that every local user can reach. Log rotation tools send that signal.
+// By default, SIGUSR1 makes Node.js open a debugger that every local user can reach.
+// Log rotation tools send that signal.
 process.on('SIGUSR1', () => undefined);
 
 // Other local users can read the arguments, and an invitation stays usable while its holder types a password.

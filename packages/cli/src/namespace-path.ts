@@ -13,7 +13,9 @@ export function resolveNamespacePath(base: string, path: string): string {
   return names.map((name) => `${name}/`).join('');
 }
 
-/** Parses a namespace option or variable into the form of {@link resolveNamespacePath}. `root` is the root namespace. */
+/**
+ * Parses a namespace option or variable into the form of {@link resolveNamespacePath}. `root` is the root namespace.
+ */
 export function parseNamespacePath(text: string | undefined): string {
   const names = (text ?? '').split('/').filter((name) => name !== '');
   const path = names.map((name) => `${name}/`).join('');

@@ -5,7 +5,10 @@ import { expect, onTestFinished, test } from 'vitest';
 import { createTerminal, runCli } from './run-cli.fixture.ts';
 import { restrictTokenToAddress } from './token-source.ts';
 
-/** Runs a command with two nodes, of which the first has the given health status and error code. Lists the writes that they receive. */
+/**
+ * Runs a command with two nodes, of which the first has the given health status and error code.
+ * Lists the writes that they receive.
+ */
 async function run(line: string, health: number | 'hung', code = 'sealed') {
   const writes: string[] = [];
   const memberReads: string[] = [];

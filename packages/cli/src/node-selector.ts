@@ -27,8 +27,8 @@ export interface NodeConnection {
 }
 
 /**
- * Selects the node for each request of a command. If there is a choice, the first request waits for a node that reports that it
- * serves. It learns addresses only if the settings have a `memberStore`.
+ * Selects the node for each request of a command. If there is a choice, the first request waits for a node that reports
+ * that it serves. It learns addresses only if the settings have a `memberStore`.
  */
 export class NodeSelector {
   /** The address that was selected last. */

@@ -116,7 +116,10 @@ function leaseRows(body: JsonObject = {}): readonly TableRow[] {
   ];
 }
 
-/** Prints one field with {@link printValue}. `data` selects all fields, unless one has that name. Throws if the field is missing. */
+/**
+ * Prints one field with {@link printValue}. `data` selects all fields, unless one has that name.
+ * Throws if the field is missing.
+ */
 export function printField(terminal: Terminal, data: JsonObject | undefined, field: string): void {
   const value = new Map(Object.entries({ data, ...data })).get(field);
   if (value === undefined)
@@ -127,7 +130,9 @@ export function printField(terminal: Terminal, data: JsonObject | undefined, fie
   printValue(terminal, typeof value === 'string' ? value : JSON.stringify(value));
 }
 
-/** Prints a value unchanged to a file or pipe. On a terminal, a newline separates it from the next prompt, as in Vault. */
+/**
+ * Prints a value unchanged to a file or pipe. On a terminal, a newline separates it from the next prompt, as in Vault.
+ */
 export function printValue(terminal: Terminal, value: string): void {
   terminal.print(terminal.isStdoutTty === true ? `${value}\n` : value);
 }

@@ -6,7 +6,10 @@ import type { Terminal } from './terminal.ts';
 
 type Environment = Terminal['environment'];
 
-/** Selects the proxy for a node as Vault's CLI does: its own variables override the standard ones, with their exceptions. */
+/**
+ * Selects the proxy for a node as Vault's CLI does: its own variables override the standard ones, with their
+ * exceptions.
+ */
 export function selectNodeProxy(own: Environment, standard: Environment = own): SelectProxy {
   return (address) =>
     parseProxy(own, ['LOCKSTEP_PROXY_ADDR', 'VAULT_PROXY_ADDR', 'VAULT_HTTP_PROXY']) ??
@@ -37,7 +40,9 @@ function parseProxy(environment: Environment, names: readonly string[]): URL | u
   );
 }
 
-/** An entry is `*`, a network, or an address or domain with an optional port. `.example.com` matches only subdomains. */
+/**
+ * An entry is `*`, a network, or an address or domain with an optional port. `.example.com` matches only subdomains.
+ */
 function matches(entry: string, { host, port, isIp }: Address): boolean {
   if (entry === '*') return true;
   const [, name = entry, entryPort = port] = /^\[(.+)\]:(\d+)$/.exec(entry) ?? /^([^:]+):(\d+)$/.exec(entry) ?? [];

@@ -1,5 +1,5 @@
-// Selects the login of `lockstep run`. The modules that parse settings need the YAML library, which is slow to load, so they are
-// imported only for `--login` and `--service`.
+// Selects the login of `lockstep run`. The modules that parse settings need the YAML library, which is slow to load, so
+// they are imported only for `--login` and `--service`.
 import { existsSync } from 'node:fs';
 import type { AgentSettings } from '@lockstep/agent/config/agent-config';
 import type { ServiceLogin } from '@lockstep/agent/run/service-login';
@@ -46,7 +46,9 @@ export async function selectLogin(flags: LoginFlags, { environment }: Terminal):
   }
 }
 
-/** Returns the options that select the agent's cluster. As in the agent, its file takes precedence over the variables. */
+/**
+ * Returns the options that select the agent's cluster. As in the agent, its file takes precedence over the variables.
+ */
 export function toGlobalOptions({
   addresses: [address] = [],
   caFile,

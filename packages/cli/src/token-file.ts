@@ -1,5 +1,5 @@
-// The token file, which `lockstep login` shares with `vault login`. As in Vault, its token is sent to any address, so one login
-// serves every node of a cluster.
+// The token file, which `lockstep login` shares with `vault login`.
+// As in Vault, its token is sent to any address, so one login serves every node of a cluster.
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { readOptionalFile, writePrivateFile } from './user-files.ts';

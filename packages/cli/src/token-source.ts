@@ -30,7 +30,10 @@ export function splitAddresses(list: string): readonly [string, ...string[]] {
   return [first, ...others];
 }
 
-/** Compares the schemes, hosts and ports of two lists of addresses, in any order. A malformed address equals only itself. */
+/**
+ * Compares the schemes, hosts and ports of two lists of addresses, in any order.
+ * A malformed address equals only itself.
+ */
 export function isSameAddress(first: string, second: string): boolean {
   return includesAll(first, second) && includesAll(second, first);
 }

@@ -30,8 +30,8 @@ export class Wait {
   }
 
   /**
-   * Repeats a read while the node is unavailable, or `findObstacle` returns a reason to wait. At the deadline, it returns
-   * the last result or throws the last error, so that the command ends as it would without `--wait`.
+   * Repeats a read while the node is unavailable, or `findObstacle` returns a reason to wait. At the deadline, it
+   * returns the last result or throws the last error, so that the command ends as it would without `--wait`.
    */
   read<T>(
     api: ApiClient,

@@ -30,7 +30,9 @@ export function parseAddress(text: string, defaultPort: number): Address {
 
 type AddressOptions = Pick<ClientOptions, 'addresses' | 'fallbackAddresses'>;
 
-/** Starts each list at a random address. A client begins with its first address, so this spreads a fleet over the nodes. */
+/**
+ * Starts each list at a random address. A client begins with its first address, so this spreads a fleet over the nodes.
+ */
 export function shuffleAddresses({ addresses, fallbackAddresses = [] }: AddressOptions): Required<AddressOptions> {
   const rotate = (list: readonly string[]): readonly string[] => {
     const first = randomInt(Math.max(1, list.length));
@@ -82,7 +84,10 @@ function listCaFiles(path: string): readonly string[] {
   }
 }
 
-/** Reads the CA certificates again. Returns undefined if the file is missing, is being written, or can be read only once. */
+/**
+ * Reads the CA certificates again. Returns undefined if the file is missing, is being written, or can be read only
+ * once.
+ */
 export function reloadCaPem(options: ClientOptions): string | undefined {
   try {
     if (options.caFile !== undefined && statSync(options.caFile).isFIFO()) return undefined;

@@ -69,7 +69,10 @@ export const transientErrorCodes: ReadonlySet<ErrorCode> = new Set([
 
 const readOperations: ReadonlySet<Operation> = new Set(['read', 'list', 'scan']);
 
-/** Reports whether an attempt failed with an error that is likely to recur at its node, but that other nodes may not have. */
+/**
+ * Reports whether an attempt failed with an error that is likely to recur at its node, but that other nodes may not
+ * have.
+ */
 export function isNodeFault({ code }: JudgedResult): boolean {
   return code === 'internal' || code === 'corrupt' || code === 'disk-full';
 }
@@ -86,8 +89,9 @@ export const cancelledOutcome: RefusedOutcome = {
 };
 
 /**
- * Replaces the response of a node in an earlier epoch with a failure that is retried on another node. Such a node refuses a request
- * itself, unless the request was sent before the client saw the new epoch. A write may then have changed an external system.
+ * Replaces the response of a node in an earlier epoch with a failure that is retried on another node. Such a node
+ * refuses a request itself, unless the request was sent before the client saw the new epoch.
+ * A write may then have changed an external system.
  */
 export function discardStaleResult(
   result: RequestAttemptResult<unknown>,
@@ -122,8 +126,8 @@ export class RequestRetrier {
   }
 
   /**
-   * @param isAboutNode - True if the request concerns only its node. A write then goes only to the first address, and so does a
-   * read if no other is configured.
+   * @param isAboutNode - True if the request concerns only its node.
+   *   A write then goes only to the first address, and so does a read if no other is configured.
    */
   async run<Data>(
     operation: Operation,
@@ -187,7 +191,10 @@ export class RequestRetrier {
     return toOutcome(isCancelled() ? cancelledOutcome : last, isRead ? undefined : unknownMessage);
   }
 
-  /** @param mayAbandon - True if the request can be repeated elsewhere, so that it need not wait for an ejected endpoint. */
+  /**
+   * @param mayAbandon - True if the request can be repeated elsewhere, so that it need not wait for an ejected
+   *   endpoint.
+   */
   async #sendAndJudge<Data>(
     send: RequestAttemptSender<Data>,
     attempt: RequestAttemptParams,
@@ -207,7 +214,10 @@ export class RequestRetrier {
     return result;
   }
 
-  /** Checks the endpoint while its response is late. If `mayAbandon`, it cancels the attempt once the endpoint has failed. */
+  /**
+   * Checks the endpoint while its response is late. If `mayAbandon`, it cancels the attempt once the endpoint has
+   * failed.
+   */
   #sendAndWatch<Data>(
     send: RequestAttemptSender<Data>,
     attempt: RequestAttemptParams,
@@ -216,7 +226,8 @@ export class RequestRetrier {
   ): Promise<RequestAttemptResult<Data>> {
     const { endpoint, signal } = attempt;
     const startedMs = performance.now();
-    // A cancelled attempt leaves the node's queue. Before fact version 14, nothing else stops it from replacing its retry's credential.
+    // A cancelled attempt leaves the node's queue. Before fact version 14, nothing else stops it from replacing its
+    // retry's credential.
     const cancellation = new AbortController();
     const cancel = (): void => cancellation.abort();
     if (mayAbandon) signal?.addEventListener('abort', cancel);
@@ -255,7 +266,10 @@ export class RequestRetrier {
     return timeoutMs <= requestDeadlineMsDefault && this.#pool.measureEmptyQueueMs(endpoint) < emptyQueueTimeoutMs;
   }
 
-  /** Returns whether the budget allows a retry. Only overload is charged, so that failover from a broken node always works. */
+  /**
+   * Returns whether the budget allows a retry. Only overload is charged, so that failover from a broken node always
+   * works.
+   */
   #chargeRetry({ subcode }: RefusedOutcome): boolean {
     if (subcode !== 'overloaded') return true;
     if (this.#retryBudget < 1) return false;
@@ -284,8 +298,8 @@ export class RequestRetrier {
 }
 
 /**
- * Returns the microseconds since the Unix epoch, on a clock that never goes back within this process. A count would start again
- * when the caller repeats its idempotency key in another call, client or process.
+ * Returns the microseconds since the Unix epoch, on a clock that never goes back within this process.
+ * A count would start again when the caller repeats its idempotency key in another call, client or process.
  */
 function generateAttemptNumber(): number {
   return Math.floor((performance.timeOrigin + performance.now()) * 1_000);

@@ -25,8 +25,8 @@ export interface BatchProtocol<Request, Result> {
   /** Returns true if the request may wait for an external system. Its silence then does not suggest a busy node. */
   readonly isExternal?: (request: Request) => boolean;
   /**
-   * Sends a batch. Returns the result of the requests that got none of their own, or `unsupported` if the server has refused the
-   * batch without starting any.
+   * Sends a batch. Returns the result of the requests that got none of their own, or `unsupported` if the server has
+   * refused the batch without starting any.
    */
   readonly sendBatch: (batch: OutgoingBatch<Request, Result>) => Promise<Result | 'unsupported'>;
   /** Returns the result of a request that ended without a response. */
@@ -34,7 +34,9 @@ export interface BatchProtocol<Request, Result> {
 }
 
 export interface OutgoingBatch<Request, Result> extends CombinedRequest {
-  /** Returns the requests that are still wanted, with their remaining time. Call it once, when the connection is ready. */
+  /**
+   * Returns the requests that are still wanted, with their remaining time. Call it once, when the connection is ready.
+   */
   readonly takeRequests: () => readonly Request[];
   /** Delivers the result for an index of `takeRequests`. */
   readonly onResult: (index: number, result: Result) => void;
@@ -53,8 +55,9 @@ interface Call<Request, Result> {
 }
 
 /**
- * Combines concurrent requests to one node into batches. It works below the retries: each request has its own timeout, signal and
- * result, and is sent again only if the server has refused the whole batch. A request counts as not sent only if it never will be.
+ * Combines concurrent requests to one node into batches. It works below the retries: each request has its own timeout,
+ * signal and result, and is sent again only if the server has refused the whole batch.
+ * A request counts as not sent only if it never will be.
  */
 export class CallCombiner<Request extends CombinedRequest, Result> {
   readonly #protocol: BatchProtocol<Request, Result>;
@@ -197,7 +200,8 @@ export class CallCombiner<Request extends CombinedRequest, Result> {
     let sent: readonly Call<Request, Result>[] | undefined;
     let resultCount = 0;
     let last: (() => void) | undefined;
-    // A disconnect tells the server that nobody waits. An attempt to connect runs to its timeout, which starts the backoff.
+    // A disconnect tells the server that nobody waits. An attempt to connect runs to its timeout, which starts the
+    // backoff.
     const abandonIfUnwanted = (): void => {
       const isCancellable = sent !== undefined || calls.every(({ request }) => request.signal?.aborted === true);
       // Node.js raises an uncaught error if a request is aborted while it processes the end of the response.

@@ -63,8 +63,8 @@ interface Group {
 const issuePath = /^(?:[\w.-]+\/)+issue\/[\w.-]+$/;
 
 /**
- * Combines the certificate requests of one event loop turn. It works above the retries, so a group has one idempotency key. A
- * retry revokes all certificates of the lost attempt, which is safe because one response carries them all.
+ * Combines the certificate requests of one event loop turn. It works above the retries, so a group has one idempotency
+ * key. A retry revokes all certificates of the lost attempt, which is safe because one response carries them all.
  */
 export class CertificateCombiner {
   readonly #options: ClientOptions;

@@ -129,13 +129,19 @@ export interface CallOptions {
 export interface RequestOptions extends CallOptions {
   /** Wraps the response in a single-use token with this TTL. */
   readonly wrapSeconds?: number;
-  /** If false, the refusal of an overloaded node is returned at once, and the client stays at that node. The caller obeys `retryAfterMs`. */
+  /**
+   * If false, the refusal of an overloaded node is returned at once, and the client stays at that node.
+   * The caller obeys `retryAfterMs`.
+   */
   readonly retriesOverload?: boolean;
-  /** If true, a write without an idempotency key stops waiting for a silent node that fails its health check, and is `unknown`. */
+  /**
+   * If true, a write without an idempotency key stops waiting for a silent node that fails its health check, and is
+   * `unknown`.
+   */
   readonly mayAbandon?: boolean;
   /**
-   * For the agent's deliveries, with `mayAbandon`. If the node has reported an empty delivery queue for this long during an attempt, the response
-   * counts as lost, and the client leaves the node.
+   * For the agent's deliveries, with `mayAbandon`. If the node has reported an empty delivery queue for this long
+   * during an attempt, the response counts as lost, and the client leaves the node.
    */
   readonly emptyQueueTimeoutMs?: number;
 }
@@ -211,26 +217,31 @@ export interface Client {
  * `Retry-After` before the next round. Such retries share a budget of 100, and ten successful requests earn one more.
  */
 export interface ClientOptions {
-  /** One or more node addresses: `host:port`, or `http://host:port` to disable TLS. A name may have several IP addresses. */
+  /**
+   * One or more node addresses: `host:port`, or `http://host:port` to disable TLS.
+   * A name may have several IP addresses.
+   */
   readonly addresses: readonly string[];
   /**
-   * Addresses of the nodes in other regions. The client uses them after all of `addresses` have failed. While it sends requests, it
-   * then probes one of `addresses` every 15 to 30 seconds, and returns as soon as one serves.
+   * Addresses of the nodes in other regions. The client uses them after all of `addresses` have failed. While it sends
+   * requests, it then probes one of `addresses` every 15 to 30 seconds, and returns as soon as one serves.
    */
   readonly fallbackAddresses?: readonly string[];
   /**
-   * By default, a client with `caPem` or `caFile` learns the members' addresses over TLS, and uses them while the configured ones
-   * fail. Set it to false if all requests must go to the configured addresses, such as that of a load balancer.
+   * By default, a client with `caPem` or `caFile` learns the members' addresses over TLS, and uses them while the
+   * configured ones fail. Set it to false if all requests must go to the configured addresses, such as that of a load
+   * balancer.
    */
   readonly learnMembers?: boolean | undefined;
   /**
-   * Keeps the learned addresses across restarts: store the text that `onChange` receives, and pass it as `saved`. The text holds no
-   * secret, but protect it like `addresses`. It is ignored if it is malformed or the addresses differ. `onChange` must not throw.
+   * Keeps the learned addresses across restarts: store the text that `onChange` receives, and pass it as `saved`. The
+   * text holds no secret, but protect it like `addresses`. It is ignored if it is malformed or the addresses differ.
+   * `onChange` must not throw.
    */
   readonly memberStore?: { readonly saved: string; readonly onChange: (text: string) => void };
   /**
-   * The epochs that the client has seen. After one response from a promoted region, it treats the old primary as unavailable. By
-   * default, each client has its own tracker in memory.
+   * The epochs that the client has seen. After one response from a promoted region, it treats the old primary as
+   * unavailable. By default, each client has its own tracker in memory.
    */
   readonly epochs?: EpochTracker;
   /** PEM certificate of the CA that signed the nodes' certificates. Takes precedence over `caFile`. */
@@ -249,8 +260,9 @@ export interface ClientOptions {
   /** Maximum attempts per request across all addresses. Defaults to 16. */
   readonly attemptsMax?: number;
   /**
-   * If set, the HTTP client waits before it connects again to a node that it could not reach: about a second at first, and at most this
-   * long. Meanwhile requests skip that node, or fail. Set it in long-running processes of a large fleet.
+   * If set, the HTTP client waits before it connects again to a node that it could not reach: about a second at first,
+   * and at most this long. Meanwhile requests skip that node, or fail.
+   * Set it in long-running processes of a large fleet.
    */
   readonly connectBackoffMsMax?: number;
   /**
@@ -259,13 +271,14 @@ export interface ClientOptions {
    */
   readonly idempotencyKeys?: 'each-write' | 'none';
   /**
-   * By default, calls that start in the same event loop turn are sent in one batch, and a lone call is sent by itself. Each call keeps
-   * its own token, deadline, retries and outcome. Calls for certificates of one role are also combined into one request, if they
-   * have the same options. `false` turns both off.
+   * By default, calls that start in the same event loop turn are sent in one batch, and a lone call is sent by itself.
+   * Each call keeps its own token, deadline, retries and outcome. Calls for certificates of one role are also combined
+   * into one request, if they have the same options. `false` turns both off.
    *
-   * With `delayMs`, the client collects calls for that many milliseconds, and sends a node one batch at a time, so that it needs one
-   * connection. The next batch also starts if the last has returned no result for half of an attempt's timeout, or for 250 ms if
-   * only HTTP requests about leases remain. Over HTTP, an overloaded node queues the calls instead of shedding them.
+   * With `delayMs`, the client collects calls for that many milliseconds, and sends a node one batch at a time, so that
+   * it needs one connection. The next batch also starts if the last has returned no result for half of an attempt's
+   * timeout, or for 250 ms if only HTTP requests about leases remain.
+   * Over HTTP, an overloaded node queues the calls instead of shedding them.
    */
   readonly batch?: false | { readonly delayMs: number };
 }

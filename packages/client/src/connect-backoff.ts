@@ -3,8 +3,8 @@ import type { HttpRequestResult } from './http-exchange.ts';
 import { connectBackoffMsInitial } from './limits.ts';
 
 /**
- * Spaces the attempts to connect to one node, as a gRPC channel does. Without it, each waiting request tries by itself, and many
- * clients together keep a node busy with TLS handshakes that it must refuse.
+ * Spaces the attempts to connect to one node, as a gRPC channel does. Without it, each waiting request tries by itself,
+ * and many clients together keep a node busy with TLS handshakes that it must refuse.
  */
 export class ConnectBackoff {
   readonly #delayMsMax: number;

@@ -4,8 +4,9 @@ import { trackedClustersMax } from './limits.ts';
 export const epochHeader = 'x-lockstep-epoch';
 
 /**
- * Remembers the newest epoch of each cluster ID. The promotion of a region and a forced recovery each start a new epoch, and a node
- * of an earlier epoch may serve replaced secrets. Clients that share a tracker accept no response from such a node.
+ * Remembers the newest epoch of each cluster ID. The promotion of a region and a forced recovery each start a new
+ * epoch, and a node of an earlier epoch may serve replaced secrets.
+ * Clients that share a tracker accept no response from such a node.
  *
  * @example
  * const epochs = new EpochTracker({
@@ -21,7 +22,8 @@ export class EpochTracker {
 
   /**
    * @param options.saved - The `text` of an earlier tracker. Malformed entries are ignored.
-   * @param options.onChange - Receives the new `text` before the first response of a new epoch is returned. It must not throw.
+   * @param options.onChange - Receives the new `text` before the first response of a new epoch is returned.
+   *   It must not throw.
    */
   constructor({ saved = '', onChange }: { readonly saved?: string; readonly onChange?: (text: string) => void } = {}) {
     for (const entry of saved.split(',')) this.accept(entry.trim());
@@ -33,7 +35,10 @@ export class EpochTracker {
     return [...this.#epochs].map((entry) => entry.join(':')).join(',');
   }
 
-  /** Records the epoch header of a response. Returns false if the response is from an earlier epoch than another of its cluster. */
+  /**
+   * Records the epoch header of a response. Returns false if the response is from an earlier epoch than another of its
+   * cluster.
+   */
   accept(header: unknown): boolean {
     const [, cluster, digits] = /^([\w.!~*'()%-]{1,768}):(\d{1,15})$/.exec(String(header)) ?? [];
     if (cluster === undefined) return true;

@@ -53,8 +53,8 @@ function* findDetails(details: Buffer, type: string): Generator<Buffer> {
 }
 
 /**
- * Returns the length-delimited fields of a protobuf message, and adds its varint fields to `integers`. Stops at the first
- * malformed or unsupported field.
+ * Returns the length-delimited fields of a protobuf message, and adds its varint fields to `integers`.
+ * Stops at the first malformed or unsupported field.
  */
 function decodeFields(bytes: Buffer, integers?: Map<number, number>): readonly (readonly [number, Buffer])[] {
   const fields: (readonly [number, Buffer])[] = [];

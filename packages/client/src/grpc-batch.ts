@@ -49,7 +49,9 @@ export function combineGrpcCalls(
     combiner.send({ ...attempt, method, request: method.request.serialize(message) });
 }
 
-/** Covers the metadata's keys, the attempt's number, the wrap TTL, the timeout, and the tags and lengths of all fields. */
+/**
+ * Covers the metadata's keys, the attempt's number, the wrap TTL, the timeout, and the tags and lengths of all fields.
+ */
 const callOverheadBytes = 232;
 
 function measure({ method, request, token = '', namespace, idempotencyKey = '', epochs }: Call): number | undefined {

@@ -50,7 +50,10 @@ export async function callUnary(
   });
 }
 
-/** Returns a function that converts each message or error of `call` to a result, and discards those from an earlier epoch. */
+/**
+ * Returns a function that converts each message or error of `call` to a result, and discards those from an earlier
+ * epoch.
+ */
 export function createResultMapper(
   call: EventEmitter,
   address: string,

@@ -35,7 +35,10 @@ export function combineHttpRequests(
   return (request) => combiner.send({ ...request, headers: { ...request.headers, 'X-Lockstep-On-Overload': 'wait' } });
 }
 
-/** Streams, and the routes that work on a sealed Vault, which answers a batch with 503. A read of the members need not work there. */
+/**
+ * Streams, and the routes that work on a sealed Vault, which answers a batch with 503.
+ * A read of the members need not work there.
+ */
 const unbatchedTargets =
   /^\/v1\/+sys\/(?:batch|monitor|storage\/raft\/|health(?!\?members)|init|leader|seal-status|unseal)/;
 

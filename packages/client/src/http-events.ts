@@ -22,7 +22,9 @@ interface EventListeners {
   readonly onEvent: (event: string) => void;
   /** Called when the node reports that the cluster's members have changed. */
   readonly onMembersChange?: () => void;
-  /** Called when the node has answered a ping. `isQueueEmpty` is true if it reports that no delivery waits for its turn. */
+  /**
+   * Called when the node has answered a ping. `isQueueEmpty` is true if it reports that no delivery waits for its turn.
+   */
   readonly onPong?: (isQueueEmpty: boolean) => void;
   readonly signal: AbortSignal;
   /** Once this tracker has seen a later epoch than the node's, the next event or ping ends the subscription. */
@@ -30,8 +32,8 @@ interface EventListeners {
 }
 
 /**
- * Receives events over a WebSocket until the node closes it or stops responding, or `signal` aborts. Passes each event to `onEvent` as one
- * line of JSON. Rejects if `onEvent` throws or an event is not valid JSON.
+ * Receives events over a WebSocket until the node closes it or stops responding, or `signal` aborts.
+ * Passes each event to `onEvent` as one line of JSON. Rejects if `onEvent` throws or an event is not valid JSON.
  */
 export function subscribeToEvents(
   { address, agent }: HttpNodeConnectionPool,
@@ -117,8 +119,8 @@ function terminateOnSilence(socket: WebSocket): void {
 }
 
 /**
- * Returns what the end of a subscription says about its node, for `EndpointPool.record`. The close codes are those of RFC 6455,
- * section 7.4.1.
+ * Returns what the end of a subscription says about its node, for `EndpointPool.record`.
+ * The close codes are those of RFC 6455, section 7.4.1.
  */
 export function classifySubscription(result: SubscriptionResult, node: HttpNodeConnectionPool): JudgedResult {
   if (result.kind !== 'ended') return parseResponse(result, node, '');

@@ -16,8 +16,8 @@ export interface HttpRelay {
 }
 
 /**
- * Sends another client's HTTP requests with the failover of `openHttpClient`. A write whose response is lost is repeated only if it has
- * an idempotency key.
+ * Sends another client's HTTP requests with the failover of `openHttpClient`.
+ * A write whose response is lost is repeated only if it has an idempotency key.
  *
  * @throws {TypeError} If `addresses` is empty or contains a malformed address.
  */

@@ -26,11 +26,20 @@ export const batchItemsMax = 128;
 export const batchBytesMax: number = 63 * 1024;
 /** Largest request that is combined with others. A larger one gains little, and would fill a batch. */
 export const batchItemBytesMax: number = 16 * 1024;
-/** Time without a result after which a batch no longer delays the next, if its remaining requests wait for an external system. */
+/**
+ * Time without a result after which a batch no longer delays the next, if its remaining requests wait for an external
+ * system.
+ */
 export const batchStallMs = 250;
-/** The least such time for other requests, which otherwise get half of their timeout. It is longer, so that a busy node gets no more connections. */
+/**
+ * The least such time for other requests, which otherwise get half of their timeout.
+ * It is longer, so that a busy node gets no more connections.
+ */
 export const batchSilenceMs = 2_000;
-/** Time for which a client sends single requests to an address that refused a batch. The server may then have been replaced. */
+/**
+ * Time for which a client sends single requests to an address that refused a batch.
+ * The server may then have been replaced.
+ */
 export const batchRetryDelayMs: number = 10 * 60_000;
 /** The server's limits for a combined certificate request: its items, its bytes, and the values of all fields. */
 export const combinedItemsMax = 32;
@@ -48,11 +57,17 @@ export const eventBytesMax: number = 1024 * 1024;
 export const eventPingIntervalMs = 3_000;
 /** First delay after a failed connection, if `connectBackoffMsMax` is set. It doubles with each failure. */
 export const connectBackoffMsInitial = 1_000;
-/** Clusters whose epochs are remembered, and sent with each request. A client meets several only if its cluster is rebuilt. */
+/**
+ * Clusters whose epochs are remembered, and sent with each request.
+ * A client meets several only if its cluster is rebuilt.
+ */
 export const trackedClustersMax = 8;
 /** Time limit for a proxy's tunnel and the TLS handshake in it. It equals Go's limit for a handshake. */
 export const tunnelTimeoutMs = 10_000;
-/** Limits of a folder of CA certificates, which is read for each new connection. They fit a system's trust store several times. */
+/**
+ * Limits of a folder of CA certificates, which is read for each new connection.
+ * They fit a system's trust store several times.
+ */
 export const caFolderEntriesMax = 2_000;
 export const caFolderBytesMax: number = 8 * 1024 * 1024;
 /** Maximum certificates that are read from a server's unverified chain. */

@@ -6,8 +6,8 @@ import { openHttpNodeConnectionPool, type TlsSettings } from './http-exchange.ts
 import { presentedCertificatesMax, tunnelTimeoutMs } from './limits.ts';
 
 /**
- * Returns a server's certificate chain in DER, leaf first. Node.js appends the root if it trusts that by default. The chain
- * is not verified, and nothing is sent after the TLS handshake.
+ * Returns a server's certificate chain in DER, leaf first. Node.js appends the root if it trusts that by default.
+ * The chain is not verified, and nothing is sent after the TLS handshake.
  *
  * @throws If the handshake fails or times out.
  */

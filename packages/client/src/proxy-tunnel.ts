@@ -11,8 +11,8 @@ import { tunnelTimeoutMs } from './limits.ts';
 export type SelectProxy = (address: Address) => URL | undefined;
 
 /**
- * Makes an agent connect through a proxy, with the CONNECT method (RFC 9110, section 9.3.6). TLS still ends at the node.
- * A request gets its socket only after the handshake, so any earlier failure counts as "not sent".
+ * Makes an agent connect through a proxy, with the CONNECT method (RFC 9110, section 9.3.6). TLS still ends at the
+ * node. A request gets its socket only after the handshake, so any earlier failure counts as "not sent".
  */
 export function useProxy(agent: Agent, address: Address, proxy: URL): void {
   agent.createConnection = (options, callback) => {

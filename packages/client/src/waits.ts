@@ -14,7 +14,10 @@ export function resolveUndefinedOnAbort<T>(
   });
 }
 
-/** Returns the result of `promise`, or undefined after `ms` or an abort. Only with `ref` does the wait keep the process alive. */
+/**
+ * Returns the result of `promise`, or undefined after `ms` or an abort.
+ * Only with `ref` does the wait keep the process alive.
+ */
 export async function waitAtMost<T>(
   promise: Promise<T>,
   ms: number,

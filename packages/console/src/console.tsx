@@ -20,7 +20,9 @@ import { InvitationPage } from './pages/invitation.tsx';
 
 const pollIntervalMs = 3_000;
 
-/** Root component. Renders the unseal page, an invitation, the login page, the OIDC provider's page or the main layout. */
+/**
+ * Root component. Renders the unseal page, an invitation, the login page, the OIDC provider's page or the main layout.
+ */
 export function Console(): JSX.Element {
   const [isWaiting, setWaiting] = useState(false);
   const [status] = useQuery('status', (signal) => callApi('sys/seal-status', { signal }, setWaiting), pollIntervalMs);

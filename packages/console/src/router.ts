@@ -68,7 +68,10 @@ export function useSelectedNamespace(): string {
   return namespace;
 }
 
-/** Opens a page of a namespace. Assigning to `location` would reload the console, which ends a login that is kept in memory. */
+/**
+ * Opens a page of a namespace. Assigning to `location` would reload the console, which ends a login that is kept in
+ * memory.
+ */
 export function selectNamespace(namespace: string, link: string = buildLink('')): void {
   history.pushState(null, '', buildNamespaceUrl(namespace, link));
   dispatchEvent(new PopStateEvent('popstate'));

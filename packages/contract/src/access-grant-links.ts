@@ -45,7 +45,10 @@ export function capTtlByLinks(links: readonly Link[] | undefined, startMs: numbe
   return capped;
 }
 
-/** Applies {@link capTtlByLinks} to a credential that a call issues now. Every handler that sets an expiry itself must use it. */
+/**
+ * Applies {@link capTtlByLinks} to a credential that a call issues now.
+ * Every handler that sets an expiry itself must use it.
+ */
 export function capTtlByAccessGrants(
   call: Pick<Call, 'now' | 'cluster' | 'caller'>,
   seconds: number,

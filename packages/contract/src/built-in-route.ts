@@ -26,7 +26,9 @@ interface BuiltInRouteDefinition<Fact, S extends Fields>
 
 type DefineRoute<Fact> = <S extends Fields>(definition: BuiltInRouteDefinition<Fact, S>) => Route<Fact>;
 
-/** Like {@link createRouteFactory}, for routes that use {@link BuiltInRouteMembers} or return a {@link BuiltInAction}. */
+/**
+ * Like {@link createRouteFactory}, for routes that use {@link BuiltInRouteMembers} or return a {@link BuiltInAction}.
+ */
 export function createBuiltInRouteFactory<Fact>(): RouteFactory<DefineRoute<Fact>> {
   const route = createRouteFactory<Fact>();
   return withShorthands<DefineRoute<Fact>>((exposes) => ({ findSubject, isNamespaced = false, ...definition }) => ({

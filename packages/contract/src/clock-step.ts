@@ -1,5 +1,6 @@
-// The rule for credentials while the cluster delays a clock step. The true time is then `call.now` if the clocks are wrong, and
-// later by the step if the machines were paused. A request is refused if the difference matters. See docs/design/time.md.
+// The rule for credentials while the cluster delays a clock step. The true time is then `call.now` if the clocks are
+// wrong, and later by the step if the machines were paused. A request is refused if the difference matters.
+// See docs/design/time.md.
 import { formatGoDuration } from './duration.ts';
 import { LockstepError } from './errors.ts';
 

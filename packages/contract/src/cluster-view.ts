@@ -7,11 +7,14 @@ import type { SecretConsumers } from './secret-consumers.ts';
 
 /** Read-only cluster information that is available to an engine. */
 export interface ClusterView {
-  /** Returns the cluster's HTTP base URL, without a trailing slash. It is `sys/config/cluster-address`, or else one member's address. */
+  /**
+   * Returns the cluster's HTTP base URL, without a trailing slash.
+   * It is `sys/config/cluster-address`, or else one member's address.
+   */
   readonly address: () => string;
   /**
-   * Returns when a snapshot restore or disaster recovery last rolled the cluster's state back, or `neverRolledBack` if none
-   * has.
+   * Returns when a snapshot restore or disaster recovery last rolled the cluster's state back, or `neverRolledBack` if
+   * none has.
    */
   readonly rollback: () => StateRollback;
   readonly time: () => ClusterTime;
@@ -23,8 +26,8 @@ export interface ClusterView {
     accessor: string,
   ) => { readonly path: string; readonly kind: string; readonly isClosing?: boolean } | undefined;
   /**
-   * Returns the SPIFFE bundle, as JSON, that the secrets mount at `mountPath` in the call's namespace holds for a trust domain.
-   * The decision depends on the bundle being unchanged.
+   * Returns the SPIFFE bundle, as JSON, that the secrets mount at `mountPath` in the call's namespace holds for a trust
+   * domain. The decision depends on the bundle being unchanged.
    */
   readonly findTrustBundle: (mountPath: string, trustDomain: string) => Promise<string | undefined>;
   /**
@@ -37,15 +40,18 @@ export interface ClusterView {
   /** Returns the links in a JWT's claims, or none unless this cluster signed them for that JWT. */
   readonly readProvenance: (claims: unknown) => readonly Link[];
   /**
-   * Returns a key of `sys/external-keys` in the call's namespace, without contacting its HSM or KMS. The decision depends on
-   * the key and its grant being unchanged. An operator can point a reference at another key, so compare the public key.
+   * Returns a key of `sys/external-keys` in the call's namespace, without contacting its HSM or KMS. The decision
+   * depends on the key and its grant being unchanged. An operator can point a reference at another key, so compare the
+   * public key.
    *
    * @param reference - `CONFIG:KEY`.
-   * @throws {LockstepError} `invalid-input` if the reference is malformed. `failed-precondition` if the key does not exist
-   * or is not granted to the call's mount.
+   * @throws {LockstepError} `invalid-input` if the reference is malformed.
+   *   `failed-precondition` if the key does not exist or is not granted to the call's mount.
    */
   readonly getExternalKey: (reference: string) => ExternalKey;
-  /** Reports whether a containment refuses one of the links. The server has already checked the caller's and a login's. */
+  /**
+   * Reports whether a containment refuses one of the links. The server has already checked the caller's and a login's.
+   */
   readonly isContained: (links: readonly Link[]) => boolean;
   /** Reports whether a login satisfies the current MFA enforcements of the call's namespace and its ancestors. */
   readonly satisfiesMfa: (login: EarlierLogin) => boolean;
@@ -55,16 +61,22 @@ export interface ClusterView {
   readonly findSecretConsumers: (path: string) => SecretConsumers | undefined;
   /** Reports whether the call's namespace has a child namespace with this name, ignoring case. */
   readonly hasChildNamespace: (name: string) => boolean;
-  /** Returns whether `id` is an entity or a group of an ancestor of the call's namespace, or undefined if it is neither. */
+  /**
+   * Returns whether `id` is an entity or a group of an ancestor of the call's namespace, or undefined if it is neither.
+   */
   readonly findAncestorIdentity: (id: string) => 'entity' | 'group' | undefined;
   /**
    * Waits until the standby region has every committed write on disk. Returns at once in a cluster without one. Call it
    * after reading a stored password, and before setting that password in an external system.
    *
-   * @throws {LockstepError} `failed-precondition` if the standby does not confirm in time, unless an operator waived that.
+   * @throws {LockstepError} `failed-precondition` if the standby does not confirm in time, unless an operator waived
+   *   that.
    */
   readonly requireStandby: () => Promise<void>;
-  /** Returns a warning if the standby region has failed to confirm a CA rotation of the call's mount, and otherwise none. */
+  /**
+   * Returns a warning if the standby region has failed to confirm a CA rotation of the call's mount, and otherwise
+   * none.
+   */
   readonly listStandbyWarnings: () => readonly string[];
   /** Returns why the timer `key` of the call's mount is late, or undefined if it is on schedule. */
   readonly findTimerDelay: (key: string) => string | undefined;

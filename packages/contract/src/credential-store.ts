@@ -1,7 +1,9 @@
 import type { Call, Decision, MountView } from './engine.ts';
 import type { Link } from './provenance.generated.ts';
 
-/** The credentials that an engine stores without a lease. The access inventory lists them, and containment revokes them. */
+/**
+ * The credentials that an engine stores without a lease. The access inventory lists them, and containment revokes them.
+ */
 export interface CredentialStore<Result = Decision<Uint8Array>> {
   /** Yields the credentials that are valid now. Use `scanKeys`, which yields to the event loop. */
   readonly scan: (call: Call) => AsyncIterable<StoredCredential>;
@@ -12,7 +14,9 @@ export interface CredentialStore<Result = Decision<Uint8Array>> {
   ) => AsyncIterable<{ readonly accessor: string; readonly createdMs: number }>;
   /** Revokes credentials by their `key`, and skips those that are gone. The facts are recorded unconditionally. */
   readonly revoke: (call: Call, keys: readonly string[]) => Promise<Result>;
-  /** Required if the engine's `repeatsLostFact` selects a fact that stores a credential, which may be blocked by now. */
+  /**
+   * Required if the engine's `repeatsLostFact` selects a fact that stores a credential, which may be blocked by now.
+   */
   readonly findLostCredential?: (fact: Uint8Array, mount: MountView) => LostCredential | undefined;
   /** Returns the certificate with a serial number in lower-case hex, even if it is expired or revoked. */
   readonly findCertificate?: (

@@ -1,4 +1,5 @@
-// Requests from a child mount to a parent mount of the same namespace, such as an intermediate CA's request for a certificate.
+// Requests from a child mount to a parent mount of the same namespace, such as an intermediate CA's request for a
+// certificate.
 import { LockstepError } from './errors.ts';
 import type { MountId } from './ids.ts';
 import type { JsonObject } from './json.ts';

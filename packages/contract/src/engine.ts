@@ -194,8 +194,8 @@ export interface LoginGrant {
   /** The client's group names, according to this auth method. */
   readonly groups: readonly string[];
   /**
-   * Allows logging in from an address outside `tokenSettings.boundCidrs`. The issued token can still be used only from within
-   * those CIDR blocks.
+   * Allows logging in from an address outside `tokenSettings.boundCidrs`.
+   * The issued token can still be used only from within those CIDR blocks.
    */
   readonly allowsAnyLoginAddress?: boolean;
   readonly displayName: string;
@@ -213,8 +213,8 @@ export interface LoginGrant {
   /** The links of a credential that the auth method stores. The server adds those of a presented JWT or certificate. */
   readonly provenance?: readonly Link[] | undefined;
   /**
-   * The DER certificates above the client's in the verified path, with the trust anchor. The login inherits their links. The
-   * default is all that the client sent.
+   * The DER certificates above the client's in the verified path, with the trust anchor.
+   * The login inherits their links. The default is all that the client sent.
    */
   readonly issuers?: readonly Uint8Array[] | undefined;
 }
@@ -251,8 +251,8 @@ export interface Caller {
   /** The MFA constraints that the entity's login satisfied, for `ClusterView.satisfiesMfa`. */
   readonly satisfiedMfa: readonly string[];
   /**
-   * The caller's identity, for templates in roles. If it changes during the request, the handler runs again. Empty for a
-   * caller from another namespace, whose names could equal those of this namespace's entities and groups.
+   * The caller's identity, for templates in roles. If it changes during the request, the handler runs again.
+   * Empty for a caller from another namespace, whose names could equal those of this namespace's entities and groups.
    */
   readonly identity: TemplateIdentity;
   /**
@@ -285,7 +285,10 @@ export interface Call {
   readonly state: ReadableState;
   /** The current time for this request, taken from the Raft leader's clock. */
   readonly now: TimeMs;
-  /** How much later the true time may be. An engine that checks or sets a credential's expiry itself must use `clock-step.ts`. */
+  /**
+   * How much later the true time may be. An engine that checks or sets a credential's expiry itself must use
+   * `clock-step.ts`.
+   */
   readonly clockStepMs: number;
   readonly random: (size: number) => Buffer;
   readonly mount: MountView;
@@ -335,9 +338,14 @@ export interface Call {
   readonly passwordPolicy: (name: string) => PasswordPolicy;
   /** The node's settings and identity. Undefined outside the root namespace; see `requireNodeEnvironment`. */
   readonly environment: NodeEnvironment | undefined;
-  /** The database plugins that the namespace may use, or `all` for a revocation. Returns the same array until they change. */
+  /**
+   * The database plugins that the namespace may use, or `all` for a revocation.
+   * Returns the same array until they change.
+   */
   readonly databasePlugins: (selection?: 'all') => readonly PluginFile[];
-  /** Logs that a plugin failed to start or crashed. It may be called after the request. `reason` must contain no secret. */
+  /**
+   * Logs that a plugin failed to start or crashed. It may be called after the request. `reason` must contain no secret.
+   */
   readonly logPluginFailure: (plugin: string, reason: string) => void;
   /**
    * Runs CPU-intensive work in a worker thread. The worker imports `module` and calls its `exportName` function with
@@ -416,7 +424,10 @@ export interface Route<Fact>
   readonly exists: ((call: Call, fields: never) => boolean) | undefined;
   /** Also requires the `sudo` capability. */
   readonly needsSudo: boolean;
-  /** Requires no token, and spends no use of one. A route that needs a token but no capability sets `policyCheck` instead. */
+  /**
+   * Requires no token, and spends no use of one. A route that needs a token but no capability sets `policyCheck`
+   * instead.
+   */
   readonly isPublic: boolean;
 }
 

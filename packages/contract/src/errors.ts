@@ -39,8 +39,8 @@ export const errorTable = {
 } as const;
 
 /**
- * Distinguishes errors that Vault reports with the same status. HTTP responses carry it in `X-Lockstep-Subcode`, and gRPC
- * responses in the metadata of `ErrorInfo`. The client's `ErrorSubcode` lists them too.
+ * Distinguishes errors that Vault reports with the same status. HTTP responses carry it in `X-Lockstep-Subcode`, and
+ * gRPC responses in the metadata of `ErrorInfo`. The client's `ErrorSubcode` lists them too.
  *
  * - `missing-token`: the route needs a token, and the request has none.
  * - `key-not-allowed`: the PKI role does not allow the key's type or size.

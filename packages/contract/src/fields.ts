@@ -15,7 +15,9 @@ export interface FieldSpec<T> extends FieldHints {
   readonly isRequired: boolean;
   /** Default value, used if the client omits the field. */
   readonly initial: T;
-  /** The label with which `lockstep login` asks for this field. Without one, it asks for the login's last secret field. */
+  /**
+   * The label with which `lockstep login` asks for this field. Without one, it asks for the login's last secret field.
+   */
   readonly prompt?: string;
   /** True if the handler rejects an omitted login field itself, with Vault's message. `lockstep login` requires it. */
   readonly isRequiredByHandler?: boolean;
@@ -34,13 +36,15 @@ export interface FieldSpec<T> extends FieldHints {
   readonly keepsSpelling?: boolean;
   /** Name of the field for which this field is an alias. A policy's constraints on either name apply to both. */
   readonly aliasOf?: string;
-  /** If true, a value sets or resets all other fields. A rule that constrains one of them must allow this field by name. */
+  /**
+   * If true, a value sets or resets all other fields. A rule that constrains one of them must allow this field by name.
+   */
   readonly replacesOthers?: boolean;
   /** A string that the handler splits at commas. The ACL checks each element. */
   readonly isCommaSeparated?: boolean;
   /**
-   * Marks this field as a batch of requests with these fields. `parse` must return the items with their members unparsed.
-   * The ACL checks each item of that result as it would check a request. See {@link batchField}.
+   * Marks this field as a batch of requests with these fields. `parse` must return the items with their members
+   * unparsed. The ACL checks each item of that result as it would check a request. See {@link batchField}.
    */
   readonly itemFields?: Fields;
   /** True for a list whose elements are objects instead of strings. */
@@ -61,7 +65,8 @@ interface FieldHints {
   readonly creationDefault?: CreationDefault;
   /**
    * Marks a field that can give a principal a policy. `names` lists policies that the resource's tokens or members
-   * receive, and `choices` those that a caller may choose. `indirect` selects policies or their recipients in another way.
+   * receive, and `choices` those that a caller may choose. `indirect` selects policies or their recipients in another
+   * way.
    */
   readonly grantsPolicies?: 'names' | 'choices' | 'indirect';
   /**
@@ -74,8 +79,8 @@ interface FieldHints {
 }
 
 /**
- * Describes a default that the handler applies itself, for example because an update keeps the stored value. It does not
- * affect parsing. `lockstep apply` resets a field to it if the cluster file omits the field.
+ * Describes a default that the handler applies itself, for example because an update keeps the stored value.
+ * It does not affect parsing. `lockstep apply` resets a field to it if the cluster file omits the field.
  */
 export type CreationDefault =
   | { readonly value: Json }
@@ -380,8 +385,8 @@ export function bodyField(options: BaseOptions): FieldSpec<JsonObject> {
 }
 
 /**
- * Marks an object or body field as user data, whose numbers must be returned as they were written. Its value can contain
- * `RawNumber`s. Store it with `JSON.stringify` and read it with `parseExactJson`.
+ * Marks an object or body field as user data, whose numbers must be returned as they were written.
+ * Its value can contain `RawNumber`s. Store it with `JSON.stringify` and read it with `parseExactJson`.
  */
 export function withExactNumbers<T>(spec: FieldSpec<T>): FieldSpec<T> {
   return { ...spec, hasExactNumbers: true };
@@ -452,8 +457,9 @@ export function refuseNulls<S extends Fields>(specs: S): S {
 /**
  * Returns the raw value that a request's value stands for, or undefined if the field counts as omitted.
  *
- * As in Vault, `null` stands for the empty value of the field's type, so it clears a stored value. Go encodes a nil slice
- * or map so. For a duration or a required field, `null` counts as omitted. A field's `emptyValue` declares an exception.
+ * As in Vault, `null` stands for the empty value of the field's type, so it clears a stored value. Go encodes a nil
+ * slice or map so. For a duration or a required field, `null` counts as omitted.
+ * A field's `emptyValue` declares an exception.
  */
 export function resolveEmptyValue(spec: FieldSpec<unknown>, raw: unknown): unknown {
   if (raw !== null && (raw !== '' || spec.takesEmpty !== false)) return raw;

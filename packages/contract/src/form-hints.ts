@@ -10,7 +10,8 @@ export type FormHints = {
   /** Fields to show first, in this order. */
   readonly common?: readonly string[];
   /**
-   * The effect of a write on an existing resource. `merge` keeps omitted fields. `replace`, the default, may reset them.
+   * The effect of a write on an existing resource. `merge` keeps omitted fields.
+   * `replace`, the default, may reset them.
    * `none` means that the resource cannot be edited.
    */
   readonly update?: 'merge' | 'replace' | 'none';

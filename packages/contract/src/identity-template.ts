@@ -21,8 +21,8 @@ export interface TemplateIdentity {
 }
 
 /**
- * The values available under `identity.login.<accessor>` in a role's template. Clients that share an entity, such as the pods of
- * one service account, each have their own.
+ * The values available under `identity.login.<accessor>` in a role's template.
+ * Clients that share an entity, such as the pods of one service account, each have their own.
  */
 export interface TemplateLogin {
   readonly mountAccessor: string;

@@ -2,8 +2,9 @@ import type { JsonObject } from './json.ts';
 import type { SecretRevision } from './secret-revision.ts';
 
 /**
- * An ordinary request whose work another route does, as a move reads one secret and creates another. The server authorizes
- * it, audits it and records its use as if the client had sent it. Paths are canonical, and relative to the mount.
+ * An ordinary request whose work another route does, as a move reads one secret and creates another. The server
+ * authorizes it, audits it and records its use as if the client had sent it.
+ * Paths are canonical, and relative to the mount.
  */
 export interface ImpliedRequest {
   readonly capability: 'create' | 'read' | 'update' | 'delete' | 'list';

@@ -4,8 +4,8 @@ import { Duplex, Writable } from 'node:stream';
 import { DEFAULT_CIPHERS, type TLSSocket } from 'node:tls';
 
 /**
- * The cipher suites of outbound connections. As in Go's crypto/tls, there is no DHE: the server chooses its group, and one
- * of 10,000 bits blocks the event loop for a second.
+ * The cipher suites of outbound connections. As in Go's crypto/tls, there is no DHE: the server chooses its group, and
+ * one of 10,000 bits blocks the event loop for a second.
  */
 export const outboundCiphers: string = `${DEFAULT_CIPHERS}:!kDHE`;
 

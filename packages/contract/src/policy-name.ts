@@ -34,7 +34,10 @@ function isValidSegment(segment: string): boolean {
   return /^[ -~]+$/.test(segment) && !/[,*"\\{}]|^ | $/.test(segment);
 }
 
-/** Returns the policies that a field with `grantsPolicies` names, in lower case. Its value is a list or comma-separated text. */
+/**
+ * Returns the policies that a field with `grantsPolicies` names, in lower case.
+ * Its value is a list or comma-separated text.
+ */
 export function listPolicyNames(value: unknown): readonly string[] {
   const items: readonly unknown[] = typeof value === 'string' ? value.split(',') : Array.isArray(value) ? value : [];
   return items.flatMap((item) => (typeof item === 'string' && item.trim() !== '' ? [item.trim().toLowerCase()] : []));

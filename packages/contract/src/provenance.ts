@@ -9,9 +9,14 @@ import type { Link } from './provenance.generated.ts';
 export const linksPerCredentialMax = 40;
 /** The series of the CAs' links above a certificate that this cluster issued. A renewal drops the oldest of them. */
 export const issuerSeries = 'ca';
-/** Maximum links including those of `issuerSeries`. They have extra room, because a client cannot shorten its CAs' lists. */
+/**
+ * Maximum links including those of `issuerSeries`. They have extra room, because a client cannot shorten its CAs'
+ * lists.
+ */
 export const linksWithIssuersMax = 80;
-/** Maximum links to earlier CAs that a renewed certificate passes on, so that rotations of its CA cannot fill its list. */
+/**
+ * Maximum links to earlier CAs that a renewed certificate passes on, so that rotations of its CA cannot fill its list.
+ */
 export const issuerLinksMax = 8;
 /** Number of credentials of one series, in one chain, that get a principal of their own. */
 const linksPerSeriesMax = 3;
@@ -30,8 +35,8 @@ const kindCodes = {
 export type PrincipalKind = keyof typeof kindCodes;
 
 /**
- * Returns the `Link.principal` for a name. Every name except that of an entity or an access grant is hashed, because the peers of a workload
- * can read the links of its SVID.
+ * Returns the `Link.principal` for a name. Every name except that of an entity or an access grant is hashed, because
+ * the peers of a workload can read the links of its SVID.
  */
 export function derivePrincipal(namespace: NamespaceId, kind: PrincipalKind, name: string): string {
   const id = kind === 'entity' || kind === 'access-grant' ? name : hash('sha256', name, 'base64url').slice(0, 16);
@@ -63,7 +68,10 @@ export function appendLinks(links: readonly Link[], added: readonly Link[]): rea
   return [...links.filter((link) => !added.some(({ principal }) => principal === link.principal)), ...added];
 }
 
-/** Prepends the links of a second origin. A principal can then have two links, because a block may spare only one of them. */
+/**
+ * Prepends the links of a second origin. A principal can then have two links, because a block may spare only one of
+ * them.
+ */
 export function prependLinks(added: readonly Link[], links: readonly Link[]): readonly Link[] {
   const isNew = ({ principal, timeMs, isHandedOver }: Link): boolean =>
     !links.some((link) => link.principal === principal && link.timeMs === timeMs && link.isHandedOver === isHandedOver);

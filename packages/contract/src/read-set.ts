@@ -8,18 +8,24 @@ import type { BuiltInDecision } from './built-in-route.ts';
 /** An expectation on a key of the given mount. */
 export type MountExpectation = Expectation & { readonly mount: MountId };
 
-/** Maximum number of keys that a decision may depend on. Every node checks each of them when it applies the transaction. */
+/**
+ * Maximum number of keys that a decision may depend on. Every node checks each of them when it applies the transaction.
+ */
 export const keysPerDecisionMax = 10_000;
 
 /**
  * The keys that a request or job has read since its last transaction, each with its version at the first read.
  *
- * Range reads (`keys`) are not recorded, so a key that is added to a range causes no conflict. If a decision depends on a
- * whole range, apply must maintain a counter or marker key, and the handler must read that key before it lists the range.
+ * Range reads (`keys`) are not recorded, so a key that is added to a range causes no conflict. If a decision depends on
+ * a whole range, apply must maintain a counter or marker key, and the handler must read that key before it lists the
+ * range.
  */
 export class ReadSet {
   readonly #states = new Map<MountId, TrackedState>();
-  /** True once the reader has proposed a transaction, or a plugin has served it. It cannot run again as if it had changed nothing. */
+  /**
+   * True once the reader has proposed a transaction, or a plugin has served it.
+   * It cannot run again as if it had changed nothing.
+   */
   hasWritten = false;
 
   /** Returns a view of a mount's state that records its reads in this set. */
@@ -32,8 +38,8 @@ export class ReadSet {
   }
 
   /**
-   * Returns `stated` and an `unchanged` expectation for each other key that was read. Empties the set. A key with a stated
-   * expectation keeps only that one, so a counter with a `below` bound may change.
+   * Returns `stated` and an `unchanged` expectation for each other key that was read. Empties the set.
+   * A key with a stated expectation keeps only that one, so a counter with a `below` bound may change.
    */
   take<T extends { readonly kind: string; readonly mount?: MountId; readonly key?: string }>(
     stated: readonly T[],
@@ -132,8 +138,8 @@ export function deriveState(base: ReadableState, derive: DerivedState['derive'])
 }
 
 /**
- * Lets the counter at `key` change before the commit, if it stays below `limit`. Unlike `Decision.expects`, this applies to
- * the state of any mount.
+ * Lets the counter at `key` change before the commit, if it stays below `limit`.
+ * Unlike `Decision.expects`, this applies to the state of any mount.
  */
 export function expectBelow(state: ReadableState, key: string, limit: number): void {
   if (!(state instanceof TrackedState)) return;

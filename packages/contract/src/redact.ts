@@ -12,7 +12,9 @@ const alphanumeric = /[a-z0-9]/i;
 const textLengthMax = 4096;
 /** Maximum number and total length of the secrets of one call. Each has up to 19 forms to search for. */
 const secretLimits = { count: 128, length: 65_536 } as const;
-/** The length that is masked before a truncation is a multiple of this, so that it does not reveal a secret's length. */
+/**
+ * The length that is masked before a truncation is a multiple of this, so that it does not reveal a secret's length.
+ */
 const maskedLengthStep = 128;
 
 /**

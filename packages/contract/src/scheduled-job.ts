@@ -10,9 +10,10 @@ export type ScheduledJob =
 /**
  * Determines what may delay an engine's timer. A timer that does not recur is never delayed by a quota.
  *
- * - `deferrable`: each repetition counts toward the namespace's rate quota, and waits for it. A new key waits for the standby region.
- * - `ca-rotation`: replaces a signing key that expires. It counts toward the quota, but waits for neither. The handler must activate
- *   a key no earlier than necessary, and the settings must pass `requireCaLifetimeWithinQuota`.
+ * - `deferrable`: each repetition counts toward the namespace's rate quota, and waits for it.
+ *   A new key waits for the standby region.
+ * - `ca-rotation`: replaces a signing key that expires. It counts toward the quota, but waits for neither. The handler
+ *   must activate a key no earlier than necessary, and the settings must pass `requireCaLifetimeWithinQuota`.
  * - `exempt`: revokes credentials, or completes a request in a bounded number of runs. The quota does not apply.
  */
 export type TimerClass = 'deferrable' | 'ca-rotation' | 'exempt';
@@ -27,16 +28,19 @@ export interface TimerRule {
    * `due` must then set them again. Every other timer keeps its remaining duration.
    */
   readonly isCalendar?: boolean;
-  /** True if the timers fire after a restore, recovery or promotion, which can make what they have published outdated. */
+  /**
+   * True if the timers fire after a restore, recovery or promotion, which can make what they have published outdated.
+   */
   readonly firesAfterRollback?: boolean;
   /**
-   * Returns when the work of the timer `prefix + name` is due according to the engine's records, in milliseconds since the Unix
-   * epoch, or undefined if there is none. If `due` runs before that time and returns no facts, the server sets the timer again.
+   * Returns when the work of the timer `prefix + name` is due according to the engine's records, in milliseconds since
+   * the Unix epoch, or undefined if there is none. If `due` runs before that time and returns no facts, the server sets
+   * the timer again.
    */
   readonly findDueMs?: (state: ReadableState, name: string) => number | undefined;
   /**
-   * Marks the timers as rotations, which `lockstep doctor` reports at the API path `rotationPath + name` if they are overdue.
-   * The rule needs `findDueMs`, and each timer's key must be the storage key of a record.
+   * Marks the timers as rotations, which `lockstep doctor` reports at the API path `rotationPath + name` if they are
+   * overdue. The rule needs `findDueMs`, and each timer's key must be the storage key of a record.
    */
   readonly rotationPath?: string;
 }
@@ -60,7 +64,10 @@ export function withRotationDelay<R extends { readonly warnings?: readonly strin
   return { ...reply, warnings: [...(reply.warnings ?? []), `the scheduled rotation is delayed: ${cause}`] };
 }
 
-/** Shortest lifetime of a rotating CA under a rate quota. The quota never delays a rotation, so this bounds their rate instead. */
+/**
+ * Shortest lifetime of a rotating CA under a rate quota. The quota never delays a rotation, so this bounds their rate
+ * instead.
+ */
 const caLifetimeSecondsMin = 3_600;
 
 /** Throws `invalid-input` for `field` if the namespace has a rate quota, and a CA would rotate too often. */

@@ -6,7 +6,8 @@ import type { Fields, FieldSpec } from './fields.ts';
 export interface SecretDeclarations {
   /**
    * Names, or patterns of names, of secret response fields and of secret members of free-form bodies. `defineEngine`
-   * adds the request fields declared with {@link secretField}. A name matches at any depth, in all routes of the engine.
+   * adds the request fields declared with {@link secretField}. A name matches at any depth, in all routes of the
+   * engine.
    */
   readonly secretFields?: readonly (string | RegExp)[];
   /** True if every field of a request or response is secret, whatever its name. List responses are exempt. */

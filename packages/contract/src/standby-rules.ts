@@ -12,14 +12,16 @@ import type { ReadableState } from './state.ts';
  * because it may repeat a revocation that the standby lacks.
  */
 export interface StandbyRules<Fact> {
-  /** Globs of the routes that never wait, because they cannot reduce access. They match `Route.aliasOf` or `Route.path`. */
+  /**
+   * Globs of the routes that never wait, because they cannot reduce access. They match `Route.aliasOf` or `Route.path`.
+   */
   readonly ordinaryWrites?: readonly string[];
   /** Globs of the public routes that wait. Other public routes, such as logins, do not, unless they are deletes. */
   readonly publicRevocations?: readonly string[];
   /**
-   * The facts that store or activate a key or password that cannot be recreated. A function selects some facts of its type,
-   * given the state before them. Requests and jobs record these facts only while the standby is caught up, and a request
-   * succeeds only once the standby has them. A timer of the class `ca-rotation` does not wait.
+   * The facts that store or activate a key or password that cannot be recreated. A function selects some facts of its
+   * type, given the state before them. Requests and jobs record these facts only while the standby is caught up, and a
+   * request succeeds only once the standby has them. A timer of the class `ca-rotation` does not wait.
    */
   readonly keyFacts?: {
     readonly [F in Fact as F extends { readonly type: infer Type extends string } ? Type : never]?:

@@ -74,7 +74,9 @@ export class StateOverlay<Mount = MountId> {
     });
   }
 
-  /** Returns the state for applying the facts of `step`. It discards timers and conditions, which handlers cannot read. */
+  /**
+   * Returns the state for applying the facts of `step`. It discards timers and conditions, which handlers cannot read.
+   */
   write(mount: Mount, step = 0): WritableState {
     const writes = this.#writes.get(mount) ?? new Map<string, Write[]>();
     this.#writes.set(mount, writes);

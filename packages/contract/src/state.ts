@@ -1,8 +1,8 @@
 import type { MountCondition } from './mount-condition.ts';
 
 /**
- * The read-only view of a mount's state that handlers receive. Keys are relative to the mount. A decision commits only if
- * every key that was passed to `get` or `version` is unchanged; see `read-set.ts` for the exceptions.
+ * The read-only view of a mount's state that handlers receive. Keys are relative to the mount. A decision commits only
+ * if every key that was passed to `get` or `version` is unchanged; see `read-set.ts` for the exceptions.
  */
 export interface ReadableState {
   /**
@@ -43,8 +43,8 @@ export interface WritableState {
    */
   readonly wake: (key: string, atMs: number | undefined) => void;
   /**
-   * Reports that a part of the mount needs an operator. Metrics and `lockstep doctor` then find it without reading every
-   * namespace. Pass undefined to clear the condition. Disabling the mount clears all of them.
+   * Reports that a part of the mount needs an operator. Metrics and `lockstep doctor` then find it without reading
+   * every namespace. Pass undefined to clear the condition. Disabling the mount clears all of them.
    *
    * @param path - The API path, relative to the mount, whose response explains the condition. A mount must use a small,
    * bounded number of paths.

@@ -2,8 +2,8 @@ import type { Secret } from './secret.ts';
 import type { WritableState } from './state.ts';
 
 /**
- * The mount option that marks the copy of a source Vault's mount. The source still rotates the mount's passwords and revokes
- * its leases, so the copy must not change any external system. `sys/import/take-over` removes the option.
+ * The mount option that marks the copy of a source Vault's mount. The source still rotates the mount's passwords and
+ * revokes its leases, so the copy must not change any external system. `sys/import/take-over` removes the option.
  */
 export const awaitsTakeOverOption = 'awaits_take_over';
 

@@ -2,8 +2,8 @@
 export const truncationMarker = '[truncated]';
 
 /**
- * Limits a text to `lengthMax` UTF-16 code units, including {@link truncationMarker}. Use it instead of `slice` for text
- * that may be redacted later.
+ * Limits a text to `lengthMax` UTF-16 code units, including {@link truncationMarker}.
+ * Use it instead of `slice` for text that may be redacted later.
  */
 export function truncateText(text: string, lengthMax: number): string {
   if (text.length <= lengthMax) return text;

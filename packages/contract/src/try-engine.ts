@@ -85,7 +85,10 @@ export interface EngineHarness {
   readonly request: (operation: Operation, path: string, raw?: { readonly [name: string]: unknown }) => Promise<Reply>;
   /** Runs a login request and returns the authenticated identity. Rejects if the handler authenticates no client. */
   readonly logIn: (path: string, raw: { readonly [name: string]: unknown }) => Promise<LoginGrant>;
-  /** Runs the handler and returns its result, with the derived expectations. A test can run other requests before `record`. */
+  /**
+   * Runs the handler and returns its result, with the derived expectations.
+   * A test can run other requests before `record`.
+   */
   readonly decide: (
     operation: Operation,
     path: string,

@@ -47,7 +47,9 @@ export function ignoreVaultFields(path: string, fields: string): UndeclaredVault
 /** The reason for rejecting a field that has no alternative. */
 export const notImplemented = 'Lockstep does not implement this option';
 
-/** Rejects fields unless they are empty or have Vault's `defaultValue`. See {@link ignoreVaultFields} for the syntax. */
+/**
+ * Rejects fields unless they are empty or have Vault's `defaultValue`. See {@link ignoreVaultFields} for the syntax.
+ */
 export function rejectVaultFields(
   path: string,
   fields: string,

@@ -70,7 +70,10 @@ export function withoutWorkBudget<T>(work: () => T): T {
   return current.run(undefined, work);
 }
 
-/** Restores the current budget, for a scan that yields between its steps and has a deadline. An exceeded budget stays exceeded. */
+/**
+ * Restores the current budget, for a scan that yields between its steps and has a deadline.
+ * An exceeded budget stays exceeded.
+ */
 export function renewWorkBudget(): void {
   const budget = current.getStore();
   if (budget === undefined) return;
@@ -126,12 +129,18 @@ export async function yieldIfTimeSliceElapsed(pacer: { yieldedAtMs: number }): P
   pacer.yieldedAtMs = performance.now();
 }
 
-/** Yields to the event loop. Handlers use it instead of `setImmediate`, after which all of them would continue in one turn. */
+/**
+ * Yields to the event loop. Handlers use it instead of `setImmediate`, after which all of them would continue in one
+ * turn.
+ */
 export function yieldToEventLoop(): Promise<void> {
   return current.getStore()?.turns?.wait() ?? new Promise((resolve) => setImmediate(resolve));
 }
 
-/** Like {@link yieldToEventLoop} in a request's handler. Other callers, such as background jobs, continue in the same turn. */
+/**
+ * Like {@link yieldToEventLoop} in a request's handler. Other callers, such as background jobs, continue in the same
+ * turn.
+ */
 export async function yieldIfInHandler(): Promise<void> {
   await current.getStore()?.turns?.wait();
 }

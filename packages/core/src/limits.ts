@@ -101,7 +101,10 @@ export const clockPollIntervalMs = 1_000;
 /** Maximum round-trip time when polling a peer's clock. Slower responses are discarded as too imprecise. */
 export const clockPollRoundTripMsMax = 2_000;
 
-/** Longest wait for the remaining voters' clocks if those of a quorum disagree. Requests wait too, and a voter may be down. */
+/**
+ * Longest wait for the remaining voters' clocks if those of a quorum disagree.
+ * Requests wait too, and a voter may be down.
+ */
 export const voterClockWaitMsMax = 1_000;
 
 /** Age after which a voter's clock reading is excluded from the median. */
@@ -110,10 +113,15 @@ export const voterClockReadingTtlMs = 60_000;
 /** Maximum offset of the leader's clock from the voters' median before it transfers leadership. */
 export const leaderClockSkewMsMax = 60_000;
 
-/** A wall clock that moves further than this against the monotonic clock has stepped. Certificates are backdated by more. */
+/**
+ * A wall clock that moves further than this against the monotonic clock has stepped.
+ * Certificates are backdated by more.
+ */
 export const clockStepMsMin = 10_000;
 
-/** Rate at which a wall clock may gain on the monotonic clock. It is 20 times the frequency tolerance of NTP (RFC 5905). */
+/**
+ * Rate at which a wall clock may gain on the monotonic clock. It is 20 times the frequency tolerance of NTP (RFC 5905).
+ */
 export const clockDriftRateMax = 0.01;
 
 /** Shortest time for which a node delays a step. It covers several polls of an NTP client, which would correct it. */
@@ -136,7 +144,9 @@ export const freeSpaceCheckIntervalMs = 1_000;
 /** Factor by which free space must exceed a threshold to clear the low-space or disk-full condition at once. */
 export const freeSpaceHysteresisFactor = 1.1;
 
-/** Consecutive checks above a threshold that clear its condition without that margin, which deletions may never reach. */
+/**
+ * Consecutive checks above a threshold that clear its condition without that margin, which deletions may never reach.
+ */
 export const freeSpaceRecoveryChecks = 30;
 
 /**
@@ -156,8 +166,9 @@ export const statusReportAgeMsMax = 5_000;
 export const leaderTransferRetryMs = 2_000;
 
 /**
- * How long a leader's stalled disk may keep a quorum of its followers waiting before the leader transfers leadership, as
- * a number of election timeouts. A transfer makes the outcome of writes in flight unknown, so a brief stall is cheaper.
+ * How long a leader's stalled disk may keep a quorum of its followers waiting before the leader transfers leadership,
+ * as a number of election timeouts. A transfer makes the outcome of writes in flight unknown, so a brief stall is
+ * cheaper.
  */
 export const stallBeforeTransferElectionTimeouts = 1.5;
 

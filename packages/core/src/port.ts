@@ -37,7 +37,8 @@ export interface Consensus {
   /**
    * Asks a quorum for the current commit index (Raft ReadIndex); concurrent calls are batched. Once `index` is applied
    * locally, the state includes every write acknowledged before this call. `timeMs` is the log time on the leader.
-   * `stepMs` is set while a majority of the voters' clocks is that far ahead of it, after a step that is not accepted yet.
+   * `stepMs` is set while a majority of the voters' clocks is that far ahead of it, after a step that is not accepted
+   * yet.
    */
   readonly readIndex: (done: (outcome: ReadOutcome) => void) => void;
   /** Stops delaying the forward step of this node's wall clock, up to `untilMs` (milliseconds since the Unix epoch). */
@@ -55,8 +56,8 @@ export interface Consensus {
   /** Returns this node's status in the cluster. Only a `member` may become leader. */
   readonly membershipStatus: () => MembershipStatus;
   /**
-   * Returns the number of forced recoveries in this node's membership. A recovery counts once the node has been unsealed in it, so
-   * that a recovered disk without the keys turns no client away from the cluster.
+   * Returns the number of forced recoveries in this node's membership. A recovery counts once the node has been
+   * unsealed in it, so that a recovered disk without the keys turns no client away from the cluster.
    */
   readonly epoch: () => number;
   /** Returns the monotonic time of the last heartbeat from a leader, or undefined if this process has received none. */
@@ -107,8 +108,8 @@ export interface AppLayerRequestToMember {
   /** Time after which the outcome is `unknown`. */
   readonly timeoutMs: number;
   /**
-   * Does not use the cluster's keys, so either node may be sealed. Whoever has a member's disk can read and forge the request and
-   * its response.
+   * Does not use the cluster's keys, so either node may be sealed.
+   * Whoever has a member's disk can read and forge the request and its response.
    */
   readonly isTlsOnly?: boolean;
 }
@@ -186,7 +187,9 @@ export interface PeerMessageCipher {
   readonly open: (position: Uint8Array, sealed: Uint8Array) => Uint8Array | undefined;
   /** Computes a MAC that is the same on every unsealed member, including one that has missed key rotations. */
   readonly mac: (message: Uint8Array) => Uint8Array;
-  /** The cipher of the builds that support only fact versions below `replacedInVersion`, if it differs from this one. */
+  /**
+   * The cipher of the builds that support only fact versions below `replacedInVersion`, if it differs from this one.
+   */
   readonly legacy?: (Pick<PeerMessageCipher, 'seal' | 'open'> & { readonly replacedInVersion: number }) | undefined;
 }
 
@@ -229,8 +232,8 @@ export interface StateMachine {
   readonly timeOffsetMs?: () => number;
   /**
    * Applies committed, locally durable entries, in order and once per process. Returns false while sealed; the driver
-   * then retries after `resumeApply`. To yield to the event loop, it returns the number of entries that it has completed,
-   * which may be 0. The driver offers the others again in its next iteration.
+   * then retries after `resumeApply`. To yield to the event loop, it returns the number of entries that it has
+   * completed, which may be 0. The driver offers the others again in its next iteration.
    */
   readonly apply: (entries: readonly CommittedEntry[]) => boolean | { readonly appliedCount: number };
   /**

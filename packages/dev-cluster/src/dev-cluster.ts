@@ -47,7 +47,9 @@ export class DevCluster {
     this.nodes = files.nodes.map((node) => ({ ...node, process: new NodeProcess(node) }));
   }
 
-  /** Starts the processes, initializes a new cluster, and resolves when every node is unsealed and there is a leader. */
+  /**
+   * Starts the processes, initializes a new cluster, and resolves when every node is unsealed and there is a leader.
+   */
   static async start(
     config: DevClusterConfig,
     options: {

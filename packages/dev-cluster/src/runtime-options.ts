@@ -1,8 +1,8 @@
 /**
  * Node.js arguments for a node process. A busy leader allocates off-heap buffers as fast as it writes its log. With a
  * small heap, V8 would run many full collections per second and use a quarter of the CPU time. A 128 MiB initial old
- * space prevents that. A 16 MiB semi-space instead of the default 64 MiB saves memory and shortens collection pauses, at
- * the same CPU time.
+ * space prevents that. A 16 MiB semi-space instead of the default 64 MiB saves memory and shortens collection pauses,
+ * at the same CPU time.
  *
  * A diagnostic report would include the environment, which may contain cloud credentials. `process.report.excludeEnv`
  * does not apply to worker threads, but the option does. scripts/package/lockstep.sh passes the same arguments.

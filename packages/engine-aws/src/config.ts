@@ -82,7 +82,9 @@ function updateKey(
   return { keys: { ...userKeysCodec.initial, current }, writtenKeyId: id };
 }
 
-/** Whoever receives a signed request can replay it, and one with the node's credentials includes their session token. */
+/**
+ * Whoever receives a signed request can replay it, and one with the node's credentials includes their session token.
+ */
 function checkEndpoint(
   field: string,
   endpoint: string,
@@ -99,7 +101,9 @@ function checkEndpoint(
     throw fieldError(field, 'cannot receive the stored key; send a current access_key and secret_key with it');
 }
 
-/** Without an endpoint, a region becomes part of a host name, and one such as `s3-us-west-2` would name an S3 bucket. */
+/**
+ * Without an endpoint, a region becomes part of a host name, and one such as `s3-us-west-2` would name an S3 bucket.
+ */
 function checkRegion(field: string, region: string, hasEndpoints: boolean): void {
   if (region === '' || isRegion(region)) return;
   if (!hasEndpoints) throw fieldError(field, 'must be a region such as eu-central-1, unless the endpoints are set');

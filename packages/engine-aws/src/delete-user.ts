@@ -39,8 +39,8 @@ async function deleteWithAttachments(iam: IamClient, UserName: string): Promise<
 }
 
 /**
- * Removes the credentials that the user's holder may have added. An IAM policy that was written for Vault does not allow
- * these calls, so they are made only if needed, and one that fails does not prevent the others.
+ * Removes the credentials that the user's holder may have added. An IAM policy that was written for Vault does not
+ * allow these calls, so they are made only if needed, and one that fails does not prevent the others.
  *
  * @returns The first error, if any.
  */

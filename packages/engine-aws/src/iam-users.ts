@@ -1,4 +1,5 @@
-// Leased IAM users. A user is created only after its lease is recorded, so no crash leaves one that nothing will delete.
+// Leased IAM users. A user is created only after its lease is recorded, so no crash leaves one that nothing will
+// delete.
 import type { IamClient } from '@lockstep/aws-api/sdk';
 import type { Call, Decision, EffectDecision, IssuedLeaseOrToken, LeaseGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';

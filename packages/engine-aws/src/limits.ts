@@ -30,7 +30,9 @@ export const keyVerification = { attemptsMax: 20, intervalMs: 1_000 } as const;
 export const orphanScanIntervalMs: number = 10 * 60_000;
 /** Maximum users that one scan deletes. Each takes about ten calls, and the next scan continues. */
 export const orphansPerScanMax = 100;
-/** Page size and maximum pages of the list of users. An account has at most 5,000 users, and IAM may return short pages. */
+/**
+ * Page size and maximum pages of the list of users. An account has at most 5,000 users, and IAM may return short pages.
+ */
 export const userList = { pageSize: 200, pagesMax: 100 } as const;
 /** Maximum length of the part of an error message that comes from AWS. */
 export const awsMessageLengthMax = 500;

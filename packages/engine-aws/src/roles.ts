@@ -155,7 +155,9 @@ function writeRole(call: Call, fields: FieldValues<typeof roleFields>): Decision
   return { facts: [{ type: 'roleWritten', ...role }, ...secrets], reply: legacy ? { warnings } : {} };
 }
 
-/** Returns the role for the fields of Vault before version 0.11, if the request has one. It replaces the stored role. */
+/**
+ * Returns the role for the fields of Vault before version 0.11, if the request has one. It replaces the stored role.
+ */
 function parseLegacyRole({ name, policy, arn, ...others }: FieldValues<typeof roleFields>): Role | undefined {
   const text = policy || arn;
   if (!text) return undefined;

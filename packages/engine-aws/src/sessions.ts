@@ -176,7 +176,9 @@ async function requestSession(call: Call, role: Role, request: SessionRequest): 
   };
 }
 
-/** Returns the session policies of a role that has groups. STS takes one inline policy, so their statements are joined. */
+/**
+ * Returns the session policies of a role that has groups. STS takes one inline policy, so their statements are joined.
+ */
 async function addGroupPolicies(iam: IamClient, role: Role): Promise<Pick<Role, 'policyArns' | 'policyDocument'>> {
   const policyArns = [...role.policyArns];
   const documents: string[] = [];

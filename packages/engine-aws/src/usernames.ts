@@ -24,8 +24,8 @@ export const normalizeName = (text: string): string => text.replaceAll(/[^\w+=,.
 /**
  * Generates the name of an IAM user or a session.
  *
- * A user's name has a tag by which the mount recognizes it. A path would serve too, but it is part of the user's ARN, and
- * IAM policies that were written for Vault allow only `user/vault-*`.
+ * A user's name has a tag by which the mount recognizes it. A path would serve too, but it is part of the user's ARN,
+ * and IAM policies that were written for Vault allow only `user/vault-*`.
  *
  * @param template - Empty for the default.
  */

@@ -50,7 +50,10 @@ export function requireDatabaseKind(call: PluginCatalog, { pluginName, pluginVer
   );
 }
 
-/** Returns the call for a revocation if the namespace has lost a connection's plugin. Such a plugin never replaces a built-in type. */
+/**
+ * Returns the call for a revocation if the namespace has lost a connection's plugin.
+ * Such a plugin never replaces a built-in type.
+ */
 export function allowWithdrawnPlugin(call: Call, { pluginName, pluginVersion }: PluginReference): Call | undefined {
   const isBuiltIn = pluginVersion === '' && builtInPluginNames.includes(pluginName);
   if (isBuiltIn || call.databasePlugins().some(({ name }) => name === pluginName)) return undefined;

@@ -34,7 +34,10 @@ export const databaseResponseBytesMax: number = 8 * 1024 * 1024;
 export const valuesPerResultMax = 250_000;
 /** Maximum length of a PostgreSQL array as text, enough for 1,000 role names. */
 export const arrayLengthMax: number = 128 * 1024;
-/** Maximum packets that a MySQL server sends outside of queries, and their size. A login needs five, one with an RSA key. */
+/**
+ * Maximum packets that a MySQL server sends outside of queries, and their size.
+ * A login needs five, one with an RSA key.
+ */
 export const mysqlControlPacketLimits = { count: 16, bytes: 16_384 } as const;
 /** Default for `max_open_connections`, per node and database, as in Vault. */
 export const openConnectionsDefault = 4;
@@ -57,7 +60,10 @@ export const staticRoleLoginTestTimeoutMs = 5_000;
  */
 export const overwrittenPasswordRestoreAttemptsMax = 10;
 
-/** Maximum attempts to set a password that its test login rejects. The number is low because failed logins can lock an account. */
+/**
+ * Maximum attempts to set a password that its test login rejects.
+ * The number is low because failed logins can lock an account.
+ */
 export const setPasswordAttemptsMax = 3;
 /** Time to wait for a catalog lock while disabling an account. The account's own session may hold that lock. */
 export const disableAccountLockTimeoutMs = 1_000;
@@ -116,7 +122,9 @@ export const takeOversPerRequestMax = 1_000;
 export const slowCallProbeIntervalMs = 2_000;
 /** Time that a probe allows for a pooled connection, before it opens a new one. Slow statements may occupy the pool. */
 export const pooledProbeTimeoutMs = 1_000;
-/** Timeout of a probe on a new connection. The connect timeout usually ends it earlier; this allows for several hosts. */
+/**
+ * Timeout of a probe on a new connection. The connect timeout usually ends it earlier; this allows for several hosts.
+ */
 export const probeTimeoutMs = 30_000;
 /** Time after the start of a probe during which calls wait for it, so that a recovered database is used at once. */
 export const probeWaitMs = 1_000;

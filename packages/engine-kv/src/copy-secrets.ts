@@ -31,7 +31,9 @@ export function describeSource(_call: Call, { path = '', recursive }: Partial<Co
     : { capability: 'read', path: `data/${path}` };
 }
 
-/** The decision depends on the metadata of each source and target, so a concurrent write precedes or follows all of it. */
+/**
+ * The decision depends on the metadata of each source and target, so a concurrent write precedes or follows all of it.
+ */
 export async function copySecrets(call: Call, request: CopyRequest, isMove: boolean): Promise<Decision<KvFact>> {
   const { authorize } = call;
   assert(authorize !== undefined, 'only the pipeline can authorize a copy');

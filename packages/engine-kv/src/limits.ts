@@ -40,7 +40,9 @@ export const listReadBatchSizeMax = 1_000;
 
 /** Maximum keys in a detailed list response. Each has up to several kilobytes of metadata. */
 export const detailedListKeysMax = 2_000;
-/** Number of recent versions with which a write is compared if the secret has a rotation setting. Apply reads each one. */
+/**
+ * Number of recent versions with which a write is compared if the secret has a rotation setting. Apply reads each one.
+ */
 export const versionsComparedPerWriteMax: number = retainedVersionsDefault;
 /** Maximum length of each field of an imported author. It equals the limit of a token's display name. */
 export const authorFieldLengthMax = 128;

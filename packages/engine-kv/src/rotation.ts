@@ -1,4 +1,5 @@
-// Rotation dates remind an operator to replace a secret. Each mount indexes its secrets by the time at which they are due.
+// Rotation dates remind an operator to replace a secret. Each mount indexes its secrets by the time at which they are
+// due.
 import type { ReadableState, WritableState } from '@lockstep/contract/state';
 import type { SecretMetadata, SecretSettings, SecretVersion, ValueOrigin } from './facts.generated.ts';
 import { secretVersionStorageKey } from './keys.ts';
@@ -8,7 +9,8 @@ import { readMetadata, readSecretSettings } from './records.ts';
 
 /**
  * Returns when a secret needs a new value, in milliseconds since the Unix epoch, or undefined if it never does. A
- * soft-deleted version counts, because it can be restored. The index depends on the result, so a change needs a new fact version.
+ * soft-deleted version counts, because it can be restored. The index depends on the result, so a change needs a new
+ * fact version.
  */
 export function findRotationDueMs(metadata: SecretMetadata, settings: SecretSettings): number | undefined {
   const newest = metadata.versions.findLast(({ isDestroyed }) => !isDestroyed);
@@ -34,7 +36,9 @@ export function hasRotation({ rotationPeriodSeconds, rotateByMs }: SecretSetting
   return rotationPeriodSeconds > 0 || rotateByMs > 0;
 }
 
-/** Returns the version that first had `data`, if a recent version has it. A rollback or a repeated write is no rotation. */
+/**
+ * Returns the version that first had `data`, if a recent version has it. A rollback or a repeated write is no rotation.
+ */
 export function findValueOrigin(
   state: Pick<ReadableState, 'get'>,
   { path, data }: { readonly path: string; readonly data: Uint8Array },

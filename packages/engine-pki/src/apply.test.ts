@@ -89,7 +89,9 @@ const fact: fc.Arbitrary<PkiFact> = fc.oneof(
   }),
 );
 
-/** Gives each serial number its first expiry. The handlers refuse a different certificate with a stored serial number. */
+/**
+ * Gives each serial number its first expiry. The handlers refuse a different certificate with a stored serial number.
+ */
 function keepFirstExpiries(facts: readonly PkiFact[]): readonly PkiFact[] {
   const expiries = new Map<string, number>();
   return facts.map((item) => {

@@ -7,7 +7,8 @@ import { crlConfigKey } from './keys.ts';
 
 /** Returns the reply with `Last-Modified`, or status 304 if the client's copy is newer than `modifiedMs`. */
 export function replyIfModified(call: Call, modifiedMs: number, buildReply: () => Reply): Decision<PkiFact> {
-  // A client may have a date from before a rewind. It proves nothing while it is in the future, or after the time has caught up.
+  // A client may have a date from before a rewind. It proves nothing while it is in the future, or after the time has
+  // caught up.
   const rewoundFromMs = call.cluster.time().rewinds.map(({ fromMs }) => fromMs);
   const latestMs = Math.max(modifiedMs, ...rewoundFromMs.filter((ms) => ms <= call.now));
   const sinceMs = call.from?.modifiedSinceMs ?? 0;
@@ -36,8 +37,8 @@ const undatedChanges: ReadonlySet<PkiFact['type']> = new Set([
 ]);
 
 /**
- * Rotates the CRLs with each change of the issuers, as Vault does. The rotation records the time of the change, which is the trust
- * bundle's sequence number.
+ * Rotates the CRLs with each change of the issuers, as Vault does.
+ * The rotation records the time of the change, which is the trust bundle's sequence number.
  */
 export function withCrlRotation<Values>(
   handle: (call: Call, values: Values) => Decision<PkiFact> | Promise<Decision<PkiFact>>,

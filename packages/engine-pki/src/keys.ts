@@ -39,7 +39,10 @@ export const rotationStorageKey = 'rotation';
 export const delegationPrefix = 'delegation/';
 /** Storage prefix of the validity of each delegation's last certificate. */
 export const childCaPrefix = 'child-ca/';
-/** Storage key of the state of the timer that signs CRLs with external keys. It exists once the mount has had such a key. */
+/**
+ * Storage key of the state of the timer that signs CRLs with external keys.
+ * It exists once the mount has had such a key.
+ */
 export const crlSigningStorageKey = 'crl-signing';
 /** Storage key of a counter of the changes that may need a new signed CRL. */
 export const crlChangeCounterStorageKey = 'crl-changes';
@@ -53,7 +56,9 @@ export const crlConfigKey = 'config/crl';
 export const certificateStorageKey = (serial: string): string => `cert/${serial}`;
 export const certificatePrefix = 'cert/';
 
-/** Returns a certificate's key in the expiry index of those without a role, such as one that only its revocation stored. */
+/**
+ * Returns a certificate's key in the expiry index of those without a role, such as one that only its revocation stored.
+ */
 export const rolelessExpiryIndexKey = (notAfterSeconds: number, serial: string): string =>
   `${rolelessExpiryPrefix}${padNumber(notAfterSeconds)}/${serial}`;
 export const rolelessExpiryPrefix = 'due/';

@@ -133,7 +133,9 @@ export const rotationIntervalMsMin = 1_000;
 export const rotationIntervalMsMax = 60_000;
 /** Default time for which a compromised CA stays trusted after its replacement, so that clients can renew. */
 export const taintGraceSecondsDefault: number = 10 * 60;
-/** Maximum number of roles that are checked against the rotation's TTL. Longer certificates are shortened in any case. */
+/**
+ * Maximum number of roles that are checked against the rotation's TTL. Longer certificates are shortened in any case.
+ */
 export const rolesCheckedForRotationMax = 10_000;
 /** Maximum number of role names in a message. */
 export const rolesPerMessageMax = 10;
@@ -144,12 +146,17 @@ export const parentCertificatesMax = 64;
 
 /** Maximum length of `CONFIG:KEY`. */
 export const externalKeyRefLengthMax = 512;
-/** Maximum entries in a CRL of an external key. The CRL is stored, and about 400 KB fit in a transaction with the others. */
+/**
+ * Maximum entries in a CRL of an external key. The CRL is stored, and about 400 KB fit in a transaction with the
+ * others.
+ */
 export const storedCrlEntriesMax = 10_000;
 /** Maximum number and total size of the CRLs after which one run of the signing timer records its results. */
 export const crlsPerSigningRunMax = 16;
 export const crlBytesPerSigningRunMax: number = 256 * 1024;
-/** Time after which a run starts no further issuer or shard. The scheduler discards the results of a run after a minute. */
+/**
+ * Time after which a run starts no further issuer or shard. The scheduler discards the results of a run after a minute.
+ */
 export const signingRunMsMax = 25_000;
 /** Time after the start of a run within which its CRLs are stored. */
 export const storedCrlDelayMsMax = 60_000;
@@ -157,11 +164,16 @@ export const storedCrlDelayMsMax = 60_000;
 export const failuresPerSigningRunMax = 3;
 /** Longest interval between two signatures of a stored CRL. Each signature also shows that the external key works. */
 export const crlRefreshIntervalMsMax: number = 24 * 3600_000;
-/** Maximum OCSP responses that a node signs with a mount's external keys in a minute, for stored and for other certificates. */
+/**
+ * Maximum OCSP responses that a node signs with a mount's external keys in a minute, for stored and for other
+ * certificates.
+ */
 export const externalOcspSignaturesPerMinuteMax = { stored: 600, other: 60 } as const;
 /** Maximum concurrent signatures of each of those kinds, so that anonymous clients cannot fill the signer's queue. */
 export const concurrentExternalOcspSignaturesMax = 2;
 /** Maximum OCSP responses of external keys that a node caches for a mount. A typical one has 500 bytes. */
 export const cachedOcspResponsesMax = 1_000;
-/** Longest CA chain in a combined request. The audit line repeats its HMACs for each item, and must fit in a datagram. */
+/**
+ * Longest CA chain in a combined request. The audit line repeats its HMACs for each item, and must fit in a datagram.
+ */
 export const combinedChainLengthMax = 4;

@@ -20,7 +20,9 @@ export function openssl(
 
 const configureStringType = (mask: string): string => `[req]\ndistinguished_name=dn\nstring_mask=MASK:${mask}\n[dn]`;
 
-/** Runs `openssl req` with a new P-256 key by default. `-config bmp` and `-config t61` select the subject's encoding. */
+/**
+ * Runs `openssl req` with a new P-256 key by default. `-config bmp` and `-config t61` select the subject's encoding.
+ */
 export function runOpensslReq(subjectAndOptions: string): string {
   const key = subjectAndOptions.includes('-newkey') ? '' : ' -newkey ec -pkeyopt ec_paramgen_curve:P-256';
   return openssl(`req -new -utf8 -nodes -keyout key -subj ${subjectAndOptions}${key}`, {

@@ -25,8 +25,8 @@ const reservedClaims = ['iss', 'aud', 'iat', 'exp', 'jti', 'vault'];
 const tokenPattern = /(?:("(?:[^"\\]|\\.)*")|\{\{([^{}]*)\}\})(\s*:)?/g;
 
 /**
- * Parses a template. As in Vault, it may be in base64 or lack the outer braces. A SPIFFE ID or a path with a leading slash
- * stands for a template with only `sub`.
+ * Parses a template. As in Vault, it may be in base64 or lack the outer braces.
+ * A SPIFFE ID or a path with a leading slash stands for a template with only `sub`.
  *
  * @throws {LockstepError} `invalid-input` if the template is not such an object, lacks `sub` or sets a reserved claim.
  */

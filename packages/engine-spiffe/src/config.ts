@@ -167,8 +167,8 @@ function readConfig(call: Call): Decision<SpiffeFact> {
 }
 
 /**
- * Returns the `iss` claim, which is also the base URL of OIDC discovery. A configured URL with a path replaces `/v1` and the
- * namespace, so that a proxy can publish the documents elsewhere.
+ * Returns the `iss` claim, which is also the base URL of OIDC discovery.
+ * A configured URL with a path replaces `/v1` and the namespace, so that a proxy can publish the documents elsewhere.
  */
 export function getIssuerUrl({ namespace, mount }: Pick<Call, 'namespace' | 'mount'>, config: Config): string {
   const base = (config.jwtIssuerUrl || config.defaultIssuerUrl).replace(/\/$/, '');

@@ -13,7 +13,9 @@ export function findSource(state: ReadableState, domain: string): BundleSource |
   return stored === undefined ? undefined : federationCodec.decode(stored).source;
 }
 
-/** Like {@link findSource}, with the result of the latest fetch. A login that read it would conflict with every fetch. */
+/**
+ * Like {@link findSource}, with the result of the latest fetch. A login that read it would conflict with every fetch.
+ */
 export function findCheckedSource(state: ReadableState, domain: string): BundleSource | undefined {
   const source = findSource(state, domain);
   return source && withLatestCheck(state, federationKey(domain), source);

@@ -30,9 +30,14 @@ export const retiredIssuersMax = 8;
 export const backdateMs = 30_000;
 /** Maximum number of federated trust domains. One response holds all their bundles. */
 export const federationsMax = 64;
-/** Maximum interval between checks of the parent, which bounds how late the mount learns that the parent's key is compromised. */
+/**
+ * Maximum interval between checks of the parent, which bounds how late the mount learns that the parent's key is
+ * compromised.
+ */
 export const parentCheckSecondsMax = 60;
-/** Maximum number of the parent's roots. With the JWT keys, they must fit into a bundle that Lockstep itself accepts. */
+/**
+ * Maximum number of the parent's roots. With the JWT keys, they must fit into a bundle that Lockstep itself accepts.
+ */
 export const parentRootsMax = 32;
 /** Maximum length of one of the parent's certificates in base64. */
 export const parentCertificateLengthMax: number = 96 * 1024;

@@ -231,7 +231,10 @@ function listLinks(call: Call, terms: MintSubject, spiffeId: string): UnsignedSv
   return prependLinks(placed, appendLinks(terms.links, [own]));
 }
 
-/** Returns the request's key. The subject and extensions of a CSR are ignored, so it cannot choose its ID (CVE-2021-27098). */
+/**
+ * Returns the request's key. The subject and extensions of a CSR are ignored, so it cannot choose its ID
+ * (CVE-2021-27098).
+ */
 function parsePublicKey({ csr, public_key: pem }: FieldValues<typeof itemFields>): PublicKey {
   if ((csr === '') === (pem === '')) throw fieldError('csr', 'or public_key is required, but not both');
   if (csr !== '') return verifyCsr(csr).publicKey;

@@ -1,5 +1,5 @@
-// Makes the mount's CAs intermediates below a PKI mount, which must have a delegation for it. The parent's roots are then the
-// roots of the trust domain. `engine-pki/rotation/serve-child.ts` answers the requests.
+// Makes the mount's CAs intermediates below a PKI mount, which must have a delegation for it.
+// The parent's roots are then the roots of the trust domain. `engine-pki/rotation/serve-child.ts` answers the requests.
 import type { DelegatedRequest, ParentFact } from '@lockstep/contract/delegation';
 import type { Call } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
@@ -76,7 +76,10 @@ async function requireUsefulTerms(call: Call, config: Config, predecessor: Issue
   requireLaterEnd(call, config, notAfterMs, predecessor);
 }
 
-/** Throws if the parent's expiry would end a successor no later than its predecessor. Rotation would then repeat without end. */
+/**
+ * Throws if the parent's expiry would end a successor no later than its predecessor.
+ * Rotation would then repeat without end.
+ */
 function requireLaterEnd(call: Call, config: Config, notAfterMs: number, predecessor: Issuer | undefined): void {
   const isShortened = notAfterMs < roundDownToSecond(call.now) + 1000 * getIssuerTtlSeconds(config);
   if (isShortened && notAfterMs <= Math.max(predecessor?.endMs ?? 0, call.now))
@@ -111,8 +114,9 @@ function requireSvidChain(call: Call, config: Config, issuer: Issuer, cas: Paren
 }
 
 /**
- * Copies the parent's roots, and shortens the life of each issuer to the time at which the parent stops vouching for it. The
- * schedule then replaces that issuer in time. If the parent has no usable roots, the known ones stay unless it has revoked them.
+ * Copies the parent's roots, and shortens the life of each issuer to the time at which the parent stops vouching for
+ * it. The schedule then replaces that issuer in time. If the parent has no usable roots, the known ones stay unless it
+ * has revoked them.
  */
 export async function followParent(
   call: Call,
@@ -140,7 +144,10 @@ export async function followParent(
   };
 }
 
-/** Returns `issuers` without those whose certificate or signer the parent has revoked. The timer may not have seen that yet. */
+/**
+ * Returns `issuers` without those whose certificate or signer the parent has revoked.
+ * The timer may not have seen that yet.
+ */
 export async function omitRevokedIssuers(
   call: Call,
   config: Config,

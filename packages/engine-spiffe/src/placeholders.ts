@@ -22,7 +22,9 @@ export const listPlaceholders = (text: string): readonly string[] =>
 export const replacePlaceholders = (text: string, resolve: (name: string) => string): string =>
   text.replaceAll(placeholderPattern, (_, name: string) => resolve(name.trim()));
 
-/** Throws `invalid-input`, naming `field`, if the placeholder is unknown, and also if the caller has no value for it. */
+/**
+ * Throws `invalid-input`, naming `field`, if the placeholder is unknown, and also if the caller has no value for it.
+ */
 export function requirePlaceholderValue(field: string, name: string, values: TemplateValues): string {
   const refuse = (rule: string): never => {
     throw fieldError(field, rule);

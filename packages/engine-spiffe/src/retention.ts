@@ -6,7 +6,9 @@ import { getIssuerTtlSeconds, parseIssuerCertificate } from './issuer.ts';
 import { issuersKey } from './keys.ts';
 import { type IssuerSlots, listIssuers } from './records.ts';
 
-/** Divides the issuers that do not sign into those in the bundle and those that are only kept. The others are deleted. */
+/**
+ * Divides the issuers that do not sign into those in the bundle and those that are only kept. The others are deleted.
+ */
 export function sortUnusedIssuers(
   call: CaClock,
   config: Config,
@@ -42,8 +44,8 @@ export function withholdRetainedIssuers(slots: IssuerSlots, before: IssuerSlots)
 }
 
 /**
- * Corrects the active issuer and its successor after a rewind. An active issuer that is not valid, or that verifiers may not
- * have yet, is replaced by the newest one that they have.
+ * Corrects the active issuer and its successor after a rewind.
+ * An active issuer that is not valid, or that verifiers may not have yet, is replaced by the newest one that they have.
  */
 export function selectValidIssuers(call: Call, slots: IssuerSlots): IssuerSlots {
   if (call.cluster.time().rewinds.length === 0) return slots;

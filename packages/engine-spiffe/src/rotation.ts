@@ -1,5 +1,5 @@
-// Replaces the mount's issuer on the schedule of `x509/rotation-schedule.ts`. One fact holds all issuers, so a step is either
-// recorded whole or repeated.
+// Replaces the mount's issuer on the schedule of `x509/rotation-schedule.ts`.
+// One fact holds all issuers, so a step is either recorded whole or repeated.
 import { isDeepStrictEqual } from 'node:util';
 import type { ParentFact } from '@lockstep/contract/delegation';
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
@@ -57,7 +57,10 @@ export const rotationRoutes: readonly Route<SpiffeFact>[] = [
   }),
 ];
 
-/** Takes every step that is due. After an outage, that can be several. A step that the parent refuses is tried again later. */
+/**
+ * Takes every step that is due. After an outage, that can be several.
+ * A step that the parent refuses is tried again later.
+ */
 export async function rotateIssuers(call: Call): Promise<Decision<SpiffeFact>> {
   const config = requireConfig(call.state);
   const before = requireIssuers(call.state);
@@ -94,7 +97,10 @@ export async function rotateIssuers(call: Call): Promise<Decision<SpiffeFact>> {
   return { facts: [isUnchanged ? { type: 'issuersChecked', dueMs } : fact], parentFacts, reply: {} };
 }
 
-/** Returns the next step. A restore or a rewind restarts the wait for verifiers, because their bundles may lack the successor. */
+/**
+ * Returns the next step. A restore or a rewind restarts the wait for verifiers, because their bundles may lack the
+ * successor.
+ */
 export function plan(
   call: Pick<Call, 'now' | 'cluster'>,
   config: Config,
@@ -111,7 +117,10 @@ export function plan(
   return isMisdatedIssuer(call, active) ? { ...step, dueMs: call.now, isDelayed: false } : step;
 }
 
-/** Like {@link plan}, but also waits for late reporters, unless the parent has shortened the life of a compromised issuer. */
+/**
+ * Like {@link plan}, but also waits for late reporters, unless the parent has shortened the life of a compromised
+ * issuer.
+ */
 async function planWithReporters(call: Call, config: Config, slots: IssuerSlots): Promise<RotationPlan> {
   return plan(
     call,
@@ -156,8 +165,8 @@ const listPublicKeys = (slots: IssuerSlots): readonly string[] => [
 ];
 
 /**
- * Replaces all issuers with a new one at once. Without a parent, every SVID that was minted before stops verifying. The old keys
- * are withdrawn even if the parent refuses to sign or to revoke.
+ * Replaces all issuers with a new one at once. Without a parent, every SVID that was minted before stops verifying.
+ * The old keys are withdrawn even if the parent refuses to sign or to revoke.
  */
 async function taintIssuers(call: Call): Promise<Decision<SpiffeFact>> {
   const config = requireConfig(call.state);

@@ -22,14 +22,18 @@ import { findConfig, type Issuers, listIssuers, listRoots, requireConfig, requir
 const loadRoot = memoizeParser((der) => parseRoot(der, 'issuer'));
 const loadJwtPublicKey = memoizeParser(loadStoredPublicKey);
 
-/** Returns the bundle's sequence number. A restore or a rewind raises it above every number that was published before. */
+/**
+ * Returns the bundle's sequence number. A restore or a rewind raises it above every number that was published before.
+ */
 export const getSequence = (call: Pick<Call, 'cluster'>, { sequence }: Issuers): number =>
   Math.max(sequence, toSequence(call));
 
 const reportBundle = (call: Call, values: FieldValues<typeof bundleReportFields>): Decision<SpiffeFact> =>
   writeBundleReport(call, values, getSequence(call, requireIssuers(call.state)));
 
-/** Wraps a handler that may change the issuers, so that it publishes an event if the bundle's sequence number changes. */
+/**
+ * Wraps a handler that may change the issuers, so that it publishes an event if the bundle's sequence number changes.
+ */
 export function withBundleEvent<Input>(
   handle: (call: Call, input: Input) => Promise<Decision<SpiffeFact>>,
 ): (call: Call, input: Input) => Promise<Decision<SpiffeFact>> {
@@ -54,8 +58,8 @@ export function formatOwnBundle(call: Pick<Call, 'state' | 'cluster'>): JsonObje
 }
 
 /**
- * Returns the bundle for logins to this cluster. Its anchors are the mount's own CAs, also below a parent: the parent's roots
- * would still vouch for a tainted CA, and for whatever else their keys have signed.
+ * Returns the bundle for logins to this cluster. Its anchors are the mount's own CAs, also below a parent: the parent's
+ * roots would still vouch for a tainted CA, and for whatever else their keys have signed.
  */
 export async function formatLoginBundle(call: Call): Promise<JsonObject> {
   const unexpired = listIssuers(requireIssuers(call.state)).filter(({ endMs }) => endMs > call.now);

@@ -1,5 +1,5 @@
-// Derives a workload's SPIFFE ID and DNS names from a role. A substituted value is exactly one path segment or DNS label, so it
-// cannot change the structure of a name (CVE-2021-27099).
+// Derives a workload's SPIFFE ID and DNS names from a role. A substituted value is exactly one path segment or DNS
+// label, so it cannot change the structure of a name (CVE-2021-27099).
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob } from '@lockstep/contract/glob';
 import { emptyIdentity } from '@lockstep/contract/identity-template';
@@ -28,7 +28,9 @@ export function parseRole(role: Role): ParsedRole {
   return { ...role, claims, workloadPlaceholders };
 }
 
-/** Throws `invalid-input` unless the role yields valid names for some caller, and different names for different values. */
+/**
+ * Throws `invalid-input` unless the role yields valid names for some caller, and different names for different values.
+ */
 export function validateRoleNames(role: ParsedRole, trustDomain: string): void {
   const { claims, workloadPlaceholders, allowedWorkloads } = role;
   // With `{{a}}-{{b}}`, the values `x-y` and `z` would give the same name as `x` and `y-z`.
@@ -53,7 +55,8 @@ export function validateRoleNames(role: ParsedRole, trustDomain: string): void {
 /**
  * Checks the `workload` field of a request against the role, and returns its values by placeholder name.
  *
- * @throws {LockstepError} `invalid-input` if a value is missing, unknown or malformed, or the role does not allow the workload.
+ * @throws {LockstepError} `invalid-input` if a value is missing, unknown or malformed, or the role does not allow the
+ *   workload.
  */
 export function parseWorkload(role: ParsedRole, given: { readonly [key: string]: string }): TemplateValues['workload'] {
   const workload = new Map(Object.entries(given).map(([key, value]) => [`workload.${key}`, value]));

@@ -1,8 +1,9 @@
 import type { ReadableState } from '@lockstep/contract/state';
 import { type ImportRecord, importRecordCodec } from './facts.generated.ts';
 
-// Each namespace's system mount records what `lockstep import vault` has copied: mounts, and objects outside them such as
-// policies and entities. The contents of a mount have no records, because the mount's state tells which server owns them.
+// Each namespace's system mount records what `lockstep import vault` has copied: mounts, and objects outside them such
+// as policies and entities. The contents of a mount have no records, because the mount's state tells which server owns
+// them.
 
 export const importRecordPrefix = 'imported/';
 

@@ -4,8 +4,8 @@
  */
 export const mountsMax = 1_000;
 /**
- * Size at which the mount table of a namespace other than root stops growing. Every node rewrites it for each change, and
- * it must stay far below the size limit of a value, or its mounts could not be marked as closing.
+ * Size at which the mount table of a namespace other than root stops growing. Every node rewrites it for each change,
+ * and it must stay far below the size limit of a value, or its mounts could not be marked as closing.
  */
 export const tenantMountTableBytesMax: number = 1024 * 1024;
 /** Maximum length of a mount path. Together with a secret's path, it stays below the state key limit. */

@@ -17,7 +17,10 @@ export function expectMountUnchanged(
   return { ...expect, mountEntry: describeEntry(readMountTable(state), path) };
 }
 
-/** Checks `Expectation.mountEntry` against a table that has changed. If the table is full, the handler must check its limits again. */
+/**
+ * Checks `Expectation.mountEntry` against a table that has changed.
+ * If the table is full, the handler must check its limits again.
+ */
 export function isMountEntryUnchanged(state: Pick<ReadableState, 'get'>, entry: string): boolean {
   const table = readMountTable(state);
   const hasRoom = table.all.length < mountsMax && (state.get(mountsKey)?.length ?? 0) < tenantMountTableBytesMax;

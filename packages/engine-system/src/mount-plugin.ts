@@ -12,7 +12,8 @@ export const pluginMountKind = 'plugin';
 /** What the routes of mounts need from the node that runs plugins. */
 export interface MountPlugins {
   /**
-   * Selects a version from the catalog. An empty `version` selects the pinned one, the unversioned entry, or else the highest version.
+   * Selects a version from the catalog. An empty `version` selects the pinned one, the unversioned entry, or else the
+   * highest version.
    *
    * @returns Undefined if the call's namespace may use no plugin of that name.
    * @throws {LockstepError} `invalid-input` if the plugin lacks that version, or is pinned to another.
@@ -21,7 +22,9 @@ export interface MountPlugins {
     call: Call,
     wanted: { readonly class: EngineClass; readonly name: string; readonly version: string },
   ) => string | undefined;
-  /** Checks that the plugin of `mount` can start, and extends `decision`, which stores `mount`, to wait until it runs. */
+  /**
+   * Checks that the plugin of `mount` can start, and extends `decision`, which stores `mount`, to wait until it runs.
+   */
   readonly startAfter: (
     call: Call,
     mount: MountRecord,
@@ -45,7 +48,10 @@ export function getMountType({ kind, plugin }: Pick<MountRecord, 'kind' | 'plugi
   return plugin?.name ?? kind;
 }
 
-/** Returns the plugin for a new mount, or undefined if the type is not that of a plugin. As in Vault, a plugin hides a built-in engine. */
+/**
+ * Returns the plugin for a new mount, or undefined if the type is not that of a plugin.
+ * As in Vault, a plugin hides a built-in engine.
+ */
 export function selectMountPlugin(
   call: Call,
   {

@@ -1,4 +1,5 @@
-// The settings that a cluster with a standby region needs: its stable address, and the waiver of the wait for the standby.
+// The settings that a cluster with a standby region needs: its stable address, and the waiver of the wait for the
+// standby.
 import { readTimedRecord } from '@lockstep/contract/cluster-time';
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';

@@ -34,7 +34,9 @@ export function createBase64InputField(description: string): FieldSpec<string | 
   return base64Field(textField({ description, max: base64InputLengthMax }));
 }
 
-/** Declares text that the handler decodes. The decoder ignores line breaks and the unused bits of the last character. */
+/**
+ * Declares text that the handler decodes. The decoder ignores line breaks and the unused bits of the last character.
+ */
 function base64Field<T>(spec: FieldSpec<T>): FieldSpec<T> {
   return withCanonicalForm(spec, (text) => decodeBase64(text)?.toString('base64') ?? text);
 }

@@ -1,5 +1,5 @@
-// Names the access that a token gains through an import. Tokens and roles refer to policies by name, so a policy of this
-// cluster applies to them even if it has other rules than the source's.
+// Names the access that a token gains through an import. Tokens and roles refer to policies by name, so a policy of
+// this cluster applies to them even if it has other rules than the source's.
 import { isDeepStrictEqual } from 'node:util';
 import type { JsonObject } from '@lockstep/client/client';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -15,7 +15,10 @@ import { readObjectState } from './records.ts';
 
 const acls = 'sys/policies/acl';
 
-/** Reports what the holders of a policy gain if its text here differs from `source`, the text that an import would write. */
+/**
+ * Reports what the holders of a policy gain if its text here differs from `source`, the text that an import would
+ * write.
+ */
 export async function reportPolicyGains(migration: MigrationContext, path: string, source: string): Promise<void> {
   const { to, report, overwrites } = migration;
   const local = getStringField(await to.request('GET', path), 'policy');
@@ -37,7 +40,10 @@ function reportLocalPolicy(
   report.addFinding(path, 'widens', `old tokens and imported roles that name it gain ${gains}${remedy}`);
 }
 
-/** Reports the access that writing a role, user, entity or group grants beyond what the source or the current object does. */
+/**
+ * Reports the access that writing a role, user, entity or group grants beyond what the source or the current object
+ * does.
+ */
 export async function reportObjectGains(
   migration: MigrationContext,
   path: string,
@@ -70,7 +76,8 @@ export async function reportObjectGains(
 }
 
 /**
- * Reports the policies that only this cluster has. A token keeps the name of a deleted policy, and would get these rules.
+ * Reports the policies that only this cluster has. A token keeps the name of a deleted policy, and would get these
+ * rules.
  */
 export async function reportLocalOnlyPolicies(migration: MigrationContext): Promise<void> {
   const { from, to, report, sourceId, sourceNamespace = '' } = migration;
@@ -91,7 +98,9 @@ export async function reportLocalOnlyPolicies(migration: MigrationContext): Prom
     );
 }
 
-/** Lists the access that the policy text `after` allows and `before` does not. Returns an empty string if there is none. */
+/**
+ * Lists the access that the policy text `after` allows and `before` does not. Returns an empty string if there is none.
+ */
 export function describeGains(before: string, after: string): string {
   const old = buildLiteralAcl(before);
   const next = buildLiteralAcl(after);
@@ -108,7 +117,10 @@ export function describeGains(before: string, after: string): string {
   return formatNames(gains);
 }
 
-/** Builds an ACL in which a template is a literal path without its accessor. A text that does not compile grants nothing. */
+/**
+ * Builds an ACL in which a template is a literal path without its accessor.
+ * A text that does not compile grants nothing.
+ */
 function buildLiteralAcl(text: string): Acl {
   try {
     const policy = compilePolicy(text, { allowsIneffectiveDeny: true });

@@ -4,7 +4,9 @@ import type { MigrationClient } from './migration-client.ts';
 import { copyMount, listSourceMounts, reportMountSupport } from './mounts.ts';
 import { readMountState } from './records.ts';
 
-/** Runs the dry run of one mount, in any state. For a switched mount, it shows what a revert would change for clients. */
+/**
+ * Runs the dry run of one mount, in any state. For a switched mount, it shows what a revert would change for clients.
+ */
 export async function previewMount(migration: MigrationContext, mountPath: string): Promise<void> {
   const { from, to, report } = migration;
   for (const mount of await listSourceMounts(migration, mountPath))

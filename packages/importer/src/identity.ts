@@ -86,8 +86,8 @@ interface AliasImport {
 }
 
 /**
- * Records an alias. `create` is set if its owner here lacks it, and is called unless the alias was deleted here. An imported
- * alias that has another owner here, for example after a rename in the source, moves only with `--overwrite`.
+ * Records an alias. `create` is set if its owner here lacks it, and is called unless the alias was deleted here. An
+ * imported alias that has another owner here, for example after a rename in the source, moves only with `--overwrite`.
  */
 async function importAlias(
   migration: MigrationContext,
@@ -113,7 +113,9 @@ async function importAlias(
     await recordImport(migration, { path, state }, create);
 }
 
-/** Returns the path of an alias's import record. It has the source's ID, so an alias that is created again there is new. */
+/**
+ * Returns the path of an alias's import record. It has the source's ID, so an alias that is created again there is new.
+ */
 function getAliasPath(kind: 'entity' | 'group', alias: JsonObject): string {
   return `identity/${kind}-alias/source-id/${getStringField(alias, 'id')}`;
 }
@@ -178,7 +180,10 @@ async function importGroupAlias(migration: MigrationContext, path: string, alias
   );
 }
 
-/** Maps source ids to target ids by name, omitting members that were deleted here. The id of any other missing member is empty. */
+/**
+ * Maps source ids to target ids by name, omitting members that were deleted here.
+ * The id of any other missing member is empty.
+ */
 export async function mapToTargetIds(
   migration: MigrationContext,
   kind: 'entity' | 'group',

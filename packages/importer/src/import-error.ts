@@ -1,4 +1,6 @@
-/** An error that ends an import. Its origin is `local` for bad arguments or files, and `remote` for a server's failure. */
+/**
+ * An error that ends an import. Its origin is `local` for bad arguments or files, and `remote` for a server's failure.
+ */
 export class ImportError extends Error {
   readonly origin: 'local' | 'remote';
   /** The operator's next step. */

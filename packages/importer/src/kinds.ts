@@ -1,5 +1,5 @@
-// These tables describe Vault, not Lockstep: the format of its responses, and what it cannot export. They are not derived
-// from the OpenAPI document, because copying an unknown kind could silently drop a password or a restriction.
+// These tables describe Vault, not Lockstep: the format of its responses, and what it cannot export. They are not
+// derived from the OpenAPI document, because copying an unknown kind could silently drop a password or a restriction.
 import { isDeepStrictEqual } from 'node:util';
 import type { JsonObject } from '@lockstep/client/client';
 

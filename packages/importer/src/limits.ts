@@ -46,8 +46,8 @@ export const importProgressIntervalMs = 2_000;
 /** Secret IDs, certificates or names per request to an `import/…` route. Matches the server's limit. */
 export const rawImportBatchSize = 100;
 /**
- * Largest collection that is read completely while client writes are paused, which takes about a second. This also finds
- * changes that bypassed the cluster.
+ * Largest collection that is read completely while client writes are paused, which takes about a second.
+ * This also finds changes that bypassed the cluster.
  */
 export const rawEntriesAlwaysReadMax = 200;
 /** Maximum cost of an imported bcrypt hash. Matches the server's limit. */
@@ -56,7 +56,9 @@ export const bcryptCostMax = 14;
 export const staticRotationMarginMs: number = 10 * 60_000;
 /** Maximum policies or paths that one finding names. */
 export const namesPerFindingMax = 20;
-/** Time that a take-over waits for the operator to stop the source Vault. Requests for its mounts are held meanwhile. */
+/**
+ * Time that a take-over waits for the operator to stop the source Vault. Requests for its mounts are held meanwhile.
+ */
 export const sourceStopTimeoutMs: number = 10 * 60_000;
 /** Time after which a take-over asks the operator about nodes of the source Vault that do not respond. */
 export const sourceUnknownTimeoutMs = 5_000;

@@ -45,8 +45,8 @@ export function isInheritedEnforcement(path: string): boolean {
 }
 
 /**
- * Creates an enforcement for the auth types that an ancestor's enforcement lists, but that the ancestor has not mounted.
- * The ancestor's copy must omit those types, although they apply to its descendants in the source.
+ * Creates an enforcement for the auth types that an ancestor's enforcement lists, but that the ancestor has not
+ * mounted. The ancestor's copy must omit those types, although they apply to its descendants in the source.
  */
 async function importInheritedEnforcement(
   migration: MigrationContext,

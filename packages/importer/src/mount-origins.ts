@@ -11,7 +11,9 @@ export async function recordMountOrigin(migration: MigrationContext, mount: Moun
   await recordImport(migration, { path, state: await readObjectState(migration, path) });
 }
 
-/** Returns true, and adds a finding, if the source Vault has moved the mount since its switch. Its data there is stale. */
+/**
+ * Returns true, and adds a finding, if the source Vault has moved the mount since its switch. Its data there is stale.
+ */
 export async function reportMoveAfterSwitch(migration: MigrationContext, mount: Mount): Promise<boolean> {
   const { to, report } = migration;
   for await (const { path } of listMountOrigins(migration, getRecordPrefix(mount))) {

@@ -32,7 +32,9 @@ export function isBuiltIn({ path, type }: Mount): boolean {
     : ['kv', 'transit', 'totp'].includes(type) || Object.hasOwn(importableObjectsByEngineType, type);
 }
 
-/** Reports whether a raw copy of the mount must wait until the source has stopped, because both would rotate and revoke. */
+/**
+ * Reports whether a raw copy of the mount must wait until the source has stopped, because both would rotate and revoke.
+ */
 export function needsTakeOver(mount: Mount): boolean {
   return !isBuiltIn(mount) || (mount.type === 'aws' && !mount.path.startsWith('auth/'));
 }

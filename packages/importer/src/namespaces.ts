@@ -12,7 +12,10 @@ import { applyPolicyRenames } from './policy-renames.ts';
 import { importSourceDeletions, reportRemovedMounts, reportRemovedNamespaces } from './source-deletions.ts';
 import { reportSkippedSettings } from './skipped-settings.ts';
 
-/** Imports the policies, mounts, token roles, identities, login MFA and OIDC provider of one namespace, without its children. */
+/**
+ * Imports the policies, mounts, token roles, identities, login MFA and OIDC provider of one namespace, without its
+ * children.
+ */
 export async function importAll(migration: MigrationContext): Promise<void> {
   await importPolicies(migration);
   await importMounts(migration, undefined);
@@ -90,7 +93,9 @@ export async function listChildNamespaces({
   }
 }
 
-/** Returns the context for importing a child namespace. Its report is empty, and its paths are relative to the child. */
+/**
+ * Returns the context for importing a child namespace. Its report is empty, and its paths are relative to the child.
+ */
 export function enterChildNamespace(parent: MigrationContext, name: string): MigrationContext {
   const prefixPaths = (server: MigrationClient): MigrationClient => ({
     ...server,

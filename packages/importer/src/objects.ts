@@ -96,8 +96,8 @@ export interface WriteObjectOptions {
 }
 
 /**
- * Writes an object to the target and verifies it. An existing object that differs is replaced only with `--overwrite`, and
- * one that was deleted here after its import is not created again.
+ * Writes an object to the target and verifies it. An existing object that differs is replaced only with `--overwrite`,
+ * and one that was deleted here after its import is not created again.
  *
  * @returns False if the report has a reason why the target's object is not the source's.
  */

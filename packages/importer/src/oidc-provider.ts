@@ -63,7 +63,9 @@ async function importAssignment(migration: MigrationContext, path: string, sourc
   await writeObjectToTarget(migration, { path, wanted });
 }
 
-/** An application knows a user by the entity's ID in the source. An entity that only shares the name must not get it. */
+/**
+ * An application knows a user by the entity's ID in the source. An entity that only shares the name must not get it.
+ */
 async function importSubject(migration: MigrationContext, path: string, entity: JsonObject): Promise<void> {
   const target = await migration.to.request('GET', path);
   if (target === undefined || !['imported', 'untracked'].includes(await readObjectState(migration, path))) return;

@@ -10,8 +10,8 @@ const acls = 'sys/policies/acl';
 const builtIn = ['root', 'default', 'response-wrapping'];
 
 /**
- * Returns the context with a source in which the renamed policies have their new names, also in roles, users, entities and
- * groups. Every copy and comparison therefore applies the renames.
+ * Returns the context with a source in which the renamed policies have their new names, also in roles, users, entities
+ * and groups. Every copy and comparison therefore applies the renames.
  *
  * @param requested - Values of `--rename-policy`. The cluster records them for later imports and for old tokens.
  */

@@ -38,8 +38,8 @@ export async function readObjectState({ to, sourceId }: MigrationContext, path: 
 }
 
 /**
- * Runs `write`, which makes an object equal to the source's, and records the import. The record is `pending` meanwhile, so
- * that an interruption is not mistaken for a deletion.
+ * Runs `write`, which makes an object equal to the source's, and records the import.
+ * The record is `pending` meanwhile, so that an interruption is not mistaken for a deletion.
  */
 export async function recordImport(
   { to, sourceId = '', isDryRun }: MigrationContext,

@@ -106,7 +106,10 @@ export class ImportReport {
     return this.#checked.size < this.#checked.add(path).size;
   }
 
-  /** Returns an empty report for one part of the import. For a child namespace, `prefix` is its name with a trailing slash. */
+  /**
+   * Returns an empty report for one part of the import. For a child namespace, `prefix` is its name with a trailing
+   * slash.
+   */
   createChild(prefix: string): ImportReport {
     return new ImportReport((line) => this.#progress(`${prefix}${line}`));
   }

@@ -32,7 +32,10 @@ export async function importSourceDeletions(migration: MigrationContext): Promis
     );
 }
 
-/** Reports the copies of mounts that the source Vault has disabled or moved before their switch. No import deletes a mount. */
+/**
+ * Reports the copies of mounts that the source Vault has disabled or moved before their switch.
+ * No import deletes a mount.
+ */
 export async function reportRemovedMounts(migration: MigrationContext): Promise<void> {
   const { to, report } = migration;
   const kept = new Set((await listSourceMounts(migration, undefined)).map(({ path }) => path));

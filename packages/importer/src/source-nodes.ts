@@ -4,7 +4,9 @@ import { getObjectArrayField, getObjectField, tryParseJsonObject } from '@lockst
 import { sourceProbeTimeoutMs } from './limits.ts';
 import { getStringField, type MigrationClient, ResponseError } from './migration-client.ts';
 
-/** Only a seal proves that a node has stopped. A dead tunnel, a load balancer or a firewall also refuses connections. */
+/**
+ * Only a seal proves that a node has stopped. A dead tunnel, a load balancer or a firewall also refuses connections.
+ */
 export type SourceState =
   | { readonly kind: 'running' | 'sealed' }
   /** No node is known to run, and the nodes at `addresses` are not known to be sealed. */

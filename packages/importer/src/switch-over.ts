@@ -89,7 +89,9 @@ export async function switchOverMount(
   await (await openRawMountCopier(switched, mount))?.importer.takeOver?.(switched);
 }
 
-/** Reports whether only a take-over can move a mount. An auth method has no leases, so the operator may run it twice. */
+/**
+ * Reports whether only a take-over can move a mount. An auth method has no leases, so the operator may run it twice.
+ */
 export async function requiresStoppedSource(migration: MigrationContext, mount: Mount): Promise<boolean> {
   const { raw, accepted } = migration;
   if (!needsTakeOver(mount) || (raw !== undefined && mount.path.startsWith('auth/') && accepted?.has(mount.path)))

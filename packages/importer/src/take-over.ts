@@ -1,5 +1,5 @@
-// Moves the plugin and AWS mounts. Only one server may rotate and revoke for a mount, so its copy starts only after the source
-// Vault has stopped, or has disabled the mount.
+// Moves the plugin and AWS mounts. Only one server may rotate and revoke for a mount, so its copy starts only after the
+// source Vault has stopped, or has disabled the mount.
 import { setTimeout } from 'node:timers/promises';
 import type { HttpNodeConnectionPool } from '@lockstep/client/http-exchange';
 import { getForwardingPath } from './forward-mounts.ts';
@@ -55,7 +55,8 @@ const notSwitched = "it is not switched, so its copy may lack the source Vault's
 
 /**
  * Holds the requests for the mounts that await a take-over, and copies them until the operator has stopped the source
- * Vault. Then starts the copies with their leases. Every other mount of the source must be switched, or its loss accepted.
+ * Vault. Then starts the copies with their leases. Every other mount of the source must be switched, or its loss
+ * accepted.
  */
 export async function takeOverMounts(base: MigrationContext, options: TakeOverOptions): Promise<void> {
   const waiting = await findWaitingMounts(base, '', options.isRecursive);
@@ -78,8 +79,8 @@ export async function takeOverMounts(base: MigrationContext, options: TakeOverOp
 }
 
 /**
- * Takes over one secrets engine from a source Vault that keeps running. Vault revokes the leases of a mount that it disables, so
- * their records are moved first.
+ * Takes over one secrets engine from a source Vault that keeps running.
+ * Vault revokes the leases of a mount that it disables, so their records are moved first.
  */
 export async function takeOverOneMount(
   migration: MigrationContext,
@@ -280,7 +281,9 @@ async function copyUntilStopped(
   }
 }
 
-/** The question names a time, because the copy lacks the changes of a node that kept running while it was unreachable. */
+/**
+ * The question names a time, because the copy lacks the changes of a node that kept running while it was unreachable.
+ */
 async function requireConfirmedStop(watch: SourceWatch, addresses: readonly string[], silentMs: number): Promise<void> {
   const time = new Date(watch.getTimeMs() - silentMs).toISOString().replace(/\.\d+/, '');
   const problem = `source Vault was last seen running at ${time}, and is not known to be sealed at ${addresses.join(', ')}`;

@@ -26,7 +26,8 @@ export class HttpClient {
    *
    * @returns The response, whatever its status.
    * @throws {ResponseTooLargeError} If the body exceeds `responseBytesMax`.
-   * @throws The signal's reason, or the error of the connection or the parser. The server may have received the request.
+   * @throws The signal's reason, or the error of the connection or the parser.
+   *   The server may have received the request.
    */
   async request(url: URL, request: HttpRequest): Promise<HttpResponse> {
     request.signal.throwIfAborted();
@@ -150,7 +151,9 @@ const overheadBytesMax = 128 * 1024;
 const valuesPerPart = 4;
 
 interface Connection {
-  /** Pool key. Requests share a connection only if they have the same origin, source address, TLS settings and network. */
+  /**
+   * Pool key. Requests share a connection only if they have the same origin, source address, TLS settings and network.
+   */
   readonly key: string;
   readonly client: Client;
   readonly destroy: () => void;

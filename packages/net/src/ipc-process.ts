@@ -1,8 +1,8 @@
 import { type ChildProcess, fork } from 'node:child_process';
 
 /**
- * A Node.js child process that answers each IPC message with one message. It starts on demand, is killed on any failure,
- * and starts again for the next request.
+ * A Node.js child process that answers each IPC message with one message.
+ * It starts on demand, is killed on any failure, and starts again for the next request.
  */
 export class IpcProcess<Request extends object, Response> {
   readonly #options: IpcProcessOptions;

@@ -4,8 +4,8 @@ import { LRUCache } from 'lru-cache';
 export type LruCache<V extends {}> = Pick<LRUCache<string, V>, 'clear' | 'delete' | 'get' | 'peek' | 'set'>;
 
 /**
- * Returns a cache that evicts its least recently used entry when it exceeds `entriesMax`, a positive integer. Clients can
- * force evictions, so do not use it for replay protection or rate limits, or in `apply`.
+ * Returns a cache that evicts its least recently used entry when it exceeds `entriesMax`, a positive integer.
+ * Clients can force evictions, so do not use it for replay protection or rate limits, or in `apply`.
  */
 export function createLruCache<V extends {}>(entriesMax: number): LruCache<V> {
   // The `max` option would allocate every slot at once, for each mount or workload.

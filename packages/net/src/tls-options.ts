@@ -5,7 +5,8 @@ import { createLruCache } from './lru-cache.ts';
 
 /**
  * Adapts the options of an outbound TLS connection, so that settings that work in Go's crypto/tls also work here:
- * - Every certificate in `ca` is a trust anchor (RFC 5280, section 6.1.1). By default, OpenSSL requires a self-signed one.
+ * - Every certificate in `ca` is a trust anchor (RFC 5280, section 6.1.1).
+ *   By default, OpenSSL requires a self-signed one.
  * - The server name defaults to `host`. An IP address is verified, but not sent as SNI (RFC 6066, section 3).
  *
  * It also repairs the whitespace of PEM text, because OpenSSL silently skips a block that is indented or on one line.

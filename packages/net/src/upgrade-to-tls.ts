@@ -4,7 +4,9 @@ import { type ResponseBudget, waitForSocket } from '@lockstep/contract/outbound-
 import { limitHandshake } from '@lockstep/contract/outbound-tls';
 import { normalizeTlsOptions } from './tls-options.ts';
 
-/** Performs a client's TLS handshake on a connected socket. Destroys the socket if it fails or `signal` aborts first. */
+/**
+ * Performs a client's TLS handshake on a connected socket. Destroys the socket if it fails or `signal` aborts first.
+ */
 export async function upgradeToTls(
   socket: Socket,
   options: ConnectionOptions,

@@ -29,8 +29,8 @@ interface TokenQueue {
 }
 
 /**
- * A node's access to PKCS#11 tokens. Each token gets a child process at its first use, so that one which hangs does not delay
- * another, such as the seal of this node's region.
+ * A node's access to PKCS#11 tokens. Each token gets a child process at its first use, so that one which hangs does not
+ * delay another, such as the seal of this node's region.
  */
 export class Pkcs11Libraries {
   readonly #environment: { readonly [name: string]: string };

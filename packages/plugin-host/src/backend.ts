@@ -7,8 +7,9 @@ export interface BackendPlugin {
   /**
    * Creates a backend for one mount. The plugin may use the storage before this resolves.
    *
-   * @throws {LockstepError} `failed-precondition` if the file does not match its hash or the plugin refuses the options.
-   * `unavailable` if it does not start, or is in its restart backoff.
+   * @throws {LockstepError} `failed-precondition` if the file does not match its hash or the plugin refuses the
+   *   options.
+   *   `unavailable` if it does not start, or is in its restart backoff.
    */
   readonly openBackend: (options: BackendOptions, signal: AbortSignal) => Promise<Backend>;
   /** Stops all processes, which ends every backend. */
@@ -122,7 +123,9 @@ export interface PluginGroup {
   readonly metadata: StringMap;
 }
 
-/** `renew` takes `secret` or `auth`, and `revoke` takes `secret`. `rollback` is the periodic call, on the empty path. */
+/**
+ * `renew` takes `secret` or `auth`, and `revoke` takes `secret`. `rollback` is the periodic call, on the empty path.
+ */
 export type PluginOperation =
   | 'create'
   | 'read'

@@ -34,7 +34,9 @@ export const pluginExitStatusTimeoutMs = 1_000;
 
 /** Maximum size of a response from a secret or auth plugin. Fits the OpenAPI document of the largest known plugin. */
 export const backendResponseBytesMax: number = 4 * 1024 * 1024;
-/** Maximum concurrent calls per backend, so that a mount whose server hangs leaves calls for the process's other mounts. */
+/**
+ * Maximum concurrent calls per backend, so that a mount whose server hangs leaves calls for the process's other mounts.
+ */
 export const concurrentBackendCallsMax = 64;
 /** Maximum nesting depth of the JSON in a response. V8 can parse deeper than it can stringify. */
 export const responseJsonDepthMax = 64;

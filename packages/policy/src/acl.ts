@@ -56,8 +56,8 @@ export interface Acl {
   /** Returns the rule that applies to the path, whether it grants or denies access. */
   readonly findEffectiveRule: (path: string) => Rule | undefined;
   /**
-   * Returns the rules for `path` that do not match `requestedPath`, which is another path to the same action. A rule that
-   * matches both is omitted, because it either decides the request already or is overridden on purpose.
+   * Returns the rules for `path` that do not match `requestedPath`, which is another path to the same action.
+   * A rule that matches both is omitted, because it either decides the request already or is overridden on purpose.
    */
   readonly findRulesOfEquivalentPath: (path: string, requestedPath: string) => readonly Rule[];
   /** Returns this ACL with lower-case rule paths, for names that an engine looks up case-insensitively. */

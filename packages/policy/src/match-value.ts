@@ -10,7 +10,10 @@ export function matchesParameterValue(value: unknown, listed: unknown): boolean 
   return compare(value, listed);
 }
 
-/** Whether any value matches any listed one. Charges all pairs first, so that too many are refused before they are compared. */
+/**
+ * Whether any value matches any listed one. Charges all pairs first, so that too many are refused before they are
+ * compared.
+ */
 export function matchesAnyPair(values: readonly unknown[], listed: readonly unknown[]): boolean {
   chargeWorkBudget(activity, comparisonNanoseconds * values.length * listed.length);
   return values.some((value) => listed.some((one) => compare(value, one)));

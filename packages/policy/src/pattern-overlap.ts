@@ -1,7 +1,10 @@
 import type { TemplateRule } from './compile.ts';
 import { type PathPattern, parsePathPattern } from './rule.ts';
 
-/** Reports whether two patterns can apply to one request. Like the ACL, it ignores letter case and the trailing slash of a list. */
+/**
+ * Reports whether two patterns can apply to one request. Like the ACL, it ignores letter case and the trailing slash of
+ * a list.
+ */
 export function canPatternsOverlap(a: PathPattern, b: PathPattern): boolean {
   return listSpellings(a).some((left) =>
     listSpellings(b).some((right) => {
@@ -45,7 +48,10 @@ export function fitTemplateToPath(rule: TemplateRule, path: string): PathPattern
   return parsePathPattern(`${segments.join('/')}${isPrefix ? '*' : ''}`);
 }
 
-/** Returns a path below `folder` that the pattern matches, if it matches any. No rule names the parts that fill its wildcards. */
+/**
+ * Returns a path below `folder` that the pattern matches, if it matches any.
+ * No rule names the parts that fill its wildcards.
+ */
 export function buildSamplePath({ stem, isPrefix }: PathPattern, folder: string): string {
   const known = folder.split('/').slice(0, -1);
   const rest = stem.split('/').slice(known.length);

@@ -98,8 +98,8 @@ function isInPath(name: string, { fields = {}, pathParameters = {} }: AclRequest
 }
 
 /**
- * Returns the capabilities granted on both the request path and its canonical form. Returns `['deny']` if there are none,
- * or if an equivalent path is denied.
+ * Returns the capabilities granted on both the request path and its canonical form.
+ * Returns `['deny']` if there are none, or if an equivalent path is denied.
  */
 export function getEffectiveCapabilities(acl: Acl, target: AclRequestPath): ReturnType<Acl['capabilities']> {
   if (listEquivalentPathRules(acl, target).some(({ rule }) => rule.isDeny)) return ['deny'];

@@ -1,7 +1,8 @@
 // The JSON of the routes under `sys/access`. This module has only types, so that the CLI and the console can share it.
 //
-// A time is in RFC 3339 format. The time of a use can be up to an hour early. In a response, `namespace` is a path from the root
-// namespace with a trailing slash, or empty for root, and each `path` is relative to the `namespace` next to it.
+// A time is in RFC 3339 format. The time of a use can be up to an hour early. In a response, `namespace` is a path from
+// the root namespace with a trailing slash, or empty for root, and each `path` is relative to the `namespace` next to
+// it.
 
 /** Selects the same range of each {@link Page} in a report. */
 export type PageRequest = {
@@ -12,7 +13,10 @@ export type PageRequest = {
 
 /** The fields that every report accepts. */
 export type ReportRequest = PageRequest & {
-  /** The length of the period, such as `90d`. `0` selects the whole record, which is the default. `unused` defaults to at most 90 days. */
+  /**
+   * The length of the period, such as `90d`. `0` selects the whole record, which is the default.
+   * `unused` defaults to at most 90 days.
+   */
   readonly since?: string;
 };
 
@@ -52,7 +56,10 @@ export type ObjectReference = {
   readonly login_name?: string;
   /** The service or host group whose login role this is. Show it instead of `name`. */
   readonly derived_from?: { readonly kind: 'service' | 'host group'; readonly name: string };
-  /** For example `identity/entity/id/ID`, `auth/approle/role/web`, `sys/policies/acl/web` or `auth/token/accessors/ACCESSOR`. */
+  /**
+   * For example `identity/entity/id/ID`, `auth/approle/role/web`, `sys/policies/acl/web` or
+   * `auth/token/accessors/ACCESSOR`.
+   */
   readonly path: string;
 };
 
@@ -128,7 +135,10 @@ export type ReportedRule = PolicyAssignment & {
 /** A principal that can use a path. An entity appears once for each set of token policies that changes its access. */
 export type PathGrant = {
   readonly principal: ObjectReference;
-  /** The effective capabilities, or only `root`. Only `deny` for a login whose role overrides what its entity is granted. */
+  /**
+   * The effective capabilities, or only `root`. Only `deny` for a login whose role overrides what its entity is
+   * granted.
+   */
   readonly capabilities: readonly string[];
   readonly conditions: readonly AccessCondition[];
   readonly rules: readonly ReportedRule[];
@@ -138,7 +148,10 @@ export type PathGrant = {
 export type AccessStep = {
   /** Completes "can …", and is followed by the name of `to`. For example `create a secret ID for`. */
   readonly action: string;
-  /** Where to send the request. `*` stands for a name that the client chooses. The path is empty for a host that runs a service. */
+  /**
+   * Where to send the request. `*` stands for a name that the client chooses.
+   * The path is empty for a host that runs a service.
+   */
   readonly namespace: string;
   readonly path: string;
   /** Null if the request can give any access in `namespace`. */
@@ -163,9 +176,15 @@ export type PathReport = Report & {
   /** For a `folder`, `did` covers all paths below it, and `can` has those who can use any path below it. */
   readonly target: 'secret' | 'missing-secret' | 'folder' | 'path';
   readonly can: Page<PathGrant>;
-  /** Who can obtain the access of a principal in `can` in one step. Steps without conditions come first, and those of administrators last. */
+  /**
+   * Who can obtain the access of a principal in `can` in one step.
+   * Steps without conditions come first, and those of administrators last.
+   */
   readonly indirect: Page<IndirectGrant>;
-  /** Who may be able to obtain any access in the namespace, for example by writing a policy. Their only capability is `any`. */
+  /**
+   * Who may be able to obtain any access in the namespace, for example by writing a policy.
+   * Their only capability is `any`.
+   */
   readonly administrators: Page<IndirectGrant>;
   /** Sentences that limit `indirect` and `administrators`. Always show them with these lists. */
   readonly indirect_notes: readonly string[];
@@ -180,7 +199,10 @@ export type PathReport = Report & {
   } | null;
 };
 
-/** `POST sys/access/principal`. An unknown name is an error (404), and so is an ambiguous one (400), which lists the choices. */
+/**
+ * `POST sys/access/principal`. An unknown name is an error (404), and so is an ambiguous one (400), which lists the
+ * choices.
+ */
 export type PrincipalRequest = ReportRequest & {
   /** A name, ID, SPIFFE ID, `ObjectReference.path`, token, accessor, database user name or serial number. */
   readonly name: string;
@@ -198,7 +220,9 @@ export type ReportedHolding = {
   /** A display name, database user name or common name. May be empty. */
   readonly name: string;
   readonly expires: string | null;
-  /** True if the principal issued it, or its origin, for someone else: as a secret ID, an orphan token or a certificate. */
+  /**
+   * True if the principal issued it, or its origin, for someone else: as a secret ID, an orphan token or a certificate.
+   */
   readonly handed_over?: boolean;
 };
 
@@ -250,7 +274,8 @@ export type UnusedObject = {
   /**
    * - `unused`: the record covers the whole period.
    * - `not-recorded`: the period has a gap.
-   * - `possibly-used`: a merged path covers the object, some of its uses are not recorded, or only `plan` may have read it.
+   * - `possibly-used`: a merged path covers the object, some of its uses are not recorded, or only `plan` may have read
+   *   it.
    * - `new`: the object was created during the period. Unless `since` gives a length, it is also at most 31 days old.
    */
   readonly status: 'unused' | 'not-recorded' | 'possibly-used' | 'new';
@@ -292,8 +317,8 @@ export type ProposedChange = {
   readonly namespace?: string;
   readonly path: string;
   /**
-   * The fields that change, including those that return to their defaults. Send null as the value of a secret field. An entity
-   * or group also accepts `aliases`, `members` and `member_groups`, as in a cluster file.
+   * The fields that change, including those that return to their defaults. Send null as the value of a secret field.
+   * An entity or group also accepts `aliases`, `members` and `member_groups`, as in a cluster file.
    */
   readonly fields?: { readonly [name: string]: unknown };
 };

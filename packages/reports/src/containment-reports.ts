@@ -1,4 +1,5 @@
-// The JSON of the routes under `sys/containment`. This module has only types, so that the CLI and the console can share it.
+// The JSON of the routes under `sys/containment`. This module has only types, so that the CLI and the console can share
+// it.
 //
 // Every route needs `sudo`, and acts on the principals of the request's namespace. A time is in RFC 3339 format. In a
 // response, `namespace` is relative to the request's, with a trailing slash, and `path` is relative to `namespace`.
@@ -7,8 +8,8 @@ import type { IrrevocableCredentialKind, StoredSecretKind } from '@lockstep/cont
 /** Names a principal. An unknown name is an error (404), and so is an ambiguous one (400), which lists the choices. */
 export type ContainmentSelector = {
   /**
-   * A containment's `id`, an entity's name or ID, a login name, a SPIFFE ID, a token, the accessor of a token or secret ID,
-   * or a certificate's serial number. A lease ID or a database user's name selects the token that obtained it.
+   * A containment's `id`, an entity's name or ID, a login name, a SPIFFE ID, a token, the accessor of a token or secret
+   * ID, or a certificate's serial number. A lease ID or a database user's name selects the token that obtained it.
    */
   readonly principal: string;
 };
@@ -23,7 +24,9 @@ export type ContainRequest = ContainmentSelector & {
    */
   readonly since?: string;
   readonly reason?: string;
-  /** Allows a containment that blocks the request's own token, or of an unknown `token:`, `accessor:` or `secret-id:`. */
+  /**
+   * Allows a containment that blocks the request's own token, or of an unknown `token:`, `accessor:` or `secret-id:`.
+   */
   readonly force?: boolean;
 };
 
@@ -38,7 +41,10 @@ export type ContainedPrincipal = {
 
 export type Containment = ContainedPrincipal & {
   readonly id: string;
-  /** `ending` lasts until every stored credential that the block refuses is revoked. No state says that the incident is over. */
+  /**
+   * `ending` lasts until every stored credential that the block refuses is revoked.
+   * No state says that the incident is over.
+   */
   readonly state: 'ending' | 'contained' | 'released';
   readonly reason: string;
   readonly contained_time: string;
@@ -94,13 +100,20 @@ export type ExposedItem = {
   readonly display_path: string;
   /** The last request was made within an hour after this time. */
   readonly last_used: string;
-  /** In `valid_elsewhere`, the latest possible expiry, which may have passed. Null if it is unknown, and in other lists. */
+  /**
+   * In `valid_elsewhere`, the latest possible expiry, which may have passed. Null if it is unknown, and in other lists.
+   */
   readonly valid_until: string | null;
   /** The time of a KV secret's current version. Null if the secret is gone, and for any other item. */
   readonly last_written: string | null;
-  /** Whether `last_written` follows the block; the values are not compared. Null without `last_written`, and in a dry run. */
+  /**
+   * Whether `last_written` follows the block; the values are not compared.
+   * Null without `last_written`, and in a dry run.
+   */
   readonly is_written_after_block: boolean | null;
-  /** For a static account whose role exists: `count` writes to `path`, in `namespace`, replace all of its credentials. */
+  /**
+   * For a static account whose role exists: `count` writes to `path`, in `namespace`, replace all of its credentials.
+   */
   readonly rotation: { readonly path: string; readonly count: number } | null;
   /** Where a service runs now, such as `hosts web`. Empty if the service is gone, and for any other item. */
   readonly place: string;
@@ -117,7 +130,9 @@ export type ContainmentLists = {
   readonly replace: ExposedList;
   readonly valid_elsewhere: ExposedList;
   readonly review: ExposedList;
-  /** A sentence for each reason why the lists may omit a use. If there is any, a last one refers to `lockstep access`. */
+  /**
+   * A sentence for each reason why the lists may omit a use. If there is any, a last one refers to `lockstep access`.
+   */
   readonly gaps: readonly string[];
   /** Sentences that apply to only this containment, such as that a token's entity is not contained. Often empty. */
   readonly notes: readonly string[];
@@ -133,7 +148,9 @@ export type ContainmentPreview = ContainmentLists & {
   readonly blocks_caller: boolean;
 };
 
-/** `POST sys/containment/status`. `offset` and `limit` (default 100, at most 1,000) apply to each {@link ExposedList}. */
+/**
+ * `POST sys/containment/status`. `offset` and `limit` (default 100, at most 1,000) apply to each {@link ExposedList}.
+ */
 export type StatusRequest = ContainmentSelector & { readonly offset?: number; readonly limit?: number };
 
 export type ContainmentStatus = ContainmentLists & {
@@ -145,15 +162,16 @@ export type ContainmentStatus = ContainmentLists & {
   /** Sentences that say what the revocation waits for, such as `lease resume`. Empty unless the state is `ending`. */
   readonly waiting: readonly string[];
   /**
-   * The logins that a release allows again: the API path of a user or AppRole, such as `auth/userpass/users/ann`, or else an
-   * auth mount and a name, such as `auth/ldap/ (ann)`.
+   * The logins that a release allows again: the API path of a user or AppRole, such as `auth/userpass/users/ann`, or
+   * else an auth mount and a name, such as `auth/ldap/ (ann)`.
    */
   readonly logins: readonly string[];
 };
 
 /**
- * `POST sys/containment/release`. Allows new logins; earlier credentials stay refused. It fails while the state is `ending`.
- * It does not check that the credentials of the status's `logins` were replaced. The response is a {@link ContainResponse}.
+ * `POST sys/containment/release`. Allows new logins; earlier credentials stay refused. It fails while the state is
+ * `ending`. It does not check that the credentials of the status's `logins` were replaced.
+ * The response is a {@link ContainResponse}.
  */
 export type ReleaseRequest = ContainmentSelector;
 

@@ -22,7 +22,9 @@ export type RequestedService = {
   readonly name: string;
   /** The `etag` of the definition and of each secret that the host holds, separated by spaces. */
   readonly held?: string | undefined;
-  /** Requests a new token. `if-needed` issues one if the definition asks for it, or `secrets` lacks one of its needs. */
+  /**
+   * Requests a new token. `if-needed` issues one if the definition asks for it, or `secrets` lacks one of its needs.
+   */
   readonly token?: 'always' | 'if-needed' | undefined;
   /** The body of a write of `sys/services/NAME/rollout`. */
   readonly rollout?: RolloutRequest | undefined;

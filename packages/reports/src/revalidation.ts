@@ -9,6 +9,8 @@ export type Revalidation = {
   readonly valid: boolean;
   /** The paths that the holder must read again, because a read would have another result or would fail. */
   readonly changed: readonly string[];
-  /** The remaining seconds of each lease, in the request's order. 0 if it has ended, or the token may not look it up. */
+  /**
+   * The remaining seconds of each lease, in the request's order. 0 if it has ended, or the token may not look it up.
+   */
   readonly lease_ttls: readonly number[];
 };

@@ -37,7 +37,9 @@ export type AssignedSecret = {
   readonly api_path: string;
   /** 0 if the secret is missing or deleted. */
   readonly version: number;
-  /** The version's creation time, in milliseconds since the Unix epoch. A restore or a deletion can reuse its number. */
+  /**
+   * The version's creation time, in milliseconds since the Unix epoch. A restore or a deletion can reuse its number.
+   */
   readonly written_ms: number;
   readonly is_latest: boolean;
 };

@@ -1,16 +1,20 @@
-// The JSON of the routes under `sys/services` and `sys/hosts`. This module has only types, so that the agent, the CLI and
-// the console can share it.
+// The JSON of the routes under `sys/services` and `sys/hosts`.
+// This module has only types, so that the agent, the CLI and the console can share it.
 //
 // Each route acts on the request's namespace, and paths are relative to it. A time is in RFC 3339 format.
 import type { RolloutStatus } from './rollout-status.ts';
 import type { JsonObject } from '@lockstep/contract/json';
 
-/** The body of `POST sys/services/NAME`, which replaces the whole definition. It is also an entry of the cluster file. */
+/**
+ * The body of `POST sys/services/NAME`, which replaces the whole definition. It is also an entry of the cluster file.
+ */
 export type ServiceDefinition = {
   /** The name of an identity group. */
   readonly owner: string;
   readonly runs_on: ServicePlace;
-  /** Secrets whose fields become variables of the same names. A later secret overrides an earlier one, and `env` all. */
+  /**
+   * Secrets whose fields become variables of the same names. A later secret overrides an earlier one, and `env` all.
+   */
   readonly env_from?: readonly string[];
   /** Maps a prefix to `PATH`, or a variable to `PATH#FIELD`, a `value` or a `template`. A KV path has no `data/`. */
   readonly env?: { readonly [name: string]: string | ServiceFile };
@@ -53,7 +57,10 @@ export type ServiceFile = { readonly [key: string]: string | readonly string[] |
 /** `GET sys/services/NAME`. The service's own token may read it. */
 export type Service = ServiceDefinition & {
   readonly name: string;
-  /** Increases with each change of the definition or of `delivery`. It starts at 1, or continues a deleted service's history. */
+  /**
+   * Increases with each change of the definition or of `delivery`.
+   * It starts at 1, or continues a deleted service's history.
+   */
   readonly version: number;
   readonly updated_time: string;
   /** The API paths of the objects that belong to the service alone. */
@@ -242,9 +249,10 @@ export type EnrolledHost = {
   readonly group: string;
   readonly entity_id: string;
   /**
-   * A `silent` host has not reported for 3 minutes, and none of its services counts as ready. A `revoked` host has lost its
-   * secret ID. It must be removed and invited again. A `disabled` host has a disabled entity. Someone has logged in with the
-   * invitation of an `unreported` host, but has not completed the enrollment. That login ends with the invitation.
+   * A `silent` host has not reported for 3 minutes, and none of its services counts as ready. A `revoked` host has lost
+   * its secret ID. It must be removed and invited again. A `disabled` host has a disabled entity. Someone has logged in
+   * with the invitation of an `unreported` host, but has not completed the enrollment.
+   * That login ends with the invitation.
    */
   readonly state: 'invited' | 'unreported' | 'enrolled' | 'silent' | 'contained' | 'revoked' | 'disabled';
   readonly agent_version: string;
@@ -279,7 +287,10 @@ export type HostServiceReport = {
   readonly healthy?: boolean | undefined;
   /** The ID of the revision that the agent delivers, if it takes part in rollouts. */
   readonly revision?: string | undefined;
-  /** The KV versions that the program has last received, as `VERSION:WRITTEN_MS:PATH`. `*` means that the report had no room for them. */
+  /**
+   * The KV versions that the program has last received, as `VERSION:WRITTEN_MS:PATH`.
+   * `*` means that the report had no room for them.
+   */
   readonly retained?: readonly string[] | undefined;
   /** The agent's last error, or empty. */
   readonly error: string;

@@ -17,8 +17,9 @@ const cellLinesMax = 3;
 /**
  * Formats a table with one column per heading.
  *
- * To fit a width, it narrows the gaps, then wraps cells at spaces, and then prints the widest columns below each row, as
- * `Heading: value`. It never omits text or splits a word, so an ID can be copied, and a long one can exceed the width.
+ * To fit a width, it narrows the gaps, then wraps cells at spaces, and then prints the widest columns below each row,
+ * as `Heading: value`. It never omits text or splits a word, so an ID can be copied, and a long one can exceed the
+ * width.
  */
 export function formatMultiColumnTable(
   headings: Row,
@@ -88,7 +89,9 @@ function sumWidths(columns: readonly Column[], key: 'width' | 'widthMin', gap: n
   return columns.reduce((sum, column) => sum + column[key] + gap, -gap);
 }
 
-/** Returns the columns that fit side by side, with their new widths. The first one identifies a row, and always stays. */
+/**
+ * Returns the columns that fit side by side, with their new widths. The first one identifies a row, and always stays.
+ */
 function fitColumns(columns: readonly Column[], width: number): readonly Column[] {
   if (sumWidths(columns, 'width', narrowGap) <= width) return columns;
   let spare = width - sumWidths(columns, 'widthMin', narrowGap);

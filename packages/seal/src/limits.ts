@@ -2,7 +2,8 @@ const KiB = 1024;
 const MiB = 1024 * KiB;
 
 /**
- * Maximum records per derived key. Exceeds any log entry or database batch, and is far below the 32-bit counter's range.
+ * Maximum records per derived key. Exceeds any log entry or database batch, and is far below the 32-bit counter's
+ * range.
  */
 export const recordsPerDerivedKeyMax: number = 2 ** 20;
 

@@ -7,7 +7,8 @@ import { z } from 'zod';
 /**
  * Validates the content of a configuration file.
  *
- * @throws {LockstepError} `invalid-input`, naming the file, the key and the rule. Values are not quoted, because they may be secret.
+ * @throws {LockstepError} `invalid-input`, naming the file, the key and the rule.
+ *   Values are not quoted, because they may be secret.
  */
 export function parseConfig<T>(schema: z.ZodType<T>, content: unknown, file: string): T {
   // Disable zod's schema compilation. Each schema is used once per process, so compiling it would only delay startup.
@@ -32,7 +33,9 @@ export interface ConfigProblem {
   readonly kind: 'invalid' | 'unknown-key' | 'missing-input';
 }
 
-/** Like {@link parseConfig}, but returns every problem. A rule that spans several settings needs them all to be valid. */
+/**
+ * Like {@link parseConfig}, but returns every problem. A rule that spans several settings needs them all to be valid.
+ */
 export function listSchemaProblems(schema: z.ZodType, content: unknown): readonly ConfigProblem[] {
   return toProblems(schema.safeParse(content, { jitless: true }).error?.issues ?? [], []);
 }
@@ -63,8 +66,8 @@ class RuleViolation extends Error {
 }
 
 /**
- * Reports an invalid configuration value from inside {@link withConfigErrorsAsZodIssues}. `path` is relative to the value being
- * transformed. Set `isMissingInput` if this machine lacks a file or environment variable.
+ * Reports an invalid configuration value from inside {@link withConfigErrorsAsZodIssues}. `path` is relative to the
+ * value being transformed. Set `isMissingInput` if this machine lacks a file or environment variable.
  */
 export function rejectConfigValue(path: PropertyKey[], rule: string, { isMissingInput = false } = {}): never {
   throw new RuleViolation(path, rule, isMissingInput);
@@ -110,7 +113,9 @@ export function createConfigSectionSchema<Shape extends z.ZodRawShape>(
   });
 }
 
-/** Returns a schema that converts a duration of at least `minMs` to milliseconds. `rule` is the error for other values. */
+/**
+ * Returns a schema that converts a duration of at least `minMs` to milliseconds. `rule` is the error for other values.
+ */
 export function createDurationSchema(minMs: number, rule: string): z.ZodType<number, string | number> {
   return z.union([z.string(), z.number()], rule).transform(
     withConfigErrorsAsZodIssues((raw) => {

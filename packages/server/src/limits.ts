@@ -37,8 +37,8 @@ export const requestsInFlightMax = 20_000;
 export const cachedApplyResultsMax = 1024;
 
 /**
- * A cached value or ACL is evicted after one or two such intervals without a use. Otherwise, the entries of deleted tokens
- * and services would fill both caches, which can take 300 MB.
+ * A cached value or ACL is evicted after one or two such intervals without a use.
+ * Otherwise, the entries of deleted tokens and services would fill both caches, which can take 300 MB.
  */
 export const cacheEvictionIntervalMs: number = 10 * 60_000;
 /** Lifetime of an idempotency record, measured by the timestamps of log entries. */
@@ -81,13 +81,13 @@ export const concurrentExternalJobsMax = 1_024;
  */
 export const sharedExternalJobSlots = 64;
 /**
- * Maximum concurrent scheduled jobs of a top-level namespace and its descendants that call external systems. It is twice
- * the limit per system, so that one hung database does not stop the tenant's other jobs.
+ * Maximum concurrent scheduled jobs of a top-level namespace and its descendants that call external systems.
+ * It is twice the limit per system, so that one hung database does not stop the tenant's other jobs.
  */
 export const externalJobsPerTenantMax = 32;
 /**
- * Maximum concurrent name lookups of all namespaces other than root. A lookup cannot be canceled, and libuv runs eight at
- * a time. The remainder is left for the addresses of members, seals and the root namespace's engines.
+ * Maximum concurrent name lookups of all namespaces other than root. A lookup cannot be canceled, and libuv runs eight
+ * at a time. The remainder is left for the addresses of members, seals and the root namespace's engines.
  */
 export const concurrentTenantLookupsMax = 6;
 /** Maximum concurrent name lookups of a top-level namespace and its descendants. */
@@ -127,7 +127,9 @@ export const jobDeadlineMs = 60_000;
 export const revocationFailureLogIntervalMs = 60_000;
 /** Maximum backoff for a failed job. The delay starts at one second and doubles. */
 export const jobRetryMsMax: number = 5 * 60_000;
-/** Maximum backoff for a job that lost a conflict. With a long one, the retry can meet the same periodic job each time. */
+/**
+ * Maximum backoff for a job that lost a conflict. With a long one, the retry can meet the same periodic job each time.
+ */
 export const jobConflictRetryMsMax = 2_000;
 /** Size of a timer's facts that counts as one more request toward its namespace's rate quota. */
 export const timerBytesPerRequest = 4_096;
@@ -204,7 +206,9 @@ export const clockAcceptPollMs = 50;
 export const rotationRecordsPerPageMax = 2_000;
 /** Maximum mounts in a response of `sys/mount-conditions`. */
 export const conditionMountsPerListMax = 100;
-/** How long before its rotation time a KV secret counts as due soon. Two weeks leave time to obtain a third party's key. */
+/**
+ * How long before its rotation time a KV secret counts as due soon. Two weeks leave time to obtain a third party's key.
+ */
 export const rotationNoticeSeconds: number = 14 * 24 * 3600;
 /** Maximum entries of a rotation index that one request or metrics scrape examines. */
 export const dueSecretsExaminedMax = 20_000;
@@ -299,7 +303,9 @@ export const auditSearchPageSizeMax = 200;
 export const auditSearchPageSizeDefault = 50;
 /** Maximum queued member queries of one topic, such as audit searches. Sized for interactive use in the console. */
 export const queuedQueriesMax = 8;
-/** Maximum concurrent audit searches outside the root namespace. The rest of `queuedQueriesMax` is left for operators. */
+/**
+ * Maximum concurrent audit searches outside the root namespace. The rest of `queuedQueriesMax` is left for operators.
+ */
 export const tenantAuditSearchesMax = 4;
 /** Maximum concurrent audit searches of a top-level namespace and its descendants. */
 export const auditSearchesPerTenantMax = 2;
@@ -376,7 +382,9 @@ export const readinessCheckIntervalMs = 500;
  * which requests wait instead of failing.
  */
 export const readinessGraceMs = 3_000;
-/** Election timeouts without a linearizable read after which a node ends its client connections. Covers a split vote. */
+/**
+ * Election timeouts without a linearizable read after which a node ends its client connections. Covers a split vote.
+ */
 export const outOfContactElectionTimeouts = 5;
 /** Interval at which a node checks its audit devices, and probes its pipeline if a request has failed. */
 export const healthProbeIntervalMs = 500;
@@ -398,8 +406,8 @@ export const caConfigMapWriteIntervalMs = 30_000;
  */
 export const caConfigMapWriteRetryMs = 2_000;
 /**
- * Timeout for writing the CA certificate to its Kubernetes ConfigMap. Shorter than `caConfigMapWriteIntervalMs`, so that
- * writes do not overlap.
+ * Timeout for writing the CA certificate to its Kubernetes ConfigMap.
+ * Shorter than `caConfigMapWriteIntervalMs`, so that writes do not overlap.
  */
 export const caConfigMapWriteTimeoutMs = 10_000;
 /** Maximum number of configured names in a node's certificate, which is sent in every TLS handshake. */
@@ -411,9 +419,14 @@ export const electionTimeoutMsMin = 500;
 /** Longest configurable election timeout. An election takes up to twice as long, and must fit a request's deadline. */
 export const electionTimeoutMsMax = 10_000;
 
-/** Minimum number of heartbeat intervals in an election timeout, so that a lost heartbeat causes no election (etcd: 5). */
+/**
+ * Minimum number of heartbeat intervals in an election timeout, so that a lost heartbeat causes no election (etcd: 5).
+ */
 export const heartbeatsPerElectionTimeoutMin = 5;
-/** Least time allowed for cancelling the lease of a credential that was never created, even after the request's deadline. */
+/**
+ * Least time allowed for cancelling the lease of a credential that was never created, even after the request's
+ * deadline.
+ */
 export const leaseCancellationTimeoutMs = 1_000;
 
 /** Interval between the leader's checkpoints of the cluster time. It is a third of `ignoredTimeGapMsMax`. */
@@ -428,7 +441,10 @@ export const timeGapsMax = 64;
 /** Smallest error for which the cluster time is set back. A smaller one ends by itself within two minutes. */
 export const timeRewindMsMin = 10_000;
 
-/** Earliest time to which the cluster time is set back. It precedes every build, so an earlier clock has lost its setting. */
+/**
+ * Earliest time to which the cluster time is set back. It precedes every build, so an earlier clock has lost its
+ * setting.
+ */
 export const timeRewindTargetMsMin: number = Date.UTC(2025, 0);
 
 /** Number of timers that one cleanup round examines after a rewind. */
@@ -436,9 +452,13 @@ export const timersExaminedPerRoundMax = 500;
 /** Time for a plugin to describe its paths for the OpenAPI document, which otherwise omits them. */
 export const pluginDescriptionTimeoutMs = 3_000;
 
-/** Maximum number of request workers. With more, a worker's share of some connection limits would be too small to use. */
+/**
+ * Maximum number of request workers. With more, a worker's share of some connection limits would be too small to use.
+ */
 export const requestWorkersMax = 16;
-/** Most workers by default. The main thread does about a quarter of a write's work, so more would mostly wait for it. */
+/**
+ * Most workers by default. The main thread does about a quarter of a write's work, so more would mostly wait for it.
+ */
 export const defaultWorkersMax = 4;
 
 /** Units of `LogEntryWriteBuffer.work` that a slow core applies in a millisecond. */
@@ -453,7 +473,10 @@ export const proposedWorkTimeoutMs = 2_000;
 export const dryRunWorkMax = 48_000;
 /** Counted work from which a transaction that exceeds a quota in its dry run is not proposed. */
 export const earlyRefusalWorkMin = 1_000;
-/** Items of a combined request that run concurrently, and without a yield between them. Threads can then sign in parallel. */
+/**
+ * Items of a combined request that run concurrently, and without a yield between them.
+ * Threads can then sign in parallel.
+ */
 export const combinedItemsPerStep = 8;
 /** Maximum size of a transaction for which `Decision.isCheapToApply` counts. */
 export const cheapTransactionBytesMax = 8_192;
@@ -464,5 +487,8 @@ export const waitingProposalOverheadBytes = 4_096;
 /** Maximum addresses in an invitation, which a user copies. */
 export const invitationMembersMax = 16;
 
-/** Deferred response lines that one attempt may write to the audit log without yielding first. They take about a millisecond. */
+/**
+ * Deferred response lines that one attempt may write to the audit log without yielding first.
+ * They take about a millisecond.
+ */
 export const auditLinesWithoutYieldMax = 32;

@@ -24,8 +24,8 @@ type Advertised = DynamicMembershipConfig['advertised'];
 const rootTokenTtlSeconds = 3_600;
 
 /**
- * An ordinary node in this process, with the operations that `lockstep up` cannot do through the API. Each method throws
- * the `LockstepError` `unavailable` while the node stops or restarts.
+ * An ordinary node in this process, with the operations that `lockstep up` cannot do through the API.
+ * Each method throws the `LockstepError` `unavailable` while the node stops or restarts.
  */
 export class ManagedNode {
   readonly #getNode: NodeGetter;
@@ -123,8 +123,8 @@ export class ManagedNode {
   }
 
   /**
-   * Creates a root token that expires in an hour. Audit lines show it as `up`. The removal of this node ends the tokens that
-   * derive from it, including orphan tokens.
+   * Creates a root token that expires in an hour. Audit lines show it as `up`.
+   * The removal of this node ends the tokens that derive from it, including orphan tokens.
    */
   async createRootToken(): Promise<Secret> {
     const { runtime, config } = this.#node.context;
@@ -136,7 +136,8 @@ export class ManagedNode {
   /**
    * Returns this node's member record with the given addresses, or undefined if it already has them.
    *
-   * @throws {LockstepError} `failed-precondition` if they differ and the node has peers, which could not reach it to agree.
+   * @throws {LockstepError} `failed-precondition` if they differ and the node has peers, which could not reach it to
+   *   agree.
    */
   planAddressChange({ api, grpc, peer }: Advertised): Member | undefined {
     const { consensus, config } = this.#node.context;

@@ -115,7 +115,10 @@ async function startNode(options: StartOptions): Promise<void> {
   isPending = false;
 }
 
-/** Restarts the node in this process, so that a promotion or a rebuild of the state does not depend on a service manager. */
+/**
+ * Restarts the node in this process, so that a promotion or a rebuild of the state does not depend on a service
+ * manager.
+ */
 async function restartNode(node: RunningNode, options: StartOptions): Promise<void> {
   if (options.signal.aborted) return;
   options.log.info('restarting');
@@ -165,7 +168,9 @@ export interface FirstStartCallbackArgs {
   readonly log: Logger;
 }
 
-/** Initializes a new cluster and applies its initial configuration. Only an invalid node configuration stops the node. */
+/**
+ * Initializes a new cluster and applies its initial configuration. Only an invalid node configuration stops the node.
+ */
 async function runFirstStart(
   node: RunningNode,
   { autoJoin, isJoining, clusterId, http }: NodeConfig,

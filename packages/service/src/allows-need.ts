@@ -4,8 +4,8 @@ import { type AclRequestPath, listEquivalentPathRules, listRequiredAclChecks } f
 import type { Rule } from '@lockstep/policy/rule';
 
 /**
- * Returns why an ACL cannot pass a capability on to a service, or undefined if it can. A derived policy has no constraints,
- * so a rule with constraints does not count.
+ * Returns why an ACL cannot pass a capability on to a service, or undefined if it can.
+ * A derived policy has no constraints, so a rule with constraints does not count.
  *
  * @param target - The need's `apiPath`. The server adds the path's other spellings.
  */

@@ -1,6 +1,9 @@
 import type { JsonObject } from '@lockstep/contract/json';
 
-/** What the expansion needs to know about a namespace. The server reads it from the state, and `plan` from a cluster file. */
+/**
+ * What the expansion needs to know about a namespace. The server reads it from the state, and `plan` from a cluster
+ * file.
+ */
 export interface ServiceEnvironment {
   /** Returns the mount that contains an API path. The paths of auth methods start with `auth/`. */
   readonly findMount: (path: string) => EnvironmentMount | undefined;

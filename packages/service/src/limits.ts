@@ -27,8 +27,8 @@ export const hostServicesPerNamespaceMax = 1_000;
 /** Maximum services in a namespace. Each has a policy, and a namespace has at most 10,000 of those. */
 export const servicesPerNamespaceMax = 5_000;
 /**
- * Maximum size of a host group's rules for the events of secrets and for reports. Its policy then stays within the limits on
- * bytes and on words. Agents poll the secrets whose rules do not fit.
+ * Maximum size of a host group's rules for the events of secrets and for reports.
+ * Its policy then stays within the limits on bytes and on words. Agents poll the secrets whose rules do not fit.
  */
 export const optionalHostRulesBytesMax: number = 256 * 1024;
 
@@ -38,7 +38,10 @@ export const tokenTtlSeconds = 3_600;
 export const tokenMaxTtlSeconds: number = 24 * 3_600;
 /** Time for which a deleted service's SPIFFE ID logs in to no other role. */
 export const nameReservationMs: number = 25 * 3_600_000;
-/** Maximum lifetime of a service's certificates if neither the definition nor the role has a TTL. It is a mount's default. */
+/**
+ * Maximum lifetime of a service's certificates if neither the definition nor the role has a TTL.
+ * It is a mount's default.
+ */
 export const certificateTtlSecondsDefault: number = 768 * 3_600;
 /** Lifetime of a service's X.509-SVIDs, if the mount's `key_lifetime` allows it. */
 export const svidTtlSeconds = 3_600;

@@ -50,7 +50,10 @@ export function listNeeds(service: ParsedService, environment: MountFinder): rea
   });
 }
 
-/** Like {@link listNeeds}, but returns the error in place of a need. A mount may have been removed since the definition was stored. */
+/**
+ * Like {@link listNeeds}, but returns the error in place of a need.
+ * A mount may have been removed since the definition was stored.
+ */
 export function resolveNeeds(service: ParsedService, environment: MountFinder): readonly (Need | ServiceError)[] {
   const declared = service.sources.filter(({ source }) => source.kind !== 'svid');
   const byPath = Map.groupBy(declared, ({ path }) => path);

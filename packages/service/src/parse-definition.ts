@@ -1,4 +1,5 @@
-// Validates a definition without looking at a cluster. Its values end up in policies and roles, so each has a strict syntax.
+// Validates a definition without looking at a cluster. Its values end up in policies and roles, so each has a strict
+// syntax.
 import { fileKeys, parseFiles } from './delivery/parse-files.ts';
 import { ConfigError, parseSettings, type Setting, SettingError } from './delivery/setting.ts';
 import { untrustedCertificatesMax } from './delivery/limits.ts';
@@ -13,7 +14,9 @@ import { type KeyPath, ServiceError } from './service-error.ts';
 /** A valid definition. */
 export interface ParsedService {
   readonly name: string;
-  /** In canonical form: keys and peers are sorted, scalars are text, and empty members without a meaning are omitted. */
+  /**
+   * In canonical form: keys and peers are sorted, scalars are text, and empty members without a meaning are omitted.
+   */
   readonly definition: ServiceDefinition;
   /** The entries of `env_from`, `env` and `require`, in that order. */
   readonly variables: readonly Mapping[];

@@ -30,8 +30,8 @@ export function listCertificateNames({ requests }: CertificateNeed): Certificate
 }
 
 /**
- * Returns the fields of a role that allows only a need's names and TTLs, and is otherwise like `named`. The caller must check
- * that `named` allows each name, and a hostname as the common name.
+ * Returns the fields of a role that allows only a need's names and TTLs, and is otherwise like `named`.
+ * The caller must check that `named` allows each name, and a hostname as the common name.
  */
 export function narrowPkiRole(named: JsonObject, need: CertificateNeed): JsonObject {
   const { dns, ips, uris } = listCertificateNames(need);
@@ -55,7 +55,8 @@ export function narrowPkiRole(named: JsonObject, need: CertificateNeed): JsonObj
     allowed_other_sans: [],
     allowed_serial_numbers: [],
     allowed_user_ids: [],
-    // A role that allows a domain also allows its email addresses. The policy refuses those, and cannot look into a CSR.
+    // A role that allows a domain also allows its email addresses.
+    // The policy refuses those, and cannot look into a CSR.
     use_csr_common_name: false,
     use_csr_sans: false,
   };

@@ -97,8 +97,8 @@ export function getLoginMount(place: ServicePlace): string {
 }
 
 /**
- * Reports whether a place lies within an entry of an owner record: it has each of the entry's conditions, and none is wider.
- * Each host group may lie within another entry. Case matters, as it does in a login.
+ * Reports whether a place lies within an entry of an owner record: it has each of the entry's conditions, and none is
+ * wider. Each host group may lie within another entry. Case matters, as it does in a login.
  *
  * @param loginMount - The current path of the place's auth method, such as `auth/jwt/`.
  */

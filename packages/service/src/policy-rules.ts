@@ -42,7 +42,10 @@ export const spiffeBundleEventRules: string = formatEventRules({
   isListable: false,
 });
 
-/** Returns the path whose events announce a change of what the need delivers. For a certificate, that is the trust bundle. */
+/**
+ * Returns the path whose events announce a change of what the need delivers.
+ * For a certificate, that is the trust bundle.
+ */
 export function findWatchedPath(need: Need): WatchedPath | undefined {
   if (need.kind === 'certificate') return { apiPath: `${need.mount}trust-bundle`, isListable: false };
   const { kind, apiPath } = need;

@@ -62,7 +62,10 @@ export function listKvRequirements(
   return [...delivered, ...others.map((path) => ({ path, fields: [], prefixes: [], requiresAll: false }))];
 }
 
-/** Returns a function that lists the removed fields which a service requires. It indexes the change once, for all services. */
+/**
+ * Returns a function that lists the removed fields which a service requires.
+ * It indexes the change once, for all services.
+ */
 export function createLostFieldFinder({
   removed,
   remaining,

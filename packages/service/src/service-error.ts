@@ -3,7 +3,9 @@ import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 /** The keys that lead to a value in a definition, such as `['files', 'tls.pem', 'from']`. */
 export type KeyPath = readonly (string | number)[];
 
-/** A refused definition. The message has the form `service "NAME": KEY RULE`, and `field` is the keys joined by dots. */
+/**
+ * A refused definition. The message has the form `service "NAME": KEY RULE`, and `field` is the keys joined by dots.
+ */
 export class ServiceError extends LockstepError {
   readonly keyPath: KeyPath;
 

@@ -1,4 +1,5 @@
-// Stores the result of a fetch that left the bundle unchanged. It has its own record, because a source can be hundreds of KiB.
+// Stores the result of a fetch that left the bundle unchanged.
+// It has its own record, because a source can be hundreds of KiB.
 // `key` is the storage key of the record that holds the source. The refresh timer and the API path have the same key.
 import type { ReadableState, WritableState } from '@lockstep/contract/state';
 import { type BundleCheck, bundleCheckCodec, type BundleSource } from './bundle-source.generated.ts';

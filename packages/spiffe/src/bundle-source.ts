@@ -1,5 +1,5 @@
-// Configures, refreshes and describes the source of another system's trust bundle. The fields are those of Vault's SPIFFE
-// auth method.
+// Configures, refreshes and describes the source of another system's trust bundle.
+// The fields are those of Vault's SPIFFE auth method.
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { booleanField, type FieldSpecs, textField } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -114,8 +114,8 @@ function createSource(trustDomain: string, source: BundleSource): BundleSource {
 }
 
 /**
- * Fetches the bundle and schedules the next fetch. A failure keeps the stored bundle, and is recorded in `lastError`. A lower
- * sequence number is a failure, because a stale cache or replica would bring back withdrawn keys.
+ * Fetches the bundle and schedules the next fetch. A failure keeps the stored bundle, and is recorded in `lastError`.
+ * A lower sequence number is a failure, because a stale cache or replica would bring back withdrawn keys.
  */
 export function refreshBundleSource(call: FetchCall, trustDomain: string, source: BundleSource): Promise<BundleSource> {
   return fetchIntoSource(call, trustDomain, source, parseStoredBundle(source)?.sequence ?? 0);
@@ -142,7 +142,10 @@ async function fetchIntoSource(
   }
 }
 
-/** Returns the time since the first failure was due, within limits. The delay therefore doubles with each further failure. */
+/**
+ * Returns the time since the first failure was due, within limits.
+ * The delay therefore doubles with each further failure.
+ */
 function getRetryDelayMs(source: BundleSource, nowMs: number): number {
   const intervalMs = 1000 * getRefreshSeconds(parseStoredBundle(source));
   const failingMs = source.lastError === '' ? 0 : nowMs - source.fetchedMs - intervalMs;

@@ -44,8 +44,8 @@ export function formatJwk(key: KeyObject): JsonObject {
 }
 
 /**
- * Parses a bundle in the SPIFFE format. Keys with an unknown `use` or `kty` are ignored. A bundle without keys is valid, and
- * means that the trust domain has withdrawn them all.
+ * Parses a bundle in the SPIFFE format. Keys with an unknown `use` or `kty` are ignored.
+ * A bundle without keys is valid, and means that the trust domain has withdrawn them all.
  *
  * @throws {LockstepError} `invalid-input`, naming `field`, if the document or one of its known keys is malformed.
  */

@@ -14,10 +14,11 @@ import { verifyX509Svid } from './x509-svid.ts';
 export type FetchCall = Pick<Call, 'network' | 'now' | 'signal'>;
 
 /**
- * Fetches a trust domain's bundle. Each redirect is subject to the same address rules and authentication as the first URL.
+ * Fetches a trust domain's bundle. Each redirect is subject to the same address rules and authentication as the first
+ * URL.
  *
- * @throws {LockstepError} `unavailable` if there is no valid response, and `invalid-input` if the bundle or the endpoint's
- * SVID is invalid.
+ * @throws {LockstepError} `unavailable` if there is no valid response, and `invalid-input` if the bundle or the
+ *   endpoint's SVID is invalid.
  */
 export async function fetchBundle(call: FetchCall, trustDomain: string, source: BundleSource): Promise<TrustBundle> {
   const signal = AbortSignal.any([call.signal, AbortSignal.timeout(fetchTimeoutMs)]);
@@ -78,7 +79,9 @@ async function get(
   }
 }
 
-/** Opens a TLS connection without Web PKI verification. The caller must verify the peer's SVID before it sends anything. */
+/**
+ * Opens a TLS connection without Web PKI verification. The caller must verify the peer's SVID before it sends anything.
+ */
 async function connectUnverified({ network, signal }: FetchCall, url: URL): Promise<TLSSocket> {
   const host = url.hostname.replace(/^\[|\]$/g, '');
   const socket = await network.connect({ host, port: Number(url.port || 443) }, signal);

@@ -34,7 +34,9 @@ const isTrustDomainName = (text: string): boolean =>
 
 const removeScheme = (text: string): string => (text.startsWith(spiffeScheme) ? text.slice(spiffeScheme.length) : text);
 
-/** Declares a text field as a trust domain's name. The client may add `spiffe://`, which the handler does not receive. */
+/**
+ * Declares a text field as a trust domain's name. The client may add `spiffe://`, which the handler does not receive.
+ */
 export function trustDomainField<T>(spec: FieldSpec<T>): FieldSpec<T> {
   const parse = (field: string, raw: unknown): T => {
     const name = removeScheme(String(spec.parse(field, raw)));

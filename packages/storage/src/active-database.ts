@@ -134,8 +134,8 @@ export async function readBatchNumber(database: Pick<StateDatabase, 'listKeys'>)
 
 /**
  * Returns a batch number that the database has synced, or 0. RocksDB takes a corrupt record in its write-ahead log or
- * manifest for a torn write, and silently opens with an earlier state. This number reveals that. Its file is not synced,
- * because an older or missing number is also true.
+ * manifest for a torn write, and silently opens with an earlier state. This number reveals that.
+ * Its file is not synced, because an older or missing number is also true.
  */
 export async function readSyncedBatchNumber(path: string): Promise<number> {
   try {

@@ -1,4 +1,5 @@
-// The cluster-wide index of mounts that need an operator. It has one record for each such mount, and one with the totals.
+// The cluster-wide index of mounts that need an operator. It has one record for each such mount, and one with the
+// totals.
 import { MountId } from '@lockstep/contract/ids';
 import type { MountCondition } from '@lockstep/contract/mount-condition';
 import type { ReadableState, WritableState } from '@lockstep/contract/state';

@@ -54,8 +54,8 @@ export class LogEntryWriteBuffer {
   }
 
   /**
-   * The number of keys read, loaded, written or stored so far, plus the KiB of the values. A rollback does not reduce it.
-   * It only schedules work, and must never affect the state.
+   * The number of keys read, loaded, written or stored so far, plus the KiB of the values.
+   * A rollback does not reduce it. It only schedules work, and must never affect the state.
    */
   get work(): number {
     return this.#work;

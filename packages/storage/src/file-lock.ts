@@ -1,7 +1,8 @@
 import { fileLockRelease, tryFileLock } from '@harperfast/rocksdb-js';
 
 /**
- * Takes an exclusive flock(2) on a file, which it creates if needed. The kernel releases the lock when the process ends.
+ * Takes an exclusive flock(2) on a file, which it creates if needed.
+ * The kernel releases the lock when the process ends.
  *
  * @returns A function that releases the lock, or undefined if the file is already locked.
  */

@@ -25,8 +25,8 @@ export const bytesPerUnitOfWork: number = 1 * KiB;
 export const workBetweenYieldsMin = 128;
 
 /**
- * Maximum size of the earlier values that one log entry keeps in memory. Of further ones, it keeps only the hashes, because
- * one deletion can replace a gigabyte. Ordinary entries stay far below it.
+ * Maximum size of the earlier values that one log entry keeps in memory. Of further ones, it keeps only the hashes,
+ * because one deletion can replace a gigabyte. Ordinary entries stay far below it.
  */
 export const retainedValueBytesMax: number = 8 * MiB;
 
@@ -34,8 +34,8 @@ export const retainedValueBytesMax: number = 8 * MiB;
 export const cacheEntryOverheadBytes = 256;
 
 /**
- * Maximum size of the writes queued for the database, about two seconds of work for a busy disk. Above it, no log entries
- * are applied until the queue drains.
+ * Maximum size of the writes queued for the database, about two seconds of work for a busy disk.
+ * Above it, no log entries are applied until the queue drains.
  */
 export const writeQueueBytesMax: number = 64 * MiB;
 
@@ -54,7 +54,10 @@ export const keysWithoutYieldMax = 16;
 /** Maximum lists that wait for their turn on one thread. It is twice the requests that a thread runs at a time. */
 export const waitingListsMax = 4_096;
 
-/** Longest wait of a list for one turn. It bounds the work for clients that have left, and the age of the lists' snapshots. */
+/**
+ * Longest wait of a list for one turn. It bounds the work for clients that have left, and the age of the lists'
+ * snapshots.
+ */
 export const listTurnTimeoutMs = 10_000;
 
 /** Maximum size of a key in the database, with its mount's prefix. See `storageKeyBytesMax`. */
@@ -75,8 +78,8 @@ export const databaseWriteBufferBytes: number = 16 * MiB;
 export const databaseBlockCacheBytes: number = 32 * MiB;
 
 /**
- * Tables that one compaction rewrites: a table of 64 MiB, and the eleven that it overlaps in a level of ten times the size.
- * The binding does not allow smaller tables.
+ * Tables that one compaction rewrites: a table of 64 MiB, and the eleven that it overlaps in a level of ten times the
+ * size. The binding does not allow smaller tables.
  */
 export const compactedTableBytesMax: number = 768 * MiB;
 
@@ -86,7 +89,9 @@ export const compactedTableBytesMax: number = 768 * MiB;
  */
 export const compactedBlobRatio = 0.5;
 
-/** Share of the blob files, oldest first, whose values every compaction copies (`blob_garbage_collection_age_cutoff`). */
+/**
+ * Share of the blob files, oldest first, whose values every compaction copies (`blob_garbage_collection_age_cutoff`).
+ */
 export const oldestBlobFilesRatio = 0.25;
 
 /** Tables that one step of a manual compaction rewrites: RocksDB's `max_compaction_bytes`, and one more table. */
@@ -103,7 +108,9 @@ export const lowDiskGarbageRatioMin = 0.5;
 /** Bytes that the steps of one compaction may write in all, as a multiple of the state's live size. */
 export const compactionWriteRatioMax = 2;
 
-/** A compaction can make the disk `exhausted`, which refuses deletions. So it waits for a pause in them, up to a limit. */
+/**
+ * A compaction can make the disk `exhausted`, which refuses deletions. So it waits for a pause in them, up to a limit.
+ */
 export const deletionPauseMs = 2_000;
 export const compactionDelayMsMax = 20_000;
 

@@ -78,7 +78,9 @@ export function getSiblingMounts(mount: string): NamespaceMounts {
 
 const perNamespaceMounts: ReadonlySet<string> = new Set(Object.values(getNamespaceMounts(rootNamespace)));
 
-/** Maps a built-in mount of the root namespace to its counterpart in `namespace`. Cluster-wide mounts map to themselves. */
+/**
+ * Maps a built-in mount of the root namespace to its counterpart in `namespace`. Cluster-wide mounts map to themselves.
+ */
 export function getMountInNamespace(rootMount: MountId, namespace: NamespaceId): MountId {
   return perNamespaceMounts.has(rootMount) ? qualifyMountId(namespace, rootMount) : rootMount;
 }

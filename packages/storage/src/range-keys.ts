@@ -5,14 +5,14 @@ import { keysPerRangeQueryMax, keysWithoutYieldMax } from './limits.ts';
 import type { StateDatabase } from './state-database.ts';
 
 /**
- * Lists a mount's keys in byte order as of the call, merging the database with queued writes. Throws `invalid-input` if the
- * limit exceeds `keysPerRangeQueryMax`, or `unavailable` if too many lists are waiting.
+ * Lists a mount's keys in byte order as of the call, merging the database with queued writes.
+ * Throws `invalid-input` if the limit exceeds `keysPerRangeQueryMax`, or `unavailable` if too many lists are waiting.
  */
 export async function listKeysInRange(options: {
   readonly database: Pick<StateDatabase, 'listKeys'>;
   /**
-   * Writes that have not reached the database yet. Each key, with its mount prefix, maps to true for a put or false for a
-   * deletion.
+   * Writes that have not reached the database yet. Each key, with its mount prefix, maps to true for a put or false for
+   * a deletion.
    */
   readonly pending: ReadonlyMap<string, boolean>;
   /** Key prefix of the mount. */

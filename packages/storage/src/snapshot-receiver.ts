@@ -36,8 +36,8 @@ interface Incoming {
 const purpose = "receiving a peer's snapshot";
 
 /**
- * Builds a new database from a peer's snapshot as it arrives, beside the active one. One snapshot is received at a time.
- * A partial database is deleted after an error, when another snapshot begins, or when no more data arrives.
+ * Builds a new database from a peer's snapshot as it arrives, beside the active one. One snapshot is received at a
+ * time. A partial database is deleted after an error, when another snapshot begins, or when no more data arrives.
  */
 export class SnapshotReceiver {
   readonly #options: SnapshotReceiverOptions;

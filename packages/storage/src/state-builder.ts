@@ -15,8 +15,8 @@ export interface NewDatabase {
 /**
  * Builds a database from the bytes of a snapshot file as they arrive, in its own thread. Works on a sealed node.
  *
- * Call `write` for each chunk, then `verify` and `commit`. After any error, call `discard`. The database is unused until
- * `setCurrentDatabase` names it, and the next start deletes it otherwise.
+ * Call `write` for each chunk, then `verify` and `commit`. After any error, call `discard`.
+ * The database is unused until `setCurrentDatabase` names it, and the next start deletes it otherwise.
  */
 export class StateBuilder {
   readonly #path: string;
@@ -32,7 +32,9 @@ export class StateBuilder {
     this.#track(this.#thread.call('begin', settings));
   }
 
-  /** Queues the next bytes, and waits only if the queue is full. Throws if earlier bytes were invalid or not written. */
+  /**
+   * Queues the next bytes, and waits only if the queue is full. Throws if earlier bytes were invalid or not written.
+   */
   async write(chunk: Uint8Array): Promise<void> {
     this.#throwIfFailed();
     // Copy the chunk, because a message to the thread would contain all of its underlying buffer.

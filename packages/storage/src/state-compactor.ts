@@ -31,11 +31,11 @@ interface CompactionStep {
 }
 
 /**
- * Frees the space of deleted values while the disk is short of it. RocksDB compacts only in response to new writes, which
- * a full node refuses.
+ * Frees the space of deleted values while the disk is short of it.
+ * RocksDB compacts only in response to new writes, which a full node refuses.
  *
- * A compaction runs when the disk becomes full, and again only after further deletions. On a low disk, it runs after the
- * deletion of much of the state. Each of its steps starts only if its whole output fits on the disk.
+ * A compaction runs when the disk becomes full, and again only after further deletions. On a low disk, it runs after
+ * the deletion of much of the state. Each of its steps starts only if its whole output fits on the disk.
  */
 export class StateCompactor {
   readonly #options: StateCompactorOptions;
@@ -147,8 +147,8 @@ export function sumGarbageBytes({ blobFiles }: DatabaseFiles): number {
 }
 
 /**
- * Returns a step that frees the garbage in blob files, or undefined if there is little or no step fits. If all live values
- * do not fit, repeated steps for the oldest files reach every file in turn.
+ * Returns a step that frees the garbage in blob files, or undefined if there is little or no step fits.
+ * If all live values do not fit, repeated steps for the oldest files reach every file in turn.
  */
 function chooseStep(files: DatabaseFiles, spareBytes: number): CompactionStep | undefined {
   const all = planStep(files, 'all-blobs');

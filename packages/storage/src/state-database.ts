@@ -187,8 +187,8 @@ export class DatabaseSnapshot implements AsyncDisposable {
   }
 
   /**
-   * Lists keys in byte order. Lists take turns and yield to the event loop, except while RocksDB skips consecutive deleted
-   * keys. Also throws the errors of `ListScheduler.run`.
+   * Lists keys in byte order. Lists take turns and yield to the event loop, except while RocksDB skips consecutive
+   * deleted keys. Also throws the errors of `ListScheduler.run`.
    */
   listKeys(range: ListRequest): Promise<readonly string[]> {
     const list = this.#listKeys(range).finally(() => this.#lists.delete(list));

@@ -214,7 +214,10 @@ export class StateDb {
     Array.from(this.storeEntry(index, writer));
   }
 
-  /** Returns a buffer for the writes of the next entry. They have no effect without `storeEntry`. Throws like `applyEntry`. */
+  /**
+   * Returns a buffer for the writes of the next entry. They have no effect without `storeEntry`.
+   * Throws like `applyEntry`.
+   */
   beginEntry(index: LogIndex): LogEntryWriteBuffer {
     this.#requireWritable(index);
     return new LogEntryWriteBuffer(this.#getVersion(index), {
@@ -223,7 +226,9 @@ export class StateDb {
     });
   }
 
-  /** Returns a buffer whose writes are never stored. Its reads fail like those of a request, and do not stop the node. */
+  /**
+   * Returns a buffer whose writes are never stored. Its reads fail like those of a request, and do not stop the node.
+   */
   beginDryRun(): LogEntryWriteBuffer {
     return new LogEntryWriteBuffer(this.#getVersion(this.#applied + 1), {
       load: (fullKey, cache) => this.#values.load(fullKey, cache),
@@ -233,8 +238,9 @@ export class StateDb {
   }
 
   /**
-   * Encrypts and hashes an entry's writes, and yields between them. The last step makes all of them visible, so the caller
-   * can abandon the entry until then. It must do so if the node is sealed or the state is replaced. Throws like `applyEntry`.
+   * Encrypts and hashes an entry's writes, and yields between them. The last step makes all of them visible, so the
+   * caller can abandon the entry until then. It must do so if the node is sealed or the state is replaced.
+   * Throws like `applyEntry`.
    */
   *storeEntry(index: LogIndex, writer: LogEntryWriteBuffer): Generator<void, void> {
     const { sealer, hashKey } = this.#requireWritable(index);
@@ -482,7 +488,10 @@ export class StateDb {
       );
   }
 
-  /** Builds a database, whose number `build` returns, and switches to it. If the build fails, rejects and keeps the current database. */
+  /**
+   * Builds a database, whose number `build` returns, and switches to it.
+   * If the build fails, rejects and keeps the current database.
+   */
   #replace(build: () => Promise<number>): Promise<true> {
     const replaced = this.#replacing.then(async (): Promise<true> => {
       const number = await build();

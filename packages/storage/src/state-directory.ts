@@ -160,8 +160,8 @@ export async function createEmptyDatabase(
 }
 
 /**
- * Checks that a database has all its synced batches. Opening it for writing would delete the files that a corrupt manifest
- * omits.
+ * Checks that a database has all its synced batches. Opening it for writing would delete the files that a corrupt
+ * manifest omits.
  *
  * If a crash has lost the unsynced end of a write-ahead log, renames the logs that follow it, so that RocksDB does not
  * replay them. Nothing in them was synced, so the result is an earlier state.

@@ -113,8 +113,8 @@ export class StateIntegrityTracker {
   }
 
   /**
-   * Verifies the whole state on disk against the incremental digest, or computes the digest if it is unknown. Reads each
-   * record both in a scan and by its key. Marks the state as corrupt on a mismatch or decryption failure.
+   * Verifies the whole state on disk against the incremental digest, or computes the digest if it is unknown.
+   * Reads each record both in a scan and by its key. Marks the state as corrupt on a mismatch or decryption failure.
    *
    * @returns False if the scan did not finish, because the node is sealed, `throttle` stopped it, too many views are
    * open or the state was replaced.

@@ -41,7 +41,9 @@ const kv = MountId('kv');
 const keyring = new Keyring('c1', [{ version: 1, key: new Secret(Buffer.alloc(32, 5)), createdMs: 1 }]);
 const sealer = new RecordSealer({ keyring, use: 'state', random: createPooledRandom() });
 
-/** The keys form groups that interleave. One group is written for a while, so that no later write hides a wrong value. */
+/**
+ * The keys form groups that interleave. One group is written for a while, so that no later write hides a wrong value.
+ */
 const groupCount = 8;
 const keysPerGroup = 100;
 const entriesPerGroup = 125;

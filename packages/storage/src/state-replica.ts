@@ -27,9 +27,9 @@ interface IndexedSnapshot {
 /**
  * A read-only view of a `StateDb` for another thread of the same process.
  *
- * The view is a snapshot of the database, overlaid with the writes of all later entries. It changes only when `apply` or
- * `activate` is called, so consecutive synchronous reads see one state, whatever the `StateDb` writes meanwhile. Reads
- * never wait for those writes to reach the disk.
+ * The view is a snapshot of the database, overlaid with the writes of all later entries. It changes only when `apply`
+ * or `activate` is called, so consecutive synchronous reads see one state, whatever the `StateDb` writes meanwhile.
+ * Reads never wait for those writes to reach the disk.
  */
 export class StateReplica {
   readonly #options: StateReplicaOptions;

@@ -39,8 +39,8 @@ export interface WriteQueueOptions {
 }
 
 /**
- * Writes applied entries to the database in order. One batch is in flight at a time, and later writes are merged into the
- * next. Each batch includes its applied index, so the database is always at an entry boundary.
+ * Writes applied entries to the database in order. One batch is in flight at a time, and later writes are merged into
+ * the next. Each batch includes its applied index, so the database is always at an entry boundary.
  *
  * A small batch waits for more entries unless a caller waits for it. Readers see queued writes, and the Raft log
  * restores them after a crash.
@@ -141,7 +141,9 @@ export class WriteQueue {
     });
   }
 
-  /** Resolves with the applied index once everything up to it is durable, or with a lower one if writes are discarded. */
+  /**
+   * Resolves with the applied index once everything up to it is durable, or with a lower one if writes are discarded.
+   */
   sync(): Promise<LogIndex> {
     const index = this.#applied;
     if (index === this.#synced) return this.flush().then(() => index);

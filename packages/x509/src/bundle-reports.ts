@@ -1,5 +1,5 @@
-// Verifiers report the sequence number of the trust bundle that they hold, so that a rotation can wait for them. The PKI and SPIFFE
-// engines store the reports in the same way.
+// Verifiers report the sequence number of the trust bundle that they hold, so that a rotation can wait for them.
+// The PKI and SPIFFE engines store the reports in the same way.
 import { hash } from 'node:crypto';
 import { shiftTimeBack } from '@lockstep/contract/cluster-time';
 import { encodeCounter, readCounter } from '@lockstep/contract/counter';
@@ -68,7 +68,8 @@ function requireCaller({ caller }: Call): { readonly callerId: string; readonly 
  * Records the caller's report. A repeated report is recorded only after half of the stored one's lifetime.
  *
  * @param currentSequence - The sequence number of the mount's bundle.
- * @throws {LockstepError} `invalid-input` for a bundle that does not exist yet, and `failed-precondition` for too many reporters.
+ * @throws {LockstepError} `invalid-input` for a bundle that does not exist yet, and `failed-precondition` for too many
+ *   reporters.
  */
 export function writeBundleReport(
   call: Call,
@@ -106,7 +107,10 @@ export function deleteBundleReport(
   return { facts: report === undefined ? [] : [{ type: 'bundleReported', ...report, isForgotten: true }], reply: {} };
 }
 
-/** Handles the timer of the report at `key`. A report that was renewed meanwhile is recorded again, which sets its timer. */
+/**
+ * Handles the timer of the report at `key`. A report that was renewed meanwhile is recorded again, which sets its
+ * timer.
+ */
 export function expireBundleReport(call: Call, key: string): Decision<BundleReportFact> {
   const report = findRewoundReport(call, key);
   if (report === undefined) return { reply: {} };
@@ -134,8 +138,8 @@ export function applyBundleReportFact(state: WritableState, fact: BundleReport):
 }
 
 /**
- * Reports whether a reporter holds a bundle older than `sequence`. The read is not an expectation, so no stream of reports can
- * make a step of a rotation conflict.
+ * Reports whether a reporter holds a bundle older than `sequence`.
+ * The read is not an expectation, so no stream of reports can make a step of a rotation conflict.
  */
 export async function hasLateReporters(state: ReadableState, sequence: number): Promise<boolean> {
   return (await listLateKeys(state, sequence, 1)).length > 0;

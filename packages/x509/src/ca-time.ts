@@ -1,4 +1,5 @@
-// The rules by which certificate authorities survive a wrong cluster time. Times are in milliseconds since the Unix epoch.
+// The rules by which certificate authorities survive a wrong cluster time.
+// Times are in milliseconds since the Unix epoch.
 // docs/design/time.md gives the reasoning.
 import type { Call } from '@lockstep/contract/engine';
 import { expiredCaRetentionMsMax, expiredCasMax, misdatedCaRetentionMs, stableTimeCheckIntervalMs } from './limits.ts';
@@ -9,15 +10,23 @@ export type CaClock = Pick<Call, 'now' | 'cluster'>;
 export const isMisdated = ({ now, cluster }: CaClock, notBeforeMs: number): boolean =>
   notBeforeMs > now && cluster.time().rewinds.some(({ fromMs }) => notBeforeMs <= fromMs);
 
-/** Returns the cluster time of the last rollback or rewind, or 0. Either can change what a mount publishes without a fact. */
+/**
+ * Returns the cluster time of the last rollback or rewind, or 0.
+ * Either can change what a mount publishes without a fact.
+ */
 export const getLastResetMs = ({ cluster }: Pick<Call, 'cluster'>): number =>
   Math.max(cluster.rollback().timeMs, cluster.time().rewinds.at(-1)?.toMs ?? 0);
 
-/** Returns the sequence number for a change at `changedMs`, or for the last rollback or rewind if that is later. It is a log time. */
+/**
+ * Returns the sequence number for a change at `changedMs`, or for the last rollback or rewind if that is later.
+ * It is a log time.
+ */
 export const toSequence = (call: Pick<Call, 'cluster'>, changedMs = 0): number =>
   Math.max(changedMs, getLastResetMs(call)) + call.cluster.time().offsetMs;
 
-/** Limits the time of a past event, which is stored at `key`, to the time of each rewind since. Events keep their order. */
+/**
+ * Limits the time of a past event, which is stored at `key`, to the time of each rewind since. Events keep their order.
+ */
 export function clampToRewinds(
   { state, cluster }: Pick<Call, 'state' | 'cluster'>,
   key: string,
@@ -35,8 +44,8 @@ export interface UnusedCa {
 }
 
 /**
- * Selects the CAs whose keys may be deleted: those that expired a while before the stable time, and those that are still
- * misdated long after the last rewind.
+ * Selects the CAs whose keys may be deleted: those that expired a while before the stable time, and those that are
+ * still misdated long after the last rewind.
  *
  * @param ttlMs - The lifetime of the mount's CAs. A short one shortens the retention.
  * @returns The CAs to delete now, and the future cluster times at which to plan again.

@@ -175,13 +175,18 @@ const usagesByKeyType: { readonly [type in KeyType]: UsageBits } = {
   ed25519: signingOnly,
 };
 
-/** Converts a key usage name to lower case without Go's prefix. NonRepudiation is the former name of ContentCommitment. */
+/**
+ * Converts a key usage name to lower case without Go's prefix. NonRepudiation is the former name of ContentCommitment.
+ */
 export function normalizeKeyUsage(name: string): string {
   const lower = name.toLowerCase().replace(/^keyusage/, '');
   return lower === 'nonrepudiation' ? 'contentcommitment' : lower;
 }
 
-/** Returns the normalized names in the keyUsage extension, if any. Throws `invalid-input`, naming `field`, if it is malformed. */
+/**
+ * Returns the normalized names in the keyUsage extension, if any.
+ * Throws `invalid-input`, naming `field`, if it is malformed.
+ */
 export function readKeyUsage(extensions: readonly RawExtension[], field: string): readonly string[] {
   const found = extensions.find(({ id }) => oids.keyUsage.equals(id));
   if (found === undefined) return [];

@@ -65,7 +65,10 @@ export interface IpNetwork {
   readonly prefixBits: number;
 }
 
-/** Parses CIDR notation, such as `10.0.0.0/8`. Clears host bits, like Go's `net.ParseCIDR`. Returns undefined if it is invalid. */
+/**
+ * Parses CIDR notation, such as `10.0.0.0/8`. Clears host bits, like Go's `net.ParseCIDR`.
+ * Returns undefined if it is invalid.
+ */
 export function parseIpNetwork(text: string): IpNetwork | undefined {
   const [address = '', prefix = '', more] = text.split('/');
   const bytes = parseIpAddress(address);

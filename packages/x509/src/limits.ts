@@ -92,18 +92,28 @@ export const pgpPacketBytesMax = 4096;
 export const bundleReportLifetimeMs: number = 24 * 3_600_000;
 /** Maximum reporters of a mount: one for each service account on each node of a large Kubernetes cluster. */
 export const bundleReportsPerMountMax = 20_000;
-/** Maximum reporters of one entity or token, so that it cannot keep others out. The agents of a fleet often share an entity. */
+/**
+ * Maximum reporters of one entity or token, so that it cannot keep others out.
+ * The agents of a fleet often share an entity.
+ */
 export const bundleReportsPerCallerMax = 5_000;
 /** Maximum length of a reporter's name, which is that of a DNS name. */
 export const reporterNameLengthMax = 253;
 /** Maximum number of late reporters that a rotation's status names. */
 export const lateReportersListedMax = 100;
 
-/** Maximum time for which the key of an expired CA is kept. It covers clock errors that the stable time does not detect. */
+/**
+ * Maximum time for which the key of an expired CA is kept. It covers clock errors that the stable time does not detect.
+ */
 export const expiredCaRetentionMsMax: number = 24 * 3600_000;
-/** Maximum number of expired CAs that a mount keeps. Short-lived CAs would otherwise fill it while the stable time is behind. */
+/**
+ * Maximum number of expired CAs that a mount keeps. Short-lived CAs would otherwise fill it while the stable time is
+ * behind.
+ */
 export const expiredCasMax = 32;
-/** Time after a rewind for which a CA that is dated in the future is kept, because the rewind may have been the error. */
+/**
+ * Time after a rewind for which a CA that is dated in the future is kept, because the rewind may have been the error.
+ */
 export const misdatedCaRetentionMs: number = 7 * 24 * 3600_000;
 /** Interval at which a pending deletion checks whether the stable time has caught up. */
 export const stableTimeCheckIntervalMs = 3600_000;

@@ -11,7 +11,8 @@ const dnQualifier = oid('2.5.4.46');
  * Builds the non-critical extension.
  *
  * @param signed - Base64. It becomes the first attribute, which is the only one that a login reads.
- * @param requested - The extensions of a CSR. Its directory attributes follow, because an extension may appear only once.
+ * @param requested - The extensions of a CSR. Its directory attributes follow, because an extension may appear only
+ *   once.
  */
 export function buildProvenanceExtension(signed: string, requested: readonly RawExtension[] = []): Der {
   const others = requested
@@ -24,8 +25,8 @@ export function buildProvenanceExtension(signed: string, requested: readonly Raw
 /**
  * Reads the parts of a certificate that lead to its origin. It neither parses the key nor verifies anything.
  *
- * @returns The serial number in lower-case hex, the DER of the TBSCertificate and the SubjectPublicKeyInfo, and the text at
- * the end of the extension, or an empty string.
+ * @returns The serial number in lower-case hex, the DER of the TBSCertificate and the SubjectPublicKeyInfo, and the
+ *   text at the end of the extension, or an empty string.
  * @throws {LockstepError} `invalid-input` if the certificate is malformed.
  */
 export function readCertificateOrigin(der: Uint8Array): {

@@ -1,8 +1,8 @@
 // The schedule on which a certificate authority or a signing key is replaced. The functions are pure.
 
 /**
- * The period in which an authority is valid, in milliseconds since the Unix epoch. For a backdated certificate, `startMs` is the time
- * of signing. Its notBefore time would make an authority that lives for seconds due at once.
+ * The period in which an authority is valid, in milliseconds since the Unix epoch. For a backdated certificate,
+ * `startMs` is the time of signing. Its notBefore time would make an authority that lives for seconds due at once.
  */
 export interface Lifetime {
   readonly startMs: number;
@@ -25,18 +25,22 @@ export interface RotationPlan {
   readonly dueMs: number;
   /** True if activation is later than scheduled, because verifiers need time to fetch the successor. */
   readonly isDelayed: boolean;
-  /** Set if activation waits only for late reporters. `dueMs` is then the deadline, so plan again when they may have reported. */
+  /**
+   * Set if activation waits only for late reporters. `dueMs` is then the deadline, so plan again when they may have
+   * reported.
+   */
   readonly isAwaitingReporters?: true;
 }
 
 /**
  * Returns the stage of a rotation and its next step.
  *
- * The successor is prepared at half of the current lifetime, and activated at two thirds. A successor with a much shorter lifetime is
- * activated after a third of its own, so that there is time to rotate it in turn. An expired successor is prepared again.
+ * The successor is prepared at half of the current lifetime, and activated at two thirds. A successor with a much
+ * shorter lifetime is activated after a third of its own, so that there is time to rotate it in turn.
+ * An expired successor is prepared again.
  *
- * Activation waits for `distributedMs` and for late reporters, but only for half of the time that both authorities had left when the
- * successor was signed. So the current authority never expires while it waits.
+ * Activation waits for `distributedMs` and for late reporters, but only for half of the time that both authorities had
+ * left when the successor was signed. So the current authority never expires while it waits.
  */
 export function planRotation(current: Lifetime, next: Successor | undefined, nowMs: number): RotationPlan {
   if (next === undefined || next.endMs <= nowMs) {
@@ -51,7 +55,10 @@ export function planRotation(current: Lifetime, next: Successor | undefined, now
   return { stage: 'prepared', nextStep: 'activate', dueMs, isDelayed: dueMs > scheduledMs };
 }
 
-/** Returns the longest TTL that a rotating authority can give at all times: the third of its lifetime that follows activation. */
+/**
+ * Returns the longest TTL that a rotating authority can give at all times: the third of its lifetime that follows
+ * activation.
+ */
 export const computeLeafTtlSecondsMax = (authorityTtlSeconds: number): number => Math.floor(authorityTtlSeconds / 3);
 
 const interpolate = ({ startMs, endMs }: Lifetime, fraction: number): number =>

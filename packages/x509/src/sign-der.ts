@@ -141,8 +141,8 @@ const sha1Algorithms = [
 ];
 
 /**
- * Like `findSignatureAlgorithm`, but also accepts SHA-1. A CSR's signature only proves possession of its key, which does
- * not depend on collision resistance.
+ * Like `findSignatureAlgorithm`, but also accepts SHA-1. A CSR's signature only proves possession of its key, which
+ * does not depend on collision resistance.
  */
 export function findCsrSignatureAlgorithm(der: Uint8Array): SignatureAlgorithm | undefined {
   return findSignatureAlgorithm(der) ?? sha1Algorithms.find((known) => known.der.equals(der));
@@ -169,7 +169,10 @@ export function signBytes(
   return sign(hash, bytes, isPss ? { key, ...pssPadding } : key);
 }
 
-/** Signs in the Node.js thread pool, so that multi-megabyte input does not block the event loop, or with an external key. */
+/**
+ * Signs in the Node.js thread pool, so that multi-megabyte input does not block the event loop, or with an external
+ * key.
+ */
 export function signBytesAsync(
   bytes: Uint8Array,
   signer: Signer,

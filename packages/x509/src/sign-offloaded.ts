@@ -11,8 +11,8 @@ import {
 import { buildTbsCertificate, type CertificateContent } from './write-certificate.ts';
 
 /**
- * Like `signDer`, but an RSA key signs in a worker thread, because that takes up to several milliseconds. Other software
- * keys sign on the event loop.
+ * Like `signDer`, but an RSA key signs in a worker thread, because that takes up to several milliseconds.
+ * Other software keys sign on the event loop.
  *
  * @throws {LockstepError} `rate-limited` if too many signatures are waiting, or the error of an external key.
  */

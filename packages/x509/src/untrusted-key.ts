@@ -108,7 +108,10 @@ export function parseUntrustedCertificates(text: string, field: string): readonl
   return blocks.map(({ der }) => parseUntrustedCertificate(der, field));
 }
 
-/** Validates PEM for the `ca` or `cert` option of node:tls, and returns it. An empty string means that the field is unset. */
+/**
+ * Validates PEM for the `ca` or `cert` option of node:tls, and returns it.
+ * An empty string means that the field is unset.
+ */
 export function checkTlsCertificates(text: string, field: string): string {
   if (text !== '') parseUntrustedCertificates(text, field);
   return text;

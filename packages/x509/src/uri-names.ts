@@ -6,7 +6,8 @@ import type { PathValidationCertificate } from './path/path-certificate.ts';
 const uriTag = 0x86;
 
 /**
- * Returns the URIs among the alternative names (RFC 5280, section 4.2.1.6). Unlike `generalNames`, they keep their case.
+ * Returns the URIs among the alternative names (RFC 5280, section 4.2.1.6).
+ * Unlike `generalNames`, they keep their case.
  *
  * @throws {LockstepError} `invalid-input`, naming `field`, if the extension is malformed.
  */

@@ -1,5 +1,5 @@
-// Parses YAML from an untrusted author. The library's own checks are not used: it compares keys and resolves aliases in quadratic
-// time, and its `maxAliasCount` takes cubic time for aliases of empty collections.
+// Parses YAML from an untrusted author. The library's own checks are not used: it compares keys and resolves aliases in
+// quadratic time, and its `maxAliasCount` takes cubic time for aliases of empty collections.
 import {
   Composer,
   type CST,

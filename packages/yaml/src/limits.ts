@@ -2,5 +2,7 @@
 export const yamlDepthMax = 128;
 /** Number of characters that each YAML node counts as, in addition to its text, so that empty nodes are limited too. */
 export const yamlNodeLength = 8;
-/** Default maximum of the characters that aliases add to a document. A thousand workloads can share 8 KiB of settings. */
+/**
+ * Default maximum of the characters that aliases add to a document. A thousand workloads can share 8 KiB of settings.
+ */
 export const yamlAliasedLengthMax: number = 8 * 1024 * 1024;

@@ -26,7 +26,10 @@ export interface RequestOptions {
   readonly compare?: string;
 }
 
-/** The entries of one request. Each field has a dotted name that starts with the entry's type, such as `request:auth.policies`. */
+/**
+ * The entries of one request. Each field has a dotted name that starts with the entry's type, such as
+ * `request:auth.policies`.
+ */
 export type EntryFields = ReadonlyMap<string, string>;
 
 /** Sends requests to a server one at a time, and collects the audit entries of each. */

@@ -1,5 +1,5 @@
-// Sends the same AWS logins to Lockstep and HashiCorp Vault, from Vault's CLI, Lockstep's CLI and hvac, and compares the
-// results. Then imports Vault's mount. moto verifies the signatures. OpenBao has no built-in AWS method.
+// Sends the same AWS logins to Lockstep and HashiCorp Vault, from Vault's CLI, Lockstep's CLI and hvac, and compares
+// the results. Then imports Vault's mount. moto verifies the signatures. OpenBao has no built-in AWS method.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';

@@ -1,4 +1,5 @@
-// Shared by the checks that are written in JavaScript. test/compatibility/clients/runner/fixtures.ts describes their environment.
+// Shared by the checks that are written in JavaScript. test/compatibility/clients/runner/fixtures.ts describes their
+// environment.
 import { readFileSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';

@@ -1,4 +1,5 @@
-// OpenTofu with HashiCorp's Vault provider. Each file in opentofu/ is created, planned, changed, planned again and destroyed.
+// OpenTofu with HashiCorp's Vault provider. Each file in opentofu/ is created, planned, changed, planned again and
+// destroyed.
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, readdirSync } from 'node:fs';

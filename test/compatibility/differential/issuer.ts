@@ -4,7 +4,10 @@ import { createServer } from 'node:https';
 import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
 import type { Fields, FakeJwtIssuerState } from './scenario.ts';
 
-/** A loopback HTTPS server that publishes a JWK set at `/jwks` and acts as a Kubernetes API server with one service account. */
+/**
+ * A loopback HTTPS server that publishes a JWK set at `/jwks` and acts as a Kubernetes API server with one service
+ * account.
+ */
 export interface FakeJwtIssuer {
   /** Scenario variables with the issuer's URL, CA, public keys and signed tokens. */
   readonly variables: ReadonlyMap<string, string>;

@@ -1,4 +1,5 @@
-// Describes the certificates, CRLs, CSRs and keys in a response, without the parts that are random or depend on the time.
+// Describes the certificates, CRLs, CSRs and keys in a response, without the parts that are random or depend on the
+// time.
 import { hash } from 'node:crypto';
 import { isObject } from '@lockstep/contract/fields';
 import { decodeOid } from '@lockstep/x509/der';

@@ -7,7 +7,9 @@ import type { ApiRequest, Step } from './scenario.ts';
 import type { DifferentialTestServers } from './servers.ts';
 import { listVariablesInRequest, readResponseField, ScenarioClient } from './session.ts';
 
-/** The servers disagree, usually because only Lockstep granted something. The message lists the requests that led there. */
+/**
+ * The servers disagree, usually because only Lockstep granted something. The message lists the requests that led there.
+ */
 export class DivergenceError extends Error {
   /** The operation and the privilege that only Lockstep granted. Used to group similar failures. */
   readonly summary: string;

@@ -1,5 +1,5 @@
-// `npm run test:system -- migration-model [--seed N] [--seeds N] [--steps N] [--without STEP]…` runs random sequences of
-// import commands against a real OpenBao, with writes and deletions on both servers in between. After each step:
+// `npm run test:system -- migration-model [--seed N] [--seeds N] [--steps N] [--without STEP]…` runs random sequences
+// of import commands against a real OpenBao, with writes and deletions on both servers in between. After each step:
 // - nothing that was deleted on the server that owned it has come back;
 // - no acknowledged write is lost;
 // - no token has gained access without a finding in the report.

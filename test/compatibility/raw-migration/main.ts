@@ -1,6 +1,6 @@
 // `npm run test:system -- raw-migration [--server PROGRAM]…` fills a real OpenBao and a real HashiCorp Vault with every
-// supported engine and auth method. It migrates each with `--raw` under client load, kills the importer at several points,
-// stops the source, and checks that every credential still works.
+// supported engine and auth method. It migrates each with `--raw` under client load, kills the importer at several
+// points, stops the source, and checks that every credential still works.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

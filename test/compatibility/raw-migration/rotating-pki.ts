@@ -1,5 +1,6 @@
-// Turns on CA rotation in mounts that were set up as Vault's tutorial does: RSA keys, long TTLs, a role that names its issuer, and
-// certificates that point to the mount's `ca` and `crl` paths. OpenSSL follows the URLs in the certificates.
+// Turns on CA rotation in mounts that were set up as Vault's tutorial does: RSA keys, long TTLs, a role that names its
+// issuer, and certificates that point to the mount's `ca` and `crl` paths.
+// OpenSSL follows the URLs in the certificates.
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
@@ -117,7 +118,10 @@ basicConstraints = critical,CA:true,pathlen:0
 keyUsage = critical,keyCertSign,cRLSign
 `;
 
-/** `root` holds the key and the certificate. The result is backdated, because Vault refuses a leaf that starts before its CA. */
+/**
+ * `root` holds the key and the certificate. The result is backdated, because Vault refuses a leaf that starts before
+ * its CA.
+ */
 function signOffline(root: string, csr: string): Promise<string> {
   const start = new Date(Date.now() - 3600_000).toISOString().replaceAll(/[-:T]|\.\d+/g, '');
   const command = 'ca -batch -notext -config config -name offline -cert root -keyfile root -in csr';

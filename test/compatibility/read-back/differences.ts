@@ -1,6 +1,8 @@
 /** An accepted difference from the reference. docs/reference/compatibility.md lists the main ones. */
 interface Difference {
-  /** Matches the line that reports the difference: `METHOD route field set VALUE: Lockstep RESULT; REFERENCE RESULT`. */
+  /**
+   * Matches the line that reports the difference: `METHOD route field set VALUE: Lockstep RESULT; REFERENCE RESULT`.
+   */
   readonly pattern: RegExp;
   readonly reason: string;
 }

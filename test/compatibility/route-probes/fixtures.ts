@@ -60,8 +60,8 @@ const jwtFixture = {
 } as const;
 
 /**
- * Fixtures by mount path or engine type, with seed paths relative to the mount. An engine without an entry gets an empty
- * mount.
+ * Fixtures by mount path or engine type, with seed paths relative to the mount.
+ * An engine without an entry gets an empty mount.
  */
 const engineFixtures: { readonly [type: string]: Omit<Fixture, 'paths'> } = {
   approle: {

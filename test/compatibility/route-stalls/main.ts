@@ -58,7 +58,8 @@ const modes = [
 
 for (const [fixture, group] of groupByFixture(routes)) {
   console.log(`${group.length} routes from ${group[0]?.template}`);
-  // A request that times out can leave a lease. Nothing listens at the fixture's endpoint, so it would block the unmount.
+  // A request that times out can leave a lease. Nothing listens at the fixture's endpoint, so it would block the
+  // unmount.
   const revocations = fixture.remove?.includes('sys/mounts/aws') === true ? ['POST sys/leases/revoke-force/aws'] : [];
   server.use({ ...fixture, remove: [...revocations, ...(fixture.remove ?? [])] }, []);
   for (const route of group)

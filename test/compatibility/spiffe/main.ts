@@ -1,5 +1,6 @@
-// npm run test:system -- spiffe: checks the SPIFFE engine and login against go-spiffe, and keeps two Go programs in mutual TLS
-// while the CAs rotate: in a mount with its own roots, and in one below a PKI mount. OpenSSL and Java verify their chains too.
+// npm run test:system -- spiffe: checks the SPIFFE engine and login against go-spiffe, and keeps two Go programs in
+// mutual TLS while the CAs rotate: in a mount with its own roots, and in one below a PKI mount.
+// OpenSSL and Java verify their chains too.
 import { type SpawnOptions, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempDisposableSync, readFileSync } from 'node:fs';

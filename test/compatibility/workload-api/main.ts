@@ -64,7 +64,9 @@ const failedCount = results.filter((hasPassed) => !hasPassed).length;
 console.log(`${results.length - failedCount} passed, ${failedCount} failed`);
 process.exitCode = failedCount === 0 ? 0 : 1;
 
-/** Runs a program that prints the IDs of an X.509-SVID, of a JWT-SVID, and of the agent's validation of that JWT-SVID. */
+/**
+ * Runs a program that prints the IDs of an X.509-SVID, of a JWT-SVID, and of the agent's validation of that JWT-SVID.
+ */
 async function checkLibrary(name: string, command: Command): Promise<boolean> {
   const env = { ...process.env, SPIFFE_ENDPOINT_SOCKET: `unix://${join(directory, 'web/socket')}` };
   const result = await runProgram(command, { env, timeout: programTimeoutMs });

@@ -1,4 +1,5 @@
-// The simulated machines share one loopback interface. On node-N, 0.0.0.0 and 127.0.0.1 stand for its address, 127.0.0.1N.
+// The simulated machines share one loopback interface. On node-N, 0.0.0.0 and 127.0.0.1 stand for its address,
+// 127.0.0.1N.
 const { Server, Socket } = require('node:net');
 const own = `127.0.0.1${/^node-(\d)$/.exec(require('node:os').hostname())?.[1] ?? ''}`;
 

@@ -1,5 +1,6 @@
-// Test-only module, loaded into a node with `node --import`. Makes HMAC-SHA-256 fail, as a faulty OpenSSL provider would.
-// Token lookups and audit lines need it but Raft does not, so the node replicates and answers requests with `internal`.
+// Test-only module, loaded into a node with `node --import`. Makes HMAC-SHA-256 fail, as a faulty OpenSSL provider
+// would. Token lookups and audit lines need it but Raft does not, so the node replicates and answers requests with
+// `internal`.
 import assert from 'node:assert/strict';
 import crypto from 'node:crypto';
 import { readFileSync } from 'node:fs';

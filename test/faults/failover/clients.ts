@@ -88,7 +88,9 @@ export function defineCli(route: Route, verb: 'get' | 'put'): ClientKind {
   return { name: `cli ${route.name} ${verb}`, start };
 }
 
-/** The agent keeps its default refresh interval of a minute, so a change arrives in time only through its subscription. */
+/**
+ * The agent keeps its default refresh interval of a minute, so a change arrives in time only through its subscription.
+ */
 export function defineAgent(route: Route, deliveryMs: number): ClientKind {
   const start: ClientKind['start'] = async (context, id) => {
     // The token needs no renewal, which would also reveal a faulty node.
@@ -164,7 +166,10 @@ export async function findWrongWrites({ admin, writes }: ClientContext): Promise
   return failures;
 }
 
-/** Runs a program that delivers a secret to `file`. Each operation changes the secret, and waits `deliveryMs` for the new value. */
+/**
+ * Runs a program that delivers a secret to `file`. Each operation changes the secret, and waits `deliveryMs` for the
+ * new value.
+ */
 async function sampleDeliveries(
   { site, admin }: ClientContext,
   id: string,

@@ -10,7 +10,10 @@ const timeoutMs = 2_000;
 /** An encoded `grpc.health.v1.HealthCheckResponse` with the status SERVING. */
 const servingResponse = Buffer.from([8, 1]);
 
-/** Samples a health check. An operation succeeds if the node reports that it does not serve, or with `isSilent` if the check fails. */
+/**
+ * Samples a health check. An operation succeeds if the node reports that it does not serve, or with `isSilent` if the
+ * check fails.
+ */
 export function sampleHealth(node: TestNode, transport: Transport, isSilent: boolean): Sampler {
   return startSampler(500, async () => {
     const check = isServing(node, transport);
@@ -18,7 +21,10 @@ export function sampleHealth(node: TestNode, transport: Transport, isSilent: boo
   });
 }
 
-/** Checks on a new connection. Like a kubelet, it accepts any certificate, so the node must report an expired one itself. */
+/**
+ * Checks on a new connection. Like a kubelet, it accepts any certificate, so the node must report an expired one
+ * itself.
+ */
 export function isServing(node: TestNode, transport: Transport): Promise<boolean> {
   return transport === 'http' ? checkHttp(node) : checkGrpc(node);
 }

@@ -1,4 +1,5 @@
-// `npm run test:system -- failover` and `resize` check that clients leave an unhealthy node, and follow membership changes.
+// `npm run test:system -- failover` and `resize` check that clients leave an unhealthy node, and follow membership
+// changes.
 import { parseArgs } from 'node:util';
 import { isolateNetwork } from '../../../scripts/isolate-network.ts';
 import { BenchmarkArgs } from '../../support/benchmark-args.ts';

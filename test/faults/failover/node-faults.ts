@@ -1,5 +1,5 @@
-// Preloaded into every thread of a node as `node-faults.ts?file=FILE`. Injects the fault that the file names. It imports only
-// `node:` modules, so that the node starts from the bundle.
+// Preloaded into every thread of a node as `node-faults.ts?file=FILE`. Injects the fault that the file names.
+// It imports only `node:` modules, so that the node starts from the bundle.
 import crypto from 'node:crypto';
 import { readFileSync, readlinkSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';

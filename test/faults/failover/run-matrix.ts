@@ -49,7 +49,10 @@ const observationMs = 20_000;
 /** The agent reacts to an event within two seconds. */
 const deliveryMs = 4_000;
 
-/** Injects each fault into the node on the first host, while all clients use that node. Prints a table, and returns the failures. */
+/**
+ * Injects each fault into the node on the first host, while all clients use that node.
+ * Prints a table, and returns the failures.
+ */
 export async function runMatrix(
   cases: readonly MatrixCase[],
   names: RegExp,
@@ -158,7 +161,10 @@ async function startClients(
   }, 'all clients to use the node');
 }
 
-/** Starts a client, and waits for its first success. The agent selects a random node, so it restarts until it subscribes on the first host. */
+/**
+ * Starts a client, and waits for its first success. The agent selects a random node, so it restarts until it subscribes
+ * on the first host.
+ */
 async function startOnNode(context: ClientContext, kind: ClientKind): Promise<RunningClient> {
   for (let attempt = 0; attempt < 50; attempt++) {
     const readAudited = context.site.watchAuditLog(context.site.getNode(0));

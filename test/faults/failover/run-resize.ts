@@ -6,8 +6,8 @@ import { Site } from './site.ts';
 const deliveryMs = 15_000;
 
 /**
- * Goes from three nodes to five and back, and then replaces every node with one at a new address. The clients are configured with only the
- * first three addresses. Returns the failures, which include every error of a client.
+ * Goes from three nodes to five and back, and then replaces every node with one at a new address. The clients are
+ * configured with only the first three addresses. Returns the failures, which include every error of a client.
  */
 export async function runResize(report: (line: string) => void): Promise<readonly string[]> {
   await using site = await Site.start();

@@ -39,8 +39,8 @@ export function startSampler(intervalMs: number, operation: () => Promise<unknow
 }
 
 /**
- * Returns the time from a fault to the first success after the last failure, or the duration of the slowest operation if that is longer.
- * Returns infinity unless the samples end with several successes.
+ * Returns the time from a fault to the first success after the last failure, or the duration of the slowest operation
+ * if that is longer. Returns infinity unless the samples end with several successes.
  */
 export function measureRecoveryMs(samples: readonly Sample[], faultMs: number): number {
   const affected = samples.filter(({ endMs }) => endMs >= faultMs);

@@ -32,8 +32,8 @@ path "sys/events/subscribe/*" { capabilities = ["read"] }
 path "pki/issue/*" { capabilities = ["update"] }`;
 
 /**
- * A cluster whose nodes have their own addresses and volumes, the default ports, and certificates from an external CA. The process must have its
- * own network and mount namespaces.
+ * A cluster whose nodes have their own addresses and volumes, the default ports, and certificates from an external CA.
+ * The process must have its own network and mount namespaces.
  */
 export class Site implements AsyncDisposable {
   readonly cluster: TestCluster;

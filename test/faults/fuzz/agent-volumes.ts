@@ -78,7 +78,10 @@ const scenarios: { readonly [name: string]: Attributes } = {
   'a secret that poses as a trust bundle': { spiffe: 'apps/role/a', federation: 'true' },
 };
 
-/** Delivers expensive volumes as the CSI driver does, but without mounts. Each is followed by an ordinary volume, which must become ready. */
+/**
+ * Delivers expensive volumes as the CSI driver does, but without mounts.
+ * Each is followed by an ordinary volume, which must become ready.
+ */
 export async function runExpensiveVolumes(report: (line: string) => void): Promise<FuzzOutcome> {
   await using cluster = await TestCluster.start({ hasKv: true });
   const failures: string[] = [];

@@ -27,7 +27,10 @@ async function startCluster(nodes: number): Promise<TestCluster> {
   return cluster;
 }
 
-/** Sends a batch to each node while another client writes, checks that nothing stalls, and returns the batches' statuses. */
+/**
+ * Sends a batch to each node while another client writes, checks that nothing stalls, and returns the batches'
+ * statuses.
+ */
 async function sendBesideWriter(
   { nodes, first }: TestCluster,
   request: BatchedRequest,

@@ -4,7 +4,10 @@ import { batchBytesMax, batchItemsMax } from '@lockstep/server/listeners/limits'
 import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import type { JsonFields, TestNode } from '../../support/cluster/test-node.ts';
 
-/** The most CPU time that one request may use on the main thread without yielding. docs/reference/security.md states both limits. */
+/**
+ * The most CPU time that one request may use on the main thread without yielding. docs/reference/security.md states
+ * both limits.
+ */
 export const stallCpuMsMax = 250;
 /** The same limit for full batches. One turn can then have a handler, a dry run and a step of apply. */
 export const batchStallCpuMsMax = 500;

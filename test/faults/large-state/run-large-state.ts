@@ -49,7 +49,10 @@ const GiB = 1024 * MiB;
 const writePauseMs = 20;
 const transferPollIntervalMs = 5;
 
-/** Runs every operation that copies the whole state, under load. Throws if a guarantee in test/faults/README.md is violated. */
+/**
+ * Runs every operation that copies the whole state, under load.
+ * Throws if a guarantee in test/faults/README.md is violated.
+ */
 export async function runLargeState(options: LargeStateOptions): Promise<void> {
   const { stateBytes, cache, report } = options;
   await using cluster = await TestCluster.create(buildClusterOptions(stateBytes));
@@ -72,8 +75,9 @@ export async function runLargeState(options: LargeStateOptions): Promise<void> {
 }
 
 /**
- * From a GiB, the nodes have the default configuration and volumes of four times the state, plus room for a compaction. Below that, the space that must
- * stay free and the databases' write buffers would take most of such a volume, so they are added.
+ * From a GiB, the nodes have the default configuration and volumes of four times the state, plus room for a compaction.
+ * Below that, the space that must stay free and the databases' write buffers would take most of such a volume, so they
+ * are added.
  */
 function buildClusterOptions(stateBytes: number): TestClusterOptions {
   const isFullSize = stateBytes >= GiB;

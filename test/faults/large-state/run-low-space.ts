@@ -32,8 +32,8 @@ const lowFreeBytes = 100 * MiB;
 const spaceError = /not enough disk space for .*needs \d+ MiB.* \d+ MiB free.*enlarge the volume/;
 
 /**
- * Runs every operation that copies the whole state on nodes that have no room for a copy. A node that only sends the state
- * must succeed. A node that receives it must report the lack of space, stay up, and succeed once space is freed.
+ * Runs every operation that copies the whole state on nodes that have no room for a copy. A node that only sends the
+ * state must succeed. A node that receives it must report the lack of space, stay up, and succeed once space is freed.
  */
 export async function runLowSpace(report: (line: string) => void): Promise<void> {
   const volume = { bytes: 6 * stateBytes, kind: 'tmpfs' } as const;
@@ -114,8 +114,8 @@ async function catchUp(run: Run, node: TestNode): Promise<void> {
 }
 
 /**
- * A running follower without space prevents a restore. A stopped one does not, and reports the lack of space when it returns.
- * Returns the time at which the restore ended.
+ * A running follower without space prevents a restore. A stopped one does not, and reports the lack of space when it
+ * returns. Returns the time at which the restore ended.
  */
 async function restore(run: Run, node: TestNode, file: string): Promise<number> {
   const { cluster, load } = run;
@@ -140,7 +140,10 @@ async function fillVolume(node: TestNode): Promise<void> {
   });
 }
 
-/** Checks that the node logs the lack of space after `start`, that writes continue, and that it serves once space is freed. */
+/**
+ * Checks that the node logs the lack of space after `start`, that writes continue, and that it serves once space is
+ * freed.
+ */
 async function requireSpaceErrorThenRecovery(run: Run, node: TestNode, start: () => Promise<void>): Promise<void> {
   const { load, report } = run;
   const from = node.logged.length;

@@ -22,7 +22,9 @@ import { mountPrefix } from '@lockstep/storage/state-key';
 /** The path of the KV mount that holds the seeded secrets. */
 export const seededMountPath = 'seeded';
 
-/** A summary of the stored records of the seeded mount. Replication copies them unchanged, so it is equal on all nodes. */
+/**
+ * A summary of the stored records of the seeded mount. Replication copies them unchanged, so it is equal on all nodes.
+ */
 export interface SeededRecords {
   readonly mount: string;
   readonly count: number;
@@ -75,8 +77,8 @@ const countSecretsPerEntry = (secretBytes: number): number =>
   Math.ceil(entryBytes / (secretBytes + secretOverheadBytes));
 
 /**
- * Applies KV writes to the state of the only node of a cluster, and then compacts its log past them. The result is the data
- * directory of a node that has received these writes. Returns the mount's ID.
+ * Applies KV writes to the state of the only node of a cluster, and then compacts its log past them.
+ * The result is the data directory of a node that has received these writes. Returns the mount's ID.
  */
 export async function seedSecrets({ dataDirectory, sealKeyFile }: NodeFiles, series: SecretSeries): Promise<string> {
   const identity = readIdentity(dataDirectory);

@@ -91,8 +91,8 @@ export async function runOperatorProcedureTests({ packages, directory, report }:
 }
 
 /**
- * Installs two copies of the release archive. The machines start with the first. Returns the folder of the second, whose
- * fact version is raised to simulate the next release.
+ * Installs two copies of the release archive. The machines start with the first.
+ * Returns the folder of the second, whose fact version is raised to simulate the next release.
  */
 async function install(site: TestInfrastructure, packages: string): Promise<string> {
   const previous = join(site.directory, 'previous');

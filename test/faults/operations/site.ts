@@ -29,7 +29,9 @@ export interface TestInfrastructure {
   readonly caFile: string;
   /** The `seal` setting of every node. */
   readonly seal: object;
-  /** Runs a bash script in the site's directory, with the paths and the installation of `machine`. Returns its output. */
+  /**
+   * Runs a bash script in the site's directory, with the paths and the installation of `machine`. Returns its output.
+   */
   readonly run: (machine: Machine, script: string) => Promise<string>;
 }
 

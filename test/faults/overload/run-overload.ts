@@ -19,7 +19,9 @@ const overloadFactor = 3;
 const clientsAtCapacity = 128;
 const recoveryMs = 3_000;
 
-/** Certificates cost much more than a refusal or an accept. Reads cost little more, and arrive several times as fast. */
+/**
+ * Certificates cost much more than a refusal or an accept. Reads cost little more, and arrive several times as fast.
+ */
 export const workloads = {
   certificates: { path: `pki/issue/${pkiRoleName}`, body: JSON.stringify({ common_name: 'host.test', ttl: '1h' }) },
   reads: { path: 'secret/data/overload', body: undefined },

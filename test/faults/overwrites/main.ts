@@ -1,5 +1,5 @@
-// `npm run test:system -- overwrites [--seed N]` checks that backups, scrubs and snapshot transfers, which each read an old
-// version of the state for a long time, never bring back an overwritten value, a deleted key or a revoked token.
+// `npm run test:system -- overwrites [--seed N]` checks that backups, scrubs and snapshot transfers, which each read an
+// old version of the state for a long time, never bring back an overwritten value, a deleted key or a revoked token.
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { createWriteStream } from 'node:fs';
@@ -101,7 +101,9 @@ function requireNoDamage(violations: readonly string[] = []): void {
   assert(violations.length + events.length === 0, [...violations, ...events].join('\n'));
 }
 
-/** Makes the leader discard entries that the follower lacks, and returns when it has opened a snapshot for the follower. */
+/**
+ * Makes the leader discard entries that the follower lacks, and returns when it has opened a snapshot for the follower.
+ */
 async function startSlowTransfer(leader: TestNode, follower: TestNode): Promise<void> {
   await follower.stop();
   const stoppedIndex = await readMetric(leader, 'raft_last_index');
@@ -122,7 +124,9 @@ async function requireTransferDuringWrites(follower: TestNode): Promise<void> {
   assert.equal(await readMetric(follower, 'raft_snapshots_installed_total'), 0, 'the transfer ended before the writes');
 }
 
-/** Starts a slow backup. The returned function checks that the node is still sending it, reads the rest and verifies it. */
+/**
+ * Starts a slow backup. The returned function checks that the node is still sending it, reads the rest and verifies it.
+ */
 async function startBackup(node: TestNode): Promise<() => Promise<void>> {
   const file = join(node.folder, 'backup.snapshot');
   const headers = { 'X-Vault-Token': node.rootToken };

@@ -15,7 +15,8 @@ const absent = 'no value';
 
 /**
  * Overwrites and deletes secrets of KV version 1 and revokes tokens, and records what each node must then return. A key
- * belongs to one client, so its writes have an order, and to one round, so a later round does not replace a wrong value.
+ * belongs to one client, so its writes have an order, and to one round, so a later round does not replace a wrong
+ * value.
  */
 export class OverwriteLoad {
   acknowledgedCount = 0;

@@ -1,4 +1,5 @@
-// npm run test:system -- upgrade: a cluster is upgraded to a simulated next release, downgraded, killed and restored under load.
+// npm run test:system -- upgrade: a cluster is upgraded to a simulated next release, downgraded, killed and restored
+// under load.
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';

@@ -11,7 +11,10 @@ const root = new Client({ node });
 await setUpFleet(root);
 for (const type of ['aws', 'ssh']) await root.ask(`sys/mounts/${type}`, { type });
 
-/** The routes of the credentials that docs/reference/security.md lists. `credentials.procedures.test.ts` tests their end. */
+/**
+ * The routes of the credentials that docs/reference/security.md lists.
+ * `credentials.procedures.test.ts` tests their end.
+ */
 const listed = [
   /^auth\/token\/create/,
   /^auth\/approle\/(role\/:\w+\/(custom-)?secret-id$|import\/)/,
@@ -24,7 +27,10 @@ const listed = [
   /^identity\/oidc\/(token\/|provider\/:\w+\/authorize$)/,
 ];
 
-/** These generate or use a stored key, or return no credential. docs/reference/security.md counts them as lasting effects. */
+/**
+ * These generate or use a stored key, or return no credential. docs/reference/security.md counts them as lasting
+ * effects.
+ */
 const otherResults = [
   /^(transit|totp|identity\/oidc\/key)\//,
   /^pki\/.*(generate|rotate|cross-sign|sign-revocation-list)/,

@@ -16,7 +16,10 @@ export const decide = (client: Client, id: string, action: string): Promise<Repo
   client.ask(`${requestsPath}/${id}/${action}`, {});
 
 export interface Team {
-  /** The name of the granted group, its policy and its secret. `NAME-mia` and `NAME-lee` each name an entity and its group. */
+  /**
+   * The name of the granted group, its policy and its secret. `NAME-mia` and `NAME-lee` each name an entity and its
+   * group.
+   */
   readonly name: string;
   /** The requester, who is also on call. */
   readonly mia: Client;

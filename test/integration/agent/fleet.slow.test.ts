@@ -1,4 +1,5 @@
-// The agent's subscription and its reports. The agents poll once a minute, so within these tests only an event can inform them.
+// The agent's subscription and its reports. The agents poll once a minute, so within these tests only an event can
+// inform them.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startAgent } from '@lockstep/agent/daemon/agent';

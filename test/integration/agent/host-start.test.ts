@@ -58,7 +58,9 @@ const listAudited = (offset: number): readonly string[] =>
     .slice(0, -1)
     .flatMap((line) => (line.includes('"type":"response"') ? JSON.parse(line).request.path : []));
 
-/** Starts a new host, and returns its requests once the cluster has its reports, and the agent has saved the members. */
+/**
+ * Starts a new host, and returns its requests once the cluster has its reports, and the agent has saved the members.
+ */
 async function startMeasured(
   name: string,
   settings: JsonObject = {},
@@ -90,7 +92,8 @@ test('a host starts ten services with five requests, over one connection beside 
     };
   };
   let cost = await measure('web-1');
-  // If a busy machine pauses a batch, the agent rightly opens another connection. A regression would affect every start.
+  // If a busy machine pauses a batch, the agent rightly opens another connection.
+  // A regression would affect every start.
   for (const name of ['web-2', 'web-3']) if (cost.connections > 2) cost = await measure(name);
   expect(cost).toEqual({ requests: 5, connections: 2, logins: 1 });
 });

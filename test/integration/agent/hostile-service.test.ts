@@ -77,7 +77,10 @@ beforeAll(async () => {
   await waitForService(machine, 'orders', isReady);
 });
 
-/** Returns the owner, group and mode of everything on the machine, except the agent's state and the generations of files. */
+/**
+ * Returns the owner, group and mode of everything on the machine, except the agent's state and the generations of
+ * files.
+ */
 const listMachine = (): string =>
   execFileSync(
     'find',

@@ -1,5 +1,5 @@
-// Mounts volumes of the CSI driver without a kubelet, as "Give each pod its own name" in docs/delivery/kubernetes.md describes them,
-// and uses them with PostgreSQL and psql.
+// Mounts volumes of the CSI driver without a kubelet, as "Give each pod its own name" in docs/delivery/kubernetes.md
+// describes them, and uses them with PostgreSQL and psql.
 import { execFile } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
@@ -72,7 +72,9 @@ async function startDriver(): Promise<void> {
   cleanup.defer(() => kubelet.close());
 }
 
-/** Encodes a length-delimited field of protobuf. The tests take the fields' numbers from csi.proto, not from the driver. */
+/**
+ * Encodes a length-delimited field of protobuf. The tests take the fields' numbers from csi.proto, not from the driver.
+ */
 function field(number: number, ...parts: readonly (Buffer | string)[]): Buffer {
   const value = Buffer.concat(parts.map((part) => Buffer.from(part)));
   const length = value.length < 0x80 ? [value.length] : [value.length | 0x80, value.length >> 7];

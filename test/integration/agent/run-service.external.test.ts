@@ -1,4 +1,5 @@
-// `lockstep run -service` in each place, and the users of an agent's services. Some tests need root, for a mount namespace.
+// `lockstep run -service` in each place, and the users of an agent's services.
+// Some tests need root, for a mount namespace.
 import { spawn } from 'node:child_process';
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { once } from 'node:events';

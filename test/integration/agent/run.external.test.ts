@@ -251,7 +251,8 @@ describe('lockstep run', () => {
     const LOCKSTEP_TOKEN = await cluster.createToken({ policies, ttl: 20 });
     const start = cluster.node.audited.length;
     const { child, ended } = run(`-env DB=${path}`, 'cat', { LOCKSTEP_TOKEN });
-    // A late renewal is sent too, so a slow machine only delays these lines. sources.slow.test.ts checks the effect of a renewal.
+    // A late renewal is sent too, so a slow machine only delays these lines. sources.slow.test.ts checks the effect of
+    // a renewal.
     for (const renewal of ['sys/leases/renew', 'auth/token/renew-self'])
       await expect.poll(() => cluster.node.audited.slice(start)).toContain(`"path":"${renewal}"`);
     child.stdin.end();

@@ -12,7 +12,10 @@ import { HostMachine } from '../hosts/enrolled-host.fixture.ts';
 import { enablePki } from './agent.fixture.ts';
 import { SecretsCluster } from './secrets-cluster.fixture.ts';
 
-/** Starts a cluster in which the group `shop` may give its services `secret/shop/…`, `database/creds/…` and `pki/issue/web`. */
+/**
+ * Starts a cluster in which the group `shop` may give its services `secret/shop/…`, `database/creds/…` and
+ * `pki/issue/web`.
+ */
 export async function startServiceCluster(): Promise<SecretsCluster> {
   const cluster = await SecretsCluster.start();
   const policy = `path "secret/data/shop/*" { capabilities = ["read"] }

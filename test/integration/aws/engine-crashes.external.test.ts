@@ -28,7 +28,9 @@ beforeAll(async () => {
 });
 afterAll(() => Promise.all(motoCommand === undefined ? [] : [aws.close(), cluster.close()]));
 
-/** Sends a request, kills the node after its call number `count`, and starts it again. Fails if there is no such call. */
+/**
+ * Sends a request, kills the node after its call number `count`, and starts it again. Fails if there is no such call.
+ */
 async function crashAfter(count: number, method: string, path: string): Promise<void> {
   let seen = 0;
   const killed = Promise.withResolvers<void>();

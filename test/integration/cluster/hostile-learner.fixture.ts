@@ -8,7 +8,9 @@ import { reservePorts } from '../../support/cluster/ports.ts';
 import type { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { buildAdmitRequest, generateJoiningNode } from '../../support/joining-node.fixture.ts';
 
-/** Simulates an attacker who has only a join token. She joins the cluster, and then sends peer messages of her choice. */
+/**
+ * Simulates an attacker who has only a join token. She joins the cluster, and then sends peer messages of her choice.
+ */
 export class HostileLearner implements AsyncDisposable {
   readonly id: NodeId;
   /** The latest status report of each member. */

@@ -1,4 +1,5 @@
-// Nodes store records under a clock that is four years ahead. The tests run after the rewind, and only advance the time.
+// Nodes store records under a clock that is four years ahead. The tests run after the rewind, and only advance the
+// time.
 import { readFileSync } from 'node:fs';
 import { withProofFile } from '@lockstep/server/features/cluster/seals/break-glass';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,4 +1,5 @@
-// A failback imports certificates after the scans that would have revoked them. test/regions/promotion.test.ts runs the command.
+// A failback imports certificates after the scans that would have revoked them. test/regions/promotion.test.ts runs the
+// command.
 import { retiringPrefix } from '@lockstep/auth/token/containment/retirements';
 import { rootNamespace } from '@lockstep/contract/ids';
 import { certificateCodec, pkiFacts } from '@lockstep/engine-pki/facts.generated';
@@ -21,7 +22,9 @@ beforeAll(async () => {
 });
 afterAll(() => node.close());
 
-/** Issues a certificate, and deletes its record. The result imports it again, and reports whether the CRL then lists it. */
+/**
+ * Issues a certificate, and deletes its record. The result imports it again, and reports whether the CRL then lists it.
+ */
 async function loseCertificate(client: Client): Promise<() => Promise<boolean>> {
   const { runtime } = node;
   const serial = (await client.ask('pki/issue/web', { common_name: 'a' }, 'data.serial_number')).replaceAll(':', '');

@@ -42,7 +42,8 @@ test('nothing that races the block survives on any node or worker, although the 
   const successor = await cluster.waitForLeader();
   for (const node of followers) await node.waitUntilServing();
   const status = await root.waitForScan('web-1');
-  // The killed node may have served reads that it did not record, unless its periodic flush came between the block and its death.
+  // The killed node may have served reads that it did not record, unless its periodic flush came between the block and
+  // its death.
   const { gaps } = (await root.ask<Report>('sys/access/path?path=pki/issue-many/web')).evidence;
   expect(gaps).not.toEqual([]);
   const mayLackUses = gaps.some(({ start }) => Date.parse(start) <= Date.parse(status.containment.contained_time));

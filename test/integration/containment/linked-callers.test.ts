@@ -8,7 +8,10 @@ const root = new Client({ node });
 beforeAll(() => setUpFleet(root));
 afterAll(() => node.close());
 
-/** Reads a new secret as `reader`, contains `principal`, and expects the reader to be refused and the secret to be listed. */
+/**
+ * Reads a new secret as `reader`, contains `principal`, and expects the reader to be refused and the secret to be
+ * listed.
+ */
 async function expectListedRead(reader: Client, principal: string): Promise<void> {
   const path = `secret/data/${await reader.lookUp('accessor')}`;
   await reader.with({ token: root.token }).ask(path, { data: { key: 'stolen' } });

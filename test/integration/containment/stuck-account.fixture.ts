@@ -11,7 +11,9 @@ import type { Runtime } from '@lockstep/server/request/runtime';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { waitTimeoutMs } from '../../support/wait.ts';
 
-/** Gives `token` an ACME account that cannot be revoked, in the PKI mount at `path`. Returns a function that repairs it. */
+/**
+ * Gives `token` an ACME account that cannot be revoked, in the PKI mount at `path`. Returns a function that repairs it.
+ */
 export async function createStuckAccount(
   runtime: Runtime,
   path: string,

@@ -1,4 +1,5 @@
-// The cluster that the thief attacks: every secrets engine and auth method, and the systems that verify their credentials.
+// The cluster that the thief attacks: every secrets engine and auth method, and the systems that verify their
+// credentials.
 import assert from 'node:assert/strict';
 import { createPublicKey } from 'node:crypto';
 import { once } from 'node:events';

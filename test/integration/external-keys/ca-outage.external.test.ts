@@ -46,7 +46,9 @@ function startLoad(node: TestNode): () => Promise<number> {
   };
 }
 
-/** Advances the clock in steps that are shorter than a SPIFFE CA's margin, and waits for that CA's rotation after each. */
+/**
+ * Advances the clock in steps that are shorter than a SPIFFE CA's margin, and waits for that CA's rotation after each.
+ */
 async function passHours(
   cluster: TestCluster,
   hours: number,

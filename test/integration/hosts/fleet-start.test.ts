@@ -25,7 +25,9 @@ function connect(queue: DeliveryQueue, serve: Serve): Requester {
   };
 }
 
-/** The node has one thread. A start takes 500 ms of it, and a poll 100 ms, so the polls of 330 hosts take two thirds. */
+/**
+ * The node has one thread. A start takes 500 ms of it, and a poll 100 ms, so the polls of 330 hosts take two thirds.
+ */
 function createFleet() {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());

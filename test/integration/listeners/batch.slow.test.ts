@@ -66,7 +66,8 @@ describe.each(['HTTP', 'gRPC'])('a batch over %s', (protocol) => {
     const fileWrites = vi.spyOn(Object.getPrototypeOf(file), 'write');
     onTestFinished(() => void vi.restoreAllMocks());
     const { pendingWrites } = node.server.context;
-    // Background jobs add to the counts, and a busy machine divides the handlers between turns. So one batch must show it.
+    // Background jobs add to the counts, and a busy machine divides the handlers between turns.
+    // So one batch must show it.
     await waitUntil(async () => {
       vi.clearAllMocks();
       const firstIndex = pendingWrites.appliedIndex;

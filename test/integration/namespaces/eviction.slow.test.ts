@@ -1,4 +1,5 @@
-// An operator locks a namespace and revokes an intruder's credentials. The intruder administers that namespace or its parent.
+// An operator locks a namespace and revokes an intruder's credentials.
+// The intruder administers that namespace or its parent.
 import { readTokenRecord } from '@lockstep/auth/token/lookup';
 import { deriveTokenId, readSalt } from '@lockstep/auth/token/token-id';
 import { NamespaceId } from '@lockstep/contract/ids';

@@ -11,7 +11,10 @@ const namespaceCount = 100;
 let node: TestNode;
 afterAll(() => node.close());
 
-/** Restarts the node, and returns the distinct keys and ranges that it reads to start, become leader, sweep and report metrics. */
+/**
+ * Restarts the node, and returns the distinct keys and ranges that it reads to start, become leader, sweep and report
+ * metrics.
+ */
 async function listIdleReads(): Promise<readonly string[]> {
   await node.stop();
   const reads = new Set<string>();

@@ -1,6 +1,6 @@
-// The administrator of namespace A calls every route and every RPC with the ids of namespace B and of the root namespace
-// (CVE-2026-40264, CVE-2026-45808, CVE-2026-55774, CVE-2026-14886, CVE-2026-115366). The requests are generated from the
-// node's route tables, so a new route is covered without a change here.
+// The administrator of namespace A calls every route and every RPC with the ids of namespace B and of the root
+// namespace (CVE-2026-40264, CVE-2026-45808, CVE-2026-55774, CVE-2026-14886, CVE-2026-115366).
+// The requests are generated from the node's route tables, so a new route is covered without a change here.
 import { readFileSync } from 'node:fs';
 import { ScalarType } from '@bufbuild/protobuf';
 import { ChannelCredentials, Client, Metadata } from '@grpc/grpc-js';
@@ -181,7 +181,10 @@ const listPathFields = (route: DocumentedRoute): readonly string[] =>
 const describeEndpoint = ({ mount, route }: Endpoint): string => `${route.operation} ${mount}${route.path}`;
 const isBuiltIn = ({ mount }: Endpoint): boolean => runtime.features.mounts.some(({ path }) => path === mount);
 
-/** Returns the version of every key that the attacker must not change: those of B, of the root namespace and of the cluster. */
+/**
+ * Returns the version of every key that the attacker must not change: those of B, of the root namespace and of the
+ * cluster.
+ */
 async function captureVictimState(): Promise<readonly string[]> {
   const mounts = [rootScope, readScope(runtime, victimId)].flatMap((scope) => [
     ...Object.values(scope.mounts),
@@ -227,7 +230,8 @@ test("every route treats another namespace's ids like unknown ids, and changes n
         return `${shape.replace(/explain [\w-]+/, '')}\n${JSON.stringify(body)}`;
       });
     }
-    // The attacker's own child namespaces are deleted in the background. One must not vanish between two compared requests.
+    // The attacker's own child namespaces are deleted in the background.
+    // One must not vanish between two compared requests.
     if (describeEndpoint(endpoint).startsWith('delete sys/namespaces/'))
       await waitUntil(async () => (await attacker.call('GET', 'sys/namespaces?list=true')).status === 404);
     if (kinds.length > 0 || !isBuiltIn(endpoint)) continue;

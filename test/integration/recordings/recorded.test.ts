@@ -96,7 +96,8 @@ describe.each(names)('recording %s', (name) => {
     );
   });
 
-  // Each recording holds every kind of fact, so it grows with each feature. The limit catches a scenario that records bulk data.
+  // Each recording holds every kind of fact, so it grows with each feature.
+  // The limit catches a scenario that records bulk data.
   it('is smaller than 400 KiB', () => {
     const bytes = readdirSync(folder).reduce((sum, name) => sum + readFileSync(join(folder, name)).length, 0);
     expect(bytes).toBeLessThan(400 * 1024);

@@ -40,7 +40,8 @@ beforeAll(async () => {
 });
 afterAll(() => node.close());
 
-// If this fails for a new route or fact, choose its rule (`EngineSpec.standby`), and run `npm run generate -- standby-rules`.
+// If this fails for a new route or fact, choose its rule (`EngineSpec.standby`), and run
+// `npm run generate -- standby-rules`.
 test('every write route and every fact of a secrets engine has a reviewed rule (npm run generate -- standby-rules)', async () => {
   const routes = mounts.flatMap(({ path: mount, routes: all }) =>
     all

@@ -1,4 +1,5 @@
-// 64 clients write through three nodes, and never retry. The rows run in order, and later ones use what earlier ones created.
+// 64 clients write through three nodes, and never retry. The rows run in order, and later ones use what earlier ones
+// created.
 import { HttpClient } from '@lockstep/dev-cluster/admin-call';
 import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -57,7 +57,10 @@ const readers = {
   impossible: () => undefined,
 };
 
-/** A mount whose handlers read a key after an `await`. Only `impossible` states an expectation, and its reads record no fact. */
+/**
+ * A mount whose handlers read a key after an `await`. Only `impossible` states an expectation, and its reads record no
+ * fact.
+ */
 function createProbeMount(runtime: Runtime): Runtime['features']['mounts'] {
   const fact = { type: 'valueStored', tokenId: 'probe', path: 'written', value: Buffer.from('{}') } as const;
   const routes = (['read', 'write', 'delete'] as const).map((operation) =>

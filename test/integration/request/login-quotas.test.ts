@@ -1,4 +1,5 @@
-// Lease count quotas on auth mounts. Only Vault Enterprise has them, so the expected values come from its documentation.
+// Lease count quotas on auth mounts. Only Vault Enterprise has them, so the expected values come from its
+// documentation.
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';

@@ -1,4 +1,5 @@
-// `{{identity.login.…}}` in a role's template has the values of the token's own login, and no values that a client chose.
+// `{{identity.login.…}}` in a role's template has the values of the token's own login, and no values that a client
+// chose.
 import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -17,7 +17,10 @@ export const manageServices: string = rule('sys/services/shop-*', 'create read u
 export const reportBundles: string =
   rule('pki/trust-bundle/report', 'update delete') + rule('spiffe/trust_bundle/report', 'update delete');
 
-/** Enables the mounts that services use in the administrator's namespace. `pki/roles/web` allows subdomains of example.com. */
+/**
+ * Enables the mounts that services use in the administrator's namespace.
+ * `pki/roles/web` allows subdomains of example.com.
+ */
 export async function prepareNamespace(admin: Session): Promise<void> {
   for (const [path, type] of Object.entries({ secret: 'kv-v2', flat: 'kv', spiffe: 'spiffe', pki: 'pki' }))
     await admin.write(`sys/mounts/${path}`, { type });
@@ -47,7 +50,10 @@ export const anyPlace: { readonly runs_on: readonly object[] } = {
   ],
 };
 
-/** Creates a group with a policy of the same name and an owner record for any place, and returns the session of its only member. */
+/**
+ * Creates a group with a policy of the same name and an owner record for any place, and returns the session of its only
+ * member.
+ */
 export async function createTeam(admin: Session, name: string, policy: string): Promise<Session> {
   const { session, entityId } = await admin.logIn(`member-of-${name}`);
   await admin.write(`sys/policies/acl/${name}`, { policy });

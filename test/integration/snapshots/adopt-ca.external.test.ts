@@ -11,7 +11,8 @@ import type { TestNode } from '../../support/cluster/test-node.ts';
 import { waitUntil } from '../../support/wait.ts';
 import { findHost, HostMachine, prepareForServices } from '../hosts/enrolled-host.fixture.ts';
 
-// One cluster is lost, and others take its address while an agent keeps running. Each test continues from the previous one.
+// One cluster is lost, and others take its address while an agent keeps running.
+// Each test continues from the previous one.
 const opened = new AsyncDisposableStack();
 const timeout = 240_000;
 let ports: NodePorts;

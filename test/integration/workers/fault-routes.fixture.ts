@@ -1,4 +1,5 @@
-// Loaded into a node with `node --import`. Makes KV reads of special paths report on, stall or end the thread that runs them.
+// Loaded into a node with `node --import`. Makes KV reads of special paths report on, stall or end the thread that runs
+// them.
 import { threadId } from 'node:worker_threads';
 import { kv } from '@lockstep/engine-kv/engine';
 

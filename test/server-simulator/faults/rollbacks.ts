@@ -31,7 +31,9 @@ export const workload: Workload = {
   },
 };
 
-/** Saves a snapshot, runs `change`, and restores the snapshot. A second restore must keep what the first one has kept. */
+/**
+ * Saves a snapshot, runs `change`, and restores the snapshot. A second restore must keep what the first one has kept.
+ */
 export async function restoreAfter(world: World, random: SeededRandom, change: () => Promise<unknown>): Promise<void> {
   const snapshot = await world.read(snapshotPath, {}, inRoot);
   await change();

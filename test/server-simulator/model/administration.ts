@@ -117,7 +117,9 @@ export async function writeEntity(
   await model.send('write-entity', { tenant, path, data, writes: [tenant.entity.begin(data)] });
 }
 
-/** Writes each field of a group with its own request. Members are of its namespace or an ancestor, and form no cycle. */
+/**
+ * Writes each field of a group with its own request. Members are of its namespace or an ancestor, and form no cycle.
+ */
 export async function writeGroup(model: Model, random: SeededRandom, scope: Scope, group: Group): Promise<void> {
   const isForeign = (one: Tenant): boolean => !isWithin(group.tenant, one);
   const draw = () => model.tenants.filter((one) => random.chance(isForeign(one) ? 0.04 : 0.5));

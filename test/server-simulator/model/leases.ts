@@ -162,7 +162,10 @@ export function checkValidAccounts({ world, database, leases }: Model): void {
   }
 }
 
-/** The accounts of leases that have ended are dropped within a minute. Only those of lost leases may wait for the scan for orphans. */
+/**
+ * The accounts of leases that have ended are dropped within a minute.
+ * Only those of lost leases may wait for the scan for orphans.
+ */
 export async function checkEndedAccounts({ world, database, leases }: Model): Promise<void> {
   const isCertain = (rule: (view: View) => unknown): boolean => listOutcomes(getNow(world), rule).every(Boolean);
   for (const { id, account, validity, tenant, mayBeOrphaned } of leases) {

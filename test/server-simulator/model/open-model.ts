@@ -39,7 +39,8 @@ export async function openModel(world: World, random: SeededRandom): Promise<Mod
  * Returns a world whose requests to secrets engines come from drawn callers, unless they have options. The model judges
  * only their authorization. The root token repeats a denied request, so the workload's own oracle needs no change.
  *
- * @param place - `other` draws an ancestor, descendant or sibling of the world's namespace. It may be locked or deleted later.
+ * @param place - `other` draws an ancestor, descendant or sibling of the world's namespace.
+ *   It may be locked or deleted later.
  */
 export async function withDrawnCallers(shared: World, random: SeededRandom, place?: 'other'): Promise<World> {
   const model = await openModel(shared, random);

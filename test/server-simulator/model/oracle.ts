@@ -1,5 +1,6 @@
-// Judges a response by the states that its request may have seen. A rule is a function of one exact state, and the oracle
-// evaluates it for each of them. If the results differ, the prediction is "unknown" and either response is right.
+// Judges a response by the states that its request may have seen. A rule is a function of one exact state, and the
+// oracle evaluates it for each of them. If the results differ, the prediction is "unknown" and either response is
+// right.
 import type { Response, Timing } from '../client.ts';
 import type { Register } from '../register.ts';
 import { RequestFailure, requireOk, type World } from '../world.ts';
@@ -26,7 +27,10 @@ export interface Rules<Data = unknown> {
   readonly differs?: (view: View, response: Response<Data>) => Reason;
 }
 
-/** Reports `wrongly-denied/NAME`, `wrongly-allowed/NAME/REASON` or `wrong-content/NAME/REASON`, unless some state explains the response. */
+/**
+ * Reports `wrongly-denied/NAME`, `wrongly-allowed/NAME/REASON` or `wrong-content/NAME/REASON`, unless some state
+ * explains the response.
+ */
 export function judge<Data>({ fail }: World, name: string, response: Response<Data>, rules: Rules<Data>): void {
   if (!response.ok && !isDenied(response)) return;
   const violations = listOutcomes(response, (view) => {
@@ -90,8 +94,8 @@ export function findDifference(actual: unknown, expected: object): Reason {
 type Expect = <Data>(name: string, isAllowed: boolean, pending: Promise<Response<Data>>) => Promise<Response<Data>>;
 
 /**
- * Starts a sequence of requests on objects that no other step changes, and returns a function that judges each response.
- * That function ends the step after a rollback, an inconclusive response, or `validSeconds`.
+ * Starts a sequence of requests on objects that no other step changes, and returns a function that judges each
+ * response. That function ends the step after a rollback, an inconclusive response, or `validSeconds`.
  */
 export function startSequence(world: World, validSeconds: number = Infinity): Expect {
   const { sentMs, sentWallMs } = getNow(world);
@@ -106,7 +110,10 @@ export function startSequence(world: World, validSeconds: number = Infinity): Ex
   };
 }
 
-/** Returns a function that ends the step unless a condition holds. That is a violation unless a rollback or rewind explains it. */
+/**
+ * Returns a function that ends the step unless a condition holds.
+ * That is a violation unless a rollback or rewind explains it.
+ */
 export function startChecks(world: World, invariant: string): (holds: boolean, name: string, detail?: string) => void {
   const sentMs = performance.now();
   return (holds, name, detail = `since ${sentMs}`) => {
@@ -116,13 +123,19 @@ export function startChecks(world: World, invariant: string): (holds: boolean, n
   };
 }
 
-/** Reports whether a rule has refused the request, and not a fault, the pause after a rollback or the request's duration. */
+/**
+ * Reports whether a rule has refused the request, and not a fault, the pause after a rollback or the request's
+ * duration.
+ */
 export function isDenied({ code, status, errors }: Response): boolean {
   if (/^standby region|lease resume|was in flight/.test(errors?.join() ?? '')) return false;
   return [400, 401, 403, 404].includes(status) || code === 'namespace-locked';
 }
 
-/** After a second, a node checks the credential in a response again, and may withhold it although the request has committed. */
+/**
+ * After a second, a node checks the credential in a response again, and may withhold it although the request has
+ * committed.
+ */
 export function mayBeWithheld({ sentMs, receivedMs }: Timing): boolean {
   return receivedMs - sentMs > 1_000;
 }

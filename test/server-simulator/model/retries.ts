@@ -62,7 +62,9 @@ function* listProbes(model: Model, random: SeededRandom): Generator<Probe> {
   }
 }
 
-/** After a restore, the cluster changes no account until the operator resumes that, whatever expires or is requested. */
+/**
+ * After a restore, the cluster changes no account until the operator resumes that, whatever expires or is requested.
+ */
 export async function checkPause(model: Model, random: SeededRandom, { kind }: Rollback): Promise<void> {
   const { world, database } = model;
   // A lagging follower may still finish a request from before the restore.

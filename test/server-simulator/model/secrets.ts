@@ -32,7 +32,10 @@ export async function writeSecret(model: Model, tenant: Tenant, id: number, call
   await model.send('write-secret', { tenant, caller, path: secretPath, data: { data: { value } }, writes });
 }
 
-/** `sys/revalidate` confirms a read or a lease exactly if its holder, and not the caller or another holder, could repeat it. */
+/**
+ * `sys/revalidate` confirms a read or a lease exactly if its holder, and not the caller or another holder, could repeat
+ * it.
+ */
 export async function revalidate(model: Model, random: SeededRandom, id: number): Promise<void> {
   const owner = model.drawTenant(random);
   const tenant = random.pick([owner, ...owner.ancestors]);

@@ -1,4 +1,5 @@
-// What the clients know about the model's namespaces and credentials. Durations are in seconds, and zero means no limit.
+// What the clients know about the model's namespaces and credentials.
+// Durations are in seconds, and zero means no limit.
 import type { RequestOptions } from '../client.ts';
 import { Register } from '../register.ts';
 import type { World } from '../world.ts';
@@ -24,7 +25,9 @@ export interface Tenant {
     readonly metadata: { readonly folder?: string };
   }>;
   readonly groups: Group[];
-  /** `reader` is a second entity in the same groups. It has only one kind of token, so that its access report is exact. */
+  /**
+   * `reader` is a second entity in the same groups. It has only one kind of token, so that its access report is exact.
+   */
   readonly ids: { entity: string; reader: string };
   readonly issuers: Readonly<Record<'token' | 'login' | 'database', Issuer>>;
   readonly secret: Register<string>;

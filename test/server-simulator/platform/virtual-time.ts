@@ -45,7 +45,9 @@ export const loop = {
   },
 };
 
-/** Runs `main` on a new virtual clock. Each event gets a real immediate, so all microtasks finish between two events. */
+/**
+ * Runs `main` on a new virtual clock. Each event gets a real immediate, so all microtasks finish between two events.
+ */
 export async function runOnVirtualTime<T>(seed: number, main: () => Promise<T>): Promise<T> {
   Object.assign(loop, createLoop(seed));
   const hang = Promise.withResolvers<never>();

@@ -1,4 +1,5 @@
-// Invariants (RFC 8555): only a validated order gets a certificate, and a nonce or an external account binding works once.
+// Invariants (RFC 8555): only a validated order gets a certificate, and a nonce or an external account binding works
+// once.
 import { hash } from 'node:crypto';
 import { Resolver } from 'node:dns/promises';
 import { exportJwk, generateAccountKey, signJws } from '@lockstep/engine-pki/acme/acme-client.fixture';

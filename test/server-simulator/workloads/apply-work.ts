@@ -1,4 +1,5 @@
-// Invariant: a transaction that bypasses the limit on proposed work has little work. Virtual time would not show a stall.
+// Invariant: a transaction that bypasses the limit on proposed work has little work.
+// Virtual time would not show a stall.
 import { subscribe } from 'node:diagnostics_channel';
 import { buildLongHistory } from '../../support/long-history.ts';
 import type { Workload } from '../workload.ts';

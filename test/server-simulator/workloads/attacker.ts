@@ -1,6 +1,6 @@
 // An attacker steals the token of a team's member or of a host, and tries random requests with whatever it obtains.
-// Invariants: it reads only what the team may delegate, and what the reports predicted. After its containment nothing that it obtained works, except
-// the jobs that an owner record covers, and the status lists its reads.
+// Invariants: it reads only what the team may delegate, and what the reports predicted. After its containment nothing
+// that it obtained works, except the jobs that an owner record covers, and the status lists its reads.
 import type { SeededRandom } from '../../simulator/random.ts';
 import { createPerson, issueSecretId } from '../approle.ts';
 import type { Interval, Response } from '../client.ts';
@@ -34,7 +34,10 @@ interface Attacker {
   readonly hasRecord: boolean;
   /** What an operator may name to contain the attacker. */
   readonly principals: readonly string[];
-  /** The secrets whose reports did not list the victim before the attack, and the time from its creation to those reports. */
+  /**
+   * The secrets whose reports did not list the victim before the attack, and the time from its creation to those
+   * reports.
+   */
   readonly prediction: Interval & { readonly unreachable: readonly string[] };
   readonly suspect: Suspect;
   readonly tokens: HeldToken[];

@@ -1,5 +1,5 @@
-// Invariants: each success and each denial has a response line in the audit log of the node that sent it. An implied or nested
-// request is audited as successful only if the enclosing request may have been committed.
+// Invariants: each success and each denial has a response line in the audit log of the node that sent it.
+// An implied or nested request is audited as successful only if the enclosing request may have been committed.
 // A node that cannot audit fails its health check unless all nodes share the fault, and recovers without traffic.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
-// Invariant: the settings of auth methods keep their last acknowledged write or deletion, and a read returns no password.
+// Invariant: the settings of auth methods keep their last acknowledged write or deletion, and a read returns no
+// password.
 import { posix } from 'node:path';
 import { TestCertificate } from '@lockstep/auth/cert/test-certificate.fixture';
 import { startSequence } from '../model/oracle.ts';

@@ -1,4 +1,5 @@
-// Invariants: a rotating CA below a rotating root issues chains that its bundle verifies, and a tainted CA loses its trust.
+// Invariants: a rotating CA below a rotating root issues chains that its bundle verifies, and a tainted CA loses its
+// trust.
 import { X509Certificate } from 'node:crypto';
 import type { Response } from '../client.ts';
 import { isDurable } from '../script.ts';

@@ -127,7 +127,10 @@ async function checkChange(
   }
 }
 
-/** Moves each mount back, and requires that the services work. It writes no service, because that would hide a lost role. */
+/**
+ * Moves each mount back, and requires that the services work. It writes no service, because that would hide a lost
+ * role.
+ */
 async function repair(world: World, deliveries: Deliveries): Promise<void> {
   const { call, write } = world;
   await expectSuccess(world, 'move-back-fails', async () => {

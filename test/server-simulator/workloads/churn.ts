@@ -30,7 +30,10 @@ export const workload: Workload = {
   },
 };
 
-/** Records the facts directly, because 20,000 removals would take too long. They predate every snapshot, so they must not displace those of other workloads. */
+/**
+ * Records the facts directly, because 20,000 removals would take too long.
+ * They predate every snapshot, so they must not displace those of other workloads.
+ */
 async function addRetirements({ cluster }: World): Promise<void> {
   const { runtime } = getContext(cluster.leader) ?? {};
   if (runtime === undefined) return;

@@ -57,7 +57,9 @@ async function checkAdoption(world: World, machine: Machine, isCrashing: boolean
   if (code === 'invalid-input' && !body.includes('not yet valid')) fail('cluster-ca/not-retained');
 }
 
-/** Stores a CA as the restore of another cluster's snapshot does, because a seed has only one cluster. Returns its PEM. */
+/**
+ * Stores a CA as the restore of another cluster's snapshot does, because a seed has only one cluster. Returns its PEM.
+ */
 async function retainNewCa({ cluster, call, fail }: World): Promise<string> {
   const ca = await generateClusterCa({ clusterId: 'lost', random: randomBytes, nowMs: cluster.wallMs });
   const certificate = encodePem('CERTIFICATE', ca.certificate);

@@ -1,5 +1,5 @@
-// Invariants: a combined request obtains what its items would obtain singly, and spends as much. A declined one spends nothing.
-// A retry revokes every certificate of the earlier attempt, and a late attempt revokes none of the retry's.
+// Invariants: a combined request obtains what its items would obtain singly, and spends as much. A declined one spends
+// nothing. A retry revokes every certificate of the earlier attempt, and a late attempt revokes none of the retry's.
 import { X509Certificate } from 'node:crypto';
 import type { RequestOptions, Response } from '../client.ts';
 import { createModelPool, type ModelStep } from '../model-pool.ts';
@@ -78,7 +78,10 @@ export const workload: Workload = {
   },
 };
 
-/** Sends three numbered attempts that arrive in any order, at any nodes. The client holds the certificates of the last one. */
+/**
+ * Sends three numbered attempts that arrive in any order, at any nodes.
+ * The client holds the certificates of the last one.
+ */
 async function raceAttempts(world: World, mount: string, { random, id, expect }: ModelStep): Promise<void> {
   const items = names.map((common_name) => ({ common_name }));
   const send = async (attempt: number): Promise<Response<{ results: Result[] }>> => {

@@ -80,7 +80,9 @@ export const workload: Workload = {
   },
 };
 
-/** Few random steps run between a promotion and the next restore, which must not lose track of the new epoch's accounts. */
+/**
+ * Few random steps run between a promotion and the next restore, which must not lose track of the new epoch's accounts.
+ */
 function createAccountsAfterRollbacks({ events, call }: World): readonly Promise<Response>[] {
   const pending: Promise<Response>[] = [];
   events.on('response', ({ path, machine }, { ok }) => {

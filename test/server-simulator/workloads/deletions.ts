@@ -5,7 +5,10 @@ import { listKeys } from './retention.ts';
 
 interface Kind {
   readonly type: string;
-  /** Requests below the mount, where `#` is the object's name. The first creates the object, at the path of its deletion. */
+  /**
+   * Requests below the mount, where `#` is the object's name. The first creates the object, at the path of its
+   * deletion.
+   */
   readonly writes: readonly [Write, ...Write[]];
 }
 

@@ -1,5 +1,5 @@
-// Invariants: an acknowledged write remains, a refused one has no effect, and a promotion loses no write that waited for
-// the standby. The writes are in flight when faults begin. Each has its own key, so no later write hides a loss.
+// Invariants: an acknowledged write remains, a refused one has no effect, and a promotion loses no write that waited
+// for the standby. The writes are in flight when faults begin. Each has its own key, so no later write hides a loss.
 import { isConfirmedByStandby, type Response } from '../client.ts';
 import type { Workload } from '../workload.ts';
 import { allow, inRoot } from '../world.ts';

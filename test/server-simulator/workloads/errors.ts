@@ -37,7 +37,9 @@ export const workload: Workload = {
   },
 };
 
-/** Returns a function that examines the cluster, and returns when it last saw a faulty machine or a change of leader. */
+/**
+ * Returns a function that examines the cluster, and returns when it last saw a faulty machine or a change of leader.
+ */
 function watchFaults({ cluster }: World): () => number {
   let lastFaultMs = 0;
   let previous = '';

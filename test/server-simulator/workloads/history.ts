@@ -1,5 +1,5 @@
-// Invariants: an object's history has each of its changes once, in order and with its author. The health of services agrees
-// with their secrets, and names only those that the client can read. See docs/design/services.md.
+// Invariants: an object's history has each of its changes once, in order and with its author. The health of services
+// agrees with their secrets, and names only those that the client can read. See docs/design/services.md.
 import { isDeepStrictEqual } from 'node:util';
 import type { ObjectHistory } from '@lockstep/reports/history-reports';
 import type { ServiceHealth } from '@lockstep/reports/service-reports';
@@ -85,7 +85,8 @@ async function checkHealth(world: World, name: string, logIn: LogIn): Promise<vo
     const { data, sentMs, receivedMs } = await expect('health', true, pending);
     if (data.services.some((one) => !one.name.startsWith('annals-own-'))) world.fail('health/revealed');
     const own = data.services.find((one) => one.name === name);
-    // A request that runs out of time reports earlier results. Another workload can break a service through a shared mount.
+    // A request that runs out of time reports earlier results. Another workload can break a service through a shared
+    // mount.
     if (receivedMs - sentMs >= 2_000 || own?.message.startsWith('derived ') === true) continue;
     if (own?.result !== (isBroken ? 'failed' : 'ok')) world.fail('health/result', JSON.stringify(own));
   }

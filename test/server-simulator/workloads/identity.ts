@@ -43,7 +43,9 @@ async function changeClaims({ world, logIn, accessor }: Directory, random: Seede
   }
 }
 
-/** Uses a templated policy before and after a change of the attribute that it names, on one node and so with one cache. */
+/**
+ * Uses a templated policy before and after a change of the attribute that it names, on one node and so with one cache.
+ */
 async function changeAttribute(
   { world, logIn, accessor }: Directory,
   random: SeededRandom,

@@ -84,7 +84,10 @@ async function checkSteps(world: World, tokens: ReadonlyMap<string, string>): Pr
   }
 }
 
-/** The entity exists before its first login, and a template of its own or of its role has a value of the entity or that login. */
+/**
+ * The entity exists before its first login, and a template of its own or of its role has a value of the entity or that
+ * login.
+ */
 async function checkFirstLogin(world: World, random: SeededRandom): Promise<void> {
   const { read, write } = world;
   const { accessor } = (await read<{ accessor: string }>('sys/auth/approle')).data;

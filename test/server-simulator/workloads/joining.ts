@@ -48,7 +48,9 @@ export const workload: Workload = {
   },
 };
 
-/** An author creates two join tokens. `member` uses one before the author's access ends, and `intruder` the other after. */
+/**
+ * An author creates two join tokens. `member` uses one before the author's access ends, and `intruder` the other after.
+ */
 async function checkAuthorEnd(
   world: World,
   ending: 'revoke' | 'contain' | 'policy',

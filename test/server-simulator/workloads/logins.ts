@@ -1,4 +1,5 @@
-// Invariant: a login succeeds only with a valid credential, within the limits of its role, and after MFA if that is enforced.
+// Invariant: a login succeeds only with a valid credential, within the limits of its role, and after MFA if that is
+// enforced.
 import { createHmac, generateKeyPairSync } from 'node:crypto';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { restoreAfter } from '../faults/rollbacks.ts';

@@ -1,4 +1,5 @@
-// Invariants: a mount's data and settings follow its move, a new mount is empty, and disabling a mount revokes what it issued.
+// Invariants: a mount's data and settings follow its move, a new mount is empty, and disabling a mount revokes what it
+// issued.
 import type { Response } from '../client.ts';
 import { createModelPool, type ModelStep, waitFor } from '../model-pool.ts';
 import type { Workload } from '../workload.ts';

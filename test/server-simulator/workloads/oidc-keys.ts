@@ -1,4 +1,5 @@
-// Invariants: each signing key has a timer that matches its record, and rotates. An identity token verifies until it expires.
+// Invariants: each signing key has a timer that matches its record, and rotates.
+// An identity token verifies until it expires.
 import { oidcSigningKeyStorageKey } from '@lockstep/auth/identity/keys';
 import { findSigningKey } from '@lockstep/auth/identity/oidc/signing-keys';
 import { NamespaceId } from '@lockstep/contract/ids';

@@ -1,5 +1,5 @@
-// Invariants: only an assigned entity gets tokens, a code or refresh token yields one set of tokens and only for its client, and ID
-// tokens verify. A refresh can be repeated only within its grace period.
+// Invariants: only an assigned entity gets tokens, a code or refresh token yields one set of tokens and only for its
+// client, and ID tokens verify. A refresh can be repeated only within its grace period.
 import { hash } from 'node:crypto';
 import { listOutcomes, startSequence, type View } from '../model/oracle.ts';
 import { type Limits, Validity } from '../model/validity.ts';
@@ -135,7 +135,9 @@ function repeatRefresh(world: World, users: Users): Operation {
   };
 }
 
-/** Refreshes a grant of a new client a few times. A replay or a change of the settings must then end its latest tokens. */
+/**
+ * Refreshes a grant of a new client a few times. A replay or a change of the settings must then end its latest tokens.
+ */
 function endGrant(world: World, users: Users): Operation {
   const { write, remove } = world;
   return async (random, id) => {

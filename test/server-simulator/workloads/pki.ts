@@ -1,4 +1,5 @@
-// Invariants: a certificate obeys its role. Until it expires it is stored, and the CRL and OCSP show whether it is revoked.
+// Invariants: a certificate obeys its role. Until it expires it is stored, and the CRL and OCSP show whether it is
+// revoked.
 import { hash, X509Certificate } from 'node:crypto';
 import type { SeededRandom } from '../../simulator/random.ts';
 import type { Response } from '../client.ts';
@@ -91,7 +92,8 @@ export const workload: Workload = {
     const scripts = createScripts(world, 'pki', roleScript, issuerScript);
     const leaves = new Array<Leaf>();
     let highest = 0n;
-    // The number never decreases, even in a rollback. Its length is at offset 8 of the extension (RFC 5280, section 5.2.3).
+    // The number never decreases, even in a rollback. Its length is at offset 8 of the extension (RFC 5280,
+    // section 5.2.3).
     const checkCrlNumber = async (): Promise<void> => {
       const before = highest;
       const { body } = await world.read('pki/crl');
@@ -173,7 +175,9 @@ async function verifyStatus(world: World, ca: X509Certificate, leaf: Leaf): Prom
   if (!leaf.revoked.listPossible(crl).includes(crl.body.includes(serial))) world.fail('certificate/crl', serial_number);
 }
 
-/** Encodes an OCSP request (RFC 6960, section 4.1.1) for a P-256 root whose subject is a common name of three letters. */
+/**
+ * Encodes an OCSP request (RFC 6960, section 4.1.1) for a P-256 root whose subject is a common name of three letters.
+ */
 function encodeOcspRequest({ raw, publicKey }: X509Certificate, serial: Buffer): Buffer {
   const encode = (tag: number, body: Buffer): Buffer => Buffer.concat([Buffer.of(tag, body.length), body]);
   const at = raw.indexOf('0603550403', 'hex');

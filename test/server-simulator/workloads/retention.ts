@@ -1,5 +1,5 @@
-// Invariant: each kind of record has an owner or a retention. After every object is deleted and time has passed, the state
-// has only the keys that it had at first, and those of `boundedKeys`.
+// Invariant: each kind of record has an owner or a retention. After every object is deleted and time has passed, the
+// state has only the keys that it had at first, and those of `boundedKeys`.
 import { findState } from '../cluster.ts';
 import { sleep } from '../platform/virtual-time.ts';
 import { removeHosts } from '../service-client.ts';

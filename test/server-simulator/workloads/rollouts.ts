@@ -1,6 +1,6 @@
-// Invariants: the first host tries a revision alone, and later at most `max_parallel` do. A halted revision reaches no further
-// host, and no host keeps a deleted version. A write after a deletion has a trial, and adding or removing a host group stops no other.
-// A silent host is not ready. See docs/design/rollouts.md.
+// Invariants: the first host tries a revision alone, and later at most `max_parallel` do. A halted revision reaches no
+// further host, and no host keeps a deleted version. A write after a deletion has a trial, and adding or removing a
+// host group stops no other. A silent host is not ready. See docs/design/rollouts.md.
 import type { JsonObject } from '@lockstep/contract/json';
 import type { RolloutAssignment, RolloutRequest } from '@lockstep/reports/rollout-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
@@ -19,7 +19,9 @@ interface Replica {
   version: number;
 }
 
-/** A service of one step, whose replicas run version 1 of a secret that has version 2. Its second secret never changes. */
+/**
+ * A service of one step, whose replicas run version 1 of a secret that has version 2. Its second secret never changes.
+ */
 interface Deployment {
   readonly name: string;
   readonly definition: JsonObject;

@@ -1,6 +1,6 @@
 // Invariants: a service logs in only from its place, and obtains its needs and nothing else. A move, a deletion and a
-// host's removal revoke its credentials, and leave no derived object. Only the server writes derived objects, and a member
-// cannot take a service out of its owner's record. See docs/design/services.md.
+// host's removal revoke its credentials, and leave no derived object. Only the server writes derived objects, and a
+// member cannot take a service out of its owner's record. See docs/design/services.md.
 import { randomUUID, X509Certificate } from 'node:crypto';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { createLogin } from '../approle.ts';
@@ -161,7 +161,9 @@ function removeHost({ world: { revoke, write }, removed }: Site, { name, group, 
   });
 }
 
-/** Between a save and its restore, a host is removed, one service is deleted and the other moves. Each may then return. */
+/**
+ * Between a save and its restore, a host is removed, one service is deleted and the other moves. Each may then return.
+ */
 async function restoreRetirements(site: Site, random: SeededRandom, id: number): Promise<void> {
   const { world, services, allowed } = site;
   const origin = random.pick(['shop-web', 'acme/shop@main']);
@@ -233,7 +235,9 @@ async function declare({ world, allowed, logInMember }: Site, service: Service, 
     world.fail('service-exceeds/owner-record', place);
 }
 
-/** Returns the source that a move revokes. A rollback can move a service without a revocation, so it changes the source. */
+/**
+ * Returns the source that a move revokes. A rollback can move a service without a revocation, so it changes the source.
+ */
 function nameMove({ rollbacks }: World, service: string, place: string): string {
   return `${service} to ${place} ${rollbacks.map(({ endMs }) => endMs).join()}`;
 }

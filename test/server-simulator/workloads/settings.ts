@@ -119,7 +119,10 @@ type Setting = {
   readonly check: () => Promise<void>;
 };
 
-/** @param build - Returns a request's fields, of which one contains `marker`. That is a number, and reads must return it. */
+/**
+ * @param build - Returns a request's fields, of which one contains `marker`.
+ *   That is a number, and reads must return it.
+ */
 export function trackSetting(world: World, path: string, build: (marker: string) => object | undefined): Setting {
   const register = new Register(world, '');
   const findMarker = (text: string): string => /\b7654\d{3}\b/.exec(text)?.[0] ?? '';

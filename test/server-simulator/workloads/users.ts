@@ -1,4 +1,5 @@
-// Invariants: an invitation works once, even across a rollback. A removal ends a user's password, tokens and invitation.
+// Invariants: an invitation works once, even across a rollback.
+// A removal ends a user's password, tokens and invitation.
 // A change or reset of a password ends the other logins, including concurrent ones. A reset ends with its author.
 import { restoreAfter } from '../faults/rollbacks.ts';
 import { sleep } from '../platform/virtual-time.ts';

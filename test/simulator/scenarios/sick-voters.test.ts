@@ -85,7 +85,9 @@ test('a leader neither transfers leadership nor leaves if no other voter can lea
   expect([...outcomes, change(harness, 'remove', leader)]).toMatchObject([refusal, refusal, refusal]);
 });
 
-/** Elects a new leader that cannot send the snapshot that a voter needs. Returns the leader, that voter and the third. */
+/**
+ * Elects a new leader that cannot send the snapshot that a voter needs. Returns the leader, that voter and the third.
+ */
 function electBesideLaggingVoter(harness: ScenarioHarness): readonly [SimulatedNode, SimulatedNode, SimulatedNode] {
   const [former, lagging, leader] = settle(harness);
   lagging.crash();

@@ -29,7 +29,10 @@ export interface TestClusterOptions extends TestNodeOptions {
   readonly init?: JsonFields;
   /** Decrypts the root token if `sys/init` returns it encrypted. */
   readonly readToken?: (encrypted: string) => string;
-  /** A directory that the caller owns, and that may hold an earlier cluster. By default, the cluster creates one, and `close` deletes it. */
+  /**
+   * A directory that the caller owns, and that may hold an earlier cluster.
+   * By default, the cluster creates one, and `close` deletes it.
+   */
   readonly directory?: string;
 }
 

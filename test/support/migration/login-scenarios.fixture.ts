@@ -70,7 +70,9 @@ export async function fillUserpass(source: VaultApi): Promise<MountScenario> {
   };
 }
 
-/** Fills a userpass mount that requires a TOTP code. One user's secret is destroyed, which leaves its key in storage. */
+/**
+ * Fills a userpass mount that requires a TOTP code. One user's secret is destroyed, which leaves its key in storage.
+ */
 export async function fillLoginMfa(source: VaultApi): Promise<MountScenario> {
   await source.mount('auth/staff', 'userpass');
   const mount_accessor = (await source.read('sys/auth/staff')).text('accessor');

@@ -29,7 +29,8 @@ export class HttpConnection {
   /**
    * Connects to `address` with a full TLS handshake. Returns undefined if the connection fails.
    *
-   * @param ca - PEM CA certificate, or a context that trusts it. Reusing a context avoids parsing the certificate again.
+   * @param ca - PEM CA certificate, or a context that trusts it.
+   *   Reusing a context avoids parsing the certificate again.
    */
   static async open(
     address: string,

@@ -24,12 +24,17 @@ export interface ProxyResponse {
   readonly body: Buffer;
 }
 
-/** Other headers could claim an address, a certificate or a console session. The relay sets the token and the namespace. */
+/**
+ * Other headers could claim an address, a certificate or a console session. The relay sets the token and the namespace.
+ */
 const requestHeaders =
   /^(accept|content-(type|encoding)|if-(modified-since|none-match)|user-agent|x-vault-(index|mfa|policy-override|request|wrap-format|wrap-ttl))$/;
 const responseHeaders = /^(allow|cache-control|content-type|etag|last-modified|retry-after|x-(lockstep|vault)-.*)$/;
 
-/** Sends a request to the cluster. It gets the workload's token unless it has its own, as with Vault's `use_auto_auth_token`. */
+/**
+ * Sends a request to the cluster. It gets the workload's token unless it has its own, as with Vault's
+ * `use_auto_auth_token`.
+ */
 export async function forwardRequest(upstream: Upstream, request: ProxyRequest): Promise<ProxyResponse> {
   const { relay, session, forcesToken } = upstream;
   const ownToken = forcesToken ? undefined : findClientToken(request.headers);

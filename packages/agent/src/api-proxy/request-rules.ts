@@ -53,8 +53,8 @@ export function findRefusal({ method, target, headers }: RequestHead, port: numb
 }
 
 /**
- * Returns why a request must not have the workload's token. The agent renews that token and holds leases under it, and a caller
- * must not be able to take it elsewhere.
+ * Returns why a request must not have the workload's token. The agent renews that token and holds leases under it, and
+ * a caller must not be able to take it elsewhere.
  */
 export function findTokenRefusal({ target, headers }: RequestHead): Refusal | undefined {
   // A namespace can be in the header, in the path or in both.

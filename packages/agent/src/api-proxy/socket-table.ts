@@ -8,7 +8,10 @@ import { hasErrorCode } from '../directory/open-directory.ts';
 /** The user IDs of open sockets, by their local and remote address in the kernel's notation. */
 type Owners = ReadonlyMap<string, number>;
 
-/** Reads the table for all ports of an agent. Any local user can cause reads, so connections share them, and a pause follows each. */
+/**
+ * Reads the table for all ports of an agent. Any local user can cause reads, so connections share them, and a pause
+ * follows each.
+ */
 export class SocketTable {
   #idle: Promise<unknown> = Promise.resolve();
   #next: Promise<Owners> | undefined;
@@ -20,8 +23,8 @@ export class SocketTable {
    */
   async findPeerUserId(socket: Socket): Promise<number | undefined> {
     const owners = await this.#read();
-    // Node.js asks the kernel for the peer only once, and gets none after a reset. An answer after the read therefore shows that the
-    // entry belongs to this connection, and not to a later one from the same port.
+    // Node.js asks the kernel for the peer only once, and gets none after a reset. An answer after the read therefore
+    // shows that the entry belongs to this connection, and not to a later one from the same port.
     const { remoteAddress = '', remotePort = 0, localAddress = '', localPort = 0 } = socket;
     if (!isIPv4(remoteAddress) || !isIPv4(localAddress)) return undefined;
     return owners.get(`${formatEndpoint(remoteAddress, remotePort)} ${formatEndpoint(localAddress, localPort)}`);

@@ -1,4 +1,6 @@
-/** A changed report is sent after a random delay of up to this, so that one report covers all workloads of a machine. */
+/**
+ * A changed report is sent after a random delay of up to this, so that one report covers all workloads of a machine.
+ */
 export const reportDelayMsMax = 2_000;
 /** Time that a new workload has to load its bundle, before it is reported as holding none. */
 export const firstConfirmationWaitMsMax = 30_000;

@@ -1,5 +1,5 @@
-// Learns of changed secrets and trust bundles from the cluster's events. An event only causes a read, with the token of whoever
-// needs the value. Polling covers every event that is missed.
+// Learns of changed secrets and trust bundles from the cluster's events.
+// An event only causes a read, with the token of whoever needs the value. Polling covers every event that is missed.
 import { randomInt } from 'node:crypto';
 import type { AuthenticatedClient } from '@lockstep/client/authenticated-client';
 import type { EndpointPool } from '@lockstep/client/endpoints/endpoint-pool';
@@ -24,7 +24,9 @@ import {
 type Connection = HttpClientOptions & { readonly endpoints: EndpointPool };
 type Subscriber = Pick<AuthenticatedClient, 'getToken' | 'getTokenSignal'>;
 
-/** An agent's subscriptions. Each session has one while something watches, so all workloads of a host share the host's. */
+/**
+ * An agent's subscriptions. Each session has one while something watches, so all workloads of a host share the host's.
+ */
 export class ChangeFeeds {
   readonly #connection: Connection;
   readonly #log: Log;
@@ -65,7 +67,10 @@ class ChangeFeed {
   readonly #loop: RefreshLoop;
   readonly #changedPaths = new Set<string>();
   readonly #wake = (): void => this.#loop.wake(randomInt(resubscribeDelayMsMax));
-  /** Reports the end of the last subscription to the pool. It waits for the next one, so that a node's subscribers move apart. */
+  /**
+   * Reports the end of the last subscription to the pool. It waits for the next one, so that a node's subscribers move
+   * apart.
+   */
   #recordEnd: (() => void) | undefined;
   /** The ID of the event after which the subscription resumes, on any node. */
   #position = '';

@@ -36,7 +36,8 @@ interface RevalidatorOptions {
 /** One item's place in the revalidations of a session. */
 export interface Hold {
   /**
-   * Revalidates `item` in every interval, until the cluster does not confirm it. The hold then ends, and wakes its owner.
+   * Revalidates `item` in every interval, until the cluster does not confirm it.
+   * The hold then ends, and wakes its owner.
    *
    * @returns False if the owner must poll instead.
    */
@@ -125,7 +126,9 @@ class Revalidator {
     return this.#pickDelayMs(this.#entries);
   }
 
-  /** Wakes the entries that the cluster does not confirm, for any reason. Their own requests then report that reason. */
+  /**
+   * Wakes the entries that the cluster does not confirm, for any reason. Their own requests then report that reason.
+   */
   async #revalidate(entries: readonly Entry[], signal: AbortSignal): Promise<void> {
     const groups = [...Map.groupBy(entries, ({ holder }) => holder.getUnlimitedToken?.())];
     const asked = groups.flatMap(([token, own]) => (token === undefined ? [] : [{ token, own }]));

@@ -9,8 +9,9 @@ import { debounceMsMax, quietPeriodMs, rereadWaitMsMax } from './limits.ts';
 type Sources = ReadonlyMap<string, Pick<Source, 'path' | 'storedValue' | 'reread'>>;
 
 /**
- * The values of KV secrets that one program may receive. Each source learns of a write at another time, so after a change the snapshot
- * reads all of them again, and advances once they have stopped changing. It has no issued credential, and so delays no replacement of one.
+ * The values of KV secrets that one program may receive. Each source learns of a write at another time, so after a
+ * change the snapshot reads all of them again, and advances once they have stopped changing.
+ * It has no issued credential, and so delays no replacement of one.
  */
 export class SecretSnapshot {
   readonly #sources: Sources;

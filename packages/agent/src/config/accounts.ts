@@ -42,8 +42,8 @@ export function parseAccount(workload: Setting): Account {
 }
 
 /**
- * Returns the account of the user that has a service's name. The service's owner chose that name, and may know nothing of this
- * machine. So unless the user has a group of its own, only the agent's user gets access, and `note` says why.
+ * Returns the account of the user that has a service's name. The service's owner chose that name, and may know nothing
+ * of this machine. So unless the user has a group of its own, only the agent's user gets access, and `note` says why.
  */
 export function findServiceAccount(service: string): Account {
   const refuse = (reason: string, isUserRefused = true): Account => ({

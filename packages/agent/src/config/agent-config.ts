@@ -62,7 +62,10 @@ export function parseAgentConfig(text: string, file: string): AgentConfig {
   return { ...parseAgentSettings(root, file), ...parseWorkloads(root, dirname(file)) };
 }
 
-/** Like `readAgentConfig`, but ignores the workloads and services, so that a mistake in one does not prevent `status` or `revoke`. */
+/**
+ * Like `readAgentConfig`, but ignores the workloads and services, so that a mistake in one does not prevent `status` or
+ * `revoke`.
+ */
 export function readAgentSettings(file: string): AgentSettings {
   return parseAgentSettings(parseSettings(readText(file), file).allowKeys(agentKeys), file);
 }

@@ -19,8 +19,8 @@ type ResolveSetting = (setting: Setting) => string;
 /**
  * Parses the agent's `login`, which `lockstep run --login` shares.
  *
- * @param readVariable - Returns the value of the variable that a setting names. The agent has none, because the commands
- * that it starts would inherit the credential.
+ * @param readVariable - Returns the value of the variable that a setting names.
+ *   The agent has none, because the commands that it starts would inherit the credential.
  */
 export function parseLogin(login: Setting, resolvePath: ResolveSetting, readVariable?: ResolveSetting): LoginMethod {
   const method = login

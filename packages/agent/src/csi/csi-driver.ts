@@ -25,8 +25,8 @@ export interface CsiDriver {
 }
 
 /**
- * Starts the node plugin of a CSI driver for inline volumes. One socket in the kubelet's `plugins_registry` serves both the
- * registration and the CSI calls. The process must run as root, and its mounts must propagate to the kubelet.
+ * Starts the node plugin of a CSI driver for inline volumes. One socket in the kubelet's `plugins_registry` serves both
+ * the registration and the CSI calls. The process must run as root, and its mounts must propagate to the kubelet.
  */
 export async function startCsiDriver(options: AgentContextOptions, settings: CsiDriverOptions): Promise<CsiDriver> {
   const { name, nodeName, version, kubeletDirectory, metricsPort } = settings;

@@ -26,7 +26,10 @@ export async function bindDirectory(source: string, target: string): Promise<voi
   await run('mount', ['--bind', source, target]);
 }
 
-/** Unmounts and deletes the directory `path`, if it exists. A process that has one of its files open does not delay that. */
+/**
+ * Unmounts and deletes the directory `path`, if it exists. A process that has one of its files open does not delay
+ * that.
+ */
 export async function removeMount(path: string): Promise<void> {
   if (findMountedDevice(path) !== undefined) await run('umount', ['--lazy', path]);
   if (lstatSync(path, { throwIfNoEntry: false }) !== undefined) rmdirSync(path);

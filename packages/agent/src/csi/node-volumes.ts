@@ -16,8 +16,8 @@ import { parseVolumeAttributes } from './volume-attributes.ts';
 import { type DriverSettings, parseTargetPath, parseVolumeRequest, type VolumeRequest } from './volume-request.ts';
 
 /**
- * The volumes of one node. The mount table is the only record of whether a volume is in use, so a crash at any step leaves
- * a volume either published or due for revocation.
+ * The volumes of one node. The mount table is the only record of whether a volume is in use, so a crash at any step
+ * leaves a volume either published or due for revocation.
  */
 export class NodeVolumes {
   readonly #context: AgentContext;

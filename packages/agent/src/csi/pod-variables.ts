@@ -1,5 +1,5 @@
-// All pods of a StatefulSet have the same attributes, so a certificate's names may have variables. Their syntax is that of
-// cert-manager's CSI driver. They grant nothing: the PKI role decides which names a pod gets.
+// All pods of a StatefulSet have the same attributes, so a certificate's names may have variables.
+// Their syntax is that of cert-manager's CSI driver. They grant nothing: the PKI role decides which names a pod gets.
 import type { FileSource, FileSpec } from '@lockstep/service/delivery/file-spec';
 
 /**

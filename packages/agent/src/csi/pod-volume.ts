@@ -62,7 +62,8 @@ export class PodVolume {
     const adaptFile = (file: FileSpec): FileSpec => expandPodVariables(file, name);
     const options: Omit<PodServiceOptions, keyof ServiceSpec> & Pick<ServiceSpec, 'name' | 'access'> = {
       name,
-      // Without a group, a container may run as any user. On the node, only root can enter the parents of the directory and the target.
+      // Without a group, a container may run as any user. On the node, only root can enter the parents of the directory
+      // and the target.
       access: groupId === undefined ? { kind: 'everyone' } : { kind: 'group', groupId },
       directory: join(this.#root, 'files'),
       stateDirectory: join(this.#root, 'workload'),

@@ -1,5 +1,6 @@
-// Parses a pod's `volumeAttributes`. Whoever can create a pod writes them, and the driver runs as root on the node. So they
-// select only what the pod's own token obtains: no address, auth method, command, local path or `{{workload.…}}` value.
+// Parses a pod's `volumeAttributes`. Whoever can create a pod writes them, and the driver runs as root on the node. So
+// they select only what the pod's own token obtains: no address, auth method, command, local path or `{{workload.…}}`
+// value.
 import { status } from '@grpc/grpc-js';
 import { parseFiles, requireFewCertificates } from '@lockstep/service/delivery/parse-files';
 import { ConfigError, parseSettings } from '@lockstep/service/delivery/setting';

@@ -152,8 +152,8 @@ export class Agent {
   }
 
   /**
-   * Starts the new workloads, restarts the changed ones, and removes the others. It never rejects: if the configuration is invalid,
-   * nothing changes, and the status has the error.
+   * Starts the new workloads, restarts the changed ones, and removes the others.
+   * It never rejects: if the configuration is invalid, nothing changes, and the status has the error.
    */
   reload(readConfig: () => AgentConfig): Promise<void> {
     const { configuration } = this.#health;
@@ -217,7 +217,9 @@ export class Agent {
   }
 }
 
-/** A workload is ready if it has its files, its reload has not failed, and it passes its health check, if it has one. */
+/**
+ * A workload is ready if it has its files, its reload has not failed, and it passes its health check, if it has one.
+ */
 function readStatus(workload: Workload): AgentStatus['workloads'][number] {
   const status = workload.status();
   const isFailing = status.items.some(({ name, error }) => name === 'reload' && error !== undefined);

@@ -1,5 +1,5 @@
-// The socket through which commands reach a running agent. It also locks a directory: the kernel closes it when the process ends,
-// so no lock is ever stale.
+// The socket through which commands reach a running agent. It also locks a directory: the kernel closes it when the
+// process ends, so no lock is ever stale.
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { readdirSync, rmSync } from 'node:fs';
@@ -14,8 +14,8 @@ import { controlTimeoutMs } from './limits.ts';
 export class DirectoryLockedError extends Error {}
 
 /**
- * Serves `listener` on a new socket in `directory`, unless another process has one there. Each process listens before it looks for
- * others, so of two that start together, at least one sees the other.
+ * Serves `listener` on a new socket in `directory`, unless another process has one there.
+ * Each process listens before it looks for others, so of two that start together, at least one sees the other.
  *
  * @returns A function that releases the directory.
  * @throws {DirectoryLockedError}
@@ -44,7 +44,10 @@ export async function lockDirectory(directory: string, listener: RequestListener
   }
 }
 
-/** Sends a request to the agent that has locked `directory`. Returns the response's body, or undefined if no agent is running. */
+/**
+ * Sends a request to the agent that has locked `directory`. Returns the response's body, or undefined if no agent is
+ * running.
+ */
 export async function callAgent(directory: string, method: 'GET' | 'POST', path: string): Promise<string | undefined> {
   try {
     return await withSockets(directory, async (paths) => {

@@ -17,8 +17,8 @@ interface HostState {
 }
 
 /**
- * Returns a digest of an enrolled host's secret ID. Removing a host revokes its workloads' certificates, which an agent cannot see.
- * A new secret ID is the only sign of that.
+ * Returns a digest of an enrolled host's secret ID. Removing a host revokes its workloads' certificates, which an agent
+ * cannot see. A new secret ID is the only sign of that.
  */
 export async function identifyEnrollment({ host, login }: AgentSettings): Promise<string | undefined> {
   if (host === undefined || login.method !== 'approle' || login.secretId === undefined) return undefined;
@@ -26,7 +26,9 @@ export async function identifyEnrollment({ host, login }: AgentSettings): Promis
   return await Promise.resolve(login.secretId()).then(computeDigest, () => undefined);
 }
 
-/** The host's session. Its token survives a restart, with the leases that it owns, and without using a secret ID again. */
+/**
+ * The host's session. Its token survives a restart, with the leases that it owns, and without using a secret ID again.
+ */
 export class HostLogin {
   readonly #context: AgentContext;
   readonly #file: StateFile<HostState>;

@@ -41,7 +41,9 @@ export interface HostReports {
   readonly stop: () => Promise<void>;
 }
 
-/** Sends the report that `lockstep host list` shows: whenever it has changed, and otherwise with a poll in each minute. */
+/**
+ * Sends the report that `lockstep host list` shows: whenever it has changed, and otherwise with a poll in each minute.
+ */
 export function startHostReports(context: AgentContext, options: HostReportOptions): HostReports {
   const { session, deliveries, health, hasServices, getReport } = options;
   const start = new AbortController();
@@ -76,8 +78,8 @@ export function startHostReports(context: AgentContext, options: HostReportOptio
 }
 
 /**
- * Returns a function that sends a report if one is due, and returns the latest time for its next call. Times are monotonic. Calls
- * must not overlap.
+ * Returns a function that sends a report if one is due, and returns the latest time for its next call.
+ * Times are monotonic. Calls must not overlap.
  *
  * @param pickRepeatTimeMs - Returns when to repeat a report that is sent now.
  */
@@ -87,7 +89,8 @@ export function createReportSender(
 ): (report: HostReport, nowMs: number, signal: AbortSignal) => Promise<number> {
   let repeatAtMs = 0;
   let sent = { json: '', states: '', atMs: 0 };
-  // The theoretical arrival time of the generic cell rate algorithm. A fleet with changing errors must not flood the log.
+  // The theoretical arrival time of the generic cell rate algorithm.
+  // A fleet with changing errors must not flood the log.
   let nextMs = 0;
   let startMs: number | undefined;
   return async ({ services, ...rest }, nowMs, signal) => {

@@ -5,8 +5,9 @@ import type { HostSession } from '../workload/options.ts';
 import { earlyBundleLifetimeMs, hostStartMsMax } from './limits.ts';
 
 /**
- * Lets the minor requests of an enrolled host's start share the batches that the host sends anyway. The SPIFFE trust bundle, which
- * must precede an SVID, is read with the first delivery. The read of the members and the reports of bundles wait for the host's report.
+ * Lets the minor requests of an enrolled host's start share the batches that the host sends anyway. The SPIFFE trust
+ * bundle, which must precede an SVID, is read with the first delivery.
+ * The read of the members and the reports of bundles wait for the host's report.
  *
  * @param ended - Aborts when the host sends its first report, or stops.
  */

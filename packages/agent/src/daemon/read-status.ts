@@ -6,8 +6,8 @@ import { controlPollIntervalMs } from './limits.ts';
 import type { AgentStatus } from './metrics.ts';
 
 /**
- * Returns the status of the agent that uses `directory`, or undefined if none is running. It first waits up to `waitMs` until the
- * agent runs and the workloads have their files.
+ * Returns the status of the agent that uses `directory`, or undefined if none is running.
+ * It first waits up to `waitMs` until the agent runs and the workloads have their files.
  *
  * @param options.names - Selects workloads. If it is empty, all are selected.
  * @param options.required - The workloads that the agent must have before the wait ends. By default, `names`.
@@ -38,7 +38,8 @@ export async function readAgentStatus(
 /**
  * Reports whether every workload is ready. An agent without workloads is ready once its host has logged in.
  *
- * @param ignoresReload - True for a wait before a program's start, because its reload and health commands can fail until the program runs.
+ * @param ignoresReload - True for a wait before a program's start, because its reload and health commands can fail
+ *   until the program runs.
  */
 export function isAgentReady(
   { workloads, isLoggedIn = true }: AgentStatus,

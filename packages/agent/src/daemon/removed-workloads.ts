@@ -1,5 +1,6 @@
-// The state directory has `workloads/NAME` for each configured workload. The state of a removed one moves to `removed/`, and stays
-// there until its credentials are revoked. So a revocation survives an outage, a restart, and the return of the name.
+// The state directory has `workloads/NAME` for each configured workload. The state of a removed one moves to
+// `removed/`, and stays there until its credentials are revoked.
+// So a revocation survives an outage, a restart, and the return of the name.
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +16,8 @@ export const getWorkloadStateDirectory = ({ stateDirectory }: Directories, name:
   join(stateDirectory, 'workloads', name);
 
 /**
- * Deletes the files of each workload that has a state but is not in use, and revokes the credentials of all removed workloads.
+ * Deletes the files of each workload that has a state but is not in use, and revokes the credentials of all removed
+ * workloads.
  *
  * @throws The first failure, after it has tried every workload.
  */

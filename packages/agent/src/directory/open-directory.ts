@@ -28,8 +28,9 @@ const linksPerPathMax = 40;
 const syncDescriptor = promisify(fsync);
 
 /**
- * A directory of the agent's user. On Linux, its entries are reached through its file descriptor, so replacing the directory with a
- * link cannot redirect a write. This matters where the workload is root in a container and can change its volume.
+ * A directory of the agent's user. On Linux, its entries are reached through its file descriptor, so replacing the
+ * directory with a link cannot redirect a write. This matters where the workload is root in a container and can change
+ * its volume.
  *
  * Only `fsync` waits for the disk, so the other calls are synchronous.
  */
@@ -111,8 +112,9 @@ function setPermissions(descriptor: number, { mode, groupId }: Permissions): voi
 }
 
 /**
- * Creates a directory and its missing parents, and checks that no other user can change where `path` leads. It resolves one
- * name at a time, including those in the targets of links, and creates nothing below an entry that it has not checked.
+ * Creates a directory and its missing parents, and checks that no other user can change where `path` leads. It resolves
+ * one name at a time, including those in the targets of links, and creates nothing below an entry that it has not
+ * checked.
  *
  * @returns The path without symbolic links.
  * @throws If another user owns an entry on the way, or can replace one.

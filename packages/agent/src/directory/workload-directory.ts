@@ -45,8 +45,9 @@ export function prepareWorkloadDirectory(path: string, access: DirectoryAccess):
 }
 
 /**
- * Makes `files` the content of a prepared directory. If it fails, readers keep the previous files. The previous generation stays
- * until the next call, so a reader that has resolved `..data` can finish. Calls for one directory must not overlap.
+ * Makes `files` the content of a prepared directory. If it fails, readers keep the previous files. The previous
+ * generation stays until the next call, so a reader that has resolved `..data` can finish.
+ * Calls for one directory must not overlap.
  */
 export async function publishFiles(path: string, access: DirectoryAccess, files: FileContents): Promise<void> {
   const invalid = [...files.keys()].find((name) => !isValidFileName(name));
@@ -68,8 +69,8 @@ export async function publishFiles(path: string, access: DirectoryAccess, files:
 }
 
 /**
- * Returns a text for each of `names` that differs after the file has been replaced or edited. It omits a file that readers cannot
- * reach. It follows no link, and never throws.
+ * Returns a text for each of `names` that differs after the file has been replaced or edited.
+ * It omits a file that readers cannot reach. It follows no link, and never throws.
  */
 export function readFileStamps(path: string, names: readonly string[]): ReadonlyMap<string, string> {
   const stamps = new Map<string, string>();

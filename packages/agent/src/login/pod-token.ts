@@ -6,8 +6,9 @@ export const serviceAccountTokenFile = '/var/run/secrets/kubernetes.io/serviceac
 export const projectedTokenFile = '/var/run/secrets/lockstep/token';
 
 /**
- * Returns the file of a pod's token that has the audience `lockstep`. The default token has the API server's audience unless
- * that server is configured otherwise. It is then not sent, because it would let Lockstep act as the pod in Kubernetes.
+ * Returns the file of a pod's token that has the audience `lockstep`. The default token has the API server's audience
+ * unless that server is configured otherwise. It is then not sent, because it would let Lockstep act as the pod in
+ * Kubernetes.
  */
 export function findPodTokenFile(): string | undefined {
   return [projectedTokenFile, serviceAccountTokenFile].find((file) => {

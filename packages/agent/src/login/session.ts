@@ -24,13 +24,16 @@ export interface SessionOptions extends BackgroundOptions, Pick<LoginConfig, 'on
 }
 
 export interface Session extends AuthenticatedClient {
-  /** Returns whether the token has `num_uses`. Each lookup of it or of a lease takes a use, and the last use ends its leases. */
+  /**
+   * Returns whether the token has `num_uses`. Each lookup of it or of a lease takes a use, and the last use ends its
+   * leases.
+   */
   readonly hasUseLimit: () => boolean;
   /** Returns the latest token without logging in, or undefined if there is none or it has a use limit. */
   readonly getUnlimitedToken: () => string | undefined;
   /**
-   * Gives the token to another session, and closes this one. `logOut` then revokes nothing. It returns undefined, and changes nothing,
-   * if the session has not logged in, or has used up part of its token.
+   * Gives the token to another session, and closes this one. `logOut` then revokes nothing.
+   * It returns undefined, and changes nothing, if the session has not logged in, or has used up part of its token.
    */
   readonly handOver: () => AppliedOutcome | undefined;
 }

@@ -1,8 +1,11 @@
-// GitHub's runner masks the values that a step prints in `add-mask` commands. Any other reader of those commands gets the secrets.
+// GitHub's runner masks the values that a step prints in `add-mask` commands.
+// Any other reader of those commands gets the secrets.
 import { closeSync, constants, fstatSync, openSync, readdirSync, readlinkSync, writeFileSync } from 'node:fs';
 import { findAncestor } from './process-table.ts';
 
-/** Returns the commands that mask each line of the values. The runner would log a command that does not start a line. */
+/**
+ * Returns the commands that mask each line of the values. The runner would log a command that does not start a line.
+ */
 export function formatMasks(values: readonly string[]): string {
   const lines = new Set(values.flatMap((value) => value.split(/[\r\n]/)).filter((line) => line.trim() !== ''));
   return `\n${Array.from(lines, (line) => `::add-mask::${line.replaceAll('%', '%25')}\n`).join('')}`;

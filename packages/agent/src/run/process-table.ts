@@ -18,7 +18,10 @@ export function listDescendants(pid: number): readonly ProcessIdentity[] {
   return all.filter((status) => status.pid !== pid && found.has(status.pid));
 }
 
-/** Finds the nearest ancestor that runs a program, and its child on the way to this process. Without /proc, there is none. */
+/**
+ * Finds the nearest ancestor that runs a program, and its child on the way to this process.
+ * Without /proc, there is none.
+ */
 export function findAncestor(program: string): { readonly pid: number; readonly childPid: number } | undefined {
   let child = readStatus('self');
   while (child !== undefined) {

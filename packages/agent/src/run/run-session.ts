@@ -19,7 +19,9 @@ export interface RunSessionOptions {
   readonly log: (message: string) => void;
   readonly now: () => number;
   readonly onError: (error: BackgroundError) => void;
-  /** Called once, when the cluster has confirmed that the command's credentials have ended and there are no new ones. */
+  /**
+   * Called once, when the cluster has confirmed that the command's credentials have ended and there are no new ones.
+   */
   readonly onEnd: (reason: string) => void;
 }
 
@@ -76,7 +78,10 @@ export class RunSession {
     };
   }
 
-  /** Starts the renewals and checks if the run still needs its token, which it does for leases, restarts and the command. */
+  /**
+   * Starts the renewals and checks if the run still needs its token, which it does for leases, restarts and the
+   * command.
+   */
   async watch(sources: ReadonlyMap<string, Source>): Promise<void> {
     const { connection, restart, onError } = this.#options;
     const token = this.#token;
@@ -91,7 +96,8 @@ export class RunSession {
         onError,
         onToken: (_, seconds) => this.#recordTtl(seconds),
       });
-    // The first check precedes the command, so that no revocation finds the token unverified. The loop reports a failure.
+    // The first check precedes the command, so that no revocation finds the token unverified.
+    // The loop reports a failure.
     const delayMs = await this.#check(sources).catch(() => 0);
     this.#checks = new RefreshLoop({ action: 'check the token', onError, run: () => this.#check(sources) }, delayMs);
   }
@@ -161,7 +167,10 @@ export class RunSession {
     return Math.min(restart?.pollIntervalMs ?? credentialCheckIntervalMsDefault, ...delays);
   }
 
-  /** The lookup of a source's mount needs a valid token, but takes none of its limited uses. Only a denial needs a second request. */
+  /**
+   * The lookup of a source's mount needs a valid token, but takes none of its limited uses.
+   * Only a denial needs a second request.
+   */
   async #lookUpToken(sources: ReadonlyMap<string, Source>): Promise<Outcome> {
     const options = { token: this.#token?.revealText() ?? '' };
     const [path = 'sys'] = sources.keys();

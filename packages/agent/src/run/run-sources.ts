@@ -12,7 +12,10 @@ import type { Mapping } from '@lockstep/service/delivery/file-spec';
  */
 export type ReadMappings = (client: SourceClient, signal: AbortSignal) => Promise<readonly Mapping[]>;
 
-/** The mappings of one run, and their sources. Each path has one source, so that a user name and a password come from the same lease. */
+/**
+ * The mappings of one run, and their sources. Each path has one source, so that a user name and a password come from
+ * the same lease.
+ */
 export class RunSources {
   readonly snapshot: SecretSnapshot;
   readonly #sources = new Map<string, Source>();

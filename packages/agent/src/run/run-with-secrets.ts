@@ -260,7 +260,10 @@ class Run {
     this.#restarting = this.#process.stop(stopTimeoutMs);
   }
 
-  /** Returns the names of the changed variables. If the new fields do not fit, keeps the variables and returns undefined. */
+  /**
+   * Returns the names of the changed variables. If the new fields do not fit, keeps the variables and returns
+   * undefined.
+   */
   #updateVariables(): readonly string[] | undefined {
     const before = this.#variables;
     try {

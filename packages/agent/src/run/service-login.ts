@@ -1,4 +1,5 @@
-// Selects how `lockstep run --service` logs in. The identity of the place comes before the user's own token, which has more access.
+// Selects how `lockstep run --service` logs in. The identity of the place comes before the user's own token, which has
+// more access.
 import { accessSync, constants, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { SelectProxy } from '@lockstep/client/proxy-tunnel';
@@ -12,7 +13,9 @@ import { missingIdentities, parseLoginOption, type RunLogin } from './login-opti
 export type ServiceLogin =
   /** A CI job, a pod, or the login that the user has named. */
   | ({ readonly kind: 'place' } & RunLogin)
-  /** The token that the agent wrote. `settings` says which cluster it belongs to, unless the agent's file is unreadable. */
+  /**
+   * The token that the agent wrote. `settings` says which cluster it belongs to, unless the agent's file is unreadable.
+   */
   | ({ readonly kind: 'agent'; readonly settings: AgentSettings | undefined } & RunLogin)
   /** `missing` says what a job, pod or host lacks for a login. */
   | { readonly kind: 'none'; readonly missing: string | undefined };

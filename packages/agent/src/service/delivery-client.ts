@@ -51,8 +51,8 @@ interface Call<Request, Result> {
 }
 
 /**
- * Combines the concurrent calls of a host's services and its report into one request, and has one request in flight. All calls
- * share one backoff, so that they stay together after a failure.
+ * Combines the concurrent calls of a host's services and its report into one request, and has one request in flight.
+ * All calls share one backoff, so that they stay together after a failure.
  */
 export class DeliveryClient {
   /** Whether the cluster has answered a request of this process. */

@@ -2,8 +2,8 @@ import type { HealthState } from '../workload/options.ts';
 import { crashLoopPeriodMs, healthyAfterMs } from './limits.ts';
 
 /**
- * Derives a service's state from the results of its health command. A program in a crash loop passes between its crashes, so
- * only a period of successes makes it healthy. Times are monotonic, in milliseconds.
+ * Derives a service's state from the results of its health command. A program in a crash loop passes between its
+ * crashes, so only a period of successes makes it healthy. Times are monotonic, in milliseconds.
  */
 export class HealthHistory {
   state: HealthState = 'starting';

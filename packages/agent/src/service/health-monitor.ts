@@ -13,7 +13,9 @@ interface HealthMonitorOptions extends DeliveryCheck {
   readonly onStatusChange?: (() => void) | undefined;
 }
 
-/** Runs a service's health command for as long as the agent has the service. It sends no request, and restarts nothing. */
+/**
+ * Runs a service's health command for as long as the agent has the service. It sends no request, and restarts nothing.
+ */
 export class HealthMonitor {
   readonly #options: HealthMonitorOptions;
   readonly #item: ItemHealth;

@@ -16,8 +16,8 @@ export interface Revision {
 }
 
 /**
- * Adds the values that a response omits because the host holds them. A secret that the cluster refuses has an `error`, and keeps
- * the first value of its path in `held`.
+ * Adds the values that a response omits because the host holds them.
+ * A secret that the cluster refuses has an `error`, and keeps the first value of its path in `held`.
  */
 export function mergeSecrets(
   delivered: readonly DeliveredSecret[],
@@ -44,8 +44,8 @@ export function updateSecrets(secrets: readonly HeldSecret[], newer: readonly He
 }
 
 /**
- * Returns the revision of an assignment. A host that waits for its slot keeps its earlier versions, even if the newest definition
- * has dropped their paths.
+ * Returns the revision of an assignment. A host that waits for its slot keeps its earlier versions, even if the newest
+ * definition has dropped their paths.
  *
  * @param known - The revision that is delivered now.
  */

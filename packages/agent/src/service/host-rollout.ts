@@ -55,7 +55,9 @@ export class HostRollout {
     return this.#assignment?.is_waiting === true;
   }
 
-  /** Returns to the settled revision if a trial has failed. That needs no request, so it also works during an outage. */
+  /**
+   * Returns to the settled revision if a trial has failed. That needs no request, so it also works during an outage.
+   */
   async undoFailure(deliver: Deliver): Promise<void> {
     const trial = this.#trial;
     if (trial?.phase !== 'failed') return;
@@ -167,7 +169,9 @@ export class HostRollout {
     this.#trial = undefined;
   }
 
-  /** Reports whether a credential of an earlier definition has ended, and cannot be replaced under the current policy. */
+  /**
+   * Reports whether a credential of an earlier definition has ended, and cannot be replaced under the current policy.
+   */
   #hasLostSource(): boolean {
     if (this.#assignment?.is_readable !== false || this.#trial !== undefined) return false;
     const { files = [], items = [] } = this.#options.getWorkload()?.status() ?? {};

@@ -36,14 +36,17 @@ interface Received {
   readonly start: StartOptions;
 }
 
-/** The service has discarded a response, and asks again after the delay. To a rollout, that is the same as a lost response. */
+/**
+ * The service has discarded a response, and asks again after the delay.
+ * To a rollout, that is the same as a lost response.
+ */
 interface Postponed {
   readonly delayMs: number;
 }
 
 /**
- * Runs a service of an enrolled host. The host's delivery requests supply its definition, its KV secrets and its first token. Its
- * workload obtains leases and certificates by itself, so a slow database delays no other service.
+ * Runs a service of an enrolled host. The host's delivery requests supply its definition, its KV secrets and its first
+ * token. Its workload obtains leases and certificates by itself, so a slow database delays no other service.
  */
 export class HostService implements Workload {
   readonly ready: Promise<void>;
@@ -97,7 +100,10 @@ export class HostService implements Workload {
     await this.#service.stop(options);
   };
 
-  /** Asks the cluster for changes and delivers them. Returns the delay before the next request, or throws to retry with backoff. */
+  /**
+   * Asks the cluster for changes and delivers them. Returns the delay before the next request, or throws to retry with
+   * backoff.
+   */
   async #refresh(signal: AbortSignal): Promise<number> {
     this.#waiting = new AbortController();
     let received: Received | Postponed;
@@ -229,7 +235,10 @@ export class HostService implements Workload {
     };
   }
 
-  /** Follows the events of the definition and of `apiPaths`. The new watches start first, so that the subscription stays open. */
+  /**
+   * Follows the events of the definition and of `apiPaths`. The new watches start first, so that the subscription stays
+   * open.
+   */
   #watch(apiPaths: readonly string[]): void {
     const { service, login, deliveries } = this.#options;
     const notify = (): void => {

@@ -10,35 +10,53 @@ export const healthTimeoutSeconds = { min: 4, default: 30, max: 180 } as const;
 export const healthIntervalMs = 1_000;
 /** Consecutive successes after which a trial has passed. */
 export const healthSuccessesMin = 3;
-/** Pause between later runs. It is shorter than `RestartSec` in the unit of `add-service`, so that each crash is noticed. */
+/**
+ * Pause between later runs. It is shorter than `RestartSec` in the unit of `add-service`, so that each crash is
+ * noticed.
+ */
 export const monitorIntervalMs = 4_000;
 /** Time for which a health command must pass before the service is healthy. */
 export const healthyAfterMs = 10_000;
-/** A service that fails after passing for less than this time must then pass for all of it. That also limits its reports. */
+/**
+ * A service that fails after passing for less than this time must then pass for all of it.
+ * That also limits its reports.
+ */
 export const crashLoopPeriodMs = 60_000;
 /** Length of the error that a failed trial reports. The server keeps no more. */
 export const trialErrorLengthMax = 400;
 /** Interval between the tests whether a host can still run an earlier definition. They send no request. */
 export const lostSourceCheckIntervalMs = 1_000;
-/** Time for which calls are collected for one delivery request. It is below `batchDelayMs`, so that a poll joins the revalidation's batch. */
+/**
+ * Time for which calls are collected for one delivery request.
+ * It is below `batchDelayMs`, so that a poll joins the revalidation's batch.
+ */
 export const deliveryCollectionMs = 4;
 /** Maximum `Retry-After` that the agent obeys. An overloaded node asks for no more. */
 export const retryAfterMsMax = 180_000;
 /**
- * Timeout of a delivery that is likely to wait in a node's queue: a host's first, and those after an overload. It is below the 60 seconds after
- * which many load balancers end a request. The host still leaves a node whose health check fails.
+ * Timeout of a delivery that is likely to wait in a node's queue: a host's first, and those after an overload. It is
+ * below the 60 seconds after which many load balancers end a request.
+ * The host still leaves a node whose health check fails.
  */
 export const queuedDeliveryTimeoutMs = 55_000;
 /**
- * Timeout of a delivery while its node reports an empty queue. It lies between the six seconds after which a delivery's slow write
- * fails, and the usual timeout of ten.
+ * Timeout of a delivery while its node reports an empty queue.
+ * It lies between the six seconds after which a delivery's slow write fails, and the usual timeout of ten.
  */
 export const emptyQueueTimeoutMs = 8_000;
-/** Successful deliveries that have `queuedDeliveryTimeoutMs` after an overload. A fleet's start lasts several polls, and each would otherwise be shed first. */
+/**
+ * Successful deliveries that have `queuedDeliveryTimeoutMs` after an overload.
+ * A fleet's start lasts several polls, and each would otherwise be shed first.
+ */
 export const queuedDeliveriesPerOverload = 8;
 /** `Retry-After` has whole seconds, so the hosts that get the same value spread over one second. */
 export const retryAfterJitterMs = 1_000;
-/** A host keeps its place at an overloaded node, but one in this many consecutive failures lets it try the other nodes. */
+/**
+ * A host keeps its place at an overloaded node, but one in this many consecutive failures lets it try the other nodes.
+ */
 export const failuresPerFailover = 4;
-/** Largest report, as JSON, that a delivery carries. An audit device can refuse a long line, which must not stop the services. */
+/**
+ * Largest report, as JSON, that a delivery carries. An audit device can refuse a long line, which must not stop the
+ * services.
+ */
 export const carriedReportLengthMax: number = 8 * 1024;

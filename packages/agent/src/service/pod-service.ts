@@ -42,7 +42,8 @@ export class PodService implements Workload {
     const { client, connection, refreshIntervalMs } = this.#context;
     const { service, login } = this.#options;
     this.#hold?.clear();
-    // The workload, which keeps the service's token, cannot start without a definition. This session logs in only if it is used.
+    // The workload, which keeps the service's token, cannot start without a definition.
+    // This session logs in only if it is used.
     const firstSession = openSession(client, { connection, login: login.login, onError: () => undefined });
     try {
       const definition = await readDefinition(this.#service.workload?.session ?? firstSession, service, signal);

@@ -1,5 +1,5 @@
-// Reads a service's definition. Its owner writes it, and the agent may run as root. So, like a pod's attributes, it selects only what
-// the service's own token reads: no command, user, address, local path or reserved variable.
+// Reads a service's definition. Its owner writes it, and the agent may run as root. So, like a pod's attributes, it
+// selects only what the service's own token reads: no command, user, address, local path or reserved variable.
 import type { JsonObject } from '@lockstep/client/client';
 import type { ServiceIdentity } from '@lockstep/reports/service-reports';
 import { parseFiles, requireFewCertificates } from '@lockstep/service/delivery/parse-files';

@@ -55,9 +55,9 @@ export const isTemporary = (error: RequestError): boolean =>
   isTransientFailure(error.outcome) || isRefusedAs(error, 'deadline-exceeded', 'outcome-unknown', 'internal');
 
 /**
- * Runs the workload that a service's definition describes, and restarts it when the definition changes. The workload's state keeps
- * the token, and the leases and certificates of unchanged sources. An invalid definition changes nothing. It continues from
- * `stateDirectory` without waiting for the cluster.
+ * Runs the workload that a service's definition describes, and restarts it when the definition changes. The workload's
+ * state keeps the token, and the leases and certificates of unchanged sources. An invalid definition changes nothing.
+ * It continues from `stateDirectory` without waiting for the cluster.
  */
 export class ServiceWorkload {
   readonly ready: Promise<void>;

@@ -7,7 +7,9 @@ import { frameBytesMax } from './limits.ts';
 
 const path = '/run/lockstep/socket';
 
-/** Returns a client's side of a connection to Node's server, and the headers of the requests that the server accepts. */
+/**
+ * Returns a client's side of a connection to Node's server, and the headers of the requests that the server accepts.
+ */
 function open() {
   const [client, connection] = duplexPair();
   const requests: IncomingHttpHeaders[] = [];

@@ -1,5 +1,5 @@
-// Some gRPC clients, such as java-spiffe, send a Unix socket's path as `:authority`. Go's server accepts that. Node's resets the
-// stream, because a path is not an authority (RFC 3986 §3.2), and it has no option to skip the check.
+// Some gRPC clients, such as java-spiffe, send a Unix socket's path as `:authority`. Go's server accepts that.
+// Node's resets the stream, because a path is not an authority (RFC 3986 §3.2), and it has no option to skip the check.
 import { Duplex } from 'node:stream';
 import { continuationFramesMax, frameBytesMax } from './limits.ts';
 
@@ -18,14 +18,15 @@ const dynamicEntriesMax = 128;
 const authorityName = Buffer.from(':authority');
 const huffmanAuthorityName = Buffer.from('b83b5339ec327d7f', 'hex');
 /**
- * The string literal `x`. It is no longer than a value that it replaces, so the server's dynamic table evicts no entry before the
- * client's does, and every index keeps its meaning. After an empty value, a full table may end the connection.
+ * The string literal `x`. It is no longer than a value that it replaces, so the server's dynamic table evicts no entry
+ * before the client's does, and every index keeps its meaning.
+ * After an empty value, a full table may end the connection.
  */
 const replacement = Buffer.from('\x01x');
 
 /**
- * Returns the server's side of an HTTP/2 connection, in which every `:authority` is replaced with a valid one. It closes the
- * connection after a malformed header block, or one that does not fit into a frame.
+ * Returns the server's side of an HTTP/2 connection, in which every `:authority` is replaced with a valid one.
+ * It closes the connection after a malformed header block, or one that does not fit into a frame.
  */
 export function acceptAnyAuthority(connection: Duplex): Duplex {
   const rewriter = new FrameRewriter();
@@ -118,7 +119,10 @@ function appendContinuation(headers: Buffer, frame: Buffer): Buffer {
   return Buffer.concat([headers, frame.subarray(frameHeaderBytes)]);
 }
 
-/** Replaces each literal value of `:authority` in a header block (RFC 7541 §6), and updates `dynamicTable`. It decodes no string. */
+/**
+ * Replaces each literal value of `:authority` in a header block (RFC 7541 §6), and updates `dynamicTable`.
+ * It decodes no string.
+ */
 function replaceAuthority(block: Buffer, dynamicTable: boolean[]): Buffer {
   const parts: Buffer[] = [];
   let offset = 0;

@@ -1,5 +1,6 @@
-// Checks each HTTP/2 stream of a workload before grpc-js sees it. With its own HTTP/2 server, grpc-js throws if a stream is reset in
-// the same read that opened it, logs each malformed header, and inflates any number of messages before an interceptor can count them.
+// Checks each HTTP/2 stream of a workload before grpc-js sees it. With its own HTTP/2 server, grpc-js throws if a
+// stream is reset in the same read that opened it, logs each malformed header, and inflates any number of messages
+// before an interceptor can count them.
 import { createServer, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import type { Duplex } from 'node:stream';
 import { type Server, status } from '@grpc/grpc-js';

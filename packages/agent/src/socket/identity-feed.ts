@@ -20,7 +20,9 @@ export class IdentityFeed {
     this.now = now;
   }
 
-  /** Returns the identity, whose SVID may have expired. Throws UNAVAILABLE, which clients retry, if there is none yet. */
+  /**
+   * Returns the identity, whose SVID may have expired. Throws UNAVAILABLE, which clients retry, if there is none yet.
+   */
   getIdentity(): SpiffeIdentity {
     const identity = this.#source.getIdentity();
     if (identity === undefined)
@@ -41,9 +43,9 @@ export class IdentityFeed {
   }
 
   /**
-   * Sends the result of `build` after each notification, unless it is undefined or equals the previous response. A stream
-   * has at most one response in flight, so a client that does not read uses no more memory. Each response is built in a
-   * turn of its own, because a workload can open hundreds of streams for a large bundle.
+   * Sends the result of `build` after each notification, unless it is undefined or equals the previous response. A
+   * stream has at most one response in flight, so a client that does not read uses no more memory.
+   * Each response is built in a turn of its own, because a workload can open hundreds of streams for a large bundle.
    *
    * @returns A function that updates this stream. The caller uses it for the first response.
    */

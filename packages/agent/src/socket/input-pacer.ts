@@ -6,8 +6,9 @@ import { inputBurstBytes, inputBytesPerSecond, inputSliceBytes } from './limits.
 const bytesPerMs = inputBytesPerSecond / 1_000;
 
 /**
- * Limits the rate at which the agent reads one workload's connections. Every kind of flood has to be read first, so this
- * also bounds HTTP/2 frames that never become a call. The connections take turns, one slice in each turn of the event loop.
+ * Limits the rate at which the agent reads one workload's connections. Every kind of flood has to be read first, so
+ * this also bounds HTTP/2 frames that never become a call. The connections take turns, one slice in each turn of the
+ * event loop.
  */
 export class InputPacer {
   #lastTurn: Promise<void> = Promise.resolve();

@@ -6,7 +6,10 @@ export const connectionsMax = 128;
 export const callsMax = 256;
 /** Maximum size of a request. Envoy's requests list its extensions, in about 60 KiB. */
 export const requestBytesMax: number = 256 * 1024;
-/** Maximum payload of an HTTP/2 frame, which is the protocol's default, and size of a header block. gRPC's default allows 8 KiB of headers. */
+/**
+ * Maximum payload of an HTTP/2 frame, which is the protocol's default, and size of a header block. gRPC's default
+ * allows 8 KiB of headers.
+ */
 export const frameBytesMax: number = 16 * 1024;
 /** Maximum CONTINUATION frames of a header block, as in nghttp2. Each one copies the block. */
 export const continuationFramesMax = 8;

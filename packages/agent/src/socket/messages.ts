@@ -1,5 +1,5 @@
-// The methods of the SPIFFE Workload API (workload.proto) and of Envoy's secret discovery service, version 3. Fields that
-// the agent does not use are omitted.
+// The methods of the SPIFFE Workload API (workload.proto) and of Envoy's secret discovery service, version 3.
+// Fields that the agent does not use are omitted.
 import { bytes, embed, message, repeatedEmbed, repeatedText, text } from '@lockstep/contract/wire';
 import { defineMethod } from '../grpc-methods.ts';
 

@@ -34,7 +34,9 @@ export interface WorkloadSocket {
   readonly close: () => Promise<void>;
 }
 
-/** Serves the SPIFFE Workload API and Envoy's secret discovery service on the file `socket` in a workload's directory. */
+/**
+ * Serves the SPIFFE Workload API and Envoy's secret discovery service on the file `socket` in a workload's directory.
+ */
 export async function openWorkloadSocket(options: WorkloadSocketOptions): Promise<WorkloadSocket> {
   const pacer = new InputPacer();
   const feed = new IdentityFeed(options, pacer, options.now);

@@ -68,7 +68,8 @@ function findSshExpiryMs(certificate: string): number | undefined {
   const keyStrings = type.startsWith('ssh-dss')
     ? 4
     : 2 - Number(type.includes('ed25519')) + Number(type.startsWith('sk-'));
-  // The type, the nonce and the key precede the serial number and the kind. The ID, the principals and the start follow them.
+  // The type, the nonce and the key precede the serial number and the kind.
+  // The ID, the principals and the start follow them.
   const serialOffset = skipStrings(0, 2 + keyStrings);
   return Number(bytes.readBigUInt64BE(skipStrings(serialOffset + 12, 2) + 8)) * 1_000;
 }

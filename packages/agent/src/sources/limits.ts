@@ -6,7 +6,10 @@ export const pollJitterFraction = 0.2;
 export const staticRotationDelayMs = 1_000;
 /** Maximum replaced leases that a source remembers in order to revoke them. Older ones expire by themselves. */
 export const replacedLeasesMax = 16;
-/** Maximum secrets and subfolders below all folders of a workload. Each costs a request, and an audit line, at every refresh. */
+/**
+ * Maximum secrets and subfolders below all folders of a workload.
+ * Each costs a request, and an audit line, at every refresh.
+ */
 export const folderEntriesMax = 500;
 /** Time for which the lookup of a KV mount serves other secrets. It covers the start of a host's workloads. */
 export const mountSharingMs = 10_000;

@@ -3,17 +3,21 @@ import { mountSharingMs } from './limits.ts';
 import { locateInKvMount, locateSecret, type SecretLocation } from './read-secret.ts';
 
 /**
- * Lets the secrets that an agent opens together share one lookup of their KV mount, although their tokens differ. Mounts never
- * overlap, so a mount contains every path that starts with its own.
+ * Lets the secrets that an agent opens together share one lookup of their KV mount, although their tokens differ.
+ * Mounts never overlap, so a mount contains every path that starts with its own.
  *
- * A token gains nothing from another's lookup. If its read succeeds, it could have looked the mount up. If the read fails, the secret
- * is opened again with a lookup of its own, so the error says only what that token may know. A failed lookup is never shared.
+ * A token gains nothing from another's lookup. If its read succeeds, it could have looked the mount up. If the read
+ * fails, the secret is opened again with a lookup of its own, so the error says only what that token may know.
+ * A failed lookup is never shared.
  */
 export class MountLookups {
   /** The lookups that are in progress or have just found a KV mount, by the first segment of the path. */
   readonly #lookups = new Map<string, Promise<SecretLocation['kvMount']>>();
 
-  /** Returns the result of `open`, which must pass `locate` to its source. Only the first call of `locate` can use another's lookup. */
+  /**
+   * Returns the result of `open`, which must pass `locate` to its source.
+   * Only the first call of `locate` can use another's lookup.
+   */
   async open<Result>(open: (locate: typeof locateSecret) => Promise<Result>): Promise<Result> {
     let isFirst = true;
     let isShared = false;

@@ -97,7 +97,8 @@ export const isStored = ({ mountType }: SecretLocation): boolean => /^$|generic|
 /**
  * Writes to a path that responds with a credential, such as `ssh/sign/host`.
  *
- * @throws {RequestError} Without sending the write, if it could replace a stored secret or change the cluster's settings.
+ * @throws {RequestError} Without sending the write, if it could replace a stored secret or change the cluster's
+ *   settings.
  */
 export async function writeSource(
   client: Requester,
@@ -112,7 +113,8 @@ export async function writeSource(
   }
   if (isStored(location) || /^(ns_)?(system|identity)$/.test(mountType ?? ''))
     throw refuse('this source takes no parameters, because a write would change it');
-  // With the key, the server revokes the lease of an earlier attempt. It can refuse a repeated key for a secret without a lease.
+  // With the key, the server revokes the lease of an earlier attempt.
+  // It can refuse a repeated key for a secret without a lease.
   const options = /\/(creds|sts)\/[^/]+$/.test(path) ? { idempotencyKey } : {};
   const response = await fetchResponse(client, { operation: 'write', path, data }, options);
   const fields = mountType === 'aws' ? toAwsFields(response.data) : response.data;

@@ -32,7 +32,10 @@ export type SourceClient = Pick<Client, 'request'> &
 export type WatchChanges = (apiPath: string, notify: () => void) => () => void;
 
 export interface SourceOptions extends BackgroundOptions {
-  /** A KV path without `data/`, a KV folder with a final slash, or another path that can be read, such as `database/creds/orders`. */
+  /**
+   * A KV path without `data/`, a KV folder with a final slash, or another path that can be read, such as
+   * `database/creds/orders`.
+   */
   readonly path: string;
   /** Makes the source write to its path. The write is repeated only to replace a credential that expires. */
   readonly parameters?: JsonObject | undefined;
@@ -42,7 +45,8 @@ export interface SourceOptions extends BackgroundOptions {
   readonly now: () => number;
   /**
    * Called after the fields have changed, but not for the first ones. Without it, the fields never change: the source
-   * only renews its lease, and reports to `onError` when that is no longer possible or a value without a lease has expired.
+   * only renews its lease, and reports to `onError` when that is no longer possible or a value without a lease has
+   * expired.
    */
   readonly onChange?: (() => unknown) | undefined;
   /** Called after each later read or renewal that succeeds, also if nothing has changed. It must not throw. */
@@ -55,7 +59,10 @@ export interface SourceOptions extends BackgroundOptions {
   readonly changes?: WatchChanges | undefined;
   /** Replaces the polls of a KV secret and the lookups of a lease, where the cluster can revalidate them. */
   readonly openHold?: OpenHold | undefined;
-  /** Average interval between reads of a secret that has no lease, and longest one between lookups of a lease. Defaults to one minute. */
+  /**
+   * Average interval between reads of a secret that has no lease, and longest one between lookups of a lease.
+   * Defaults to one minute.
+   */
   readonly pollIntervalMs?: number | undefined;
   /** The number of folders that share the limit of secrets. Defaults to 1. */
   readonly folderCount?: number | undefined;
@@ -70,9 +77,10 @@ export interface SourceOptions extends BackgroundOptions {
 
 /**
  * Reads a secret and keeps it current. A lease is renewed after about half of its TTL, and replaced when a renewal
- * grants less than the full TTL, or when the lookup in each poll interval finds that it has ended. A credential that expires without a lease is
- * replaced after about half of its lifetime. Other secrets are read again on a notification, by polling, and after the scheduled
- * rotation of a static credential. A later failure goes to `onError`, keeps the last fields and is retried.
+ * grants less than the full TTL, or when the lookup in each poll interval finds that it has ended. A credential that
+ * expires without a lease is replaced after about half of its lifetime. Other secrets are read again on a notification,
+ * by polling, and after the scheduled rotation of a static credential.
+ * A later failure goes to `onError`, keeps the last fields and is retried.
  *
  * @throws {RequestError} If the first read fails. The message names the path and, for a denial, the capability and the
  * denial ID.
@@ -172,7 +180,10 @@ export class Source {
     return this.#value.kind === 'unleased' && this.#value.isStored === true ? this.#value : undefined;
   }
 
-  /** Reads a KV secret now, even without `onChange`, unless that would take a limited use of the token. A failure keeps the fields. */
+  /**
+   * Reads a KV secret now, even without `onChange`, unless that would take a limited use of the token.
+   * A failure keeps the fields.
+   */
   async reread(signal: AbortSignal): Promise<void> {
     if (this.#client.hasUseLimit?.() === true) return;
     this.#wake();
@@ -192,8 +203,8 @@ export class Source {
   }
 
   /**
-   * Returns whether the lease has expired or was revoked. The local clock may have been set forward, so it decides alone
-   * only if the cluster denies the lookup.
+   * Returns whether the lease has expired or was revoked. The local clock may have been set forward, so it decides
+   * alone only if the cluster denies the lookup.
    */
   async hasLeaseEnded(): Promise<boolean> {
     if (this.#value.kind === 'unleased' || this.#value.lease.expiresAtMs > this.#options.now()) return false;

@@ -1,4 +1,6 @@
-/** Maximum work of one rendering, which blocks the event loop. A step is a lookup, an operator, a filter or an output. */
+/**
+ * Maximum work of one rendering, which blocks the event loop. A step is a lookup, an operator, a filter or an output.
+ */
 export const templateStepsMax = 200_000;
 /** Characters that one step writes or compares. */
 export const copiedLengthPerStep = 64;

@@ -1,5 +1,5 @@
-// Renders a Liquid template. A pod's author writes the template and often its secrets, so all work is counted. A count, unlike
-// the engine's time limit, gives the same result on a busy machine.
+// Renders a Liquid template. A pod's author writes the template and often its secrets, so all work is counted.
+// A count, unlike the engine's time limit, gives the same result on a busy machine.
 import { isUtf8 } from 'node:buffer';
 import type { JsonObject } from '@lockstep/client/client';
 import {
@@ -129,7 +129,9 @@ function renderNodes(nodes: Template[], engine: Liquid, context: StrictContext):
 
 const loopProperties: readonly unknown[] = ['index', 'index0', 'first', 'last', 'length'];
 
-/** Treats `null` as missing, and gives a secret no properties but its fields. Liquid would answer `size` with a count. */
+/**
+ * Treats `null` as missing, and gives a secret no properties but its fields. Liquid would answer `size` with a count.
+ */
 class StrictContext extends Context {
   readonly budget: Budget;
   /** The value in which a lookup last found nothing. */

@@ -34,7 +34,10 @@ export interface AgentContextOptions {
   readonly enrollment?: string | undefined;
 }
 
-/** What the workloads of one agent share: connections, subscriptions, trust bundles, lookups of mounts and batches of SVID requests. */
+/**
+ * What the workloads of one agent share: connections, subscriptions, trust bundles, lookups of mounts and batches of
+ * SVID requests.
+ */
 export interface AgentContext extends AgentContextOptions {
   /** Close it after the last workload has stopped. */
   readonly client: Client;

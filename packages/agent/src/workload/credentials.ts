@@ -95,7 +95,8 @@ export class WorkloadCredentials {
     this.#resumed = saved?.identity === this.#identity ? saved : { tokens: [], certificates: {}, secrets: {} };
     this.#sessions = this.#openSessions(plan, options);
     const { minter, reader } = this.#sessions;
-    // The workloads of a host share its subscription and its reports, so the cluster's load does not grow with their number.
+    // The workloads of a host share its subscription and its reports, so the cluster's load does not grow with their
+    // number.
     this.#changes = context.changes.getWatcher(minter);
     this.bundleHolder = context.reports.openHolder(minter, plan.kind === 'own' ? options.name : context.hostName);
     if (spiffe !== undefined) this.#startSvid(spiffe);
@@ -257,7 +258,10 @@ export class WorkloadCredentials {
     this.#secrets.set(key, secret);
   }
 
-  /** The state holds whole secrets, however little the files use. If it did not fit its volume, no new token could be saved. */
+  /**
+   * The state holds whole secrets, however little the files use.
+   * If it did not fit its volume, no new token could be saved.
+   */
   #reserveBytes(key: string, fields: JsonObject): void {
     const sizes = new Map(this.#secretBytes).set(key, Buffer.byteLength(JSON.stringify(fields)));
     if ([...sizes.values()].reduce((sum, bytes) => sum + bytes) > secretsBytesMax)
@@ -286,7 +290,10 @@ export class WorkloadCredentials {
     this.#certificates.set(key, new RenewedCertificate({ ...options, health: getHealth(key) }));
   }
 
-  /** Returns the credentials of `saved` that must be revoked: all of another identity, or else those that are no longer used. */
+  /**
+   * Returns the credentials of `saved` that must be revoked: all of another identity, or else those that are no longer
+   * used.
+   */
   #listUnused(saved: WorkloadState): readonly RetiredCredential[] {
     if (saved.identity !== this.#identity) return listCredentials(saved);
     const leases = Object.entries(saved.secrets).flatMap(([key, secret]) =>

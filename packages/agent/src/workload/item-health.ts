@@ -25,7 +25,10 @@ export class ItemHealth {
     this.#set(undefined);
   }
 
-  /** Starts a loop at once, and records the result of each run. `run` returns the delay before the next, in milliseconds. */
+  /**
+   * Starts a loop at once, and records the result of each run. `run` returns the delay before the next, in
+   * milliseconds.
+   */
   startLoop(action: string, run: (signal: AbortSignal) => Promise<number>, getRemainingMs?: () => number): RefreshLoop {
     const runAndRecord = async (signal: AbortSignal): Promise<number> => {
       const delayMs = await run(signal);

@@ -22,8 +22,8 @@ export interface LastGoodOptions {
 }
 
 /**
- * Keeps a secret's previous value while its latest one breaks a file, for example because a field is missing. The file then still
- * follows its other sources. A value that expires is never kept.
+ * Keeps a secret's previous value while its latest one breaks a file, for example because a field is missing.
+ * The file then still follows its other sources. A value that expires is never kept.
  */
 export class LastGoodValues {
   readonly #options: LastGoodOptions;

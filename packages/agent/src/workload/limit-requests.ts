@@ -4,8 +4,9 @@ import { leaseRequestsPerMountMax, requestQueueWaitMsMax, requestsPerMountMax } 
 import type { Requester } from './options.ts';
 
 /**
- * Limits the requests in flight, which the client combines into batches. Each mount has its own limits, so a database that hangs
- * delays no certificate. Renewals wait behind no other request. Tokens take turns, so a workload with many files cannot starve the others.
+ * Limits the requests in flight, which the client combines into batches. Each mount has its own limits, so a database
+ * that hangs delays no certificate. Renewals wait behind no other request.
+ * Tokens take turns, so a workload with many files cannot starve the others.
  */
 export function limitRequests(client: Requester): Requester {
   const queues = new Map<string, ConcurrencyLimiter>();

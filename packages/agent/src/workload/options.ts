@@ -26,7 +26,10 @@ export interface WorkloadSpec {
   readonly revocationDelayMs?: number | undefined;
 }
 
-/** What the machine or the pod decides about a service. Its definition in the cluster supplies the files and the identity. */
+/**
+ * What the machine or the pod decides about a service. Its definition in the cluster supplies the files and the
+ * identity.
+ */
 export type ServiceSpec = Omit<WorkloadSpec, 'spiffe' | 'files' | 'hasTokenFile'> & {
   /** By default, the definition decides. */
   readonly hasTokenFile?: boolean | undefined;
@@ -71,9 +74,13 @@ export interface SpiffeSpec {
   /** Values of the role's `{{workload.…}}` placeholders. */
   readonly workload: { readonly [name: string]: string };
   readonly ttlSeconds?: number | undefined;
-  /** Whether the socket also serves the bundles of federated domains. The minting token must read `trust_bundle/map`. */
+  /**
+   * Whether the socket also serves the bundles of federated domains. The minting token must read `trust_bundle/map`.
+   */
   readonly isFederated?: boolean | undefined;
-  /** How a host's workload exchanges a JWT-SVID for its token. Defaults to `auth/spiffe` and the audience `lockstep`. */
+  /**
+   * How a host's workload exchanges a JWT-SVID for its token. Defaults to `auth/spiffe` and the audience `lockstep`.
+   */
   readonly login?: { readonly mount: string; readonly audience: string; readonly role: string } | undefined;
 }
 
@@ -166,7 +173,10 @@ export interface FileStatus {
 
 /** The state of one thing that the agent keeps current. It holds no secret. */
 export interface ItemStatus {
-  /** `definition`, `rollout`, `svid`, `token`, `socket`, `api_proxy`, `directory`, `reload`, `health`, `revocation`, or the name of a file. */
+  /**
+   * `definition`, `rollout`, `svid`, `token`, `socket`, `api_proxy`, `directory`, `reload`, `health`, `revocation`, or
+   * the name of a file.
+   */
   readonly name: string;
   /** The expiry of what is delivered, in milliseconds since the Unix epoch. */
   readonly expiresMs: number | undefined;

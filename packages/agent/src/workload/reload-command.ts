@@ -7,8 +7,8 @@ import type { WorkloadOptions } from './options.ts';
 const searchPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /**
- * Runs a reload or health command without a shell. It does not inherit the agent's environment, which may hold credentials. Its output is
- * discarded, because a program that rejects a file often quotes it.
+ * Runs a reload or health command without a shell. It does not inherit the agent's environment, which may hold
+ * credentials. Its output is discarded, because a program that rejects a file often quotes it.
  *
  * @throws If the command does not exit with 0 in time.
  */

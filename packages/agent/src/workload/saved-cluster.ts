@@ -7,8 +7,9 @@ import type { Log } from './item-health.ts';
 import { epochSaveRetryDelayMs } from './limits.ts';
 
 /**
- * Returns a tracker that is stored in the file `epochs` of each directory. The write is synchronous, so that the epoch is on disk before
- * any of its secrets is delivered. A failed write is logged and retried, and does not stop the delivery.
+ * Returns a tracker that is stored in the file `epochs` of each directory. The write is synchronous, so that the epoch
+ * is on disk before any of its secrets is delivered. A failed write is logged and retried, and does not stop the
+ * delivery.
  *
  * @throws If a file exists but cannot be read.
  */
@@ -32,8 +33,8 @@ export function openSavedEpochs(directories: readonly string[], log: Log): Epoch
 }
 
 /**
- * Keeps the learned addresses in the file `members` of each directory, so that the agent can start after all of its configured nodes
- * were replaced. A failed write is logged.
+ * Keeps the learned addresses in the file `members` of each directory, so that the agent can start after all of its
+ * configured nodes were replaced. A failed write is logged.
  */
 export function openSavedMembers(directories: readonly string[], log: Log): NonNullable<ClientOptions['memberStore']> {
   const onChange = (text: string): void => {
@@ -46,7 +47,10 @@ export function openSavedMembers(directories: readonly string[], log: Log): NonN
   return { saved: directories.map(readSavedMembers).find(Boolean) ?? '', onChange };
 }
 
-/** Returns the text for `memberStore.saved`. It is empty if the file cannot be read, because the configured addresses may work. */
+/**
+ * Returns the text for `memberStore.saved`. It is empty if the file cannot be read, because the configured addresses
+ * may work.
+ */
 export function readSavedMembers(directory: string): string {
   try {
     return readFileSync(join(directory, 'members'), 'utf8');

@@ -102,7 +102,8 @@ export class SavedSession {
       ? ['sys/internal/ui/mounts/auth/token', 1]
       : ['auth/token/lookup-self', isOfService === true ? 1 : refreshIntervalsPerTokenCheck];
     if (isLookupDue) {
-      // If the token is revoked, the session logs in again. A denial can also mean that the token lacks the default policy.
+      // If the token is revoked, the session logs in again. A denial can also mean that the token lacks the default
+      // policy.
       const outcome = await this.client.request('read', path, {}, { signal });
       if (outcome.kind === 'unknown' || (outcome.kind === 'refused' && outcome.code !== 'denied'))
         throw new RequestError(outcome);
@@ -111,7 +112,9 @@ export class SavedSession {
     return pickRenewalDelayMs(2 * intervals * this.#context.refreshIntervalMs);
   }
 
-  /** A failed login does not show whether the previous token and its leases still work, so this method asks the cluster. */
+  /**
+   * A failed login does not show whether the previous token and its leases still work, so this method asks the cluster.
+   */
   async #detectRefusedToken(signal: AbortSignal): Promise<void> {
     const { current } = this;
     if (current === undefined || this.#refusedAtMs !== undefined) return;

@@ -4,7 +4,10 @@ import { mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { hasErrorCode, OpenDirectory } from '../directory/open-directory.ts';
 
-/** The first line has this text and the digest of the second, which is JSON. Change it when the JSON changes incompatibly. */
+/**
+ * The first line has this text and the digest of the second, which is JSON.
+ * Change it when the JSON changes incompatibly.
+ */
 const header = 'lockstep-agent-state 1';
 const fileName = 'state';
 

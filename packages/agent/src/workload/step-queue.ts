@@ -6,8 +6,9 @@ import { stepPauseMsMax, stepPauseMsMin, svidBatchDelayMs } from './limits.ts';
 export type RunStep = <Result>(step: () => Result) => Promise<Result>;
 
 /**
- * Runs the CPU-bound work of all workloads, one step in each turn of the event loop. Size limits bound a step, but not the product
- * of workloads, files and sizes. Owners take turns, and a long step is followed by an equal pause for requests and sockets.
+ * Runs the CPU-bound work of all workloads, one step in each turn of the event loop. Size limits bound a step, but not
+ * the product of workloads, files and sizes. Owners take turns, and a long step is followed by an equal pause for
+ * requests and sockets.
  */
 export class StepQueue {
   readonly #queue = new ConcurrencyLimiter({ inFlightMax: 1 });

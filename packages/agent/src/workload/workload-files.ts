@@ -83,7 +83,10 @@ export interface SavedFile {
   readonly secrets?: readonly string[];
 }
 
-/** Copies the expiry of each of `values` that the file has. A renewal or a revocation changes the expiry of a version, but not the file. */
+/**
+ * Copies the expiry of each of `values` that the file has. A renewal or a revocation changes the expiry of a version,
+ * but not the file.
+ */
 export function copyExpiries(file: SavedFile, values: readonly FileVersion[]): SavedFile {
   const sources = (file.sources ?? []).map(({ version, expiresMs }) => ({
     version,
@@ -93,8 +96,8 @@ export function copyExpiries(file: SavedFile, values: readonly FileVersion[]): S
 }
 
 /**
- * Renders a workload's files. A file that cannot be rendered keeps its previous content, also across a restart or a change of its
- * source, and does not affect the others unless it is far too large.
+ * Renders a workload's files. A file that cannot be rendered keeps its previous content, also across a restart or a
+ * change of its source, and does not affect the others unless it is far too large.
  */
 export class FileRenderer {
   readonly #files: readonly WorkloadFile[];
@@ -115,7 +118,9 @@ export class FileRenderer {
     this.#saved = this.#listRendered();
   }
 
-  /** Renders the values that the sources have at the time of the call, one file in each step. Calls must not overlap. */
+  /**
+   * Renders the values that the sources have at the time of the call, one file in each step. Calls must not overlap.
+   */
   async render(
     getValue: (source: ValueSource) => SourceValue | undefined,
     runStep: RunStep,

@@ -85,7 +85,8 @@ export async function revokeCredentials(
 }
 
 /**
- * Revokes the leases and tokens of a workload that is not running, and deletes its state directory. It does nothing if there is none.
+ * Revokes the leases and tokens of a workload that is not running, and deletes its state directory.
+ * It does nothing if there is none.
  *
  * @param host - The host's session, if the workload has used it.
  * @throws {RequestError} If a revocation fails. The state is then kept for another attempt.

@@ -31,8 +31,9 @@ import { listCredentials, type RetiredCredential, revokeCredentials, type Worklo
 import { parseRetainedVersion } from '@lockstep/service/retained-version';
 
 /**
- * Fills a workload's directory and keeps it current. It continues with the certificates, tokens and leases in `stateDirectory`, and
- * delivers them also if the cluster is unreachable. Every failure is logged and retried. The timers do not keep the process alive.
+ * Fills a workload's directory and keeps it current. It continues with the certificates, tokens and leases in
+ * `stateDirectory`, and delivers them also if the cluster is unreachable. Every failure is logged and retried.
+ * The timers do not keep the process alive.
  *
  * @throws {TypeError} If the options contradict each other.
  * @example
@@ -51,7 +52,10 @@ export interface StartedWorkload extends Workload {
   readonly pin: (secrets: readonly PinnedSecret[]) => void;
   /** Reports whether the program has received the pinned values. */
   readonly getOutcome: () => DeliveryOutcome;
-  /** Returns the KV versions that the program has last received. For any other secret, it returns the version in the files. */
+  /**
+   * Returns the KV versions that the program has last received. For any other secret, it returns the version in the
+   * files.
+   */
   readonly listRetained: () => readonly string[];
   /** Returns the latest monotonic time at which the reload command was running, or `-Infinity`. */
   readonly getLastReloadMs: () => number;

@@ -20,11 +20,11 @@ export interface FileWriterOptions extends AuditFileOptions {
 }
 
 /**
- * Opens a device that appends lines to a file. If another program renames or deletes the file, the device continues in a
- * new one at the same path.
+ * Opens a device that appends lines to a file. If another program renames or deletes the file, the device continues in
+ * a new one at the same path.
  *
- * @throws {LockstepError} `invalid-input` if the path cannot be opened, is a symbolic link, or is neither a regular file
- * nor a character device.
+ * @throws {LockstepError} `invalid-input` if the path cannot be opened, is a symbolic link, or is neither a regular
+ *   file nor a character device.
  */
 export async function openFileWriter(path: string, options: FileWriterOptions = {}): Promise<AuditDeviceWriter> {
   const target = await openAuditFile(path, options);
@@ -39,8 +39,9 @@ export async function openFileWriter(path: string, options: FileWriterOptions = 
 /**
  * Appends to a file, batching the lines that arrive in one event loop iteration or during a write.
  *
- * logrotate does not wait for the writer before it compresses and deletes a file. The writer therefore retains each batch
- * until a later check finds the file in place, or only renamed. Otherwise, it writes the batch again to the new file.
+ * logrotate does not wait for the writer before it compresses and deletes a file. The writer therefore retains each
+ * batch until a later check finds the file in place, or only renamed.
+ * Otherwise, it writes the batch again to the new file.
  */
 class FileWriter implements AuditDeviceWriter {
   readonly kind = 'file';
@@ -163,7 +164,9 @@ class FileWriter implements AuditDeviceWriter {
     return done;
   }
 
-  /** Writes one batch, and queues the next behind the other operations, so that a busy writer does not postpone them. */
+  /**
+   * Writes one batch, and queues the next behind the other operations, so that a busy writer does not postpone them.
+   */
   async #flush(): Promise<void> {
     if (this.#waiting.length > 0) await this.#writeBatch();
     this.#isScheduled = this.#waiting.length > 0;
@@ -231,7 +234,8 @@ class FileWriter implements AuditDeviceWriter {
   /**
    * Handles a rotation by another program. Throws if the open file may lose lines and no new file can be written.
    *
-   * @param waitMs - Time for that program to create the new file. logrotate reports an error if the file already exists.
+   * @param waitMs - Time for that program to create the new file. logrotate reports an error if the file already
+   *   exists.
    */
   async #checkFile(waitMs = auditFileReplacementWaitMs): Promise<void> {
     if (!this.#target.isRegular) return;

@@ -23,8 +23,8 @@ export interface AuditFileOptions {
  * Opens a file for appending, and corrects its permissions.
  *
  * @param mayCreate - Whether to create a missing file, and to replace an empty one that this process may not write.
- * @throws {LockstepError} `invalid-input` if the path cannot be opened, is a symbolic link, or is neither a regular file
- * nor a character device.
+ * @throws {LockstepError} `invalid-input` if the path cannot be opened, is a symbolic link, or is neither a regular
+ *   file nor a character device.
  */
 export async function openAuditFile(path: string, options: AuditFileOptions, mayCreate = true): Promise<OpenAuditFile> {
   const file = await (mayCreate ? openOrCreate(path, options) : open(path, appendFlags)).catch((cause: unknown) => {

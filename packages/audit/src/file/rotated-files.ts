@@ -40,7 +40,10 @@ export async function listFilesNewestFirst(path: string): Promise<readonly strin
   return [path, ...(await listRotatedFiles(path)).toReversed().map(({ stamp: timestamp }) => `${path}.${timestamp}`)];
 }
 
-/** Returns an unused name for a rotated file, such as `audit.log.20260301T120000000Z`. It sorts last, even if the clock went back. */
+/**
+ * Returns an unused name for a rotated file, such as `audit.log.20260301T120000000Z`.
+ * It sorts last, even if the clock went back.
+ */
 export async function chooseRotatedFileName(path: string, wallMs: number): Promise<string> {
   const newest = (await listRotatedFiles(path)).at(-1);
   const afterMs = newest === undefined ? 0 : parseTimestamp(newest.stamp) + 1;

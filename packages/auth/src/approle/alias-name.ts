@@ -1,5 +1,5 @@
-// A login's alias is the role ID, or `ROLE/VALUE` if the role sets `alias_from_metadata`. The role's name keeps the issuer
-// of a secret ID from selecting an entity of another role.
+// A login's alias is the role ID, or `ROLE/VALUE` if the role sets `alias_from_metadata`.
+// The role's name keeps the issuer of a secret ID from selecting an entity of another role.
 import { LoginFailedError } from '@lockstep/contract/login-failure';
 import type { ReadableState } from '@lockstep/contract/state';
 import type { AppRole, MetadataPair } from './facts.generated.ts';

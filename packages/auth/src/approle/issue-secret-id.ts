@@ -100,7 +100,9 @@ function issueSecretId(
   };
 }
 
-/** A secret ID that shares its predecessor's link gets no stamp, because a block of its accessor would refuse nothing. */
+/**
+ * A secret ID that shares its predecessor's link gets no stamp, because a block of its accessor would refuse nothing.
+ */
 function generateAccessor(call: Call, { uid }: AppRole, alias: string): string {
   const accessor = generateRandomId(call.random, generatedIdBytes);
   const links = handOverLinks(call);

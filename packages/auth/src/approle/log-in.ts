@@ -107,7 +107,10 @@ function logIn(call: Call, fields: { readonly role_id: string; readonly secret_i
   };
 }
 
-/** A containment cannot destroy a secret ID that is imported later. A link with its age keeps it refused after the release. */
+/**
+ * A containment cannot destroy a secret ID that is imported later.
+ * A link with its age keeps it refused after the release.
+ */
 function listLoginLinks(call: Call, issued: IssuedSecretId, { alias }: LoginGrant): readonly Link[] {
   const links = getSecretIdLinks(call.mount, issued);
   if (alias === undefined || !issued.hash.startsWith(importedHashPrefix)) return links;

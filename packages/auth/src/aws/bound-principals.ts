@@ -10,9 +10,9 @@ import { accountRoleKey, clientConfigKey } from './keys.ts';
 import { fullArnCacheEntriesMax, fullArnCacheMs } from './limits.ts';
 
 /**
- * Reports whether a role admits the caller: by unique ID, by canonical ARN if the role resolves no IDs, or by a trailing
- * wildcard. As in Vault, a wildcard is matched against the full ARN from IAM, so it admits only accounts that the mount
- * can read.
+ * Reports whether a role admits the caller: by unique ID, by canonical ARN if the role resolves no IDs, or by a
+ * trailing wildcard. As in Vault, a wildcard is matched against the full ARN from IAM, so it admits only accounts that
+ * the mount can read.
  */
 export async function isCallerBound(call: Call, role: AwsRole, caller: CallerIdentity): Promise<boolean> {
   const account = formatAccountPrefix(caller);

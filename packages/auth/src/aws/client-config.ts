@@ -98,7 +98,9 @@ function writeClientConfig(call: Call, fields: ClientConfigRequest): Decision<Aw
   return { facts: [{ type: 'clientConfigWritten', ...config }], reply: fields.endpoint ? { warnings } : {} };
 }
 
-/** Without an endpoint, the region becomes part of a host name, and one such as `s3-us-west-2` would name an S3 bucket. */
+/**
+ * Without an endpoint, the region becomes part of a host name, and one such as `s3-us-west-2` would name an S3 bucket.
+ */
 function validateRegion({ stsRegion, stsEndpoint }: AwsClientConfig): void {
   if (stsRegion === '' || isRegion(stsRegion)) return;
   if (stsEndpoint === '')

@@ -6,8 +6,8 @@ import { getAttributeValues } from '@lockstep/x509/path/distinguished-name';
 /** Subject attributes and subject alternative names of a certificate. */
 export interface CertificateNames {
   /**
-   * Empty for an SVID of Lockstep, whose common name only repeats a DNS name. Several workloads can share that name, and another
-   * certificate can have it as its identity.
+   * Empty for an SVID of Lockstep, whose common name only repeats a DNS name.
+   * Several workloads can share that name, and another certificate can have it as its identity.
    */
   readonly commonName: string;
   readonly dns: readonly string[];

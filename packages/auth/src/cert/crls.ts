@@ -24,8 +24,8 @@ import { verifyCrl } from './verify-crl.ts';
 const route = createRouteFactory<CertFact>();
 
 /**
- * Parses a stored CRL into its issuer and set of serials. The result is cached until the CRL changes. An imported CRL has
- * no issuer name, and applies to every issuer, as in Vault.
+ * Parses a stored CRL into its issuer and set of serials. The result is cached until the CRL changes.
+ * An imported CRL has no issuer name, and applies to every issuer, as in Vault.
  */
 const indexCrl = memoizeParser((stored) => {
   const { der, importedSerials } = storedCrlCodec.decode(stored);

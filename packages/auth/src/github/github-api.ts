@@ -28,8 +28,8 @@ interface Connection {
 /**
  * Finds the owner of a token and their teams.
  *
- * @throws {LockstepError} `denied` if GitHub rejects the token or the user is not in the organization, and `unavailable` if
- * GitHub fails.
+ * @throws {LockstepError} `denied` if GitHub rejects the token or the user is not in the organization, and
+ *   `unavailable` if GitHub fails.
  */
 export async function fetchMember(
   call: Pick<Call, 'fetch' | 'noteLogin'>,

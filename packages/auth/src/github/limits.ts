@@ -6,7 +6,10 @@ export const githubTokenLengthMax = 2048;
 export const valueLengthMax = 8192;
 /** GitHub's largest page size. */
 export const itemsPerPage = 100;
-/** Maximum pages of a user's organizations or teams. Above this the login fails, since truncation would drop arbitrary teams. */
+/**
+ * Maximum pages of a user's organizations or teams. Above this the login fails, since truncation would drop arbitrary
+ * teams.
+ */
 export const pagesMax = 30;
 /** Maximum size of one response. Each team on a page repeats its organization, in about 3 KiB. */
 export const responseBytesMax: number = 1024 * 1024;

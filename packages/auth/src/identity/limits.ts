@@ -11,8 +11,8 @@ export const policiesPerEntityOrGroupMax = 64;
 /** Maximum number of groups that an entity or group can directly belong to. */
 export const groupsPerMemberMax = 1_024;
 /**
- * Maximum number of direct and inherited groups per entity. Each of the entity's requests reads them all, and a write depends on
- * up to three keys for each, which must fit in `keysPerDecisionMax` with the policies.
+ * Maximum number of direct and inherited groups per entity. Each of the entity's requests reads them all, and a write
+ * depends on up to three keys for each, which must fit in `keysPerDecisionMax` with the policies.
  */
 export const effectiveGroupsPerEntityMax = 2_048;
 /** Maximum memberships of an entity and its groups. Densely nested groups could otherwise have millions. */

@@ -51,7 +51,10 @@ export function readAlias(state: PointReader, id: string): Alias | undefined {
   return read(state, aliasStorageKey(id), decodeAlias);
 }
 
-/** Finds a mount's alias by name, ignoring case as OpenBao does. The name is looked up in `state`, the alias in `records`. */
+/**
+ * Finds a mount's alias by name, ignoring case as OpenBao does.
+ * The name is looked up in `state`, the alias in `records`.
+ */
 export function findAliasByName(
   state: PointReader,
   criteria: Parameters<typeof aliasLookupKeys>[0],
@@ -139,7 +142,8 @@ export function resolveIdentity(
 }
 
 /**
- * Returns the groups of one namespace that contain an entity or group of its ancestors, directly or through other groups.
+ * Returns the groups of one namespace that contain an entity or group of its ancestors, directly or through other
+ * groups.
  *
  * @param state - The identity store of the descendant namespace.
  * @param memberIds - The entity and its groups in the ancestor namespaces.

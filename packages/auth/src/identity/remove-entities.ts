@@ -4,7 +4,10 @@ import type { IdentityFact } from './facts.generated.ts';
 import { removedRelationsMax } from './limits.ts';
 import { readEntity, readStoredGroupIds } from './read-identity.ts';
 
-/** Returns the facts that remove those of the entities that exist. Throws `invalid-input` for `field` if they are too large. */
+/**
+ * Returns the facts that remove those of the entities that exist.
+ * Throws `invalid-input` for `field` if they are too large.
+ */
 export function buildEntityRemovals(
   state: Pick<ReadableState, 'get'>,
   field: string,

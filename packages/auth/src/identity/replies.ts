@@ -88,7 +88,9 @@ export async function summarizeGroup(call: Call, group: Group): Promise<JsonObje
 
 type MemberKind = 'entity' | 'group';
 
-/** Returns whether an ID is an entity or a group, of this namespace or an ancestor. Returns undefined if it is neither. */
+/**
+ * Returns whether an ID is an entity or a group, of this namespace or an ancestor. Returns undefined if it is neither.
+ */
 export function getMemberKind(call: Call, id: string): MemberKind | undefined {
   if (readEntity(call.state, id) !== undefined) return 'entity';
   return readGroup(call.state, id) === undefined ? call.cluster.findAncestorIdentity(id) : 'group';

@@ -1,7 +1,9 @@
 import type { TemplateAlias, TemplateIdentity } from '@lockstep/contract/identity-template';
 import { type Identity, toMetadataMap } from './read-identity.ts';
 
-/** Converts an identity for templates. The aliases are read only if a template uses them, which calls `onAliasesRead`. */
+/**
+ * Converts an identity for templates. The aliases are read only if a template uses them, which calls `onAliasesRead`.
+ */
 export function buildTemplateIdentity(
   { entity, readAliases, groups }: Identity,
   onAliasesRead: () => void = () => undefined,

@@ -61,7 +61,8 @@ async function handleCallback(call: Call, fields: CallbackValues): Promise<Decis
   const isDirect = flow.mode === 'direct';
   if (flow.mode === 'device' || (!isDirect && !flow.matchesClientNonce(fields.client_nonce)))
     throw createInvalidOAuthStateError();
-  // Do not send another provider's code to this one (RFC 9207, section 2.4). Vault's clients omit `iss`, so it is optional.
+  // Do not send another provider's code to this one (RFC 9207, section 2.4).
+  // Vault's clients omit `iss`, so it is optional.
   if (fields.iss !== '' && fields.iss !== (await discoverProvider(call, config)).issuer)
     throw loginFailedError("the response is from another provider than the mount's");
   if (fields.error !== '') throw loginFailedError(`the provider refused: ${sanitizeErrorCode(fields.error)}`);
@@ -76,8 +77,8 @@ async function handleCallback(call: Call, fields: CallbackValues): Promise<Decis
 }
 
 /**
- * Handles a POST to the callback. With `form_post`, a client-mode login is completed by a later GET that has the code and
- * the client nonce, as Vault's CLI sends it. The code is not stored: whoever started the login could collect it.
+ * Handles a POST to the callback. With `form_post`, a client-mode login is completed by a later GET that has the code
+ * and the client nonce, as Vault's CLI sends it. The code is not stored: whoever started the login could collect it.
  */
 async function handlePostedCallback(call: Call, fields: CallbackValues): Promise<Decision<JwtFact>> {
   const { config, flow } = requireOidcFlow(call, fields.state);

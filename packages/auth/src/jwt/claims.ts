@@ -42,7 +42,9 @@ export function requireBoundClaims(role: JwtRole, claims: JsonObject): void {
   }
 }
 
-/** Adds both values of a verified claim to an error. Operators and a service's owner see them, and the client does not. */
+/**
+ * Adds both values of a verified claim to an error. Operators and a service's owner see them, and the client does not.
+ */
 export function explainMismatch(
   { code, message }: LockstepError,
   { name, claimed, allowed }: { readonly name: string; readonly claimed: unknown; readonly allowed: unknown },

@@ -41,7 +41,10 @@ export const loginSuccessPage: Reply = renderPage(
 
 export const responseReceivedPage: Reply = renderPage('<p>Return to the application to complete the login.</p>');
 
-/** Renders a page that opens `url`. A redirect status would be subject to the `form-action` policy of the provider's page. */
+/**
+ * Renders a page that opens `url`. A redirect status would be subject to the `form-action` policy of the provider's
+ * page.
+ */
 export function renderRedirectPage(url: URL): Reply {
   const href = escapeHtml(url.href);
   return renderPage(

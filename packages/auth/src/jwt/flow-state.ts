@@ -45,7 +45,8 @@ export interface OidcFlow extends Omit<FlowParams, 'clientNonce'> {
 
 /**
  * Starts an OIDC flow. The flow is encoded in the HMAC-authenticated OAuth `state`, and its secrets are derived from
- * that state. Nothing is stored yet, so unauthenticated clients cannot exhaust storage and any node can complete the flow.
+ * that state. Nothing is stored yet, so unauthenticated clients cannot exhaust storage and any node can complete the
+ * flow.
  */
 export function beginOidcFlow(
   key: Uint8Array,

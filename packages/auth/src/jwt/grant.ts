@@ -26,7 +26,9 @@ export function buildLoginFromClaims(config: JwtConfig, role: JwtRole, claims: J
   };
 }
 
-/** GitHub Actions and GitLab give all jobs of a branch one `sub`, so the subject includes the user who started the job. */
+/**
+ * GitHub Actions and GitLab give all jobs of a branch one `sub`, so the subject includes the user who started the job.
+ */
 function findSubject({ iss, sub, actor_id, user_id, 'kubernetes.io': kubernetes }: JsonObject): string {
   const account = isObject(kubernetes) ? kubernetes['serviceaccount'] : undefined;
   // The Kubernetes auth method accepts the same token.

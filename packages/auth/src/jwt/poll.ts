@@ -38,7 +38,8 @@ async function pollOidcLogin(
   const found = jwtRoles.find(call.state, flow.roleName);
   if (found === undefined) throw createInvalidOAuthStateError();
   const login = jwtLoginCodec.decode(confirmedLoginCodec.decode(value).login);
-  // The provider has answered before this request. The earlier time keeps a containment in force that was released since.
+  // The provider has answered before this request. The earlier time keeps a containment in force that was released
+  // since.
   const provenance = [...login.links, createLink(deriveLoginPrincipal(call.mount, login.user), flow.startedMs)];
   return {
     facts: [{ type: 'confirmedLoginDeleted', id: flow.id }],

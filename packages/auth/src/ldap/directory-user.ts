@@ -100,7 +100,9 @@ function renderUserFilter({ userFilter, userAttribute, upnDomain }: LdapConfig, 
     : renderFilter(userFilter, { UserAttr: 'userPrincipalName', Username: `${name}@${upnDomain}` });
 }
 
-/** Finds the entry of a user who has bound as `name@upndomain`. Active Directory also accepts a sAMAccountName there. */
+/**
+ * Finds the entry of a user who has bound as `name@upndomain`. Active Directory also accepts a sAMAccountName there.
+ */
 async function findBoundUser(directory: LdapConnection, config: LdapConfig, name: string): Promise<Entry | undefined> {
   const byPrincipal = renderUserFilter({ ...config, userFilter: defaultUserFilter }, name);
   const byAccount = renderFilter('(sAMAccountName={{.Username}})', { Username: name });

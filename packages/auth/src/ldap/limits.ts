@@ -24,7 +24,10 @@ export const messageLimits = { bytes: 4_194_304, tags: 25_000 } as const;
 export const connectionLimits = { bytes: 16_777_216, tags: 400_000 } as const;
 /** Bytes from a server after which its connection yields to the event loop. */
 export const bytesBetweenYieldsMax = 16_384;
-/** Maximum size of a DN, a value or a paging cookie. V8 hashes a longer string by its length, which makes sets quadratic. */
+/**
+ * Maximum size of a DN, a value or a paging cookie. V8 hashes a longer string by its length, which makes sets
+ * quadratic.
+ */
 export const valueBytesMax = 16_000;
 /** Maximum total length of the values in a rendered filter. A template can repeat a DN that the server chooses. */
 export const filterValuesLengthMax = 16_384;

@@ -14,8 +14,8 @@ export interface TestLdapServer {
   /** Adds, changes or deletes entries, as LDIF. */
   readonly applyLdif: (ldif: string) => void;
   /**
-   * Starts a proxy that replaces names in requests, and returns its URL. It lets slapd resolve Active Directory's names,
-   * such as `<SID=…>`. A replacement is a DN that is no longer than the name.
+   * Starts a proxy that replaces names in requests, and returns its URL. It lets slapd resolve Active Directory's
+   * names, such as `<SID=…>`. A replacement is a DN that is no longer than the name.
    */
   readonly startProxy: (replacements: { readonly [name: string]: string }) => Promise<string>;
   readonly stop: () => Promise<void>;

@@ -65,7 +65,9 @@ export function findConfig(state: ReadableState): Config | undefined {
   return stored === undefined ? undefined : decodeConfig(stored);
 }
 
-/** Like {@link findConfig}, with the result of the latest fetch. A login that read it would conflict with every fetch. */
+/**
+ * Like {@link findConfig}, with the result of the latest fetch. A login that read it would conflict with every fetch.
+ */
 function findCheckedConfig(state: ReadableState): Config | undefined {
   const config = findConfig(state);
   return config?.source && { ...config, source: withLatestCheck(state, configStorageKey, config.source) };

@@ -126,8 +126,8 @@ const isAllowed = (role: Role, { workloadId }: SpiffeId): boolean =>
   role.workloadIdPatterns.some((pattern) => matchesPattern(pattern, workloadId));
 
 /**
- * Renews a token with the role's current settings, if the mount and the role still accept its SPIFFE ID. The key that vouched
- * for the SVID must still be in the bundle, or whoever stole that key could renew a token forever.
+ * Renews a token with the role's current settings, if the mount and the role still accept its SPIFFE ID.
+ * The key that vouched for the SVID must still be in the bundle, or whoever stole that key could renew a token forever.
  */
 export async function renewLogin(call: Call, { payload }: IssuedLeaseOrToken): Promise<Decision<SpiffeauthFact>> {
   const [name = '', uri = '', keyHash = ''] = Buffer.from(payload).toString().split('\n');

@@ -1,4 +1,5 @@
-// Patterns for the path of a SPIFFE ID. As in a policy's path, `+` matches one segment and a final `*` matches any rest.
+// Patterns for the path of a SPIFFE ID. As in a policy's path, `+` matches one segment and a final `*` matches any
+// rest.
 import { fieldError } from '@lockstep/contract/errors';
 import { chargeWorkBudget } from '@lockstep/contract/work-budget';
 import { patternLengthMax } from './limits.ts';

@@ -189,8 +189,8 @@ function inheritLinks(call: Call, { entity_alias: name }: CreateRequest, token: 
 }
 
 /**
- * Hands over the caller's links, and also keeps the time of each link to a login name. A retirement allows later links, and a handover can
- * fall between the retirement's time and its commit.
+ * Hands over the caller's links, and also keeps the time of each link to a login name.
+ * A retirement allows later links, and a handover can fall between the retirement's time and its commit.
  */
 function listOrphanLinks(call: Call): readonly Link[] {
   return handOverLinks(call).flatMap((link, at) => {

@@ -1,5 +1,5 @@
-// A stamp is the end of a token and of its accessor: the time of issue plus a MAC of the token's caller. It leads to the
-// recorded uses after the token's record is deleted. See "Ended credentials" in docs/design/containment.md.
+// A stamp is the end of a token and of its accessor: the time of issue plus a MAC of the token's caller. It leads to
+// the recorded uses after the token's record is deleted. See "Ended credentials" in docs/design/containment.md.
 import { createHmac, hash } from 'node:crypto';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { Secret } from '@lockstep/contract/secret';
@@ -17,7 +17,9 @@ const stampBytes = 9;
 const stampLength = 12;
 const stampDigits = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 const stampModulus = 62n ** BigInt(stampLength);
-/** The prime by which the time in seconds is multiplied. Another caller or a typo matches with a probability of 2^-38. */
+/**
+ * The prime by which the time in seconds is multiplied. Another caller or a typo matches with a probability of 2^-38.
+ */
 const stampStep = 2n ** 38n - 45n;
 const stampedTokenPattern = /^(hvs\.[\w-]{32})([\w-]{12})$/;
 
@@ -45,7 +47,10 @@ export function generateStampedToken(
   return { token, issued: { ...named, links } };
 }
 
-/** Returns the log time at which an accessor was issued, rounded down to a second, or undefined unless it is the caller's. */
+/**
+ * Returns the log time at which an accessor was issued, rounded down to a second, or undefined unless it is the
+ * caller's.
+ */
 export function readStampMs(salt: Uint8Array, accessor: string, callerId: string): number | undefined {
   if (accessor.length !== accessorLength) return undefined;
   let stamp = 0n;
@@ -65,7 +70,8 @@ export function generateAccessor(random: Random): string {
 
 /**
  * Returns the accessor of a generated token. Links name a token by its accessor, so a leaked token leads
- * to what derives from it even after its revocation. A custom token could be guessed from its hash, and gets a random one.
+ * to what derives from it even after its revocation. A custom token could be guessed from its hash, and gets a random
+ * one.
  */
 export function deriveAccessor(token: Secret): string {
   const [, text, encoded = ''] = stampedTokenPattern.exec(token.revealText()) ?? [];

@@ -8,7 +8,10 @@ export const saltBytes = 32;
 export const tokenLengthMax = 256;
 /** Maximum ancestors per token. Every request checks all of them. */
 export const tokenAncestorsMax = 16;
-/** Maximum policies per token. All of them are loaded to authorize each request. An LDAP or GitHub login can have one for each group. */
+/**
+ * Maximum policies per token. All of them are loaded to authorize each request.
+ * An LDAP or GitHub login can have one for each group.
+ */
 export const policiesPerTokenMax = 1_024;
 /** Maximum metadata entries per token. Token metadata is copied into every audit record. */
 export const metaKeysMax = 64;
@@ -23,8 +26,8 @@ export const tokenUsesMax: number = 2 ** 31 - 1;
 /** Maximum length of a batch token, which embeds its encrypted record, including policies and metadata. */
 export const batchTokenLengthMax: number = 8 * 1024;
 /**
- * How far in the future a batch token may be dated, which allows for the clocks of different leaders. A later date comes
- * from a wrong time or a rewind that this cluster does not know, because it was rebuilt from an older snapshot.
+ * How far in the future a batch token may be dated, which allows for the clocks of different leaders. A later date
+ * comes from a wrong time or a rewind that this cluster does not know, because it was rebuilt from an older snapshot.
  */
 export const batchTokenLeadMsMax: number = 5 * 60_000;
 /** Maximum length of a token role name. */

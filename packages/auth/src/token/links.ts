@@ -118,8 +118,8 @@ export function deriveSecretIdPrincipal(
 }
 
 /**
- * Replaces the last group of a UUID with a hash of its other groups and of a login's principal. The accessor of a secret ID
- * then leads to the recorded uses after its deletion.
+ * Replaces the last group of a UUID with a hash of its other groups and of a login's principal.
+ * The accessor of a secret ID then leads to the recorded uses after its deletion.
  */
 export function stampSecretIdAccessor(accessor: string, loginPrincipal: string): string {
   const start = accessor.slice(0, -12);

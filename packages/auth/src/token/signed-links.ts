@@ -1,4 +1,5 @@
-// Links in a credential that only its holder stores. The MAC lets any auth method trust them, whichever issuers it accepts.
+// Links in a credential that only its holder stores. The MAC lets any auth method trust them, whichever issuers it
+// accepts.
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { isObject } from '@lockstep/contract/fields';
 import { type ProvenanceBinding, provenanceClaim } from '@lockstep/contract/provenance';

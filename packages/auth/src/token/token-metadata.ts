@@ -32,7 +32,10 @@ export function getTokenRoleAndUser(
   return { role: loginRole, user: isKubernetes ? account.join('/') : name };
 }
 
-/** Returns the role or user from which a token has its policies, or an empty string. Uses its metadata if the login named none. */
+/**
+ * Returns the role or user from which a token has its policies, or an empty string.
+ * Uses its metadata if the login named none.
+ */
 export function getTokenRole(token: IssuedToken): string {
   if (token.loginMount === '') return token.role;
   if (token.loginRole !== '') return token.loginRole;

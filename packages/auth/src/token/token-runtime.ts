@@ -8,7 +8,9 @@ export interface TokenEngineRuntime {
   readonly sealToken: (record: Uint8Array) => Uint8Array;
   /** Decrypts a batch token's record. Returns undefined if this cluster did not encrypt it. */
   readonly openToken: (sealed: Uint8Array) => Uint8Array | undefined;
-  /** Returns `ClusterTime.offsetMs`. A batch token holds log times, so that setting the time back does not extend it. */
+  /**
+   * Returns `ClusterTime.offsetMs`. A batch token holds log times, so that setting the time back does not extend it.
+   */
   readonly timeOffsetMs: () => number;
   /** Returns the policies granted to an entity of a namespace directly or through its groups. */
   readonly identityPolicies: (namespace: NamespaceId, entityId: string) => readonly string[];

@@ -59,8 +59,8 @@ export async function logIn(
 }
 
 /**
- * Replaces the user's own password, and ends her other logins. The request is a login, so the lockout, MFA and blocks apply
- * to it.
+ * Replaces the user's own password, and ends her other logins.
+ * The request is a login, so the lockout, MFA and blocks apply to it.
  */
 export async function changePassword(
   call: Call,

@@ -19,8 +19,8 @@ export interface ImpactOptions {
 }
 
 /**
- * Shows on stderr which callers a change would deny. If there are any, it asks for confirmation, but only on a terminal:
- * scripts that were written for Vault expect no question.
+ * Shows on stderr which callers a change would deny. If there are any, it asks for confirmation, but only on a
+ * terminal: scripts that were written for Vault expect no question.
  *
  * @returns False after a dry run.
  * @throws {CliError} If the user declines.
@@ -46,7 +46,10 @@ export async function approveChange(session: CommandSession, change: Change, opt
   return true;
 }
 
-/** Like {@link approveChange}, for a write of any path. It sends no request for an ordinary write, and omits secret values. */
+/**
+ * Like {@link approveChange}, for a write of any path. It sends no request for an ordinary write, and omits secret
+ * values.
+ */
 export async function approveWrite(session: CommandSession, change: Change, options: ImpactOptions): Promise<boolean> {
   const isRequested = options.dryRun === true || options.since !== undefined;
   if (!isRequested && !isSettingsPath(normalizeApiPath(change.path))) return true;
@@ -65,7 +68,9 @@ function omitValues(value: Json | undefined): Json {
   return isJsonObject(value) ? Object.fromEntries(Object.keys(value).map((name) => [name, null])) : null;
 }
 
-/** Reports whether a write of a path may deny others. Asking the server would add a request to each login and issuance. */
+/**
+ * Reports whether a write of a path may deny others. Asking the server would add a request to each login and issuance.
+ */
 export function isSettingsPath(path: string): boolean {
   return settingsPath.test(path) || (objectPath.test(path) && !consumerPath.test(path));
 }

@@ -131,7 +131,10 @@ export function formatPrincipalReport(report: PrincipalReport): string {
   ].join('');
 }
 
-/** Returns the rules that a table shows. It omits those of `default`, which nearly everyone has, and which the server lists last. */
+/**
+ * Returns the rules that a table shows. It omits those of `default`, which nearly everyone has, and which the server
+ * lists last.
+ */
 export function selectShownRules({ principal, can }: PrincipalReport): PrincipalReport['can'] {
   const items = can.items.filter(({ policy }) => principal.kind === 'policy' || policy.name !== 'default');
   return { items, total: items.length < can.items.length ? items.length : can.total };

@@ -20,8 +20,8 @@ export type Change = Omit<ProposedChange, 'fields'> & { readonly fields?: JsonOb
 export type Impact =
   | { readonly kind: 'checked'; readonly report: ImpactReport }
   /**
-   * `unsupported` means that the server is Vault or OpenBao. `refused` means that this token or cluster cannot check any
-   * change. `failed` means that this check was too large, or that the server could not finish it.
+   * `unsupported` means that the server is Vault or OpenBao. `refused` means that this token or cluster cannot check
+   * any change. `failed` means that this check was too large, or that the server could not finish it.
    */
   | { readonly kind: 'failed' | 'refused' | 'unsupported'; readonly reason: string };
 

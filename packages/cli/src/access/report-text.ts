@@ -9,7 +9,10 @@ export type Columns<T> = { readonly [heading: string]: (item: T) => string };
 /** JSON output has the other gaps. */
 const printedGapsMax = 3;
 
-/** Formats a table below a blank line and a title, or nothing if the page is empty. `listDetails` adds lines below a row. */
+/**
+ * Formats a table below a blank line and a title, or nothing if the page is empty.
+ * `listDetails` adds lines below a row.
+ */
 export function formatSection<T>(
   title: string,
   { items, total }: Page<T>,

@@ -27,7 +27,8 @@ export interface LocalFiles {
 }
 
 /**
- * Reads the node configuration `config` or the cluster file `file`. Warns if the cluster file does not list this machine.
+ * Reads the node configuration `config` or the cluster file `file`.
+ * Warns if the cluster file does not list this machine.
  *
  * @param options.nameOption - The command's option for `nodeName`, for messages.
  */

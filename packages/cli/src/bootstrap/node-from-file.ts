@@ -67,7 +67,9 @@ export function listClusterFileNodes(file: string): readonly Pick<NodeEntry, 'na
   return readClusterSection(file).all;
 }
 
-/** Returns the settings that all nodes of a cluster file share, overridden by those of a node that runs on `hostname`. */
+/**
+ * Returns the settings that all nodes of a cluster file share, overridden by those of a node that runs on `hostname`.
+ */
 export function readSettingsForHost(file: string, hostname: string): JsonObject {
   const { all, common } = readClusterSection(file);
   return { ...common, ...all.find((entry) => runsOnHost(entry, hostname))?.own };
@@ -120,8 +122,8 @@ function parseNodes(
 }
 
 /**
- * Lists the nodes of all regions. The primary region's come first, because the first node bootstraps the cluster. Every node gets
- * the seals of all regions, because a rekey needs them all.
+ * Lists the nodes of all regions. The primary region's come first, because the first node bootstraps the cluster.
+ * Every node gets the seals of all regions, because a rekey needs them all.
  */
 function parseRegions(
   regions: Json,
@@ -182,7 +184,9 @@ function mergeListeners(common: JsonObject, own: JsonObject): JsonObject {
   );
 }
 
-/** Returns the listeners of a node that is given by its host. Each advertises that host, with the port of its address. */
+/**
+ * Returns the listeners of a node that is given by its host. Each advertises that host, with the port of its address.
+ */
 function defaultListeners(host: string, inherited: JsonObject): JsonObject {
   return Object.fromEntries(
     Object.entries(ports).map(([listener, defaultPort]) => {

@@ -21,7 +21,10 @@ interface ValidateOptions extends ClusterFileOptions {
   readonly node?: string;
 }
 
-/** Builds `lockstep config validate`. It loads the server's code only when it runs, so that other commands start quickly. */
+/**
+ * Builds `lockstep config validate`. It loads the server's code only when it runs, so that other commands start
+ * quickly.
+ */
 export function buildValidateCommand(terminal: Terminal): Command {
   return command('validate', 'check cluster files or a node configuration, without a running node', [
     'lockstep config validate -f cluster.yaml -f teams/',

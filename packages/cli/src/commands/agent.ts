@@ -136,7 +136,8 @@ async function runAgent(terminal: Terminal, options: AgentOptions): Promise<void
   const config = readAgentConfig(options.config);
   const environment = buildEnvironment(terminal, options, config);
   const starting = import('@lockstep/agent/daemon/agent').then(({ startAgent }) => startAgent(config, environment));
-  // The signals are handled from now on, because their default action would end the process. The await below reports a failed start.
+  // The signals are handled from now on, because their default action would end the process.
+  // The await below reports a failed start.
   const reload = (): void =>
     void starting.then((agent) => agent.reload(() => readAgentConfig(options.config))).catch(() => undefined);
   const stop = (): void => void starting.then((agent) => agent.stop()).catch(() => undefined);

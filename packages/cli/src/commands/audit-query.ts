@@ -158,7 +158,9 @@ function describePeriod(logStartTime: string, { since, until }: QueryOptions, en
   return `from ${format(startMs)}${isWhole ? ' (the start of the log)' : ''} ${to}`;
 }
 
-/** Returns the most recent matching requests, oldest first, and a warning for each node or period that was not searched. */
+/**
+ * Returns the most recent matching requests, oldest first, and a warning for each node or period that was not searched.
+ */
 async function searchCluster(
   api: ApiClient,
   options: QueryOptions,
@@ -214,8 +216,8 @@ async function searchCluster(
 }
 
 /**
- * Reports whether the token belongs to the root namespace. A search from there also has accessors and covers deleted and
- * locked namespaces.
+ * Reports whether the token belongs to the root namespace. A search from there also has accessors and covers deleted
+ * and locked namespaces.
  */
 async function mayUseRootNamespace(api: ApiClient): Promise<boolean> {
   if (api.namespace === '') return true;

@@ -55,7 +55,8 @@ async function requestToken(options: LocalNodeOptions, terminal: Terminal): Prom
 
 /**
  * Reads the configuration of the node on this machine, and returns a client for it that has no token. The client does
- * not verify the certificate, which may be expired or not list the local address, so it must exchange no plaintext secret.
+ * not verify the certificate, which may be expired or not list the local address, so it must exchange no plaintext
+ * secret.
  */
 export async function connectToLocalNode(
   options: LocalNodeOptions,

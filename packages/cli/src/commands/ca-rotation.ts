@@ -95,7 +95,10 @@ async function printRotation(
   terminal.print(formatTable(listStatusRows(response)));
 }
 
-/** Returns the fields that have a value, and a row for each late reporter, issuer that awaits its removal, and failing federation. */
+/**
+ * Returns the fields that have a value, and a row for each late reporter, issuer that awaits its removal, and failing
+ * federation.
+ */
 function listStatusRows({ data = {} }: NodeResponse): readonly TableRow[] {
   const { retiring, tainted, late_reporters: late, failing_federations: failing, ...fields } = data;
   const listIssuers = (name: string, issuers: typeof retiring, verb: string): readonly TableRow[] =>

@@ -88,7 +88,9 @@ async function recover(options: RecoverCommandOptions, isConfirmed: boolean): Pr
   }
 }
 
-/** Converts the failure of a command that opens a data directory. A format mismatch has the same exit code as in a node. */
+/**
+ * Converts the failure of a command that opens a data directory. A format mismatch has the same exit code as in a node.
+ */
 export async function createDataDirectoryError(error: unknown): Promise<CliError> {
   const { describeStartFailure, isVersionMismatch } = await import('@lockstep/server/node/start-failure');
   const { exitCode, message } = describeStartFailure(error);

@@ -45,7 +45,10 @@ interface ApplyOptions extends FileOptions {
 const keptAccessWarning =
   'Warning: undeclared resources that can grant policies were kept. Declare them, or delete them.\n';
 
-/** A file can have more resources in a mount than a quota allows requests. Half a minute outlasts most quotas' intervals. */
+/**
+ * A file can have more resources in a mount than a quota allows requests.
+ * Half a minute outlasts most quotas' intervals.
+ */
 const rateLimitRetriesMax = 30;
 
 /** Builds the cluster file commands: `plan`, `apply`, `drift`, `export` and `schema`. */

@@ -126,7 +126,10 @@ function patch(connect: SessionFactory): Command {
     });
 }
 
-/** Most policies grant `read` and `update`, but not `patch`. Like Vault's CLI, this function then merges the fields itself. */
+/**
+ * Most policies grant `read` and `update`, but not `patch`. Like Vault's CLI, this function then merges the fields
+ * itself.
+ */
 async function patchSecret(
   { api }: CommandSession,
   path: string,

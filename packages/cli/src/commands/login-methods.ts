@@ -118,7 +118,9 @@ export async function promptSecret({ session }: Pick<LoginInput, 'session'>, lab
   return typed.replace(/\r?\n$/, '');
 }
 
-/** Logs in with the given AWS credentials, or else those that the AWS SDK finds. The fields are those of Vault's CLI. */
+/**
+ * Logs in with the given AWS credentials, or else those that the AWS SDK finds. The fields are those of Vault's CLI.
+ */
 async function loginWithAws(input: LoginInput): Promise<NodeResponse> {
   const { STSClient } = await import('@aws-sdk/client-sts').catch(() => {
     throw createLocalError('cannot load @aws-sdk/client-sts', 'Install Lockstep with its optional packages.');

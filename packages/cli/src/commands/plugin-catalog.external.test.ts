@@ -1,5 +1,5 @@
-// An operator's work with unmodified plugins: the catalog, logins, the cluster file and doctor. Each test continues from the
-// previous one.
+// An operator's work with unmodified plugins: the catalog, logins, the cluster file and doctor.
+// Each test continues from the previous one.
 import { execFile } from 'node:child_process';
 import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -16,7 +16,9 @@ interface SwitchOptions {
   readonly wait: string;
 }
 
-/** Builds `lockstep region switch`. The cluster carries out the switch; the command starts it and reports its progress. */
+/**
+ * Builds `lockstep region switch`. The cluster carries out the switch; the command starts it and reports its progress.
+ */
 export function buildSwitchCommand(connect: SessionFactory): Command {
   return command('switch', 'make a region the primary, without losing a write', [
     'lockstep region switch west --dry-run',

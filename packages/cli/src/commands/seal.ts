@@ -71,7 +71,10 @@ function findObstacle({ status: code, data = {} }: NodeResponse): string | undef
     : undefined;
 }
 
-/** Asks the first node, even if it is sealed. If that node cannot be reached, asks another, and returns a session for it. */
+/**
+ * Asks the first node, even if it is sealed. If that node cannot be reached, asks another, and returns a session for
+ * it.
+ */
 async function readSealStatus(first: CommandSession): Promise<{ session: CommandSession; data: JsonObject }> {
   const read = async (address: string) => {
     const session = { ...first, api: first.api.atMember(address) };
@@ -112,7 +115,10 @@ interface HealthSummary {
   readonly unhealthy_members?: readonly string[];
 }
 
-/** Reads the condition of the node's disk and state and, if the token may list the members, the cluster's failure tolerance. */
+/**
+ * Reads the condition of the node's disk and state and, if the token may list the members, the cluster's failure
+ * tolerance.
+ */
 async function fetchHealth({ api }: CommandSession, leader: JsonObject): Promise<HealthSummary> {
   const root = api.inNamespace('/');
   const read = async (path: string, query?: JsonObject): Promise<JsonObject> => {

@@ -1,5 +1,5 @@
-// Three real nodes under random clock steps, restarts, changes of leader, accepted steps, rewinds and restores. The seed
-// chooses the steps; their timing is real. No CA reaches its true expiry during a run.
+// Three real nodes under random clock steps, restarts, changes of leader, accepted steps, rewinds and restores.
+// The seed chooses the steps; their timing is real. No CA reaches its true expiry during a run.
 import { expect, test } from 'vitest';
 import type { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import {
@@ -81,7 +81,10 @@ async function takeRandomSteps(cluster: TestCluster, random: () => number): Prom
   return tokens;
 }
 
-/** Returns true if the cluster issues a certificate. If a delayed step prevents that, accepts the step, even a wrong one. */
+/**
+ * Returns true if the cluster issues a certificate. If a delayed step prevents that, accepts the step, even a wrong
+ * one.
+ */
 async function issueOrAcceptStep(cluster: TestCluster): Promise<boolean> {
   const { code, err } = await tryRun(cluster, 'write pki/issue/web common_name=web');
   if (err.includes('lockstep time accept')) await tryRun(cluster, `time accept -config=${cluster.first.configFile}`);

@@ -1,4 +1,5 @@
-// What scripts for Vault's CLI rely on. The results are those of bao 2.7.2, except as docs/reference/compatibility.md says.
+// What scripts for Vault's CLI rely on. The results are those of bao 2.7.2, except as docs/reference/compatibility.md
+// says.
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
 import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';

@@ -1,6 +1,6 @@
-// The completion scripts. Each passes the words up to the cursor to `lockstep __complete`, which prints one candidate on
-// each line, optionally followed by a tab and a description. The line `:files` asks the shell for file names instead.
-// In this file, `%{` stands for the shells' `$` and `{`, which a template literal would interpolate.
+// The completion scripts. Each passes the words up to the cursor to `lockstep __complete`, which prints one candidate
+// on each line, optionally followed by a tab and a description. The line `:files` asks the shell for file names
+// instead. In this file, `%{` stands for the shells' `$` and `{`, which a template literal would interpolate.
 
 const bash = String.raw`# bash completion for lockstep
 _lockstep() {

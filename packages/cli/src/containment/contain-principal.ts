@@ -85,7 +85,9 @@ async function followContainment(
   }
 }
 
-/** Prints the progress, and outlasts a change of leader. Gives up if there is no progress within the client's timeout. */
+/**
+ * Prints the progress, and outlasts a change of leader. Gives up if there is no progress within the client's timeout.
+ */
 async function waitForRevocations({ api, terminal, settings }: CommandSession, id: string): Promise<void> {
   let printed = '';
   let progress = '';

@@ -74,8 +74,8 @@ export interface SupportBundle {
 }
 
 /**
- * Collects the support bundle through `api`. A node that the cluster cannot report on is asked directly. Failed requests
- * are recorded instead of thrown, so a sealed or partitioned node still yields a partial bundle.
+ * Collects the support bundle through `api`. A node that the cluster cannot report on is asked directly.
+ * Failed requests are recorded instead of thrown, so a sealed or partitioned node still yields a partial bundle.
  *
  * A member receives a token only if it has proven the cluster's keys, or if the operator has named its address.
  *

@@ -18,7 +18,9 @@ export function createRecursiveOption(): Option {
   return new Option('-R, --recursive', 'also read the subdirectories of each directory');
 }
 
-/** Replaces each directory by its cluster files, in the order of their names. Lists a file once, however it is reached. */
+/**
+ * Replaces each directory by its cluster files, in the order of their names. Lists a file once, however it is reached.
+ */
 export function listClusterFiles({ file: paths = [], recursive = false }: ClusterFileOptions): readonly string[] {
   const files = new Map<string, string>();
   for (const path of paths) {

@@ -13,7 +13,9 @@ export interface GrantContext {
   readonly isNewNamespace: boolean;
 }
 
-/** Returns an obstacle for each external key among the changed `fields` that the resource's mount will not be granted. */
+/**
+ * Returns an obstacle for each external key among the changed `fields` that the resource's mount will not be granted.
+ */
 export async function listMissingGrants(
   context: GrantContext,
   resource: DeclaredResource,

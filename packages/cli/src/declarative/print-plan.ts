@@ -16,7 +16,9 @@ const reenableWarning =
 /** Each further new service gets a single line. */
 const detailedServicesMax = 10;
 
-/** Prints the changes, the kept resources, the deletions, the impact and the totals. Sensitive fields have no values. */
+/**
+ * Prints the changes, the kept resources, the deletions, the impact and the totals. Sensitive fields have no values.
+ */
 export function printPlan({ terminal, format }: CommandSession, plan: ReviewedPlan, isVerbose: boolean): void {
   const { steps, kept, warnings, impact } = plan;
   const rows = steps.map((step, index) => toRow(plan, step, index));

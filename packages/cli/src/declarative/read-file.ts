@@ -69,8 +69,8 @@ export function readClusterFile(
 }
 
 /**
- * Like {@link readClusterFile}, but tolerates a missing password of an account, which only its creation needs. Check the
- * plan with `requirePasswords`.
+ * Like {@link readClusterFile}, but tolerates a missing password of an account, which only its creation needs.
+ * Check the plan with `requirePasswords`.
  */
 export function readClusterFileForApply(
   files: readonly string[],
@@ -232,8 +232,8 @@ function sortByDependency(
   const identities = (bySection.identity ?? []).toSorted((a, b) => a.path.localeCompare(b.path));
   const paths = new Set(objects.map(({ path }) => path));
   const isConfiguration = ({ path }: DeclaredResource): boolean => path.includes('/config/');
-  // A mount's `config` may need a parent's delegation, and its roles may need the `config`. That of an object, such as a
-  // transit key, follows the object.
+  // A mount's `config` may need a parent's delegation, and its roles may need the `config`.
+  // That of an object, such as a transit key, follows the object.
   const rank = ({ path }: DeclaredResource): number =>
     path.includes('/delegations/')
       ? 0
@@ -242,7 +242,8 @@ function sortByDependency(
         : 2;
   // Rotation is enabled last, because it needs the CAs and delegations, and checks the roles and URLs.
   const rotations = objects.filter(({ path }) => path.endsWith('/config/rotation'));
-  // A mount with a parent, such as a trust domain, follows them, because the parent may obtain its first CA from its rotation.
+  // A mount with a parent, such as a trust domain, follows them, because the parent may obtain its first CA from its
+  // rotation.
   const children = objects.flatMap(({ path, data }) =>
     path.endsWith('/config') && getParentMount(data) !== undefined ? [path.slice(0, -'config'.length)] : [],
   );

@@ -78,7 +78,9 @@ async function listStepsInPluginMounts(api: ApiClient, steps: readonly PlanStep[
   return found;
 }
 
-/** Reports whether a plugin's field certainly holds no secret: it is a boolean, a TTL or a token setting of Vault's SDK. */
+/**
+ * Reports whether a plugin's field certainly holds no secret: it is a boolean, a TTL or a token setting of Vault's SDK.
+ */
 export function isPlainPluginField(name: string, value: Json | undefined): boolean {
   return (
     typeof value === 'boolean' ||

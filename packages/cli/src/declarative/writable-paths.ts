@@ -61,7 +61,9 @@ export interface RouteSchema {
   readonly acceptsOtherFields: boolean;
   /** Regular expressions for the names of the other fields that hold secrets. */
   readonly secretNames: readonly string[];
-  /** False if a write would replace the resource instead of editing it. A TOTP key, for example, would get a new secret. */
+  /**
+   * False if a write would replace the resource instead of editing it. A TOTP key, for example, would get a new secret.
+   */
   readonly isEditable: boolean;
   readonly canResetFields: boolean;
 }
@@ -102,7 +104,9 @@ function isEditable(document: JsonObject, template: string): boolean {
   return getNestedObject(document, 'paths', template, 'post', 'x-lockstep-form')['update'] !== 'none';
 }
 
-/** Returns whether a path template names a role or configuration, as opposed to a secret, an issuer or a node setting. */
+/**
+ * Returns whether a path template names a role or configuration, as opposed to a secret, an issuer or a node setting.
+ */
 export function isConfigurationPath(template: string): boolean {
   if (template === 'sys/events/webhooks/{name}') return true;
   if (excludedPaths.some((pattern) => pattern.test(template))) return false;

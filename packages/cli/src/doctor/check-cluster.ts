@@ -20,11 +20,12 @@ import { checkServices } from './services.ts';
 import { checkTimeWithoutToken } from './time.ts';
 
 /**
- * Runs the cluster checks through the node or load balancer that `api` selects. Starts with `sys/health`, which works even
- * without a token or a quorum.
+ * Runs the cluster checks through the node or load balancer that `api` selects.
+ * Starts with `sys/health`, which works even without a token or a quorum.
  *
  * @param addresses - The nodes to probe directly if the cluster cannot report on them.
- * @param readLocalTime - Compares the cluster time with the clocks through this machine's node, if the token is refused.
+ * @param readLocalTime - Compares the cluster time with the clocks through this machine's node, if the token is
+ *   refused.
  * @param isManaged - True if `lockstep up` runs the nodes.
  */
 export async function checkCluster(

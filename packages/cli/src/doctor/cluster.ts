@@ -21,7 +21,10 @@ export interface ClusterState {
   readonly sealStatus: JsonObject;
 }
 
-/** @param isManaged - True for a cluster of `lockstep up`, whose user backs up the seal key instead of holding recovery keys. */
+/**
+ * @param isManaged - True for a cluster of `lockstep up`, whose user backs up the seal key instead of holding recovery
+ *   keys.
+ */
 export function diagnoseCluster(state: ClusterState, isManaged = false): readonly HealthFinding[] {
   return [
     quorumFinding(state.members, isManaged),

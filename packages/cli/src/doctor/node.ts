@@ -162,8 +162,8 @@ function diagnoseFailedProbe({ name, address, failure, certificateEnds }: NodePr
 }
 
 /**
- * Fetches a node's health, clock skew and certificate expiry. Does not throw if the node is unreachable. Without an address,
- * it probes the node that `api` selects.
+ * Fetches a node's health, clock skew and certificate expiry. Does not throw if the node is unreachable.
+ * Without an address, it probes the node that `api` selects.
  */
 export async function probeNode(
   api: ApiClient,

@@ -7,8 +7,8 @@ import { formatValue } from '../output.ts';
 import { readAndDiagnose } from './read-and-diagnose.ts';
 
 /**
- * Checks the CA of each PKI and SPIFFE mount that the token can see in the root namespace, and reports the mounts of all
- * namespaces that need an operator.
+ * Checks the CA of each PKI and SPIFFE mount that the token can see in the root namespace, and reports the mounts of
+ * all namespaces that need an operator.
  */
 export async function checkAuthorities(api: ApiClient, now: Date): Promise<readonly HealthFinding[]> {
   const { data = {} } = await api.call('read', 'sys/internal/ui/mounts');

@@ -9,8 +9,8 @@ import { fetchHealth } from './node.ts';
 const probeTimeoutMs = 3_000;
 
 /**
- * Looks for a second leader among the nodes that a promotion excluded, and among the unreachable members. This machine sends the
- * probes, because two leaders exist only while their regions cannot reach each other.
+ * Looks for a second leader among the nodes that a promotion excluded, and among the unreachable members.
+ * This machine sends the probes, because two leaders exist only while their regions cannot reach each other.
  *
  * @param status - The response of `sys/regions`.
  */

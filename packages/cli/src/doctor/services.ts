@@ -17,8 +17,8 @@ import { listHosts, listServices } from '../services/requests.ts';
 const reportedServicesMax = 10;
 
 /**
- * Reports the worst of the services that the token can see, in all namespaces. For the root namespace, also reports silent
- * hosts, and owners without a record.
+ * Reports the worst of the services that the token can see, in all namespaces.
+ * For the root namespace, also reports silent hosts, and owners without a record.
  */
 export async function checkServices(api: ApiClient): Promise<readonly HealthFinding[]> {
   try {

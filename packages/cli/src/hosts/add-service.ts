@@ -106,7 +106,9 @@ function prepareUser(name: string): void {
     );
 }
 
-/** A team chooses its service's name and variables, so it could otherwise run code as a user such as `gitlab-runner`. */
+/**
+ * A team chooses its service's name and variables, so it could otherwise run code as a user such as `gitlab-runner`.
+ */
 function requireDedicatedUser(name: string): void {
   const canLogIn = !/\/(nologin|false)$/.test(runProgram(['getent', 'passwd', name]));
   if (canLogIn || runProgram(['id', '-G', name]).includes(' '))

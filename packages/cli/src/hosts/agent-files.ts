@@ -1,4 +1,5 @@
-// The files that `agent enroll` and `agent add-service` write: the configuration, and next to it the secret ID and the CA.
+// The files that `agent enroll` and `agent add-service` write: the configuration, and next to it the secret ID and the
+// CA.
 import { chmodSync, existsSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, parse, resolve } from 'node:path';
 import { parseAgentConfig, readServiceNames } from '@lockstep/agent/config/agent-config';
@@ -142,7 +143,9 @@ function stageFiles(files: readonly PlannedFile[], commit: (temporary: string, p
   }
 }
 
-/** Another user who controls the path could redirect root's writes, or add a command that the agent would run as root. */
+/**
+ * Another user who controls the path could redirect root's writes, or add a command that the agent would run as root.
+ */
 function prepareDirectoryAsRoot(file: string): void {
   try {
     createTrustedDirectory(dirname(file), 0o755);

@@ -29,7 +29,10 @@ export async function requestInvitation<Response extends MemberList>(
   return { response, cluster: { regions, namespace: api.namespace.slice(0, -1), trust } };
 }
 
-/** Uses the members' addresses, unless this client reaches the cluster through a load balancer. Its own region comes first. */
+/**
+ * Uses the members' addresses, unless this client reaches the cluster through a load balancer.
+ * Its own region comes first.
+ */
 function selectRegions({ members }: MemberList, own: Address): InvitingCluster['regions'] {
   const usable = members.filter(({ address }) => address.startsWith(own.isPlain ? 'http://' : 'https://'));
   const isLoopback = /^(localhost|127(\.\d+){3}|::1)$/.test(own.host);

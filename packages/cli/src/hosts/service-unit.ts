@@ -14,7 +14,10 @@ export interface ServiceUnit {
 /** The first line of each unit that `agent add-service` may replace. */
 export const unitHeader = '# Written by lockstep agent add-service. Make changes with systemctl edit.\n';
 
-/** Returns the user's home below `/var/lib`. systemd changes its owner, so a team's choice of name must not select another program's. */
+/**
+ * Returns the user's home below `/var/lib`. systemd changes its owner, so a team's choice of name must not select
+ * another program's.
+ */
 export const getStateDirectory = (name: string): string => `lockstep-services/${name}`;
 
 /**

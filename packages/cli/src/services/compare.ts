@@ -1,4 +1,5 @@
-// Finds what one environment lacks of another. The check and subkeys routes supply the names of fields, so no value is read.
+// Finds what one environment lacks of another. The check and subkeys routes supply the names of fields, so no value is
+// read.
 import { getObjectField, isJsonObject, type JsonObject } from '@lockstep/contract/json';
 import type { Service, ServiceCheckStep, ServiceFile } from '@lockstep/reports/service-reports';
 import { formatCount, formatLines, formatSection } from '../access/report-text.ts';

@@ -8,7 +8,8 @@ const probeTimeoutMs = 5_000;
 
 /**
  * Sends a request that only the leader serves. If the leader's own address is unreachable, repeats the request at
- * `api.address`, which may be a load balancer, for as long as followers redirect it. A redirected request has no effect.
+ * `api.address`, which may be a load balancer, for as long as followers redirect it.
+ * A redirected request has no effect.
  */
 export async function sendToLeader(
   api: ApiClient,
@@ -34,8 +35,8 @@ export async function sendToLeader(
 }
 
 /**
- * Returns whether the leader's own address works. That address is better even if a load balancer has selected the leader, because
- * a node fails its health checks during a restore, and the load balancer then closes its connections.
+ * Returns whether the leader's own address works. That address is better even if a load balancer has selected the
+ * leader, because a node fails its health checks during a restore, and the load balancer then closes its connections.
  */
 async function canBypass(api: ApiClient, leader: string): Promise<boolean> {
   const readClusterId = async (node: ApiClient): Promise<unknown> =>

@@ -136,7 +136,9 @@ function addUser(folder: ConfigFolder, name: string): void {
   folder.add(buildUserFiles(name));
 }
 
-/** Refuses the wrong folder, from which `--prune` would delete the cluster's other policies. Returns the declared paths. */
+/**
+ * Refuses the wrong folder, from which `--prune` would delete the cluster's other policies. Returns the declared paths.
+ */
 function requireMount(folder: ConfigFolder, path: string): ReadonlySet<string> {
   const declared = folder.listDeclaredPaths();
   if (declared.has(path)) return declared;

@@ -15,7 +15,8 @@ const manualEditHint = 'Remove the name there, and try again.';
  * Deletes the file that `config add-user` wrote, and removes the name from the members of every group in the folder.
  *
  * @param report - Receives a line for each changed file.
- * @throws {CliError} If the user has no file of their own, or a membership needs a manual edit. It can then be repeated.
+ * @throws {CliError} If the user has no file of their own, or a membership needs a manual edit.
+ *   It can then be repeated.
  */
 export function removeUser(folder: string, name: string, report: (line: string) => void): void {
   const files = listClusterFiles({ file: [folder] });

@@ -28,7 +28,9 @@ const createSecret = (name: string, content: string | Buffer): NewFile => ({
   content,
 });
 
-/** Returns `cluster.yaml` and its secrets. It names no external system, so it can also start the target of a restore. */
+/**
+ * Returns `cluster.yaml` and its secrets. It names no external system, so it can also start the target of a restore.
+ */
 export function buildClusterFiles({ nodes, loadBalancer, seal }: ClusterAnswers): readonly NewFile[] {
   const metricsToken = randomBytes(32).toString('hex');
   const settings = [
@@ -63,7 +65,10 @@ identity:
   ];
 }
 
-/** Returns `mounts.yaml` with what services need, except for the API paths in `declared`. Returns no file if none is left. */
+/**
+ * Returns `mounts.yaml` with what services need, except for the API paths in `declared`.
+ * Returns no file if none is left.
+ */
 export function buildMountFiles(trustDomain: string, declared: ReadonlySet<string>): readonly NewFile[] {
   const sections = {
     mounts: { secret: { type: 'kv-v2' }, spiffe: { type: 'spiffe' } },

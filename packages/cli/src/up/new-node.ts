@@ -42,7 +42,9 @@ path "secret/undelete/*" { capabilities = ["update"] }
   admin: 'path "*" { capabilities = ["create", "read", "update", "patch", "delete", "list", "scan", "sudo"] }',
 };
 
-/** Writes the seal key and the configuration of a new node, and its identity or join token. It keeps an existing node. */
+/**
+ * Writes the seal key and the configuration of a new node, and its identity or join token. It keeps an existing node.
+ */
 export async function createNode(
   terminal: Terminal,
   folder: NodeFolder,
@@ -120,7 +122,9 @@ function requireSameOrigin(folder: NodeFolder, options: OriginOptions): void {
   throw createLocalError(`${folder.path} already has a node`, `${hint} For a new node, choose another --dir.`);
 }
 
-/** An empty node in the place of a lost one would look like a success, and its snapshots would displace the old ones. */
+/**
+ * An empty node in the place of a lost one would look like a success, and its snapshots would displace the old ones.
+ */
 function requireNoEarlierNode(folder: NodeFolder, { parsed }: PlannedConfig, options: OriginOptions): void {
   if (existsSync(folder.data) && readdirSync(folder.data).some((name) => name !== 'identity'))
     throw createLocalError(`${folder.identity} is missing`, 'Put it back, or use --restore with another --dir.');

@@ -69,7 +69,9 @@ function copyCa({ terminal, folder }: NodeSession, name: string): string {
   return file;
 }
 
-/** A new member must have proven the keys, because a join token alone must not get its holder the administrator's token. */
+/**
+ * A new member must have proven the keys, because a join token alone must not get its holder the administrator's token.
+ */
 export function listAddresses({ terminal, folder, config, node }: NodeSession): string {
   const isListed = (url: string) => findNodeContext(terminal, folder)?.address.split(',').includes(url);
   return [config.advertised.api, ...node.peerUrls.filter((url) => node.hasProvenKeys(url) || isListed(url))].join(',');

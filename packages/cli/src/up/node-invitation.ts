@@ -1,5 +1,6 @@
-// A new node needs a join token and the seal key. The invitation has the key under a one-time pad, and the cluster keeps the
-// pad in a wrapping token. So the cluster's state does not reveal the key, and neither does a used or expired invitation.
+// A new node needs a join token and the seal key. The invitation has the key under a one-time pad, and the cluster
+// keeps the pad in a wrapping token. So the cluster's state does not reveal the key, and neither does a used or expired
+// invitation.
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { isObject } from '@lockstep/contract/fields';

@@ -32,7 +32,10 @@ export function pauseUnit(folder: NodeFolder): () => void {
   };
 }
 
-/** Installs and starts a user unit that runs this program's `up`. It has the settings of deploy/systemd that need no privilege. */
+/**
+ * Installs and starts a user unit that runs this program's `up`.
+ * It has the settings of deploy/systemd that need no privilege.
+ */
 export function installUnit(terminal: Terminal, folder: NodeFolder): void {
   const program = [process.execPath, ...process.execArgv, ...process.argv.slice(1, 2)];
   const unit = `# Written by lockstep up --systemd. Make changes with systemctl --user edit.

@@ -13,7 +13,9 @@ import { splitAddresses } from '../token-source.ts';
 import { getConfigFolder, writePrivateFile } from '../user-files.ts';
 import { readNewPassword } from './new-password.ts';
 
-/** Sets the invited user's password, and selects a new context. Returns its session, and the fields of the first login. */
+/**
+ * Sets the invited user's password, and selects a new context. Returns its session, and the fields of the first login.
+ */
 export async function acceptInvitation(
   outer: CommandSession,
   options: GlobalOptions,

@@ -2,8 +2,9 @@ import type { EndpointPool } from './endpoint-pool.ts';
 import type { Endpoint } from './endpoint.ts';
 
 /**
- * A transport's connections, by endpoint. When the pool drops an endpoint's connection, later requests open a new one, which a load
- * balancer can route to another node. The old one closes after its last request, so that no outcome becomes unknown.
+ * A transport's connections, by endpoint. When the pool drops an endpoint's connection, later requests open a new one,
+ * which a load balancer can route to another node. The old one closes after its last request, so that no outcome
+ * becomes unknown.
  */
 export class EndpointConnections<Connection extends { readonly close: () => void }> {
   readonly #open: (endpoint: Endpoint) => Connection;

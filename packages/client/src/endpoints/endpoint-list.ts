@@ -14,8 +14,9 @@ export type Protocol = 'http' | 'grpc';
 const defaultPorts = { http: 8200, grpc: 8202 } as const;
 
 /**
- * A client's configured addresses, the IP addresses of their names, and the addresses that it has learned. The configured ones never
- * change. A learned one uses TLS, and comes from a node whose certificate the configured CA has verified.
+ * A client's configured addresses, the IP addresses of their names, and the addresses that it has learned. The
+ * configured ones never change. A learned one uses TLS, and comes from a node whose certificate the configured CA has
+ * verified.
  */
 export class EndpointList {
   readonly configured: readonly [Endpoint, ...Endpoint[]];
@@ -52,7 +53,9 @@ export class EndpointList {
     if (saved['configured'] === this.#key && this.canLearnFrom(first)) this.learn(first, saved, true);
   }
 
-  /** The configured endpoints, followed by the learned ones. A name with several IP addresses has one endpoint for each. */
+  /**
+   * The configured endpoints, followed by the learned ones. A name with several IP addresses has one endpoint for each.
+   */
   get all(): readonly Endpoint[] {
     return [...this.configured.flatMap((endpoint) => this.#byIp.get(endpoint) ?? endpoint), ...this.#learned];
   }
@@ -77,8 +80,8 @@ export class EndpointList {
   }
 
   /**
-   * Replaces the learned addresses with the members in a response of `sys/health`. A node that does not serve may be out of date, so
-   * its list counts only if it is newer.
+   * Replaces the learned addresses with the members in a response of `sys/health`.
+   * A node that does not serve may be out of date, so its list counts only if it is newer.
    */
   learn(source: Endpoint, health: JsonObject, isServing: boolean): void {
     const { cluster_id: clusterId, members, members_index: index, region = '' } = health;
@@ -99,8 +102,8 @@ export class EndpointList {
   }
 
   /**
-   * A join token alone gets its holder a membership and a certificate for any address, so a new member must have proven the keys.
-   * A known one stays, because a restarted node has no proof from a member that is down.
+   * A join token alone gets its holder a membership and a certificate for any address, so a new member must have proven
+   * the keys. A known one stays, because a restarted node has no proof from a member that is down.
    */
   #selectProven(members: readonly (JsonObject | null)[]): readonly JsonObject[] {
     this.hasUnprovenMember = false;

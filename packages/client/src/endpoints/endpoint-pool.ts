@@ -18,12 +18,13 @@ import {
 import { MemberRefresher } from './member-refresher.ts';
 
 /**
- * Selects the endpoint of each attempt, and judges endpoints by the results. Whether a request is repeated is the caller's decision.
+ * Selects the endpoint of each attempt, and judges endpoints by the results.
+ * Whether a request is repeated is the caller's decision.
  *
- * The pool keeps an endpoint until it fails. It then probes the others, those of the same region first, and takes the first that
- * serves. If none does, the configured ones take turns, so a request always has an endpoint. A learned endpoint is taken only after a
- * probe, which has no token, has shown the client's cluster. While the pool uses a learned or fallback endpoint, it periodically
- * probes a preferred one, and returns if that one serves.
+ * The pool keeps an endpoint until it fails. It then probes the others, those of the same region first, and takes the
+ * first that serves. If none does, the configured ones take turns, so a request always has an endpoint. A learned
+ * endpoint is taken only after a probe, which has no token, has shown the client's cluster. While the pool uses a
+ * learned or fallback endpoint, it periodically probes a preferred one, and returns if that one serves.
  */
 export class EndpointPool {
   readonly configured: EndpointList['configured'];
@@ -83,7 +84,10 @@ export class EndpointPool {
     return this.#current;
   }
 
-  /** Makes the first request wait for an endpoint that serves. A short-lived process has no later request to move or to learn from. */
+  /**
+   * Makes the first request wait for an endpoint that serves. A short-lived process has no later request to move or to
+   * learn from.
+   */
   probeFirst(): void {
     this.#startFailover(async () => {
       await waitAtMost(this.#list.resolveNames(), optionalWaitMs);
@@ -105,7 +109,8 @@ export class EndpointPool {
     const verdict = judge(result);
     if (verdict === 'serving') return this.#recordSuccess(endpoint);
     if (verdict === 'sick' || verdict === 'silent') return this.#eject(endpoint, verdict);
-    // An overloaded node refuses new connections but serves the established ones, so those stay. A gRPC channel has only one.
+    // An overloaded node refuses new connections but serves the established ones, so those stay.
+    // A gRPC channel has only one.
     if (verdict === 'unreachable') endpoint.condition = 'silent';
     if (verdict === 'unreachable' && this.#protocol === 'grpc') void this.#check(endpoint);
     this.#leave(endpoint, verdict === 'suspect' ? this.#check(endpoint) : undefined);
@@ -128,8 +133,8 @@ export class EndpointPool {
   }
 
   /**
-   * Reports whether a subscription should move to the current endpoint, which is slow but has passed a probe. Each waiting request
-   * otherwise keeps probing that endpoint, which adds to its load.
+   * Reports whether a subscription should move to the current endpoint, which is slow but has passed a probe.
+   * Each waiting request otherwise keeps probing that endpoint, which adds to its load.
    */
   needsHeartbeatElsewhere(subscribed: Endpoint): boolean {
     const slow = this.#slow;
@@ -137,7 +142,8 @@ export class EndpointPool {
   }
 
   /**
-   * Reports whether a late response means only that the endpoint is busy. A node that fails its health checks ends its subscriptions.
+   * Reports whether a late response means only that the endpoint is busy.
+   * A node that fails its health checks ends its subscriptions.
    * Probes and new connections would then add to the load, and so would a retry while the first attempt still runs.
    */
   isKnownHealthy(endpoint: Endpoint): boolean {
@@ -148,7 +154,10 @@ export class EndpointPool {
     return condition === 'serving' && this.#now() - heartbeatAtMs < heartbeatLifetimeMs;
   }
 
-  /** A caller that gives up early says nothing about the endpoint. A probe decides, unless another response arrives first. */
+  /**
+   * A caller that gives up early says nothing about the endpoint.
+   * A probe decides, unless another response arrives first.
+   */
   recordGiveUp(endpoint: Endpoint): void {
     if (this.#isCheckScheduled) return;
     this.#isCheckScheduled = true;
@@ -241,7 +250,8 @@ export class EndpointPool {
   }
 
   async #findSuccessor(failed: Endpoint, check: Promise<void> | undefined): Promise<Endpoint> {
-    // With one address, only a failed probe yields other candidates. The next attempt could otherwise hang on the same node.
+    // With one address, only a failed probe yields other candidates.
+    // The next attempt could otherwise hang on the same node.
     if (check !== undefined && this.configured.length === 1) await waitAtMost(check, optionalWaitMs);
     const isEjected = failed.condition !== 'serving';
     if (isEjected) await waitAtMost(this.#list.resolveNames(), optionalWaitMs);
@@ -314,8 +324,8 @@ export interface JudgedResult {
 }
 
 /**
- * Every verdict but `serving` moves the next request. `sick` and `silent` also drop the connections. `suspect` does so only if a probe
- * fails, because the cause may be the request or the whole cluster.
+ * Every verdict but `serving` moves the next request. `sick` and `silent` also drop the connections.
+ * `suspect` does so only if a probe fails, because the cause may be the request or the whole cluster.
  */
 type Verdict = Endpoint['condition'] | 'busy' | 'suspect' | 'unreachable';
 

@@ -10,7 +10,8 @@ export interface HealthResponse {
 }
 
 /**
- * Reads `sys/health` without a token, within `probeTimeoutMs`. Returns undefined if there is no response, or one of an earlier epoch.
+ * Reads `sys/health` without a token, within `probeTimeoutMs`.
+ * Returns undefined if there is no response, or one of an earlier epoch.
  *
  * @param mayWait - True if the request may queue behind others, instead of opening a connection.
  */
@@ -27,7 +28,9 @@ export interface ProbeResult {
   readonly body: JsonObject;
 }
 
-/** Asks endpoints whether they serve. Concurrent callers share a probe, and its result counts for `probeIntervalMsMin`. */
+/**
+ * Asks endpoints whether they serve. Concurrent callers share a probe, and its result counts for `probeIntervalMsMin`.
+ */
 export class EndpointProber {
   readonly #list: EndpointList;
   readonly #readHealth: ReadHealth;
@@ -68,8 +71,8 @@ export class EndpointProber {
   }
 
   /**
-   * Returns the first candidate that reports within `waitMs` that it serves. The probes start in order, each when the one before has
-   * failed or is slow. A candidate that timed out before is only probed for the next call.
+   * Returns the first candidate that reports within `waitMs` that it serves. The probes start in order, each when the
+   * one before has failed or is slow. A candidate that timed out before is only probed for the next call.
    */
   async findServing(candidates: readonly Endpoint[], waitMs: number): Promise<Endpoint | undefined> {
     const isSlow = ({ timedOutAtMs, isLearned }: Endpoint): boolean =>

@@ -35,8 +35,9 @@ export function createEndpoint(
 }
 
 /**
- * Returns the IP addresses of an endpoint. The first one stays first while DNS has it, so that a probe reaches the same node as
- * the requests. An endpoint keeps its own IP address while DNS has it or fails. After that, the address may belong to another server.
+ * Returns the IP addresses of an endpoint. The first one stays first while DNS has it, so that a probe reaches the same
+ * node as the requests. An endpoint keeps its own IP address while DNS has it or fails.
+ * After that, the address may belong to another server.
  */
 export async function resolveEndpoint(endpoint: Endpoint): Promise<readonly LookupAddress[]> {
   const { ip: own } = endpoint;

@@ -1,6 +1,9 @@
 /** Time limit of a probe, including its connection. */
 export const probeTimeoutMs = 3_000;
-/** Minimum time between two probes of an endpoint, and between two drops of its connections. Each can cost a TLS handshake. */
+/**
+ * Minimum time between two probes of an endpoint, and between two drops of its connections.
+ * Each can cost a TLS handshake.
+ */
 export const probeIntervalMsMin = 1_000;
 /** Time that a probe runs alone before the next endpoint is also probed, as for connections in RFC 8305. */
 export const probeStaggerMs = 250;
@@ -8,9 +11,13 @@ export const probeStaggerMs = 250;
 export const failoverWaitMs = 2_000;
 /** The same time for DNS, or if all candidates are learned. A firewall may drop the packets to those. */
 export const optionalWaitMs = 1_000;
-/** Time without a response after which the endpoint of an attempt is probed, and the time limit for an HTTP connection. */
+/**
+ * Time without a response after which the endpoint of an attempt is probed, and the time limit for an HTTP connection.
+ */
 export const silenceMsMax = 5_000;
-/** Longest time between two probes for a return to a preferred address, and between two resolutions of the name in use. */
+/**
+ * Longest time between two probes for a return to a preferred address, and between two resolutions of the name in use.
+ */
 export const returnDelayMsMax = 30_000;
 /** Maximum IP addresses that are used of one name. */
 export const addressesPerNameMax = 16;
@@ -20,7 +27,9 @@ export const learnedAddressesMax = 32;
 export const memberRefreshDelayMs = 2_000;
 /** Interval between an idle client's reads of the members. */
 export const idleMemberRefreshIntervalMs = 30_000;
-/** Time for which a subscription's heartbeat replaces a probe. It lies between `eventPingIntervalMs` and `silenceMsMax`. */
+/**
+ * Time for which a subscription's heartbeat replaces a probe. It lies between `eventPingIntervalMs` and `silenceMsMax`.
+ */
 export const heartbeatLifetimeMs = 4_800;
 /** Time without a response after which a timeout moves requests away from an endpoint, even if it has a heartbeat. */
 export const slowEndpointMsMax = 60_000;

@@ -1,8 +1,8 @@
 import { idleMemberRefreshIntervalMs, memberRefreshDelayMs } from './limits.ts';
 
 /**
- * Decides when a client reads the members: soon after a request, and periodically while it is idle. While an event subscription
- * reports changes of the members, it reads them only after a change.
+ * Decides when a client reads the members: soon after a request, and periodically while it is idle.
+ * While an event subscription reports changes of the members, it reads them only after a change.
  */
 export class MemberRefresher {
   readonly #refresh: () => Promise<boolean>;
@@ -22,7 +22,10 @@ export class MemberRefresher {
     this.#schedule(memberRefreshDelayMs);
   }
 
-  /** Sets the time of the next read, so that it can share a batch with other requests. Only `noteChange` causes an earlier one. */
+  /**
+   * Sets the time of the next read, so that it can share a batch with other requests.
+   * Only `noteChange` causes an earlier one.
+   */
   postpone(delayMs: number): void {
     if (this.#state === 'idle') this.#state = 'due';
     this.#schedule(delayMs);

@@ -33,8 +33,9 @@ export interface RenewerOptions<Issued, Bundle extends TrustBundle> {
 }
 
 /**
- * Decides when a certificate is replaced, for the client and the agent. It renews at half of the lifetime, and at once if the root
- * leaves the bundle or the issuer is tainted. It uses a certificate below a new root only after peers have had time to fetch that root.
+ * Decides when a certificate is replaced, for the client and the agent. It renews at half of the lifetime, and at once
+ * if the root leaves the bundle or the issuer is tainted. It uses a certificate below a new root only after peers have
+ * had time to fetch that root.
  *
  * The owner calls `renew` in a loop. When the polled bundle changes, it calls `updateBundle` and wakes that loop.
  */
@@ -74,7 +75,10 @@ export class CertificateRenewer<Issued extends IssuedChain, Bundle extends Trust
     this.#notify();
   }
 
-  /** Replaces the certificate if that is due, and returns the delay before the next call, in milliseconds. Calls must not overlap. */
+  /**
+   * Replaces the certificate if that is due, and returns the delay before the next call, in milliseconds.
+   * Calls must not overlap.
+   */
   async renew(signal: AbortSignal): Promise<number> {
     const { now, polled } = this.#options;
     if (this.#next !== undefined && this.#isDue(this.#next)) this.#next = undefined;
@@ -147,7 +151,10 @@ export class CertificateRenewer<Issued extends IssuedChain, Bundle extends Trust
     throw new Error("the mount's trust bundle lacks the root of its issuer; import that root");
   }
 
-  /** Returns when peers should have a root of `next`. The wait takes at most half of the current certificate's remaining time. */
+  /**
+   * Returns when peers should have a root of `next`. The wait takes at most half of the current certificate's remaining
+   * time.
+   */
   #getUsableTimeMs(next: HeldCertificate<Issued>, roots: readonly string[]): number {
     if (this.#current === undefined || this.#hasLostRoot()) return 0;
     const isAccepted =
@@ -163,7 +170,10 @@ export class CertificateRenewer<Issued extends IssuedChain, Bundle extends Trust
     return issuerFingerprint !== undefined && issuerFingerprint === this.#current?.issuerFingerprint;
   }
 
-  /** Returns the fingerprints of the bundle's roots that have signed the chain. A cross certificate gives a chain two roots. */
+  /**
+   * Returns the fingerprints of the bundle's roots that have signed the chain.
+   * A cross certificate gives a chain two roots.
+   */
   #findRoots({ chain }: Issued): readonly string[] {
     const certificates = this.#options.parseCertificates(chain);
     return (this.#bundle?.roots ?? [])

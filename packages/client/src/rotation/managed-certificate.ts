@@ -196,8 +196,8 @@ export class ManagedCertificate {
    * Keeps the certificate and trust bundle of a `tls`, `https` or `http2` server current. For mutual TLS, create the
    * server with `requestCert: true`.
    *
-   * @param options - Other settings of the secure context, such as `minVersion` and `ciphers`. They must be passed here,
-   * because Node.js discards those of the server's constructor when the context is replaced.
+   * @param options - Other settings of the secure context, such as `minVersion` and `ciphers`. They must be passed
+   *   here, because Node.js discards those of the server's constructor when the context is replaced.
    */
   attach<S extends Pick<Server, 'setSecureContext'>>(server: S, options: SecureContextOptions = {}): S {
     const update = (current: TlsOptions): void => server.setSecureContext({ ...options, ...current });

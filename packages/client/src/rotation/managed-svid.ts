@@ -17,8 +17,8 @@ export interface ManagedSvidOptions extends BackgroundOptions {
 }
 
 /**
- * Like `manageCertificate`, for an X.509-SVID. Each key is generated locally. The trust bundle has the roots of the mount's
- * own trust domain, and follows their rotation.
+ * Like `manageCertificate`, for an X.509-SVID. Each key is generated locally.
+ * The trust bundle has the roots of the mount's own trust domain, and follows their rotation.
  *
  * @throws {RequestError} If the first SVID or trust bundle cannot be obtained. Later failures go to `onError`.
  * @example

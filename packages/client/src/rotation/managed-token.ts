@@ -21,7 +21,9 @@ export interface LoginConfig extends BackgroundOptions {
   readonly data: () => JsonObject | Promise<JsonObject>;
   /** Sends the login in place of the client, for example over a connection with a client certificate. */
   readonly send?: (data: JsonObject) => Promise<Outcome>;
-  /** Receives the token after each login and renewal, with its TTL, which is 0 if it does not expire. It must not throw. */
+  /**
+   * Receives the token after each login and renewal, with its TTL, which is 0 if it does not expire. It must not throw.
+   */
   readonly onToken?: ((token: string, ttlSeconds: number) => void) | undefined;
   /** Supplies the one-time codes if login MFA applies. It is called for every such login. */
   readonly getPasscode?: PasscodeProvider;
@@ -141,8 +143,8 @@ export class ManagedToken {
   }
 
   /**
-   * A token without the `default` policy cannot look itself up, so every denial looks like its revocation. Logging in each time
-   * would flood the cluster. The check is needed only once a token has been discarded.
+   * A token without the `default` policy cannot look itself up, so every denial looks like its revocation.
+   * Logging in each time would flood the cluster. The check is needed only once a token has been discarded.
    */
   async #isUnverifiable(token: string): Promise<boolean> {
     if (!this.#hasDiscarded) return false;

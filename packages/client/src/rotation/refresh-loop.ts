@@ -33,7 +33,10 @@ interface RefreshTask extends BackgroundOptions {
   readonly action: string;
   /** Returns the delay before the next run, in milliseconds. `signal` aborts when the loop stops. */
   readonly run: (signal: AbortSignal) => Promise<number>;
-  /** Returns the remaining lifetime of the credential that the task renews, or 0 if there is none. It shortens the backoff. */
+  /**
+   * Returns the remaining lifetime of the credential that the task renews, or 0 if there is none.
+   * It shortens the backoff.
+   */
   readonly getRemainingMs?: (() => number) | undefined;
   readonly schedule?: ScheduleTimer | undefined;
 }
@@ -123,8 +126,9 @@ export function pickRenewalDelayMs(ttlMs: number): number {
 }
 
 /**
- * Returns the lifetime from which to plan a new credential's renewal. It is short if the credential is dated in the future, so
- * that it is replaced soon after the issuer's clock is corrected. Times are in milliseconds since the Unix epoch.
+ * Returns the lifetime from which to plan a new credential's renewal. It is short if the credential is dated in the
+ * future, so that it is replaced soon after the issuer's clock is corrected.
+ * Times are in milliseconds since the Unix epoch.
  */
 export function computeUsableLifetimeMs(startMs: number, expiresMs: number, nowMs: number): number {
   const lifetimeMs = expiresMs - Math.max(nowMs, startMs);
@@ -146,8 +150,8 @@ export function invokeCallbackCatchingErrors(callback: () => unknown, onFailure:
 }
 
 /**
- * Starts a timer that does not keep the process alive, and returns a function that cancels it. The monotonic clock stands still
- * while a machine is suspended, so the timer also fires when the wall clock has passed its time.
+ * Starts a timer that does not keep the process alive, and returns a function that cancels it. The monotonic clock
+ * stands still while a machine is suspended, so the timer also fires when the wall clock has passed its time.
  */
 function scheduleUnreferenced(ms: number, work: () => void): () => void {
   const wallDueMs = Date.now() + ms;

@@ -7,7 +7,9 @@ export interface TrustBundle {
   readonly roots: readonly X509Certificate[];
   /** The SHA-256 fingerprints of a PKI mount's tainted issuers. */
   readonly taintedFingerprints: readonly string[];
-  /** The IDs of a SPIFFE mount's JWT keys. A taint removes them, also if the roots belong to a parent mount and stay. */
+  /**
+   * The IDs of a SPIFFE mount's JWT keys. A taint removes them, also if the roots belong to a parent mount and stay.
+   */
   readonly jwtKeyIds: readonly string[];
   /** The longest interval between reads that a SPIFFE mount allows. */
   readonly refreshHintMs?: number | undefined;

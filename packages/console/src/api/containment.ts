@@ -1,4 +1,5 @@
-// Calls the routes under `sys/containment`. Responses are not validated, because the server builds them from the same types.
+// Calls the routes under `sys/containment`. Responses are not validated, because the server builds them from the same
+// types.
 import type {
   Containment,
   ContainmentList,

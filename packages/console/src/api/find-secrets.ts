@@ -28,7 +28,9 @@ const listConcurrency = 8;
 /** Maximum number of unlisted folders in which the search text is tried as a name. Each try is an audited read. */
 const triedFoldersMax = 20;
 
-/** Searches the names and custom metadata of all secrets that the token can list or its policies name, ignoring case. */
+/**
+ * Searches the names and custom metadata of all secrets that the token can list or its policies name, ignoring case.
+ */
 export async function findSecrets(
   session: Session,
   searchText: string,

@@ -85,7 +85,10 @@ async function readIssuerDetails(request: Requester, mount: string, signal?: Abo
   return asObject(listed?.data['key_info']);
 }
 
-/** Returns undefined if rotation is disabled, if a SPIFFE mount is not configured, or if the token may not read its status. */
+/**
+ * Returns undefined if rotation is disabled, if a SPIFFE mount is not configured, or if the token may not read its
+ * status.
+ */
 export async function readRotation(
   request: Requester,
   mount: string,

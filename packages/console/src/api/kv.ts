@@ -178,7 +178,10 @@ export function buildKvGetCommand(namespace: string, { path }: KvMount, name: st
   return formatCommand('kv get', namespace, [`--mount=${path}`, name]);
 }
 
-/** Writes a secret, and returns the warnings. On a versioned mount, fails unless `cas` is the current version (0 for a new secret). */
+/**
+ * Writes a secret, and returns the warnings. On a versioned mount, fails unless `cas` is the current version (0 for a
+ * new secret).
+ */
 export async function writeSecret(
   session: Session,
   mount: KvMount,
@@ -189,7 +192,9 @@ export async function writeSecret(
   return (await session.request(buildKvApiPath(mount, 'data', name), { method: 'POST', body })).warnings;
 }
 
-/** Adds fields to a secret, or creates it. Unlike a patch, it needs no `patch` capability, and never replaces a field. */
+/**
+ * Adds fields to a secret, or creates it. Unlike a patch, it needs no `patch` capability, and never replaces a field.
+ */
 export async function addSecretFields(
   session: Session,
   mount: KvMount,

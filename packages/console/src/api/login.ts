@@ -65,8 +65,9 @@ export async function loginWithToken(token: string, consoleMode: Credentials['co
 }
 
 /**
- * Returns the API path that changes the password with which a token logged in, if there is one. A token does not name its
- * method's type, so an LDAP mount is recognized only by its name. The server refuses the request for any other LDAP mount.
+ * Returns the API path that changes the password with which a token logged in, if there is one. A token does not name
+ * its method's type, so an LDAP mount is recognized only by its name.
+ * The server refuses the request for any other LDAP mount.
  */
 export function findPasswordPath(self: Login['self']): string | undefined {
   // The token of a password change has the path of that change.

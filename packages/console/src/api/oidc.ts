@@ -44,8 +44,8 @@ export function buildRedirectUri(origin: string, namespace: string, mount: strin
 }
 
 /**
- * Reports whether a callback arrived at `redirectUri`. Otherwise a tenant's provider could send the user to the provider of
- * another auth method, and receive its authorization code (mix-up attack, RFC 9700, section 4.4).
+ * Reports whether a callback arrived at `redirectUri`. Otherwise a tenant's provider could send the user to the
+ * provider of another auth method, and receive its authorization code (mix-up attack, RFC 9700, section 4.4).
  */
 export function isCallbackAt(callback: URL, redirectUri: string): boolean {
   const expected = new URL(redirectUri);

@@ -33,8 +33,8 @@ const anyName = '\u0000';
 /**
  * Parses the response of `sys/internal/ui/resultant-acl`, whose paths start at the root namespace.
  *
- * @param isFromAncestor - Whether the token belongs to a namespace above `namespace`. Its rules may then come from several
- * namespaces, and a specific rule of one does not hide a broader rule of another.
+ * @param isFromAncestor - Whether the token belongs to a namespace above `namespace`. Its rules may then come from
+ *   several namespaces, and a specific rule of one does not hide a broader rule of another.
  */
 export function parsePermissions(acl: JsonObject, namespace: string, isFromAncestor: boolean): Permissions {
   if (acl['root'] === true) return unrestricted;

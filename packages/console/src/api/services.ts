@@ -1,4 +1,5 @@
-// Calls the routes under `sys/services` and `sys/hosts`. Responses are not validated, because the server builds them from the same types.
+// Calls the routes under `sys/services` and `sys/hosts`. Responses are not validated, because the server builds them
+// from the same types.
 import type {
   EnrolledHost,
   HostList,
@@ -21,7 +22,10 @@ export type ListedService = ServiceSummary & { readonly name: string };
 const hostsPerRequestMax = 250;
 const servicesPerNamespaceMax = 5_000;
 
-/** Lists the services that the token may read, by name. Returns undefined if it may not, or if the node has no such route. */
+/**
+ * Lists the services that the token may read, by name. Returns undefined if it may not, or if the node has no such
+ * route.
+ */
 export async function listServices(
   request: Requester,
   signal: AbortSignal,

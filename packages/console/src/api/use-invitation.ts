@@ -3,7 +3,9 @@ import { buildLink, parseHashRoute } from '../router.ts';
 import { asObject, asString } from './fields.ts';
 import { normalizeNamespace } from './namespace-path.ts';
 
-/** The parts of a user's invitation that the console needs. It ignores the addresses, and contacts only its own origin. */
+/**
+ * The parts of a user's invitation that the console needs. It ignores the addresses, and contacts only its own origin.
+ */
 export interface Invitation {
   readonly namespace: string;
   readonly username: string;

@@ -31,7 +31,9 @@ interface ChoicePickerProps {
 
 const suggestionsMax = 6;
 
-/** Edits a list of members or policies. Enter adds the text as it is, so that a partial name never selects another one. */
+/**
+ * Edits a list of members or policies. Enter adds the text as it is, so that a partial name never selects another one.
+ */
 export function ChoicePicker({ field, items, onChange }: ChoicePickerProps): JSX.Element {
   const choices = useChoices(field) ?? [];
   const [text, setText] = useState('');

@@ -63,7 +63,9 @@ export function declareResource(
   return { section: 'identity', name: `${folder}/${name}`, fields: declareIdentity(fields, stored ?? {}) };
 }
 
-/** Reports whether a value is known to be the default. An empty value may not be: the handler can have its own default. */
+/**
+ * Reports whether a value is known to be the default. An empty value may not be: the handler can have its own default.
+ */
 function isDefault({ name, initial }: Field, value: unknown): boolean {
   if (initial !== undefined) return JSON.stringify(value) === JSON.stringify(initial);
   return /^(token_|bound_|metadata$|policies$)|_(statements|policy|version)$/.test(name) && isEmptyValue(value);

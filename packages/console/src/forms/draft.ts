@@ -40,7 +40,10 @@ export function formatSeconds(seconds: number): string {
   return parts.filter((part) => !part.startsWith('0')).join('');
 }
 
-/** Parses an input. An empty string or number means the default, and an empty duration zero. Throws an error that names the field. */
+/**
+ * Parses an input. An empty string or number means the default, and an empty duration zero.
+ * Throws an error that names the field.
+ */
 function parseInput(field: Field, input: Input): unknown {
   if (input === null) return '';
   if (typeof input !== 'string') return input.filter((item) => item.trim() !== '');

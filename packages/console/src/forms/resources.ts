@@ -69,7 +69,9 @@ async function wouldOverwrite(request: Requester, resource: ResourceRef, body: J
   );
 }
 
-/** Applies changes to a resource. Reads it again first, to keep the changes that others made since the form was opened. */
+/**
+ * Applies changes to a resource. Reads it again first, to keep the changes that others made since the form was opened.
+ */
 export async function editResource(
   request: Requester,
   resource: ResourceRef,

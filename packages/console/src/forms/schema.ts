@@ -13,7 +13,9 @@ export interface Field {
   readonly isCommon: boolean;
   /** The field holds a secret. Its stored value is never shown, resent or written to a cluster file. */
   readonly isSensitive: boolean;
-  /** The field holds a secret of any type. Unless it is also sensitive, the form shows it, but a cluster file omits it. */
+  /**
+   * The field holds a secret of any type. Unless it is also sensitive, the form shows it, but a cluster file omits it.
+   */
   readonly isSecret: boolean;
   readonly isMultiline: boolean;
   /** The default value, or undefined if the document does not state one. */

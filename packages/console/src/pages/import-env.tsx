@@ -6,7 +6,10 @@ import type { JsonObject } from '../api/fields.ts';
 /** Maximum length of a `.env` file. A secret cannot be larger, and the parser runs on the page's only thread. */
 const envFileLengthMax = 1024 * 1024;
 
-/** Adds the variables of a `.env` file to a secret's fields. A field that is not a string keeps its type if its text is unchanged. */
+/**
+ * Adds the variables of a `.env` file to a secret's fields. A field that is not a string keeps its type if its text is
+ * unchanged.
+ */
 export function mergeEnvFile(fields: JsonObject, text: string): JsonObject {
   if (text.length > envFileLengthMax) throw new Error('A .env file must not exceed 1 MiB.');
   const variables = [...parseEnvFile(text)];

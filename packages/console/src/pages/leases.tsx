@@ -54,8 +54,9 @@ const probedMountsMax = 50;
 const typesWithoutLeases = ['kv', 'kv-v2', 'totp', 'transit'];
 
 /**
- * Lists the folders that contain leases. The `default` policy has an exact rule for `sys/leases/lookup`, which overrides
- * an administrator's rule for `*` and denies this list. Deeper lists are unaffected, so fall back to one for each mount.
+ * Lists the folders that contain leases. The `default` policy has an exact rule for `sys/leases/lookup`, which
+ * overrides an administrator's rule for `*` and denies this list.
+ * Deeper lists are unaffected, so fall back to one for each mount.
  */
 async function listTopFolders(session: Session, signal: AbortSignal): Promise<readonly string[]> {
   try {

@@ -64,7 +64,9 @@ export function getEntityPath(id: string): string {
   return id === '' ? '' : `identity/entity/id/${id}`;
 }
 
-/** Link to the report on a path, or on the folder that `FOLDER/*` covers. Unlike a secret's page, it reads no secret. */
+/**
+ * Link to the report on a path, or on the folder that `FOLDER/*` covers. Unlike a secret's page, it reads no secret.
+ */
 export function PathLink({ namespace, path }: Pick<PrincipalLinkProps, 'namespace' | 'path'>): JSX.Element {
   const target = path.replace(/\/\*$/, '/');
   const isLinked = canReadReport(useSession().permissions, 'path') && !/\*$|(^|\/)\+(\/|$)|\{\{/.test(target);

@@ -12,9 +12,9 @@ interface VoterClocks {
 }
 
 /**
- * Generates timestamps for new log entries on the leader: the median of the voters' clocks (`MemberClockTracker`), plus the
- * state machine's offset. It never returns a time earlier than one that this node has already issued or applied. While the
- * clocks are behind that time, it runs slowly instead of stopping, so that credentials still expire.
+ * Generates timestamps for new log entries on the leader: the median of the voters' clocks (`MemberClockTracker`), plus
+ * the state machine's offset. It never returns a time earlier than one that this node has already issued or applied.
+ * While the clocks are behind that time, it runs slowly instead of stopping, so that credentials still expire.
  *
  * Use it only while `LeaderReadiness.isReady` returns true. At other times, the readings of the clocks can be outdated.
  */

@@ -66,7 +66,10 @@ export class MemberClockTracker {
     this.#wallClock.read();
   }
 
-  /** Polls the voters' clocks after an election, a rewind or a step, and every `clockPollIntervalMs`. Call once per loop iteration. */
+  /**
+   * Polls the voters' clocks after an election, a rewind or a step, and every `clockPollIntervalMs`.
+   * Call once per loop iteration.
+   */
   maybePoll(): void {
     const { core, clock } = this.#options;
     if (core.role !== 'leader') {
@@ -114,8 +117,9 @@ export class MemberClockTracker {
   }
 
   /**
-   * Returns the median of the voters' clocks, in milliseconds since the Unix epoch: the latest time that a majority of all
-   * voters has reached. A voter without a reading counts as the earliest clock, because only a rewind undoes a step forward.
+   * Returns the median of the voters' clocks, in milliseconds since the Unix epoch: the latest time that a majority of
+   * all voters has reached. A voter without a reading counts as the earliest clock, because only a rewind undoes a step
+   * forward.
    */
   nowMs(): number {
     const nowMs = this.#options.clock.nowMs();
@@ -126,7 +130,10 @@ export class MemberClockTracker {
     return nowMs + (ahead[voterCount >> 1] ?? ahead.at(-1) ?? this.#wallMs() - nowMs);
   }
 
-  /** Returns the latest time that a majority of the voters' unfiltered clocks has reached, or 0 if no voter delays a step. */
+  /**
+   * Returns the latest time that a majority of the voters' unfiltered clocks has reached, or 0 if no voter delays a
+   * step.
+   */
   steppedNowMs(): number {
     const nowMs = this.#options.clock.nowMs();
     const readings = this.#listReadings(nowMs);
@@ -160,8 +167,9 @@ export class MemberClockTracker {
   }
 
   /**
-   * A reading from before a rewind may still have the error, to which the new offset would then be added. One from before
-   * this node's step does not show whether the other machines were paused too. One from before a suspend omits it.
+   * A reading from before a rewind may still have the error, to which the new offset would then be added. One from
+   * before this node's step does not show whether the other machines were paused too.
+   * One from before a suspend omits it.
    */
   #hasOutdatedReadings(): boolean {
     const { core, machine } = this.#options;
@@ -169,7 +177,9 @@ export class MemberClockTracker {
     return hasStepped || this.#term !== core.term || this.#timeOffsetMs !== machine.timeOffsetMs?.();
   }
 
-  /** A quorum suffices at once only if it agrees. Otherwise one slow clock among the first responses would set the time. */
+  /**
+   * A quorum suffices at once only if it agrees. Otherwise one slow clock among the first responses would set the time.
+   */
   #hasEnoughReadings(): boolean {
     const { id, clock } = this.#options;
     const hasWaited = clock.nowMs() - this.#own.readMs >= voterClockWaitMsMax;

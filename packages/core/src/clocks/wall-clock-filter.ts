@@ -9,8 +9,9 @@ export interface WallClockFilterOptions {
 }
 
 /**
- * A node's wall clock without the forward steps that nothing explains yet. While it delays a step, the filter follows the
- * monotonic clock. Every node filters its own clock, so a change of leader accepts no step. See docs/design/time.md.
+ * A node's wall clock without the forward steps that nothing explains yet. While it delays a step, the filter follows
+ * the monotonic clock. Every node filters its own clock, so a change of leader accepts no step.
+ * See docs/design/time.md.
  */
 export class WallClockFilter {
   readonly #options: WallClockFilterOptions;
@@ -19,7 +20,9 @@ export class WallClockFilter {
   #readAtMs: number;
   #suspendedMs: number;
   #timeOffsetMs = 0;
-  /** False until the node has read the log and has had a time that is not before it. Until then, it can judge no step. */
+  /**
+   * False until the node has read the log and has had a time that is not before it. Until then, it can judge no step.
+   */
   #isPlausible = false;
   /** A difference that is not accepted yet, and the monotonic time since which it has lasted. */
   #step: { readonly baseMs: number; readonly sinceMs: number } | undefined;
@@ -33,7 +36,9 @@ export class WallClockFilter {
     this.#suspendedMs = clock.suspendedMs?.() ?? 0;
   }
 
-  /** Returns the filtered time, in milliseconds since the Unix epoch. Call it on every tick, so that it sees each step. */
+  /**
+   * Returns the filtered time, in milliseconds since the Unix epoch. Call it on every tick, so that it sees each step.
+   */
   read(): number {
     const { clock, machine } = this.#options;
     const wallMs = clock.wallMs();

@@ -23,7 +23,9 @@ export interface FreeSpaceMonitorOptions {
   /** Returns the free space below which a directory is `low`. Called for each measurement. */
   readonly warnBytes: (directory: string) => number;
   readonly stopBytes: number;
-  /** Returns the bytes by which a directory's `full` and `exhausted` thresholds are raised. Called for each measurement. */
+  /**
+   * Returns the bytes by which a directory's `full` and `exhausted` thresholds are raised. Called for each measurement.
+   */
   readonly extraBytes: (directory: string) => number;
   /** Returns the bytes available to this process in a directory. Production uses `fs.statfs`. */
   readonly freeBytes: (directory: string) => Promise<number>;

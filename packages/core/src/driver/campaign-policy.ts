@@ -15,7 +15,8 @@ const disqualifyingProblems: ReadonlySet<NodeProblem> = new Set(['fenced', 'disk
  * Decides whether this node may start an election.
  *
  * - A node never campaigns while it is fenced, its disk is stalled, its state is corrupt or it installs a snapshot.
- * - A node with another problem, such as a seal or a full disk, waits several election timeouts, to let a healthier node win.
+ * - A node with another problem, such as a seal or a full disk, waits several election timeouts, to let a healthier
+ *   node win.
  * - A sealed node with an empty log does not wait, because all nodes of a new cluster are sealed.
  */
 export class CampaignPolicy {

@@ -18,8 +18,8 @@ interface DriverParts {
 }
 
 /**
- * Returns a function that applies a committed membership change and saves it to disk. This also works while the node is sealed.
- * The state machine receives the entry only after the save completes.
+ * Returns a function that applies a committed membership change and saves it to disk.
+ * This also works while the node is sealed. The state machine receives the entry only after the save completes.
  */
 export function createMembershipApplier(
   { core, loop, feed, membership, leaderRequests }: DriverParts,

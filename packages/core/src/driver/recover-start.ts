@@ -61,7 +61,9 @@ export function recoverStartupState(stored: StoredLog, machine: StateMachine, bo
   };
 }
 
-/** Throws if the stored Raft term exceeds `raftTermMax`. Only an election after a forged message reaches such a term. */
+/**
+ * Throws if the stored Raft term exceeds `raftTermMax`. Only an election after a forged message reaches such a term.
+ */
 function requireValidTerm({ hardState: { term } }: StoredLog): void {
   if (term <= raftTermMax) return;
   throw new LockstepError(

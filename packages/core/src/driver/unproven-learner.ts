@@ -9,8 +9,8 @@ import type { Membership } from '../raft/types.ts';
  * Returns whether a peer may be a voter. That is so if this node's membership says so, or if one of its voters reports
  * it, because the peer's promotion may not have reached this node.
  *
- * @param contacts - The members that a joining node was given at its admission. They stand for the voters until its first
- * snapshot, which it cannot verify, and which sets its voters and its epoch.
+ * @param contacts - The members that a joining node was given at its admission. They stand for the voters until its
+ *   first snapshot, which it cannot verify, and which sets its voters and its epoch.
  */
 export function mayBeVoter(
   node: NodeId,

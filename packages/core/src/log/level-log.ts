@@ -42,7 +42,10 @@ export interface LevelLogOptions {
    * `not-initialized`.
    */
   readonly format?: { readonly incarnation: number; readonly membership: Membership };
-  /** Called once, at the first failed write or read. The process must exit (code 74) without acknowledging anything more. */
+  /**
+   * Called once, at the first failed write or read. The process must exit (code 74) without acknowledging anything
+   * more.
+   */
   readonly onFatal: (error: Error) => void;
   /** Monotonic clock, in milliseconds. */
   readonly now?: () => number;

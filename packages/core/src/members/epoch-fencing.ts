@@ -14,8 +14,9 @@ export interface EpochFencingOptions extends Pick<NodeOptions, 'machine' | 'log'
 }
 
 /**
- * Issues and verifies epoch proofs. A forced recovery keeps one node, which starts in the new epoch, and all later members have new
- * IDs. So a proof excludes every member of an earlier epoch, whoever presents it, and a replay affects no other node.
+ * Issues and verifies epoch proofs. A forced recovery keeps one node, which starts in the new epoch, and all later
+ * members have new IDs. So a proof excludes every member of an earlier epoch, whoever presents it, and a replay affects
+ * no other node.
  */
 export class EpochFencing {
   readonly #options: EpochFencingOptions;
@@ -32,7 +33,8 @@ export class EpochFencing {
 
   /** The proof of the newest epoch that this node has known while it was unsealed. */
   get proof(): EpochProof | undefined {
-    // A former node in this data directory may have stored the proof of an abandoned recovery, which would fence this cluster.
+    // A former node in this data directory may have stored the proof of an abandoned recovery, which would fence this
+    // cluster.
     return (this.#proof?.epoch ?? 0) > this.#options.membership.newestEpoch ? undefined : this.#proof;
   }
 
@@ -42,7 +44,10 @@ export class EpochFencing {
     this.update();
   }
 
-  /** Verifies the pending proofs, and issues the proof of a new epoch. Call it in each loop iteration, before serving requests. */
+  /**
+   * Verifies the pending proofs, and issues the proof of a new epoch.
+   * Call it in each loop iteration, before serving requests.
+   */
   update(): void {
     const { machine, membership, onEpochProof } = this.#options;
     const cipher = machine.memberSealer();

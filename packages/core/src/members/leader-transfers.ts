@@ -36,7 +36,9 @@ export class LeaderTransferHandler {
     this.#options = options;
   }
 
-  /** Starts a transfer as soon as its target can take over. If `to` is 0, the target is the most up-to-date such voter. */
+  /**
+   * Starts a transfer as soon as its target can take over. If `to` is 0, the target is the most up-to-date such voter.
+   */
   begin(to: NodeId, done: (response: LeaderResponse) => void): void {
     const { id, core, clock, timings } = this.#options;
     const { voters } = core.status().membership;

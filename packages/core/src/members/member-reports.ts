@@ -71,7 +71,10 @@ export class StatusReportExchange {
     this.#highWaterMarks = new Map(options.memory?.highWaterMarks);
   }
 
-  /** Sends this node's status report to all peers if its problems have changed or the interval has elapsed. Call once per tick. */
+  /**
+   * Sends this node's status report to all peers if its problems have changed or the interval has elapsed.
+   * Call once per tick.
+   */
   maybeBroadcast(haveProblemsChanged: boolean = false): void {
     const { id, clock, membership, contacts, send } = this.#options;
     const nowMs = clock.nowMs();

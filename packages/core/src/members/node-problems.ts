@@ -1,6 +1,6 @@
 /*
- * The one definition of a node's health. Each node lists its own problems and reports them to its peers. A decision asks
- * for the ability that it needs, so a new cause takes one row below and one bit in `peers/node-report.ts`.
+ * The one definition of a node's health. Each node lists its own problems and reports them to its peers. A decision
+ * asks for the ability that it needs, so a new cause takes one row below and one bit in `peers/node-report.ts`.
  */
 
 /**

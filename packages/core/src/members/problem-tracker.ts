@@ -88,8 +88,8 @@ export class NodeProblemTracker {
   }
 
   /**
-   * Returns the most up-to-date of the other voters that are eligible, active and able to take over. Any other voter would
-   * ignore the transfer, which blocks writes for an election timeout.
+   * Returns the most up-to-date of the other voters that are eligible, active and able to take over.
+   * Any other voter would ignore the transfer, which blocks writes for an election timeout.
    */
   findSuccessor(isEligible: (node: NodeId) => boolean = () => true): NodeId | undefined {
     const { id, progress, firstIndex } = this.#options.core.status();

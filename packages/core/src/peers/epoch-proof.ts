@@ -1,5 +1,5 @@
-// Transfers an epoch proof between nodes that do not know each other's TLS keys. The client selects the protocol with ALPN and
-// sends nothing. The server sends its proof, if it has one, and closes the connection.
+// Transfers an epoch proof between nodes that do not know each other's TLS keys. The client selects the protocol with
+// ALPN and sends nothing. The server sends its proof, if it has one, and closes the connection.
 import { connect } from 'node:net';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { epochProofBytesMax, handshakeTimeoutMs } from './limits.ts';
@@ -9,8 +9,8 @@ import { peerServerName } from './pinned-credentials.ts';
 export const epochProofProtocol = 'lockstep-epoch/1';
 
 /**
- * Requests the epoch proof of whichever node listens at a peer address. The server is not authenticated, so the caller must verify
- * the proof. Resolves to undefined on any failure.
+ * Requests the epoch proof of whichever node listens at a peer address.
+ * The server is not authenticated, so the caller must verify the proof. Resolves to undefined on any failure.
  */
 export function fetchEpochProof(address: string, signal: AbortSignal): Promise<EpochProof | undefined> {
   const url = URL.parse(`tls://${address}`);

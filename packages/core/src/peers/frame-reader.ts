@@ -4,7 +4,9 @@ import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
 const text = new TextDecoder('utf-8', { fatal: true });
 const highest = Number.MAX_SAFE_INTEGER;
 
-/** Reads one frame from front to back. Every read checks that the frame is long enough and the value is in its range. */
+/**
+ * Reads one frame from front to back. Every read checks that the frame is long enough and the value is in its range.
+ */
 export class FrameReader {
   readonly frame: Uint8Array;
   readonly #view: DataView;

@@ -77,8 +77,8 @@ function isStaleSender(sender: Member, target: Member): boolean {
 }
 
 /**
- * A network of nodes in one process, on which the caller decides when, whether and how often each frame arrives. Frames are
- * encoded and decoded as on a real stream.
+ * A network of nodes in one process, on which the caller decides when, whether and how often each frame arrives.
+ * Frames are encoded and decoded as on a real stream.
  */
 export class MemoryNetwork {
   readonly #deliver: (delivery: InFlightFrame) => void;

@@ -57,9 +57,10 @@ export interface NodeStatusReport {
   readonly checkpoint: StateDigestAtIndex | undefined;
 }
 
-// report := run:u53 sequence:u53 term:u53 lastIndex:u53 floor:u53 disk:u8 freeBytes:u53 stopBytes:u53 build:bytes checkpoint
-// build := supportedVersion:u53 program:str (spaceShortage:u8 (region:str isSealed:u8 (problems:u53 voters:nodes?)?)?)?, followed by fields that later builds may add
-// An empty region means none. Builds without `problems` ignore it, because it is not a valid name.
+// report := run:u53 sequence:u53 term:u53 lastIndex:u53 floor:u53 disk:u8 freeBytes:u53 stopBytes:u53 build:bytes
+// checkpoint build := supportedVersion:u53 program:str (spaceShortage:u8 (region:str isSealed:u8 (problems:u53
+// voters:nodes?)?)?)?, followed by fields that later builds may add An empty region means none.
+// Builds without `problems` ignore it, because it is not a valid name.
 // checkpoint := 0 | 1 index:u53 digest:bytes
 const levels = ['ok', 'low', 'full', 'exhausted'] as const satisfies readonly FreeSpaceLevel[];
 const shortages = [undefined, 'sending', 'receiving'] as const;

@@ -59,8 +59,9 @@ export class ReceivingStream {
   }
 
   /**
-   * Ends the backoff after a failed reconnection, because the peer is known to be running. The first delay after a broken
-   * stream remains, as does the delay after a refusal or a protocol violation, so two nodes cannot redial each other in a loop.
+   * Ends the backoff after a failed reconnection, because the peer is known to be running. The first delay after a
+   * broken stream remains, as does the delay after a refusal or a protocol violation, so two nodes cannot redial each
+   * other in a loop.
    */
   skipBackoff(): void {
     if (this.#state.step !== 'waiting' || this.#attempts <= 1 || this.#attempts >= Number.MAX_SAFE_INTEGER) return;

@@ -108,8 +108,8 @@ function learnCommit(core: RaftState, { commit, commitTerm }: CommitIndexHint): 
 }
 
 /**
- * Sends the commit index to a peer that has refused its vote, and may not know that this node's membership is committed.
- * A promoted learner with the longest log would otherwise neither campaign nor let another node win.
+ * Sends the commit index to a peer that has refused its vote, and may not know that this node's membership is
+ * committed. A promoted learner with the longest log would otherwise neither campaign nor let another node win.
  *
  * The message is a refused pre-vote, which every version accepts in any role, and which binds neither node.
  */

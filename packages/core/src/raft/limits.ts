@@ -74,7 +74,7 @@ export const memberKeyHashBytesMax: number = 64;
 export const regionNameBytesMax: number = 63;
 
 /**
- * Maximum unconfirmed ReadIndex rounds that ask only a quorum. A longer backlog suggests that one of its voters is slow,
- * so further rounds ask all voters.
+ * Maximum unconfirmed ReadIndex rounds that ask only a quorum.
+ * A longer backlog suggests that one of its voters is slow, so further rounds ask all voters.
  */
 export const narrowReadRoundsMax = 2;

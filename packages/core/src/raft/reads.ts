@@ -80,7 +80,9 @@ export class ReadIndexTracker {
     this.#waiting = [];
   }
 
-  /** Returns the peers that must be sent a heartbeat for the round that has just begun. Learners are never among them. */
+  /**
+   * Returns the peers that must be sent a heartbeat for the round that has just begun. Learners are never among them.
+   */
   selectRecipients(voters: Voters, self: NodeId): readonly NodeId[] {
     const fastest = this.#fastestPeers.filter((node) => isVoter(voters, node));
     const isNarrow =

@@ -9,8 +9,8 @@ interface Span {
 
 /**
  * Remembers when this node saw entries commit, so that a lag in entries can be converted to a time. Old samples are
- * merged, so the memory grows only with the logarithm of the uptime. Entries from before the start count as committed at
- * the first sample.
+ * merged, so the memory grows only with the logarithm of the uptime.
+ * Entries from before the start count as committed at the first sample.
  */
 export class CommitTimeline {
   #spans: Span[] = [];

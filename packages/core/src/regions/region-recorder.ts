@@ -42,9 +42,9 @@ function planMemberUpdates(options: RegionRecorderOptions): RequestedMembershipC
 }
 
 /**
- * Reports are authenticated only by the member's TLS key. Without proof of the cluster's keys, a member can only enter an
- * existing standby, and only if it has no region yet. Otherwise a stolen disk could gain a vote in the primary, or create a
- * standby for which key rotations wait.
+ * Reports are authenticated only by the member's TLS key. Without proof of the cluster's keys, a member can only enter
+ * an existing standby, and only if it has no region yet. Otherwise a stolen disk could gain a vote in the primary, or
+ * create a standby for which key rotations wait.
  *
  * A voter keeps its region while the cluster names a primary, so that a wrong configuration cannot demote the voters.
  */

@@ -80,8 +80,8 @@ function planDemotion(input: AutopilotInput, node: NodeId, reason: string): Auto
 
 function planTransfer(input: AutopilotInput, voters: readonly NodeId[], reason: string): AutopilotStep | undefined {
   const membershipIndex = getMembershipIndex(input.view.membership);
-  // A member ignores a transfer until it has learned of its promotion, and writes would wait for the transfer's timeout.
-  // Do not choose by lag, which changes between the approval of a step and its proposal.
+  // A member ignores a transfer until it has learned of its promotion, and writes would wait for the transfer's
+  // timeout. Do not choose by lag, which changes between the approval of a step and its proposal.
   const node = voters.find((voter) => (input.getReport(voter)?.floor ?? 0) >= membershipIndex);
   return node === undefined ? undefined : { kind: 'transfer', node, reason, membershipIndex };
 }

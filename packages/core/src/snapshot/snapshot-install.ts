@@ -135,8 +135,8 @@ export class SnapshotInstaller {
   }
 
   /**
-   * Returns false for a snapshot that would change the epoch of a node that has joined. A recovery excludes all nodes but its own, so
-   * such a snapshot is forged. The node would issue a proof of that epoch, and fence its cluster.
+   * Returns false for a snapshot that would change the epoch of a node that has joined. A recovery excludes all nodes
+   * but its own, so such a snapshot is forged. The node would issue a proof of that epoch, and fence its cluster.
    */
   #checkEpoch(from: NodeId, meta: SnapshotMeta): boolean {
     const { core, membership, log } = this.#options;

@@ -114,7 +114,10 @@ class RunningPlugin {
   readonly #waiting = new Map<unknown, PendingCall>();
   /** Resolves when the process has tried to load the plugin. Until then, it receives no calls. */
   readonly #loaded: Promise<void>;
-  /** Until the first response to a call, the time at which the start times out. A plugin may load its driver in that call. */
+  /**
+   * Until the first response to a call, the time at which the start times out.
+   * A plugin may load its driver in that call.
+   */
   #startDeadlineMs = performance.now() + pluginStartTimeoutMs;
   #killReason: string | undefined;
   #lastId = 0;

@@ -22,9 +22,9 @@ type AccountHolder = { readonly name: string; readonly password: Secret; readonl
 /**
  * Returns a message if another record depends on a connection's root password.
  *
- * @param rotation - With `now`, a record with another password does not count, so a client that lacks the password cannot
- * prevent its rotation. With `scheduled`, one of the two records must rotate by itself, and the passwords are not compared,
- * because the warning would confirm a guess.
+ * @param rotation - With `now`, a record with another password does not count, so a client that lacks the password
+ *   cannot prevent its rotation. With `scheduled`, one of the two records must rotate by itself, and the passwords are
+ *   not compared, because the warning would confirm a guess.
  */
 export async function findRootPasswordConflict(
   call: Call,

@@ -3,8 +3,8 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { ChangeUserParams, Database } from '@lockstep/database-plugin/database';
 
 /**
- * Sets a stored credential in the database, once the standby region has that credential. Otherwise a promotion could lose
- * the only password that the database accepts.
+ * Sets a stored credential in the database, once the standby region has that credential.
+ * Otherwise a promotion could lose the only password that the database accepts.
  *
  * @throws {LockstepError} `unavailable`, without calling the database, if the standby does not confirm.
  */

@@ -5,9 +5,9 @@ import { probeWaitMs, slowCallProbeIntervalMs } from '../limits.ts';
 /**
  * Refuses calls to a database that is unavailable, so that clients do not wait for their deadlines.
  *
- * Only a probe opens or closes the breaker. A call that is slow or finds the database unavailable merely starts a probe,
- * because the cause may be one role's statements or a client that has disconnected. At most one probe runs at a time,
- * and none runs without calls.
+ * Only a probe opens or closes the breaker. A call that is slow or finds the database unavailable merely starts a
+ * probe, because the cause may be one role's statements or a client that has disconnected.
+ * At most one probe runs at a time, and none runs without calls.
  */
 export class CircuitBreaker {
   readonly #name: string;

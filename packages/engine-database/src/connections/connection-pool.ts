@@ -27,7 +27,10 @@ type ConnectionValidator<L> = (connection: L, signal: AbortSignal) => Promise<vo
 interface PoolEntry<L> {
   readonly connection: L;
   readonly sinceMs: number;
-  /** Aborts if the driver throws inside a socket event handler. A promise would retain every operation that has raced it. */
+  /**
+   * Aborts if the driver throws inside a socket event handler. A promise would retain every operation that has raced
+   * it.
+   */
   readonly failed: AbortSignal;
   idleTimer: NodeJS.Timeout | undefined;
 }

@@ -5,7 +5,9 @@ import { deletedConnectionStoragePrefix } from '../keys.ts';
 import { deletedConnectionExtraRetentionMs } from '../limits.ts';
 import { findConnection } from './find-connection.ts';
 
-/** Deletes a connection. Its settings are retained until its last lease is revoked, so that no account is left behind. */
+/**
+ * Deletes a connection. Its settings are retained until its last lease is revoked, so that no account is left behind.
+ */
 export function deleteConnection(call: Call, { name }: { readonly name: string }): Decision<DatabaseFact> {
   if (findConnection(call.state, name) === undefined) return { reply: {} };
   const retainUntilMs = call.now + call.mount.maxLeaseTtlSeconds * 1_000 + deletedConnectionExtraRetentionMs;

@@ -11,7 +11,9 @@ import { database } from '../engine.ts';
 
 const createNetwork = () => createTestNetwork('127.0.0.1/32');
 
-/** Verifies a connection to a server that sends `greeting`, and then one response for each request. The last repeats. */
+/**
+ * Verifies a connection to a server that sends `greeting`, and then one response for each request. The last repeats.
+ */
 async function verify(
   kind: 'postgresql' | 'mysql',
   greeting: string,

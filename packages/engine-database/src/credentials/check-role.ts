@@ -7,8 +7,8 @@ import { withDatabase } from '../connections/open-databases.ts';
 import type { Role } from '../facts.generated.ts';
 
 /**
- * Checks that a role's connection allows the role, and that its database accepts the administrator's login. It creates no
- * account, so it does not test the role's statements.
+ * Checks that a role's connection allows the role, and that its database accepts the administrator's login.
+ * It creates no account, so it does not test the role's statements.
  *
  * @throws {LockstepError} The error that a request for a credential would get.
  */

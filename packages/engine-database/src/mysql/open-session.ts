@@ -157,7 +157,8 @@ function limitPackets(connection: object, socket: Socket, budget: ResponseBudget
 function findControlPacketProblem({ buffer, offset, end }: Packet, count: number): string | undefined {
   if (count > mysqlControlPacketLimits.count || end - offset > mysqlControlPacketLimits.bytes)
     return 'the server sent too much data outside of queries';
-  // The driver passes the server's key to `publicEncrypt`. Given a private key, that derives the public key in cubic time.
+  // The driver passes the server's key to `publicEncrypt`. Given a private key, that derives the public key in cubic
+  // time.
   if (/-----BEGIN(?! (?:RSA )?PUBLIC KEY-----\r?\n)/.test(buffer.toString('latin1', offset, end)))
     return 'the server sent a PEM block that is not a public key';
   return undefined;

@@ -9,9 +9,11 @@ const consequence =
 /**
  * Checks that an account would not own what it creates in the connection's database. It reads only the catalog.
  *
- * @returns A warning, if the account may create objects only through a grant to PUBLIC or on the database. Accounts that create
- * nothing commonly have these; before PostgreSQL 15, every account does. Also a warning if the catalog cannot be read.
- * @throws {LockstepError} `failed-precondition` if the account was granted CREATE on a schema, and its sessions assume no other role.
+ * @returns A warning, if the account may create objects only through a grant to PUBLIC or on the database. Accounts
+ *   that create nothing commonly have these; before PostgreSQL 15, every account does.
+ *   Also a warning if the catalog cannot be read.
+ * @throws {LockstepError} `failed-precondition` if the account was granted CREATE on a schema, and its sessions assume
+ *   no other role.
  */
 export async function checkOwnership(session: SqlSession, username: string): Promise<string | undefined> {
   const [found] = await ignoreIfForbidden(queryCatalog(session, findCreatePrivilegesSql, username));
@@ -30,7 +32,8 @@ export async function checkOwnership(session: SqlSession, username: string): Pro
 }
 
 // A schema that the account owns is its private workspace, which the role's revocation_statements must already handle.
-// The most specific `role` setting applies, and PostgreSQL ignores it at login unless the account is a member of that role.
+// The most specific `role` setting applies, and PostgreSQL ignores it at login unless the account is a member of that
+// role.
 const findCreatePrivilegesSql = `
   WITH account AS (SELECT oid FROM pg_roles WHERE rolname = $1),
   schemas AS (

@@ -117,7 +117,9 @@ async function logIn(socket: Socket, address: ServerAddress, signal: AbortSignal
   };
 }
 
-/** Parses `bool`, `int4` and `text[]`. Other values stay text, because some of the driver's parsers take quadratic time. */
+/**
+ * Parses `bool`, `int4` and `text[]`. Other values stay text, because some of the driver's parsers take quadratic time.
+ */
 function getTypeParser(oid: number, limit: ResultSizeLimit): (text: string) => unknown {
   if (![16, 23, 1009].includes(oid)) return String;
   const parse = types.getTypeParser(oid);

@@ -38,7 +38,10 @@ export function requireUniqueRoleName(existing: object | undefined): void {
   if (existing !== undefined) throw new LockstepError('invalid-input', 'Role and Static Role names must be unique');
 }
 
-/** Implements `Exposure.countRotations`. A read can return a pending password, whose rotation the first write only finishes. */
+/**
+ * Implements `Exposure.countRotations`. A read can return a pending password, whose rotation the first write only
+ * finishes.
+ */
 export function countRotations(state: ReadableState, name: string): number | undefined {
   const role = findStaticRole(state, name);
   return role && (role.secondUsername === '' ? 1 : 2) + (role.next === undefined ? 0 : 1);

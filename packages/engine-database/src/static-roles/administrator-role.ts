@@ -18,7 +18,8 @@ export function usesAdministrator({ username, secondUsername }: Account, connect
 }
 
 /**
- * Returns the facts that let a role rotate its connection's password, and a warning. Both are empty for another account.
+ * Returns the facts that let a role rotate its connection's password, and a warning.
+ * Both are empty for another account.
  *
  * @throws {LockstepError} `invalid-input` if the rotation would not be safe.
  */
@@ -72,8 +73,8 @@ export function requireOrdinaryRole(call: Call, { name, connection }: StaticRole
 }
 
 /**
- * Checks that the connection works with a new password, before its old one is discarded. A database can accept a password
- * that logins do not use, for example behind a connection pooler with its own list of passwords.
+ * Checks that the connection works with a new password, before its old one is discarded. A database can accept a
+ * password that logins do not use, for example behind a connection pooler with its own list of passwords.
  *
  * @throws {LockstepError} `unavailable` if it does not. The rotation then stays pending, and both passwords are kept.
  */

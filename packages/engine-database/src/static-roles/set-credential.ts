@@ -31,8 +31,8 @@ export async function setCredential(call: Call, role: StaticRole, next: StaticCr
         if (error instanceof LoginRefused || !isRejectedByDatabase(error) || credential.type !== 'password')
           throw error;
         // Check whether the password was set despite the error. The statement that failed may have come after the
-        // password change. Or the server may have rejected the password as reused, because an earlier attempt already set
-        // it.
+        // password change. Or the server may have rejected the password as reused, because an earlier attempt already
+        // set it.
         if (!(await isPasswordSet(call, database, next))) throw error;
         return [`the password was changed, but a rotation statement failed: ${error.message}`];
       }
@@ -62,7 +62,8 @@ function isSuperseded(call: Call, name: string, { rotation, username }: StaticCr
 
 /**
  * Reports whether to repeat a change that a slow request of an earlier rotation may have overwritten. Custom statements
- * can have other effects. Rejected logins can lock an account, unless a login with its current password follows each one.
+ * can have other effects. Rejected logins can lock an account, unless a login with its current password follows each
+ * one.
  */
 function canSetAgain(call: Call, role: StaticRole, { username, secret }: StaticCredential): boolean {
   if (role.rotationStatements.length > 0 || role.current?.username !== username) return false;

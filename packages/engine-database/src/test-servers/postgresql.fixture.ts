@@ -73,7 +73,10 @@ interface Instance {
   readonly folder: string;
 }
 
-/** Gives `folder` to the server's user, with a new data directory. `initdb` is slow, so its result is cached in the checkout. */
+/**
+ * Gives `folder` to the server's user, with a new data directory.
+ * `initdb` is slow, so its result is cached in the checkout.
+ */
 function createDataDirectory({ programs, data, as, folder }: Omit<Instance, 'settings'>): void {
   const options = ['-U', superuser.user, '--auth=scram-sha-256', '--no-sync', '--encoding=UTF8', '--locale=C'];
   const key = hash('sha256', JSON.stringify([findInstallDirectory(), options, superuser, process.getuid?.()]));

@@ -1,6 +1,6 @@
-// ACME anti-replay nonces. A nonce carries its expiry in log time and a MAC, so any node can issue and verify it. A nonce
-// used for a write is stored until it expires. Nonces of read-only requests are not stored, so those requests can be
-// replayed.
+// ACME anti-replay nonces. A nonce carries its expiry in log time and a MAC, so any node can issue and verify it. A
+// nonce used for a write is stored until it expires. Nonces of read-only requests are not stored, so those requests can
+// be replayed.
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import type { Call } from '@lockstep/contract/engine';

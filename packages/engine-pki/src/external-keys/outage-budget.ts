@@ -29,7 +29,8 @@ export interface OutageLimit {
 /**
  * Lists the limits of a mount that has external keys, earliest first.
  *
- * @param failingSinceMs - The start of the outage, or 0. A child whose CA expired before it does not depend on the mount.
+ * @param failingSinceMs - The start of the outage, or 0. A child whose CA expired before it does not depend on the
+ *   mount.
  */
 export async function listOutageLimits(
   state: ReadableState,

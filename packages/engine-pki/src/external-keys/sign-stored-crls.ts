@@ -1,5 +1,5 @@
-// The timer that signs the CRLs of external keys. The CRLs are replicated, so every node serves them through an outage, a restart
-// or an election. A revocation only sets the timer, so it is recorded even if the key cannot sign.
+// The timer that signs the CRLs of external keys. The CRLs are replicated, so every node serves them through an outage,
+// a restart or an election. A revocation only sets the timer, so it is recorded even if the key cannot sign.
 import { hash } from 'node:crypto';
 import { readCounter } from '@lockstep/contract/counter';
 import type { Call, Decision } from '@lockstep/contract/engine';
@@ -86,8 +86,8 @@ async function signDueCrls(call: Call): Promise<SigningRun> {
 }
 
 /**
- * Lists the oldest CRL first, so that CRLs that change all the time cannot fill every run. After a failure, lists the newest
- * issuer first, so that the failing keys of old issuers cannot end every run.
+ * Lists the oldest CRL first, so that CRLs that change all the time cannot fill every run.
+ * After a failure, lists the newest issuer first, so that the failing keys of old issuers cannot end every run.
  */
 async function listInSigningOrder({ state, now }: Call): Promise<readonly StoredCrlId[]> {
   const ids = await listStoredCrls(state, now);

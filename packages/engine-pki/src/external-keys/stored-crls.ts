@@ -34,8 +34,8 @@ export interface CrlSchedule {
 }
 
 /**
- * Unless an operator has set `expiry`, a CRL lasts as long as a child does after a missed rotation: half of the child's lifetime.
- * It is signed again after an eighth of its own lifetime or a child's, so an outage is noticed early.
+ * Unless an operator has set `expiry`, a CRL lasts as long as a child does after a missed rotation: half of the child's
+ * lifetime. It is signed again after an eighth of its own lifetime or a child's, so an outage is noticed early.
  */
 export async function getCrlSchedule(state: ReadableState): Promise<CrlSchedule> {
   const config = decodeCrlConfig(state.get(crlConfigKey));

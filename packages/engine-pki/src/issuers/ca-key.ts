@@ -64,7 +64,10 @@ export async function createCaKey(
   };
 }
 
-/** Stores a reference to an external key. If the mount has the key, its record keeps its ID and name, and takes the reference. */
+/**
+ * Stores a reference to an external key. If the mount has the key, its record keeps its ID and name, and takes the
+ * reference.
+ */
 async function resolveExternalKey(call: Call, values: CaKeyParams): Promise<ResolvedCaKey> {
   const { external_key_ref: reference, key_name: name, key_type: type, key_bits: bits } = values;
   if (reference === '') throw fieldError('external_key_ref', 'is required for "kms"; give CONFIG:KEY');

@@ -32,8 +32,8 @@ export const deleteIssuerRoute: Route<PkiFact> = route.reviewed({
 });
 
 /**
- * Deletes an issuer, which ends its CRL and OCSP service unless another issuer has the same subject and key. Its key and
- * certificates remain, and the certificates can still be revoked.
+ * Deletes an issuer, which ends its CRL and OCSP service unless another issuer has the same subject and key.
+ * Its key and certificates remain, and the certificates can still be revoked.
  */
 async function deleteIssuer(call: Call, { issuer_ref }: Required<IssuerPathParams>): Promise<Decision<PkiFact>> {
   const found = findIssuer(call.state, issuer_ref);

@@ -153,7 +153,10 @@ async function importBlocks(
   };
 }
 
-/** Links imported keys to the issuers that had none, and trusts the roots in `trustedIds`. Other entries keep their identity. */
+/**
+ * Links imported keys to the issuers that had none, and trusts the roots in `trustedIds`.
+ * Other entries keep their identity.
+ */
 async function updateExistingIssuers(
   issuers: readonly IssuerEntry[],
   keys: readonly Omit<ImportedKey, 'added'>[],
@@ -330,7 +333,8 @@ export async function buildKeyLinkFacts(
   key: Omit<ImportedKey, 'added'>,
 ): Promise<readonly PkiFact[]> {
   const updated = await updateExistingIssuers(issuers, [key], []);
-  // Without a linked issuer the key cannot affect trust. An import from Vault sends the key first, and its issuer afterwards.
+  // Without a linked issuer the key cannot affect trust. An import from Vault sends the key first, and its issuer
+  // afterwards.
   const isLinked = updated.some(({ issuer }) => issuer.record.keyId === key.id);
   return updated.filter((entry) => isLinked && !issuers.includes(entry)).map(buildUpdateFact);
 }

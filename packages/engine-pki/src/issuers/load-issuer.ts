@@ -58,7 +58,8 @@ const encodeUrlExtensions = (urls: StoredUrls): Buffer => Buffer.concat(buildUrl
 
 export function parseIssuerRecord(record: Issuer): ParsedIssuer {
   const certificate = parseCertificate(record.certificate, 'issuer');
-  // The cross certificate takes the place of a rotated root. OpenSSL stops at a self-signed certificate that it does not trust.
+  // The cross certificate takes the place of a rotated root. OpenSSL stops at a self-signed certificate that it does
+  // not trust.
   const isCrossSigned =
     record.rotationStartMs > 0 &&
     record.manualChain.length === 0 &&
@@ -120,7 +121,9 @@ export function requireIssuerOfField(state: ReadableState, ref: string): Resolve
   return found;
 }
 
-/** Creates the error for a missing issuer or CA key. Terraform and Salt match Vault's message and its HTTP status 500. */
+/**
+ * Creates the error for a missing issuer or CA key. Terraform and Salt match Vault's message and its HTTP status 500.
+ */
 export function createUnknownReferenceError(kind: 'issuer' | 'key', ref: string): LockstepError {
   const message =
     ref === 'default' ? `no default ${kind} currently configured` : `unable to find PKI ${kind} for reference: ${ref}`;

@@ -1,4 +1,5 @@
-// Decides which of a mount's roots are trust anchors. As in Vault, importing a certificate only makes it available for chains.
+// Decides which of a mount's roots are trust anchors. As in Vault, importing a certificate only makes it available for
+// chains.
 import { filterYielding, mapYielding } from '@lockstep/contract/work-budget';
 import * as oids from '@lockstep/x509/oids';
 import { isSelfIssued, isSignedBy } from '@lockstep/x509/parse-certificate';
@@ -46,7 +47,9 @@ export async function resolveTrust(issuers: readonly IssuerEntry[]): Promise<rea
 
 const toText = (der: Uint8Array): string => Buffer.from(der).toString('base64');
 
-/** Returns the IDs of `anchors`, and of the intermediate CAs among `issuers` with a chain of signatures to one of them. */
+/**
+ * Returns the IDs of `anchors`, and of the intermediate CAs among `issuers` with a chain of signatures to one of them.
+ */
 export async function findAnchoredIds(
   anchors: readonly IssuerEntry[],
   issuers: readonly IssuerEntry[],
@@ -63,7 +66,10 @@ export async function findAnchoredIds(
   return ids;
 }
 
-/** Reports whether an issuer is self-signed. Key identifiers decide most cases, also for unsupported signatures such as SHA-1. */
+/**
+ * Reports whether an issuer is self-signed. Key identifiers decide most cases, also for unsupported signatures such as
+ * SHA-1.
+ */
 export function isRoot({
   issuer: { certificate },
 }: {

@@ -76,8 +76,8 @@ export function buildCrlContent(
 }
 
 /**
- * Returns the distribution point URLs of one CRL shard, or none if the CRL is not sharded. The shard's CRL embeds these URLs, so
- * an attacker cannot substitute another shard's CRL.
+ * Returns the distribution point URLs of one CRL shard, or none if the CRL is not sharded.
+ * The shard's CRL embeds these URLs, so an attacker cannot substitute another shard's CRL.
  */
 export function getShardUrls(state: ReadableState, found: ResolvedIssuer, shard: number): readonly string[] {
   const distributionPoints = resolveIssuerUrls(state, found, shard).crlDistributionPoints;

@@ -61,8 +61,8 @@ function getLastRebuildSeconds({ changedAtMs }: CrlConfig, nowMs: number, interv
 /**
  * Encodes the CRL number (RFC 5280 §5.2.3), which increases with each revocation and with time.
  *
- * The most significant bytes hold `resetMs`, the log time of the last snapshot restore, recovery or rewind. This keeps the
- * number increasing even if a restore lowers the revocation count, or a rewind the time.
+ * The most significant bytes hold `resetMs`, the log time of the last snapshot restore, recovery or rewind.
+ * This keeps the number increasing even if a restore lowers the revocation count, or a rewind the time.
  */
 export function encodeCrlNumber({ lastOrdinals, generation, atSeconds }: CrlVersion, resetMs: number): Der {
   const bytes = Buffer.alloc(18);

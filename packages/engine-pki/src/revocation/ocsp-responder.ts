@@ -151,7 +151,10 @@ function signThroughCache(
     });
 }
 
-/** Reports whether the hash algorithm has no parameters but NULL. Others would give endless requests for one certificate. */
+/**
+ * Reports whether the hash algorithm has no parameters but NULL.
+ * Others would give endless requests for one certificate.
+ */
 function hasPlainEncoding({ der }: CertificateId): boolean {
   const algorithm = new DerReader(der, 'OCSP request').enter(0x30).enter(0x30);
   algorithm.next(0x06);

@@ -168,7 +168,9 @@ export interface CrlEntryRange {
   readonly notAfterSecondsMin: number;
 }
 
-/** Reads one page of an issuer's revocations, starting at the sequence number `ordinal`. None is dated in the future. */
+/**
+ * Reads one page of an issuer's revocations, starting at the sequence number `ordinal`. None is dated in the future.
+ */
 export async function readRevocationPage(
   call: Call,
   issuerId: string,

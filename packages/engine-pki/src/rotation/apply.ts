@@ -60,8 +60,8 @@ function findCondition(state: WritableState): MountCondition | undefined {
 }
 
 /**
- * Makes rotation examine the issuers after any change to them, so that no other handler has to know about it. Rotation's
- * own transactions end with `rotationAdvanced`, which sets the timer again.
+ * Makes rotation examine the issuers after any change to them, so that no other handler has to know about it.
+ * Rotation's own transactions end with `rotationAdvanced`, which sets the timer again.
  */
 export function wakeRotation(state: WritableState, at: FactApplyContext): void {
   if (state.get(rotationStorageKey) !== undefined) state.wake(rotationStorageKey, at.timeMs);

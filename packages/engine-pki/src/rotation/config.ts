@@ -44,8 +44,8 @@ const formatConfig = ({ isEnabled, ttlSeconds, parent, nextExternalKeyRef }: Rot
 });
 
 /**
- * Updates the fields that are present, and takes the steps that are due. A missing issuer, parent or delegation is only a
- * warning, so that they can be created in any order.
+ * Updates the fields that are present, and takes the steps that are due.
+ * A missing issuer, parent or delegation is only a warning, so that they can be created in any order.
  */
 export async function writeRotationSettings(call: Call, values: RotationConfigParams): Promise<Decision<PkiFact>> {
   if (values.parent === '') throw fieldError('parent', 'must be "self", "external" or the path of a mount');

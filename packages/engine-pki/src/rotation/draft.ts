@@ -142,7 +142,8 @@ export class RotationDraft {
   /** Returns the changes. Chains are built here, when all issuers are known. */
   async decide(): Promise<Omit<Decision<PkiFact>, 'reply'>> {
     const deleted = this.#deleted;
-    // Expired cross certificates and parents leave the chains. They stay stored, so that a rewind can restore the chains.
+    // Expired cross certificates and parents leave the chains. They stay stored, so that a rewind can restore the
+    // chains.
     const expired = this.progress.retirements.filter(
       ({ keyId, notAfterMs }) => keyId === undefined && notAfterMs <= this.call.now,
     );

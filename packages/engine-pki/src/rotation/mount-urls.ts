@@ -1,13 +1,13 @@
-// Keeps the URLs of certificates that were issued before a mount rotated. Vault's guides put the mount's `ca` and `crl` paths in
-// certificates, and those paths would otherwise serve the successor.
+// Keeps the URLs of certificates that were issued before a mount rotated. Vault's guides put the mount's `ca` and `crl`
+// paths in certificates, and those paths would otherwise serve the successor.
 import type { Call } from '@lockstep/contract/engine';
 import type { PkiFact, StoredUrls } from '../facts.generated.ts';
 import { findIssuer, findIssuerById, getMountUrls, type ResolvedIssuer } from '../issuers/load-issuer.ts';
 import { readRotationState } from './records.ts';
 
 /**
- * Returns the issuer for the DER paths `ca`, `crl` and `crl/delta`. That is the default issuer, unless rotation has replaced an
- * unexpired one whose certificates name these paths.
+ * Returns the issuer for the DER paths `ca`, `crl` and `crl/delta`.
+ * That is the default issuer, unless rotation has replaced an unexpired one whose certificates name these paths.
  */
 export function findSharedUrlIssuer({ state, now }: Call): ResolvedIssuer | undefined {
   const candidates = readRotationState(state).retirements.filter(

@@ -1,4 +1,5 @@
-// Selects the external key of a successor. Lockstep cannot create such a key, so an operator names it in `config/rotation`.
+// Selects the external key of a successor. Lockstep cannot create such a key, so an operator names it in
+// `config/rotation`.
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { buildExternalKeyRecord, describeKeyKind, type ExternalKeyRecord } from '../external-keys/external-ca-key.ts';
 import { readCrlSigning } from '../external-keys/records.ts';
@@ -24,7 +25,10 @@ export function needsExternalKey(draft: RotationDraft): boolean {
   });
 }
 
-/** Returns the named key, or undefined if there is none or it has been used. Throws if it is not granted or is of another type. */
+/**
+ * Returns the named key, or undefined if there is none or it has been used.
+ * Throws if it is not granted or is of another type.
+ */
 export function findNextKey(draft: RotationDraft): ExternalKeyRecord | undefined {
   const { call, config, current } = draft;
   if (config.nextExternalKeyRef === '') return undefined;

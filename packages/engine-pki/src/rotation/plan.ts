@@ -12,7 +12,10 @@ export interface MountPlan extends RotationPlan {
   readonly distributedMs: number;
 }
 
-/** Returns the next step for the default issuer `current`. A compromised or misdated issuer is replaced without any wait. */
+/**
+ * Returns the next step for the default issuer `current`. A compromised or misdated issuer is replaced without any
+ * wait.
+ */
 export async function planNextStep(draft: RotationDraft, current: IssuerEntry): Promise<MountPlan> {
   const { call, next } = draft;
   const lifetime = await getLifetime(draft, current);
@@ -21,7 +24,8 @@ export async function planNextStep(draft: RotationDraft, current: IssuerEntry): 
     const plan = planRotation(lifetime, undefined, call.now);
     return { ...plan, distributedMs: 0, ...(needsReplacement(draft, current) ? { dueMs: call.now } : {}) };
   }
-  // Verifiers could not fetch a new root while the cluster was lost, so its wait starts again after a restore or a rewind.
+  // Verifiers could not fetch a new root while the cluster was lost, so its wait starts again after a restore or a
+  // rewind.
   const startMs = isRoot(next) ? Math.max(successor.startMs, getLastResetMs(call)) : successor.startMs;
   // The schedule leaves a sixth of the lifetime, so this delays only a successor that was prepared late.
   const delayMs = Math.floor(Math.min(getLength(lifetime), getLength(successor)) / 8);
@@ -37,8 +41,8 @@ export async function planNextStep(draft: RotationDraft, current: IssuerEntry): 
 }
 
 /**
- * Returns the lowest sequence number of a trust bundle that verifies the successor, or 0 if there is none. It also applies to an
- * intermediate CA, whose successor may be the first below a new root.
+ * Returns the lowest sequence number of a trust bundle that verifies the successor, or 0 if there is none.
+ * It also applies to an intermediate CA, whose successor may be the first below a new root.
  */
 export const getRequiredSequence = ({ call, next }: RotationDraft): number =>
   next === undefined ? 0 : toSequence(call, next.issuer.record.rotationStartMs);

@@ -32,7 +32,10 @@ import { checkParent, requestCertificate } from './parent-mount.ts';
 import { hasParentMount } from './records.ts';
 import { findSharedUrlField, listExtensions, requireKeptConstraints } from './rules.ts';
 
-/** Throws unless the settings and the parent allow a successor for the default issuer. Only a parent mount can sign a first CA. */
+/**
+ * Throws unless the settings and the parent allow a successor for the default issuer.
+ * Only a parent mount can sign a first CA.
+ */
 export async function checkRotation(draft: RotationDraft): Promise<void> {
   const { config, current } = draft;
   if (current === undefined && !hasParentMount(config))

@@ -40,7 +40,9 @@ export const isMisdatedIssuer = (
 /** Reports whether another mount signs the successors. `parent` is then its path. */
 export const hasParentMount = ({ parent }: RotationConfig): boolean => parent !== 'self' && parent !== 'external';
 
-/** Reports whether a rotation awaits the external CA, and `issuer` has the successor's key or, as in its chain, no key. */
+/**
+ * Reports whether a rotation awaits the external CA, and `issuer` has the successor's key or, as in its chain, no key.
+ */
 export function isAwaitedByRotation(issuer: Issuer | undefined, state: Pick<ReadableState, 'get'>): boolean {
   const { next } = readRotationState(state);
   return next?.stage === 'awaiting-signature' && (issuer?.keyId === next.keyId || issuer?.keyId === '');

@@ -10,7 +10,9 @@ import { readTrustBundle, readTrustBundlePem, reportTrustBundle } from './trust-
 
 const route = createRouteFactory<PkiFact>();
 
-/** The routes that replace a CA by hand. Each command also takes the other steps that are due, so all of these bind it. */
+/**
+ * The routes that replace a CA by hand. Each command also takes the other steps that are due, so all of these bind it.
+ */
 const manualSteps = [
   'root/generate/internal',
   'root/rotate/internal',

@@ -35,7 +35,10 @@ export function requireCoveredMaxTtl(state: ReadableState, maxTtlSeconds: number
     );
 }
 
-/** Returns the mount's roles that a CA with the lifetime `ttlSeconds` cannot cover, and those that rotation does not affect. */
+/**
+ * Returns the mount's roles that a CA with the lifetime `ttlSeconds` cannot cover, and those that rotation does not
+ * affect.
+ */
 export async function findUnfitRoles(
   call: RoleContext,
   ttlSeconds: number,
@@ -66,7 +69,10 @@ export function formatNames(names: readonly string[]): string {
   return names.slice(0, rolesPerMessageMax).join(', ') + (more > 0 ? ` and ${more} more` : '');
 }
 
-/** Returns a field with a URL that is the same for all issuers. After a rotation, it would be wrong for old certificates. */
+/**
+ * Returns a field with a URL that is the same for all issuers.
+ * After a rotation, it would be wrong for old certificates.
+ */
 export function findSharedUrlField(urls: StoredUrls): string | undefined {
   const lists = {
     crl_distribution_points: urls.crlDistributionPoints,

@@ -142,8 +142,8 @@ async function describeIssuers(call: Call, certificates: readonly string[]): Pro
 }
 
 /**
- * Returns the certificates that are revoked, or whose signer is. Each SPIFFE login asks, so signatures are verified only if the
- * record of a certificate or of its issuer shows a revocation.
+ * Returns the certificates that are revoked, or whose signer is. Each SPIFFE login asks, so signatures are verified
+ * only if the record of a certificate or of its issuer shows a revocation.
  */
 async function selectRevoked(call: Call, certificates: readonly string[]): Promise<readonly string[]> {
   const candidates = certificates.filter((text) => {
@@ -213,7 +213,9 @@ async function sign(
   return { ...decision, facts: [...(decision.facts ?? []), certified] };
 }
 
-/** Revokes a certificate, whose key the child holds. Does nothing if another CA has signed it, or it is already revoked. */
+/**
+ * Revokes a certificate, whose key the child holds. Does nothing if another CA has signed it, or it is already revoked.
+ */
 async function revoke(call: Call, text: string): Promise<Decision<PkiFact>> {
   const { certificate, revokerId } = await examine(call, await loadIssuers(call.state), text);
   if (revokerId === undefined) return { reply: { data: { revoked: false } } };

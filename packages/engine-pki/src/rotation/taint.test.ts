@@ -94,7 +94,9 @@ test("a CA that an operator revokes in the child is replaced, and appears in the
   expect(await describeCrl(root, 'default')).toContain(serial);
 });
 
-/** Mounts a child of `root` whose first CA was signed by `signer`. The parent has no record of it, as after a migration. */
+/**
+ * Mounts a child of `root` whose first CA was signed by `signer`. The parent has no record of it, as after a migration.
+ */
 async function mountImportedChild(space: TestNamespace, signer: EngineHarness): Promise<EngineHarness> {
   const child = space.mount('child');
   const subject = { common_name: 'Issuing', key_type: 'ec' };

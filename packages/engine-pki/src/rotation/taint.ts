@@ -57,7 +57,10 @@ export function taintAddedIssuers(draft: RotationDraft): void {
   }
 }
 
-/** Starts the grace period of each tainted issuer that has been replaced. The default issuer signs until it has a successor. */
+/**
+ * Starts the grace period of each tainted issuer that has been replaced.
+ * The default issuer signs until it has a successor.
+ */
 export function startGracePeriods(draft: RotationDraft): void {
   const taints = draft.progress.taints
     .filter(({ issuerId }) => draft.find(issuerId) !== undefined)

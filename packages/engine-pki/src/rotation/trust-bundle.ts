@@ -19,8 +19,8 @@ export async function readTrustBundle(call: Call): Promise<Decision<PkiFact>> {
 }
 
 /**
- * Returns the SHA-256 fingerprints of the issuers whose certificates should be renewed now: revoked ones, and tainted ones
- * that have a replacement.
+ * Returns the SHA-256 fingerprints of the issuers whose certificates should be renewed now: revoked ones, and tainted
+ * ones that have a replacement.
  */
 async function listTaintedFingerprints(call: Call): Promise<readonly string[]> {
   const { taints } = readRotationState(call.state);
@@ -44,8 +44,8 @@ export async function reportTrustBundle(
 }
 
 /**
- * Returns the mount's anchors that are not expired, misdated or revoked, oldest first. The sequence number is the log time of the
- * last possible change in milliseconds, so it also increases if a restore brings back an older bundle.
+ * Returns the mount's anchors that are not expired, misdated or revoked, oldest first. The sequence number is the log
+ * time of the last possible change in milliseconds, so it also increases if a restore brings back an older bundle.
  */
 async function buildTrustBundle(call: Call): Promise<{
   readonly certificates: readonly string[];

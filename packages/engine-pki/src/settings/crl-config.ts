@@ -26,7 +26,9 @@ import {
 } from '../limits.ts';
 import type { CrlConfig, CrlSettings, PkiFact } from '../facts.generated.ts';
 
-/** Declares a duration that is a string in Vault: it reads back as written, and `null` and `""` stand for `emptyValue`. */
+/**
+ * Declares a duration that is a string in Vault: it reads back as written, and `null` and `""` stand for `emptyValue`.
+ */
 function durationTextField(options: {
   readonly description: string;
   readonly defaultSeconds: number;

@@ -1,4 +1,5 @@
-// Finds the expired records that tidy may delete: those whose retention period (`safety_buffer`) has passed by the stable time.
+// Finds the expired records that tidy may delete: those whose retention period (`safety_buffer`) has passed by the
+// stable time.
 import type { Call } from '@lockstep/contract/engine';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { readCounter } from '@lockstep/contract/counter';

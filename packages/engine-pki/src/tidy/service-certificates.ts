@@ -7,7 +7,9 @@ import { computeCutoffs } from './expired.ts';
 import { defaultTidyOptions } from './tidy-fields.ts';
 import { getAutoTidySettings } from './tidy.ts';
 
-/** Deletes the certificate with the storage key `key` if auto-tidy's safety buffers allow it, or sets its timer again. */
+/**
+ * Deletes the certificate with the storage key `key` if auto-tidy's safety buffers allow it, or sets its timer again.
+ */
 export function expireServiceCertificate(call: Call, key: string): Decision<PkiFact> {
   const stored = call.state.get(key);
   if (stored === undefined) return { reply: {} };

@@ -37,7 +37,9 @@ export function namespaceUsageKey(id: string): string {
   return `usage/${id}`;
 }
 
-/** Returns the storage key of the addresses and plugins that a namespace may use. It is absent if they are inherited. */
+/**
+ * Returns the storage key of the addresses and plugins that a namespace may use. It is absent if they are inherited.
+ */
 export function namespaceAccessKey(id: string): string {
   return `access/${id}`;
 }

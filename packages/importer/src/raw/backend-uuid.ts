@@ -3,7 +3,9 @@ import type { MigrationContext, Mount } from '../migration.ts';
 import { getStringField } from '../migration-client.ts';
 import { openNamespaceStorage, StorageFormatError } from './storage.ts';
 
-/** Returns the ID by which a plugin knows its mount. The API omits it, and some plugins put it in their storage keys. */
+/**
+ * Returns the ID by which a plugin knows its mount. The API omits it, and some plugins put it in their storage keys.
+ */
 export async function readBackendUuid(migration: MigrationContext, { path, info }: Mount): Promise<string> {
   const uuid = getStringField(info, 'uuid');
   const table = `core/${info['local'] === true ? 'local-' : ''}${path.startsWith('auth/') ? 'auth' : 'mounts'}`;

@@ -130,7 +130,9 @@ export function createObjectCollection(
   };
 }
 
-/** Handles a single object that the source lacks. A copy from an earlier import could allow more than the source does. */
+/**
+ * Handles a single object that the source lacks. A copy from an earlier import could allow more than the source does.
+ */
 async function removeObject(migration: RawMigration, path: string, kind: ImportableObjectKind): Promise<void> {
   const current = migration.isSwitching ? await migration.to.request('GET', path) : undefined;
   if (current === undefined || kind.isUnconfigured?.(current) === true) return;

@@ -84,7 +84,9 @@ async function readStaticAccount(mount: RawMount, name: string): Promise<StoredO
   return (await mount.storage.require(`static-role/${name}`)).object('static_account');
 }
 
-/** Returns the time at which the source rotates a static role next. OpenBao stores only the last time and the period. */
+/**
+ * Returns the time at which the source rotates a static role next. OpenBao stores only the last time and the period.
+ */
 async function readNextRotationMs(mount: RawMount, name: string): Promise<number> {
   const account = await readStaticAccount(mount, name);
   const storedMs = account.json['next_vault_rotation'] === undefined ? 0 : account.timeMs('next_vault_rotation');

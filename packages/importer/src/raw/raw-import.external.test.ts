@@ -1,4 +1,5 @@
-// Imports from the storage of a real OpenBao. `npm run test:system -- raw-migration` adds load, kills and HashiCorp Vault.
+// Imports from the storage of a real OpenBao. `npm run test:system -- raw-migration` adds load, kills and HashiCorp
+// Vault.
 import { parseAddress } from '@lockstep/client/addresses';
 import { openHttpNodeConnectionPool } from '@lockstep/client/http-exchange';
 import * as engines from '@lockstep/test/support/migration/engine-scenarios.fixture';

@@ -7,8 +7,9 @@ import type { StatusContext } from './migration-status.ts';
 const urlFields = ['issuing_certificates', 'crl_distribution_points', 'delta_crl_distribution_points', 'ocsp_servers'];
 
 /**
- * Reports a PKI mount whose new certificates name the source Vault for their issuer, CRL or OCSP responder. Clients may know
- * that server by another name, so an unchanged URL of Vault's API also counts, unless it has this cluster's address.
+ * Reports a PKI mount whose new certificates name the source Vault for their issuer, CRL or OCSP responder. Clients may
+ * know that server by another name, so an unchanged URL of Vault's API also counts, unless it has this cluster's
+ * address.
  */
 export async function checkCertificateUrls({ from, to, status, ignored }: StatusContext, mount: string): Promise<void> {
   const path = `${mount}config/urls`;

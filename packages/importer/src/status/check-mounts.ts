@@ -96,7 +96,9 @@ function reportMissingMount({ status }: StatusContext, { path, type }: Mount): v
   });
 }
 
-/** Reports static roles whose current password only the source has, and the rotations that the cluster must take over. */
+/**
+ * Reports static roles whose current password only the source has, and the rotations that the cluster must take over.
+ */
 async function checkRotations({ from, to, status }: StatusContext, mount: string): Promise<void> {
   for (const name of await listNames(from, `${mount}static-roles`)) {
     const path = `${mount}static-roles/${name}`;

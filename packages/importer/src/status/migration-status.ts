@@ -3,8 +3,8 @@ import { type MigrationClient, ResponseError } from '../migration-client.ts';
 
 export type StatusFinding = {
   /**
-   * `in-use` is a dependency on the source, `unchecked` a check that failed, and `afterwards` a step for after the source
-   * is stopped.
+   * `in-use` is a dependency on the source, `unchecked` a check that failed, and `afterwards` a step for after the
+   * source is stopped.
    */
   readonly kind: 'in-use' | 'unchecked' | 'afterwards';
   readonly path: string;
@@ -89,7 +89,9 @@ export async function reportUnreachableServer({ status }: StatusContext, checks:
   }
 }
 
-/** Reads a path that must exist. `request` returns undefined for a 404, which a check must not take for an empty result. */
+/**
+ * Reads a path that must exist. `request` returns undefined for a 404, which a check must not take for an empty result.
+ */
 export async function readRequired(
   server: MigrationClient,
   path: string,

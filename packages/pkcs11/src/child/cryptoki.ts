@@ -8,7 +8,9 @@ export type Word = number | bigint | Buffer;
 export interface Cryptoki {
   /** Calls a function, and throws {@link CryptokiError} unless it returns `CKR_OK`. */
   readonly call: (name: FunctionName, ...words: readonly Word[]) => void;
-  /** Builds a structure or an array. Its buffers stay valid until `release`, because a library may keep their addresses. */
+  /**
+   * Builds a structure or an array. Its buffers stay valid until `release`, because a library may keep their addresses.
+   */
   readonly pack: (...words: readonly Word[]) => Buffer;
   readonly release: () => void;
 }

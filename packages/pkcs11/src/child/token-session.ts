@@ -61,8 +61,8 @@ export class TokenSession {
   }
 
   /**
-   * Calls `start`, which initializes an operation, and logs in for that operation. The PIN may have changed since the session's
-   * login, so this login also needs the node's permission.
+   * Calls `start`, which initializes an operation, and logs in for that operation.
+   * The PIN may have changed since the session's login, so this login also needs the node's permission.
    */
   startWithLogin(selector: TokenSelector, login: Login, session: bigint, start: () => void): void {
     const { pin } = login;

@@ -84,7 +84,8 @@ export async function createAzureKeyVaultService(settings: AzureKeyVaultSettings
       return { keyId, keyVersion: getKeyVersion(keyId), ciphertext: result };
     },
     decrypt: async ({ keyId, ciphertext }, abortSignal) => {
-      // Given only an ID, the SDK would fetch the key and refuse an expired version, with which Key Vault still unwraps.
+      // Given only an ID, the SDK would fetch the key and refuse an expired version, with which Key Vault still
+      // unwraps.
       const reference = { id: keyId, name: keyName, properties: { name: keyName, vaultUrl } };
       const client = new CryptographyClient(reference, credential, options);
       const { result } = await mapErrors(client.unwrapKey(algorithm, ciphertext, { abortSignal }));

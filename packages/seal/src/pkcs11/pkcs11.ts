@@ -13,7 +13,10 @@ export interface Pkcs11Settings {
   readonly ciphers: readonly CipherName[];
 }
 
-/** The ID of an encrypted key is `CIPHER:LABEL` or `CIPHER#ID:LABEL`, so that it still decrypts after the settings name another key. */
+/**
+ * The ID of an encrypted key is `CIPHER:LABEL` or `CIPHER#ID:LABEL`, so that it still decrypts after the settings name
+ * another key.
+ */
 export function createPkcs11KeyService(settings: Pkcs11Settings, libraries: Pkcs11Libraries): KeyManagementService {
   const { name, login, key, ciphers } = settings;
   const throwSealError = (error: unknown): never => {

@@ -51,8 +51,8 @@ export interface TransactionApplyContext extends Omit<FactApplyContext, 'factVer
 }
 
 /**
- * Applies one transaction atomically. Every node calls this in log order. It yields wherever the caller may pause, which
- * includes the end of each fact.
+ * Applies one transaction atomically. Every node calls this in log order.
+ * It yields wherever the caller may pause, which includes the end of each fact.
  *
  * @throws {OutdatedBuildError} If this build does not support one of the facts. The node must stop, or its state would
  * diverge from that of newer nodes.

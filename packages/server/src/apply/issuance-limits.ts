@@ -51,7 +51,9 @@ export async function listIssuanceLimits(
   return keys.flatMap((key) => readIssuanceLimit(internal, key.slice(limitStoragePrefix.length), nowMs) ?? []);
 }
 
-/** Lists the limits that have lapsed, among the first `limit` stored ones, each with the key and version of its record. */
+/**
+ * Lists the limits that have lapsed, among the first `limit` stored ones, each with the key and version of its record.
+ */
 export async function listLapsedIssuanceLimits(
   internal: ReadableState,
   nowMs: number,

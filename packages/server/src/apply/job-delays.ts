@@ -18,8 +18,8 @@ const standbyConditions = ['awaiting-standby', 'ca-not-replicated'] as const;
 export type StandbyCondition = (typeof standbyConditions)[number];
 
 /**
- * Returns the key of a standby check: a job of the server that succeeds once the standby region has caught up. The mount has
- * `condition` from the check's first failure until its success. No timer of an engine starts with "!".
+ * Returns the key of a standby check: a job of the server that succeeds once the standby region has caught up.
+ * The mount has `condition` from the check's first failure until its success. No timer of an engine starts with "!".
  */
 export const getStandbyCheckKey = (condition: StandbyCondition): string => `!${condition}`;
 

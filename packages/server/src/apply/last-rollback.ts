@@ -60,8 +60,8 @@ export function writeLastRecovery(
 }
 
 /**
- * Adds the cluster's epochs to those of a restored snapshot. Without them, no scan would recognize the external accounts
- * whose leases the restore has lost, and a former primary would take new accounts for its own orphans.
+ * Adds the cluster's epochs to those of a restored snapshot. Without them, no scan would recognize the external
+ * accounts whose leases the restore has lost, and a former primary would take new accounts for its own orphans.
  */
 export function writeCarriedEpochs(internal: Pick<WritableState, 'get' | 'put'>, recoveries: Uint8Array): void {
   const before = findLastRecovery(internal) ?? lastRecoveryCodec.initial;

@@ -22,8 +22,8 @@ import type { TransactionExpectation } from './transaction.ts';
 type Delta = { -readonly [C in keyof Usage]: number };
 
 /**
- * Matches the keys of the records that a client without credentials can create: failed logins, and ACME accounts, orders
- * and nonces. They have a storage quota of their own, so that such a client cannot use up the namespace's.
+ * Matches the keys of the records that a client without credentials can create: failed logins, and ACME accounts,
+ * orders and nonces. They have a storage quota of their own, so that such a client cannot use up the namespace's.
  */
 const unauthenticatedKeyPattern =
   /^(?:failures|acme\/(?:account|thumbprint|used|order|orders-of|authorization|nonce))\//;

@@ -18,8 +18,8 @@ export function rejectOutdatedState(system: Pick<ReadableState, 'get'>): void {
 }
 
 /**
- * Throws `OutdatedDataError` for a fact below `oldestFactVersion`, which other nodes may have applied by older rules. Such
- * a fact can follow the end of an upgrade in the log, if its request was in flight.
+ * Throws `OutdatedDataError` for a fact below `oldestFactVersion`, which other nodes may have applied by older rules.
+ * Such a fact can follow the end of an upgrade in the log, if its request was in flight.
  */
 export function rejectOutdatedFact({ mount, factVersion }: FactRecord): void {
   if (factVersion >= oldestFactVersion) return;

@@ -17,7 +17,9 @@ export function recordRecovery(state: WritableState, recovery: Recovery | undefi
   state.put(recoveryHistoryStorageKey, recoveriesCodec.encode({ recoveries }));
 }
 
-/** Returns the encoded history for a restore's log entry. Excluded nodes need the history to rejoin and to fail back. */
+/**
+ * Returns the encoded history for a restore's log entry. Excluded nodes need the history to rejoin and to fail back.
+ */
 export function captureRecoveries(state: StateDb): Uint8Array | undefined {
   return getUnwrittenRecoveries(state) ?? state.mountState(rootNamespaceMounts.system).get(recoveryHistoryStorageKey);
 }

@@ -1,4 +1,5 @@
-// Reads the tokens, leases and stored credentials of a namespace as one type. There is no index by link, so each search is a scan.
+// Reads the tokens, leases and stored credentials of a namespace as one type.
+// There is no index by link, so each search is a scan.
 import { accessorPrefix } from '@lockstep/auth/token/keys';
 import { deriveLoginPrincipal, getTokenLinks } from '@lockstep/auth/token/links';
 import { readTokenRecordByAccessor, type Token } from '@lockstep/auth/token/lookup';
@@ -33,7 +34,9 @@ export type Credential = { readonly scope: Scope; readonly links: readonly Link[
 
 export type ScanCall = Pick<Call, 'now' | 'signal'>;
 
-/** Yields the credentials of a namespace and its descendants. Tokens and leases may have ended and await their deletion. */
+/**
+ * Yields the credentials of a namespace and its descendants. Tokens and leases may have ended and await their deletion.
+ */
 export async function* scanCredentials(runtime: EngineRunner, call: ScanCall, top: Scope): AsyncGenerator<Credential> {
   for await (const { credentials } of scanCredentialSources(runtime, call, top)) yield* credentials;
 }

@@ -8,7 +8,9 @@ export interface LeaderTask {
   readonly name: string;
   /** Delay before the first round, and between the end of a round and the next. */
   readonly intervalMs: number;
-  /** Runs one round. Its writes fail once a restore has replaced the state. A result of true starts the next at once. */
+  /**
+   * Runs one round. Its writes fail once a restore has replaced the state. A result of true starts the next at once.
+   */
   readonly run: (round: Round) => unknown;
   /** Called when the node stops, to end work that the task has queued. */
   readonly close?: () => Promise<void>;
@@ -17,7 +19,10 @@ export interface LeaderTask {
 export interface Round {
   /** Aborts when the node stops. */
   readonly signal: AbortSignal;
-  /** Returns false after a restore or a stop, and while the node is not the unsealed leader. Check it before an external call. */
+  /**
+   * Returns false after a restore or a stop, and while the node is not the unsealed leader.
+   * Check it before an external call.
+   */
   readonly isCurrent: () => boolean;
   /** Starts the task's next round without the delay. */
   readonly wake: () => void;

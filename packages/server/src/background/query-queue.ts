@@ -11,13 +11,19 @@ export function createQueryQueue(queriesMax: number = queuedQueriesMax): Concurr
   );
 }
 
-/** Runs one query of the root namespace and one of a tenant at a time. Each tenant has its own queue, and they take turns. */
+/**
+ * Runs one query of the root namespace and one of a tenant at a time.
+ * Each tenant has its own queue, and they take turns.
+ */
 export class TenantQueryQueues {
   readonly #root = createQueryQueue();
   readonly #turns = createQueryQueue(queryingTenantsMax);
   readonly #byTenant = new Map<NamespaceId, ConcurrencyLimiter>();
 
-  /** Runs `work` after the tenant's earlier queries. Throws `rate-limited` if its queue is full, or too many tenants wait. */
+  /**
+   * Runs `work` after the tenant's earlier queries. Throws `rate-limited` if its queue is full, or too many tenants
+   * wait.
+   */
   async run<T>(tenant: NamespaceId, work: () => Promise<T>): Promise<T> {
     if (tenant === rootNamespace) return await this.#root.run(work);
     const queue = this.#byTenant.get(tenant) ?? createQueryQueue();

@@ -21,8 +21,9 @@ import type { DiskArea } from '@lockstep/storage/disk-budget';
 // log.
 
 /**
- * The format of the directory's files, as recorded in `NODE`. A build opens only its own format. 0.1.0-rc.1 wrote format 12,
- * whose state is in LevelDB. The number is independent of the fact version, which decides whether a snapshot restores.
+ * The format of the directory's files, as recorded in `NODE`. A build opens only its own format. 0.1.0-rc.1 wrote
+ * format 12, whose state is in LevelDB. The number is independent of the fact version, which decides whether a snapshot
+ * restores.
  */
 export const directoryFormat = 13;
 const identityFileName = 'NODE';
@@ -80,8 +81,8 @@ export class DataDirectory {
   }
 
   /**
-   * Checks the directory's format. Call this method before any write: opening a database already changes its files, and a
-   * node replaces a state that it cannot read.
+   * Checks the directory's format. Call this method before any write: opening a database already changes its files, and
+   * a node replaces a state that it cannot read.
    *
    * @throws {DirectoryFormatError} If the directory has another format.
    */
@@ -117,7 +118,9 @@ export class DataDirectory {
     if (this.isStateMissing) throw this.#incompleteError('its state is gone');
   }
 
-  /** Opens the log with `open`. Returns undefined if there is none, or if the first start ended before its first record. */
+  /**
+   * Opens the log with `open`. Returns undefined if there is none, or if the first start ended before its first record.
+   */
   async openExistingLog<Log>(open: () => Promise<Log>): Promise<Log | undefined> {
     try {
       return this.hasLog ? await open() : undefined;

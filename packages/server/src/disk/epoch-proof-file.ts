@@ -4,8 +4,8 @@ import type { NodeOptions } from '@lockstep/core/node-options';
 import { writeFileDurably } from './write-durably.ts';
 
 /**
- * Opens the file from which a sealed node presents its epoch proof. A missing or unreadable file is not an error, because an
- * unsealed node issues the proof again.
+ * Opens the file from which a sealed node presents its epoch proof.
+ * A missing or unreadable file is not an error, because an unsealed node issues the proof again.
  */
 export function openEpochProofFile(
   { dataDirectory, clusterId }: { readonly dataDirectory: string; readonly clusterId: string },

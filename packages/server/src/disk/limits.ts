@@ -13,12 +13,15 @@ export const freeSpaceToStateSizeRatioMin = 1.25;
 export const stateSizeCheckIntervalMs = 5_000;
 
 /**
- * Default disk-full threshold: client writes are rejected if less space is free. It leaves room for the databases' write
- * buffers (96 MiB), a small compaction, and one second of writes at the peak rate.
+ * Default disk-full threshold: client writes are rejected if less space is free. It leaves room for the databases'
+ * write buffers (96 MiB), a small compaction, and one second of writes at the peak rate.
  */
 export const defaultDiskFullThresholdBytes: number = 256 * MiB;
 
-/** Share of the disk-full threshold that is meant for a compaction. The threshold rises if the state's compactions need more. */
+/**
+ * Share of the disk-full threshold that is meant for a compaction.
+ * The threshold rises if the state's compactions need more.
+ */
 export const compactionShareOfThreshold = 0.5;
 
 /**
@@ -28,8 +31,8 @@ export const compactionShareOfThreshold = 0.5;
 export const diskFullThresholdBytesMin: number = 64 * MiB;
 
 /**
- * Default size of the ballast file, which reserves disk space. Deleting it frees enough for the databases to open and process
- * deletes.
+ * Default size of the ballast file, which reserves disk space.
+ * Deleting it frees enough for the databases to open and process deletes.
  */
 export const defaultBallastFileBytes: number = 64 * MiB;
 
@@ -54,7 +57,9 @@ export const peerLogPositionFlushIntervalMs = 5_000;
 /** Maximum size of the file that stores each peer's highest log position. Far more than any cluster needs. */
 export const peerLogPositionFileBytesMax: number = 1 * MiB;
 
-/** Interval at which a node checks whether to restart for a rebuild of its state, and whether a rebuild has caught up. */
+/**
+ * Interval at which a node checks whether to restart for a rebuild of its state, and whether a rebuild has caught up.
+ */
 export const rebuildPollIntervalMs = 250;
 
 /** Restarts of a process for a rebuild of the state. A disk that corrupts the state more often needs an operator. */

@@ -17,7 +17,8 @@ import type { Runtime } from '../request/runtime.ts';
  * Everything that a folder of `features` adds to a node. See docs/design/extend-the-server.md.
  *
  * `Parts` are the objects that `create` builds, once for each node. The other members receive them with the context.
- * `Dependencies` are the components and settings that the feature needs beyond `SharedComponents`. The node must supply them.
+ * `Dependencies` are the components and settings that the feature needs beyond `SharedComponents`.
+ * The node must supply them.
  */
 export type Feature<Parts = unknown, Dependencies = unknown> = FeatureMembers<FeatureContext & Dependencies & Parts> &
   Requires<Dependencies> &

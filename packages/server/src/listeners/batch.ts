@@ -47,9 +47,10 @@ const droppedResult: ErrorReply = {
 };
 
 /**
- * Starts all items at once, so that they share quorum rounds, log entries and audit flushes. Sends each result when it is
- * ready, with the others of the same event loop turn. Large results take turns, and are charged to the connection until
- * they are sent. One that exceeds the listener's memory is replaced with an error. `length` is about a result's size in bytes.
+ * Starts all items at once, so that they share quorum rounds, log entries and audit flushes. Sends each result when it
+ * is ready, with the others of the same event loop turn. Large results take turns, and are charged to the connection
+ * until they are sent. One that exceeds the listener's memory is replaced with an error.
+ * `length` is about a result's size in bytes.
  *
  * @throws If the client does not read its results. The caller must end the response.
  */
@@ -165,8 +166,8 @@ const isCallHeader = (name: string): boolean => callHeaders.has(name) || name.st
 const isItemHeader = (name: string): boolean => isCallHeader(name) || descriptiveHeaders.has(name);
 
 /**
- * Checks the envelope's header names and its number of items. A proxy may add a token or a namespace to each request to confine
- * its clients. Items would escape those, so such an envelope is refused.
+ * Checks the envelope's header names and its number of items. A proxy may add a token or a namespace to each request to
+ * confine its clients. Items would escape those, so such an envelope is refused.
  */
 export function checkBatchEnvelope(headerNames: readonly string[], itemCount: number): void {
   const name = headerNames.find(isCallHeader);

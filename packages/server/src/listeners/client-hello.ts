@@ -1,5 +1,5 @@
-// Waits for a connection's whole ClientHello, and leaves it in the socket's buffer for OpenSSL. The message can span several TCP
-// segments and several TLS records (RFC 8446, section 5.1).
+// Waits for a connection's whole ClientHello, and leaves it in the socket's buffer for OpenSSL.
+// The message can span several TCP segments and several TLS records (RFC 8446, section 5.1).
 import type { Socket } from 'node:net';
 import { clientHelloBytesMax, clientHelloRecordsMax, tlsHandshakeTimeoutMs } from './limits.ts';
 
@@ -16,7 +16,10 @@ export function hasClientHello(socket: Socket): boolean {
   return inspectRecords(bytes) === 'complete';
 }
 
-/** Calls `onComplete` once `hasClientHello` is true. Closes the socket if it ends first, sends anything else, or is late. */
+/**
+ * Calls `onComplete` once `hasClientHello` is true. Closes the socket if it ends first, sends anything else, or is
+ * late.
+ */
 export function awaitClientHello(socket: Socket, onComplete: () => void): void {
   const close = (): void => void socket.destroy();
   const timer = setTimeout(close, tlsHandshakeTimeoutMs);

@@ -244,7 +244,9 @@ export class ConnectionTracker {
     return { address, port, isTrustedProxy: cidrs !== undefined && isAddressInCidrs(cidrs, address) };
   }
 
-  /** Applies the handshake rate limit. A proxy that terminates TLS is exempt, because it connects for all its clients. */
+  /**
+   * Applies the handshake rate limit. A proxy that terminates TLS is exempt, because it connects for all its clients.
+   */
   #allowsHandshake(address: string): boolean {
     return (
       this.#handshakeLimiter.tryAdmit(getNetworkPrefix({ remoteAddress: address })) ||

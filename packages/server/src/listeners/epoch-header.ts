@@ -1,5 +1,5 @@
-// A response names the node's cluster and epoch. A request lists the newest epochs that its client has seen, so that a former
-// primary that has not been fenced refuses it. The format is `CLUSTER:EPOCH`, with a percent-encoded cluster ID.
+// A response names the node's cluster and epoch. A request lists the newest epochs that its client has seen, so that a
+// former primary that has not been fenced refuses it. The format is `CLUSTER:EPOCH`, with a percent-encoded cluster ID.
 import { LockstepError } from '@lockstep/contract/errors';
 import type { RequestHandler } from '../request/api-request.ts';
 
@@ -16,8 +16,8 @@ export function formatEpochHeader({ clusterId, epoch }: ClusterEpoch): string {
 }
 
 /**
- * Returns a handler that throws `unavailable`, without calling `handle`, if the client has seen a later epoch of this cluster. The
- * header is not authenticated, so it affects only its own request.
+ * Returns a handler that throws `unavailable`, without calling `handle`, if the client has seen a later epoch of this
+ * cluster. The header is not authenticated, so it affects only its own request.
  */
 export function refuseLaterEpochs(handle: RequestHandler, { clusterId, epoch }: ClusterEpoch): RequestHandler {
   const prefix = `${encodeURIComponent(clusterId)}:`;

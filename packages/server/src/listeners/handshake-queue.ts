@@ -86,8 +86,8 @@ export class HandshakeQueue {
     for (const connection of this.#waiting) {
       const waitedMs = nowMs - connection.queuedMs;
       if (waitedMs <= queueDelayTargetMs || count === shedPerHandshakeMax) break;
-      // A network's few connections, such as health checks, may just have missed their turn during one long loop iteration.
-      // They also keep the queue from becoming empty while the overload lasts.
+      // A network's few connections, such as health checks, may just have missed their turn during one long loop
+      // iteration. They also keep the queue from becoming empty while the overload lasts.
       const isTolerated = this.#tasks.count(connection.network) <= overloadedConnectionsPerNetworkMax;
       if (isTolerated && waitedMs <= overloadIntervalMs) continue;
       this.#remove(connection);

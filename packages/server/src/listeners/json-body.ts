@@ -16,7 +16,8 @@ import {
  * Parses an untrusted JSON object. The bytes are scanned first, because a crafted megabyte blocks `JSON.parse` for
  * hundreds of milliseconds. The last duplicate key wins, and `null` is treated as an empty object.
  *
- * @param target - The request, if `bytes` is its whole body. A request for certificates may then be an array of objects.
+ * @param target - The request, if `bytes` is its whole body. A request for certificates may then be an array of
+ *   objects.
  * @throws {LockstepError} `invalid-input` for malformed JSON, exceeded limits or prototype-polluting keys.
  */
 export function parseJsonObject(bytes: Buffer, target?: Pick<ApiRequest, 'operation' | 'path'>): RequestFields {

@@ -49,7 +49,10 @@ export const headerValueBytesMax = 512;
 export const batchItemsMax = 128;
 /** Maximum size of a batch. The envelope has no token, and its items are parsed in one event loop turn. */
 export const batchBytesMax: number = unauthenticatedBodyBytesMax;
-/** Maximum size of the results in one write, unless it has only one. It is below a gRPC client's default limit for a message. */
+/**
+ * Maximum size of the results in one write, unless it has only one.
+ * It is below a gRPC client's default limit for a message.
+ */
 export const batchWriteBytesMax: number = 1 * MiB;
 /** Time after which a client that does not read the results of its batch is disconnected. */
 export const batchWriteTimeoutMs = 30_000;
@@ -90,14 +93,18 @@ export const socketIdleTimeoutMs = 120_000;
  */
 export const uploadResponseTimeoutMs: number = 30 * 60_000;
 export const tlsHandshakeTimeoutMs = 5_000;
-/** Bounds of a ClientHello, which is buffered until it is complete. One with a post-quantum key share has about 2 KiB. */
+/**
+ * Bounds of a ClientHello, which is buffered until it is complete. One with a post-quantum key share has about 2 KiB.
+ */
 export const clientHelloBytesMax: number = 32 * KiB;
 export const clientHelloRecordsMax = 64;
 /** Maximum unfinished handshakes from which a listener reads at once. Each can cost several milliseconds. */
 export const readingHandshakesMax = 32;
 /** Time after which a listener reads from the next unfinished handshakes, if there are more. */
 export const handshakeReadIntervalMs = 2;
-/** Connections of one client network that may wait for their handshakes under overload. Further ones are closed at once. */
+/**
+ * Connections of one client network that may wait for their handshakes under overload. Further ones are closed at once.
+ */
 export const overloadedConnectionsPerNetworkMax = 64;
 /** Most waiting connections that are shed for each handshake, because closing a thousand at once would delay Raft. */
 export const shedPerHandshakeMax = 32;
@@ -179,12 +186,15 @@ export const subscriberPingIntervalMs = 30_000;
 export const bytesFromSubscriberBetweenPingsMax: number = 16 * KiB;
 /** Maximum size of a WebSocket close reason: 125 bytes minus the status code (RFC 6455, section 5.5). */
 export const webSocketCloseReasonBytesMax = 123;
-/** Maximum form of a POST to the OIDC authorization page. As a query it can grow threefold, and must fit in `headerBytesMax`. */
+/**
+ * Maximum form of a POST to the OIDC authorization page. As a query it can grow threefold, and must fit in
+ * `headerBytesMax`.
+ */
 export const authorizationFormBytesMax: number = 16 * KiB;
 
 /**
- * Limits of a combined request: its items, its bytes, and the values of all fields. With them, its audit lines hash each value
- * separately and fit in a datagram.
+ * Limits of a combined request: its items, its bytes, and the values of all fields.
+ * With them, its audit lines hash each value separately and fit in a datagram.
  */
 export const combinedItemsMax = 32;
 export const combinedBytesMax: number = 8 * 1024;

@@ -24,7 +24,10 @@ export interface ListenerOptions extends PortSharing {
   readonly callers?: TokenChecker;
   /** The thread's queue for TLS handshakes. If omitted, each starts at once. */
   readonly handshakes?: HandshakeQueue;
-  /** Returns whether clients should leave. The listener then ends its connections gracefully, but still accepts new ones. */
+  /**
+   * Returns whether clients should leave. The listener then ends its connections gracefully, but still accepts new
+   * ones.
+   */
   readonly isDraining?: () => boolean;
   readonly newRequestId?: () => string;
   /** Receives unexpected errors from `handle`. Their messages are never sent to the client. */

@@ -8,8 +8,8 @@ export interface PortSharing {
 }
 
 /**
- * Returns one thread's share of a listener's limit. Fixed shares keep the total within the limit, and stop a client that
- * fills one thread from evicting the connections of the others.
+ * Returns one thread's share of a listener's limit. Fixed shares keep the total within the limit, and stop a client
+ * that fills one thread from evicting the connections of the others.
  */
 export function getThreadShare(limit: number, { threadCount = 1 }: PortSharing): number {
   return Math.floor(limit / threadCount);

@@ -5,8 +5,8 @@ import { handshakeReadIntervalMs, readingHandshakesMax } from './limits.ts';
 
 /**
  * Bounds the TLS handshakes of a listener that can continue in one event loop turn. OpenSSL processes a client's later
- * messages, such as a second ClientHello or a certificate, as soon as they are read. A client could otherwise withhold them
- * on a thousand connections, and then block the thread for seconds.
+ * messages, such as a second ClientHello or a certificate, as soon as they are read.
+ * A client could otherwise withhold them on a thousand connections, and then block the thread for seconds.
  */
 export class UnfinishedHandshakes {
   /** The TCP sockets, least recently read first. */

@@ -72,7 +72,10 @@ export class CertificateReloader implements Disposable {
     return this.#pending;
   }
 
-  /** Logs once that the certificate in use is expired or not yet valid. The node runs on, so that the cluster keeps a voter. */
+  /**
+   * Logs once that the certificate in use is expired or not yet valid.
+   * The node runs on, so that the cluster keeps a voter.
+   */
   #checkValidity(): void {
     const { log, transport, wallMs } = this.#options;
     const reason = findValidityProblem(this.#active.certPem, wallMs());

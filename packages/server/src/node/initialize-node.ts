@@ -20,8 +20,8 @@ import { commitControlEntry } from '../features/cluster/seals/commit-control.ts'
  * Initializes the cluster with the given root token and no key shares, unless it is already initialized. Retries while
  * no leader or seal is available.
  *
- * @throws {LockstepError} `failed-precondition` if auto-unseal is not configured, or `invalid-input` if no retry can succeed
- * with the configured seals.
+ * @throws {LockstepError} `failed-precondition` if auto-unseal is not configured, or `invalid-input` if no retry can
+ *   succeed with the configured seals.
  */
 export async function autoInitialize(node: NodeContext, rootToken: RootTokenSettings): Promise<void> {
   const seals = node.sealController.autoSeals.map((seal): SealMethod => ({ kind: 'auto', seal }));

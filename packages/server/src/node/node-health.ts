@@ -1,4 +1,5 @@
-// Adds the problems of serving to the node's status (core/members/node-problems.ts), and derives all health checks from it.
+// Adds the problems of serving to the node's status (core/members/node-problems.ts), and derives all health checks from
+// it.
 import { Gauge } from 'prom-client';
 import { defaultRaftTimings } from '@lockstep/core/clocks/timings';
 import { leaderTransferRetryMs } from '@lockstep/core/limits';

@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest';
 import { PipelineMonitor } from './pipeline-monitor.ts';
 
-/** Runs one tick for each letter: the pipeline works (w), fails with `internal` (i), or its device is full (f) or hung (h). */
+/**
+ * Runs one tick for each letter: the pipeline works (w), fails with `internal` (i), or its device is full (f) or hung
+ * (h).
+ */
 async function run(
   pipeline: string,
   sendRequest: (monitor: PipelineMonitor, audit: { hasUnacceptedLine: boolean }, tick: number) => void,

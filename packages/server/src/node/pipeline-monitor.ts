@@ -7,8 +7,9 @@ type PipelineProblem = 'audit-failing' | 'requests-failing';
 /**
  * Finds out whether the node's pipeline fails all requests.
  *
- * A client's failed request only starts the node's own probes, because the client may have caused the failure. The probes
- * continue while the problem lasts, so the node needs no traffic to recover. A healthy node sends none, because they are audited.
+ * A client's failed request only starts the node's own probes, because the client may have caused the failure. The
+ * probes continue while the problem lasts, so the node needs no traffic to recover.
+ * A healthy node sends none, because they are audited.
  */
 export class PipelineMonitor {
   /** A probe for each thread that runs requests. It returns false after an internal error, and never rejects. */
@@ -36,7 +37,10 @@ export class PipelineMonitor {
     this.#isProbeRequested = true;
   }
 
-  /** Call every `healthProbeIntervalMs` while the node can read its state. Resolves when a probe that it starts has ended. */
+  /**
+   * Call every `healthProbeIntervalMs` while the node can read its state.
+   * Resolves when a probe that it starts has ended.
+   */
   async tick(): Promise<void> {
     const { acceptedCount, hasUnacceptedLine } = this.#audit;
     const isAuditStalled = hasUnacceptedLine && acceptedCount === this.#acceptedCount;

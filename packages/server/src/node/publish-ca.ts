@@ -15,8 +15,8 @@ import { createBootstrapCaReader } from './open-members.ts';
 
 /**
  * Keeps the CA certificate in the configured Kubernetes ConfigMap, until `opened` is disposed. Only a leader that has
- * confirmed its quorum writes it, so a pod that starts with an old cluster's disk cannot replace the certificate. A region
- * without the leader has its own ConfigMap, which its nodes write while they are caught up with the leader.
+ * confirmed its quorum writes it, so a pod that starts with an old cluster's disk cannot replace the certificate.
+ * A region without the leader has its own ConfigMap, which its nodes write while they are caught up with the leader.
  */
 export function startCaConfigMapPublisher(node: NodeContext, opened: AsyncDisposableStack): void {
   const { config, log } = node;
@@ -54,7 +54,9 @@ function isPublisher(node: NodeContext): boolean {
   return region !== undefined && raft.leader !== undefined && region !== getMemberRegion(membership, raft.leader);
 }
 
-/** Sets the key `ca.crt` with a JSON merge patch (RFC 7386). The API server stores nothing if the value is unchanged. */
+/**
+ * Sets the key `ca.crt` with a JSON merge patch (RFC 7386). The API server stores nothing if the value is unchanged.
+ */
 async function publishCa(node: NodeContext, { name, caFile }: CaConfigMap, signal: AbortSignal): Promise<void> {
   const { environment } = node.config;
   const certificates = caFile === undefined ? [getClusterCaCertificate(node)] : await readCertificates(caFile);

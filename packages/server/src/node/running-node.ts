@@ -8,7 +8,9 @@ export interface RunningNode {
   readonly httpPort: number;
   /** Reopens the audit files. Rejects if one cannot be reopened; that device keeps its current file. */
   readonly reopenAudit: () => Promise<void>;
-  /** Renews the node certificate if that is due, and reloads the listeners' certificates. Logs failures; never rejects. */
+  /**
+   * Renews the node certificate if that is due, and reloads the listeners' certificates. Logs failures; never rejects.
+   */
   readonly reloadCertificates: () => Promise<void>;
   /**
    * Creates a root token for a program that runs this node in-process, such as the command that inspects a snapshot.

@@ -55,8 +55,8 @@ const defaultRestoreAdvice =
 
 /**
  * Decides how a corrupt state is repaired. Raft fetches a copy from another voter. The only voter of a cluster instead
- * rebuilds the state: it keeps the corrupt files, and applies its log to an empty state. Reads wait until that state has
- * caught up, as they do after any start, so they return no older value.
+ * rebuilds the state: it keeps the corrupt files, and applies its log to an empty state.
+ * Reads wait until that state has caught up, as they do after any start, so they return no older value.
  *
  * A rebuild begins only while the node starts. A running node that finds corruption therefore restarts.
  */

@@ -17,8 +17,8 @@ export interface FairQueueLimits {
   readonly runningPerGroupMax: number;
   readonly waitingPerGroupMax: number;
   /**
-   * Concurrency limit of each tenant. While half of `runningMax` is in use, the limit is 1, which reserves the other half
-   * for tenants with no running job and for the root namespace. Omit it if jobs cannot hang.
+   * Concurrency limit of each tenant. While half of `runningMax` is in use, the limit is 1, which reserves the other
+   * half for tenants with no running job and for the root namespace. Omit it if jobs cannot hang.
    */
   readonly runningPerTenantMax?: number;
 }

@@ -13,8 +13,8 @@ export interface Share<T> {
 
 /**
  * A hierarchical fair queue. At each level it selects the share with the fewest running items, and equal shares take
- * turns. Counting running items instead of starts also bounds a share whose items are slow. A share exists only while it
- * has waiting or running items.
+ * turns. Counting running items instead of starts also bounds a share whose items are slow.
+ * A share exists only while it has waiting or running items.
  */
 export class ShareTree<T> {
   readonly #root = createShare<T>('', undefined);

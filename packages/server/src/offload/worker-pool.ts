@@ -38,7 +38,9 @@ export class WorkerPool {
   readonly #unauthenticated = new RoundRobinQueue<Job>();
   readonly #slow = new RoundRobinQueue<Job>();
   readonly #isolated = new IsolatedProcess();
-  /** Pool for short tasks, so that key generation and password hashing cannot delay signatures. Created on first use. */
+  /**
+   * Pool for short tasks, so that key generation and password hashing cannot delay signatures. Created on first use.
+   */
   #short: WorkerPool | undefined;
   #isUnauthenticatedTurn = false;
   readonly #idle: Worker[] = [];

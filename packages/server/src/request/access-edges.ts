@@ -1,4 +1,5 @@
-// The nodes and edges of the access graph, which `features/access/inventory/graph` searches. See docs/design/access-inventory.md.
+// The nodes and edges of the access graph, which `features/access/inventory/graph` searches.
+// See docs/design/access-inventory.md.
 import type { Capability } from '@lockstep/contract/engine';
 import type { Requester } from './nested-requests.ts';
 import type { EngineRunner } from './runtime-interfaces.ts';
@@ -40,7 +41,10 @@ export interface AccessEdge {
 
 export type Edges = Iterable<AccessEdge> | AsyncIterable<AccessEdge>;
 
-/** Derives edges from the state. A feature registers it in `Feature.edges`. Each edge comes from `list`, or from `listFrom`. */
+/**
+ * Derives edges from the state. A feature registers it in `Feature.edges`.
+ * Each edge comes from `list`, or from `listFrom`.
+ */
 export interface EdgeSupplier {
   /** A search for other kinds does not call the supplier. */
   readonly kinds: readonly EdgeKind[];

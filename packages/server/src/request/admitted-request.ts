@@ -39,7 +39,9 @@ export interface AdmittedRequest {
   readonly reads: ReadSet;
   /** Log index of the last snapshot restore at the time that the request was authorized, or 0 if there was none. */
   readonly restoredIndex: number;
-  /** Precondition that the request's mount is unchanged. Needed when issuing a lease, whose id contains the mount path. */
+  /**
+   * Precondition that the request's mount is unchanged. Needed when issuing a lease, whose id contains the mount path.
+   */
   readonly mountsUnchanged: TransactionExpectation;
 }
 

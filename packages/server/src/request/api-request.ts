@@ -67,9 +67,14 @@ export interface ApiRequest {
   readonly expectedMount?: { readonly path: string; readonly kinds: readonly string[] };
   /** Whether the request arrived on a WebSocket upgrade or gRPC stream that can carry events. */
   readonly takesEvents?: boolean;
-  /** Whether the node sent the request to itself to test its health. It counts toward no quota and is never forwarded. */
+  /**
+   * Whether the node sent the request to itself to test its health. It counts toward no quota and is never forwarded.
+   */
   readonly isProbe?: boolean;
-  /** Whether the request is a part of a delivery, whose own audit lines have its data and its result. No listener sets it. */
+  /**
+   * Whether the request is a part of a delivery, whose own audit lines have its data and its result.
+   * No listener sets it.
+   */
   readonly isAuditedByParent?: boolean;
   /** Gives the request's slot in the load shedder to another request. Call it if little but waiting remains. */
   readonly releaseSlot?: () => void;

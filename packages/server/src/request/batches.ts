@@ -1,4 +1,5 @@
-// Bounds the transactions of background jobs by bytes. A count is not enough, because clients choose the sizes of records.
+// Bounds the transactions of background jobs by bytes. A count is not enough, because clients choose the sizes of
+// records.
 import { setImmediate } from 'node:timers/promises';
 import { encodeTransaction, type Transaction } from '../apply/transaction.ts';
 import { backgroundBatchBytesMax } from '../limits.ts';

@@ -61,7 +61,9 @@ export class AclCache {
   #newest: CompiledAcl | undefined;
   #size = 0;
 
-  /** Expands the templates of an ACL from `compile` for an identity. The result is cached until the identity changes. */
+  /**
+   * Expands the templates of an ACL from `compile` for an identity. The result is cached until the identity changes.
+   */
   expand(baseAcl: Acl, { identity, versions, readAliasVersions }: VersionedIdentity): Acl {
     const entry = this.#byAcl.get(baseAcl);
     const cached = entry?.expanded.get(identity.entity.id);

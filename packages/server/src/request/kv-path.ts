@@ -1,4 +1,5 @@
-// A KV version 2 secret has two spellings: `secret/web` in the kv commands, and `secret/data/web` in the API and in policies.
+// A KV version 2 secret has two spellings: `secret/web` in the kv commands, and `secret/data/web` in the API and in
+// policies.
 import type { MountView } from '@lockstep/contract/engine';
 import { kv, unversionedKv } from '../engines.ts';
 import type { MountRouter } from './runtime-interfaces.ts';
@@ -11,7 +12,9 @@ import type { SecretCatalog } from '@lockstep/contract/inventory';
 export interface PathSpellings {
   /** The path in requests and policies, such as `secret/data/web`. */
   readonly apiPath: string;
-  /** The path to print, such as `secret/web`. It resolves to `apiPath`, so a secret named `metadata/a` keeps `data/`. */
+  /**
+   * The path to print, such as `secret/web`. It resolves to `apiPath`, so a secret named `metadata/a` keeps `data/`.
+   */
   readonly shortPath: string;
   /** Set if `apiPath` addresses the data of a KV secret or folder of either version, which need not exist. */
   readonly secret?: { readonly mount: MountView; readonly name: string; readonly catalog: SecretCatalog };

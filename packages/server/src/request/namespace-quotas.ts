@@ -18,9 +18,9 @@ import { type Scope, isWithin, listEnclosingTenants, listRateQuotas, readScope }
 const allAddresses = 'all addresses';
 
 /**
- * Counts a request against the rate of its namespace and of each ancestor. Unauthenticated requests have counters of their
- * own, so that they cannot use up the rate of the namespace's clients. So do an ancestor's revocations, so that a client
- * cannot prevent its own.
+ * Counts a request against the rate of its namespace and of each ancestor. Unauthenticated requests have counters of
+ * their own, so that they cannot use up the rate of the namespace's clients.
+ * So do an ancestor's revocations, so that a client cannot prevent its own.
  *
  * @param options - `nowMs` is the current cluster time. If it is undefined, the request counts as unauthenticated.
  * @throws {LockstepError} `rate-limited` if a rate is exceeded.
@@ -54,8 +54,8 @@ export function chargeNamespaceRates(
 }
 
 /**
- * Returns the namespace of the request's token, if the token is usable and belongs to `scope`, or to an ancestor and has
- * some access to `scope`. A wrapping token does not qualify, because anyone can obtain one from a public route.
+ * Returns the namespace of the request's token, if the token is usable and belongs to `scope`, or to an ancestor and
+ * has some access to `scope`. A wrapping token does not qualify, because anyone can obtain one from a public route.
  */
 function findClientNamespace(
   runtime: TokenVerifier,

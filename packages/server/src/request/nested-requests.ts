@@ -1,5 +1,6 @@
-// The only way to call a route's handler from another handler. The client's identity, links, address, signal and deadline
-// carry over. With the server's authority no policy applies, so the feature must authorize what it reveals or changes.
+// The only way to call a route's handler from another handler. The client's identity, links, address, signal and
+// deadline carry over. With the server's authority no policy applies, so the feature must authorize what it reveals or
+// changes.
 import type { Call, EncodedDecision, Expectation, Operation, EngineRoute } from '@lockstep/contract/engine';
 import type { ParentFact } from '@lockstep/contract/delegation';
 import { assert, LockstepError } from '@lockstep/contract/errors';
@@ -70,8 +71,8 @@ export async function readAsServer(
 }
 
 /**
- * Runs a request through the whole pipeline, from the client's address. It commits by itself, whatever the outcome of the client's
- * request, and again if that request's handler is repeated. Call it within `Runtime.withoutTracking`.
+ * Runs a request through the whole pipeline, from the client's address. It commits by itself, whatever the outcome of
+ * the client's request, and again if that request's handler is repeated. Call it within `Runtime.withoutTracking`.
  */
 export function sendAsClient(runtime: Runtime, client: Call, request: ApiRequest): Promise<ApiResponse> {
   return withoutWorkBudget(() =>
@@ -79,7 +80,10 @@ export function sendAsClient(runtime: Runtime, client: Call, request: ApiRequest
   );
 }
 
-/** Runs a read that has passed admission, and whose route has `revalidate`. The feature must audit it, and record its use. */
+/**
+ * Runs a read that has passed admission, and whose route has `revalidate`.
+ * The feature must audit it, and record its use.
+ */
 export async function readAdmitted({ route, call, fields }: AdmittedRequest): Promise<{
   readonly data: JsonObject | undefined;
   readonly revision: EncodedDecision['revision'];
@@ -89,8 +93,8 @@ export async function readAdmitted({ route, call, fields }: AdmittedRequest): Pr
 }
 
 /**
- * Runs a write or delete route without an ACL check, and applies its facts to a step of the overlay. Commits nothing. The
- * route must neither issue a lease or token, nor change an external system.
+ * Runs a write or delete route without an ACL check, and applies its facts to a step of the overlay. Commits nothing.
+ * The route must neither issue a lease or token, nor change an external system.
  *
  * @param pace - Lets the event loop run before each fact. Later reads can then see the writes of other requests.
  */

@@ -52,8 +52,8 @@ export interface NodeRouteDescription extends RouteDeclaration {
   readonly rejectsUnknownFields?: boolean;
   readonly access: NodeAccess;
   /**
-   * `any` makes the route available in every namespace. `ignored` also skips resolving the namespace header, so that the
-   * route works while the node is sealed. By default, the route exists only in the root namespace.
+   * `any` makes the route available in every namespace. `ignored` also skips resolving the namespace header, so that
+   * the route works while the node is sealed. By default, the route exists only in the root namespace.
    */
   readonly namespaces?: 'any' | 'ignored';
   /** True if an overloaded node serves the route first, even to clients without a token. */
@@ -87,7 +87,8 @@ type DefineRoute<Node> = <S extends Fields, Access extends NodeAccess>(
 ) => NodeRoute<Node>;
 
 /**
- * Defines the same routes below several prefixes. A policy's `deny` or parameter rule on one path also binds the others.
+ * Defines the same routes below several prefixes. A policy's `deny` or parameter rule on one path also binds the
+ * others.
  *
  * @param define - Returns the routes of one prefix. Their paths must start with it.
  */

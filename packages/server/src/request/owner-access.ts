@@ -32,8 +32,8 @@ export function createOwnerCheck(
 }
 
 /**
- * Returns what every member has through a group and its parents, or a clause that says why that is unknown. A template that
- * depends on the member grants nothing, and its restrictions apply to every path that it could match.
+ * Returns what every member has through a group and its parents, or a clause that says why that is unknown.
+ * A template that depends on the member grants nothing, and its restrictions apply to every path that it could match.
  *
  * @param records - If there are any, their policies replace those of the groups.
  */

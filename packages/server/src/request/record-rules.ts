@@ -15,7 +15,8 @@ export type RecordRules<Node = never> = {
   readonly afterRestore: 'reverted' | ((node: Node) => Carryover);
   /**
    * A promotion loses the latest facts. Failback lists them if they are `lost`, and not if all rules of the mount say
-   * `ignored`. A function receives each lost fact of the mount, and returns the fact that failback records again, if any.
+   * `ignored`. A function receives each lost fact of the mount, and returns the fact that failback records again, if
+   * any.
    */
   readonly afterPromotion:
     | 'lost'
@@ -32,7 +33,10 @@ export type RecordReader = { readonly state: (mount: MountId) => ReadableState; 
 /** Builds the facts that remove up to `limit` records of a namespace. The deletion calls it until it returns none. */
 type NamespacePurge = (runtime: RecordReader, id: NamespaceId, limit: number) => Promise<readonly FactRecord[]>;
 
-/** Runs while the leader holds back all transactions, and returns fields of the restore's log entry, which is not encrypted. */
+/**
+ * Runs while the leader holds back all transactions, and returns fields of the restore's log entry, which is not
+ * encrypted.
+ */
 export type RestoreCapture = () => Promise<Pick<Restore, 'containments'>>;
 
 /** Saves records, calls `restore` once, and writes the records back. */

@@ -20,7 +20,9 @@ export interface ReadTime {
 
 export interface RecordOptions {
   readonly allowedWhenDiskFull: boolean;
-  /** Proposes the transaction at once, without a dry run. The caller must bound its work. See docs/design/apply-cost.md. */
+  /**
+   * Proposes the transaction at once, without a dry run. The caller must bound its work. See docs/design/apply-cost.md.
+   */
   readonly skipsProposalWindow?: boolean;
   /** The tenant and client in whose turn the transaction is proposed. Those without any share one turn. */
   readonly shareKeys?: Proposal['shareKeys'];
@@ -28,7 +30,10 @@ export interface RecordOptions {
 
 type WriteMetrics = Pick<Metrics, 'recordCommit' | 'recordConflict'>;
 
-/** The Raft log as a `Runtime` uses it; `Runtime` documents the methods. A request worker reaches it through the main thread. */
+/**
+ * The Raft log as a `Runtime` uses it; `Runtime` documents the methods.
+ * A request worker reaches it through the main thread.
+ */
 export interface ReplicatedLog {
   readonly waits: DeadlineTracker;
   readonly listMembers: () => readonly Member[];

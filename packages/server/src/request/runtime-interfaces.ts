@@ -24,7 +24,9 @@ export interface StateReader {
   readonly state: (mount: MountId) => ReadableState;
   /** Runs synchronous `work`, and adds every key that it reads through this runtime, in any mount, to `reads`. */
   readonly trackReads: <T>(reads: ReadSet, work: () => T) => T;
-  /** Like `trackReads`, until `work` settles. A timer or connection that outlives `work` then reads without tracking. */
+  /**
+   * Like `trackReads`, until `work` settles. A timer or connection that outlives `work` then reads without tracking.
+   */
   readonly trackReadsAsync: <T>(reads: ReadSet, work: () => T | Promise<T>) => Promise<T>;
   /** Returns true if all of the preconditions hold in the current local state. */
   readonly areExpectationsMet: (expects: readonly TransactionExpectation[], now: TimeMs) => boolean;
@@ -68,7 +70,8 @@ export interface LogWriter extends StateReader {
    * checked. If the facts depend on the state, build them in `trackReads` and pass the result of `ReadSet.take`.
    *
    * @param deadline - By default, `requestDeadlineMs` from now.
-   * @throws {LockstepError} `contended` on a conflict, `internal` if apply fails, or `outcome-unknown` if the result is uncertain.
+   * @throws {LockstepError} `contended` on a conflict, `internal` if apply fails, or `outcome-unknown` if the result is
+   *   uncertain.
    */
   readonly recordFacts: (
     changes: Pick<Transaction, 'facts' | 'expects' | 'decidedMs'>,
@@ -76,8 +79,8 @@ export interface LogWriter extends StateReader {
     options?: RecordOptions,
   ) => Promise<readonly FactApplyResult[]>;
   /**
-   * Waits until a majority of each standby region has, on disk, every entry that this node knows to be committed. Returns
-   * at once if the cluster has no standby, or if a standby is known to be unreachable.
+   * Waits until a majority of each standby region has, on disk, every entry that this node knows to be committed.
+   * Returns at once if the cluster has no standby, or if a standby is known to be unreachable.
    *
    * @returns The regions that did not confirm within `timeoutMs`.
    */

@@ -78,7 +78,10 @@ export interface RuntimeOptions {
   /** Source of random bytes for handlers. */
   readonly random: Call['random'];
   readonly clusterId: string;
-  /** Returns the routes and hooks of the server's features. Called once, on first use, because features need the runtime. */
+  /**
+   * Returns the routes and hooks of the server's features. Called once, on first use, because features need the
+   * runtime.
+   */
   readonly features: (runtime: Runtime) => RuntimeFeatures;
   readonly logFault: (error: unknown, request: Pick<ApiRequest, 'requestId'>) => void;
 }
@@ -87,7 +90,8 @@ export interface RuntimeOptions {
  * The services that all requests on a node share: state reads, transaction recording and auditing. Most functions
  * take one of the parts in `runtime-interfaces.ts` instead, which also documents the members.
  *
- * Each request worker has a `Runtime` of its own, so a counter or limit that must exist once per node does not belong here.
+ * Each request worker has a `Runtime` of its own, so a counter or limit that must exist once per node does not belong
+ * here.
  */
 export class Runtime implements Authorizer, EngineRunner {
   readonly audit: RequestAuditor;
@@ -121,7 +125,9 @@ export class Runtime implements Authorizer, EngineRunner {
   #features: RuntimeFeatures | undefined;
   /** Log time minus monotonic time, at the last confirmed read. */
   #logTimeBaseMs: number | undefined;
-  /** The last confirmed read during a clock step. It outlives the step, because requests with its time may be in flight. */
+  /**
+   * The last confirmed read during a clock step. It outlives the step, because requests with its time may be in flight.
+   */
   #steppedRead: ReadTime | undefined;
   /** True until a read shows the end of the step, which therefore also applies to a time from `estimateNowMs`. */
   #isStepDelayed = false;
@@ -237,7 +243,10 @@ export class Runtime implements Authorizer, EngineRunner {
     return { now, clockStepMs: isAffected ? read.stepMs : 0 };
   }
 
-  /** Extrapolates the cluster time from the last confirmed read, or returns `wallMs` without one. Never use it to grant access. */
+  /**
+   * Extrapolates the cluster time from the last confirmed read, or returns `wallMs` without one.
+   * Never use it to grant access.
+   */
   estimateNowMs(wallMs: number): number {
     return this.#logTimeBaseMs === undefined ? wallMs : this.#logTimeBaseMs + performance.now() - this.time.offsetMs;
   }

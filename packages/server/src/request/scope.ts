@@ -95,7 +95,9 @@ export function requireAvailableScope(
   }
 }
 
-/** Returns the state that holds a namespace's mount table, for looking up a mount without depending on the whole table. */
+/**
+ * Returns the state that holds a namespace's mount table, for looking up a mount without depending on the whole table.
+ */
 export function getRoutingState(runtime: MountStateReader, { system }: Pick<NamespaceMounts, 'system'>): ReadableState {
   return ignoreConflicts(
     runtime.state(system),
@@ -119,14 +121,16 @@ export function isWithin(scope: NamespaceView, ancestor: NamespaceId): boolean {
 }
 
 /**
- * Returns the top-level namespace that contains `scope`, or the root namespace itself. Shared capacity is divided at that
- * level, so that a tenant cannot get more of it by creating child namespaces or tokens.
+ * Returns the top-level namespace that contains `scope`, or the root namespace itself. Shared capacity is divided at
+ * that level, so that a tenant cannot get more of it by creating child namespaces or tokens.
  */
 export function getTenantId({ id, ancestors }: NamespaceView): NamespaceId {
   return ancestors[1] ?? id;
 }
 
-/** Returns the key under which a client takes turns. A tenant can create any number of tokens, so they share one key. */
+/**
+ * Returns the key under which a client takes turns. A tenant can create any number of tokens, so they share one key.
+ */
 export function getTurnKey(scope: NamespaceView, tokenId = ''): string {
   return scope.id === rootNamespace ? tokenId : getTenantId(scope);
 }

@@ -1,5 +1,5 @@
-// Keeps the latest refused requests of each service in a node's memory. The audit log has them too, but a search of it needs
-// a file device and reads the requests of all clients, which a service's owner must not be able to cause.
+// Keeps the latest refused requests of each service in a node's memory. The audit log has them too, but a search of it
+// needs a file device and reads the requests of all clients, which a service's owner must not be able to cause.
 import { listLinkedEntities } from '@lockstep/auth/token/links';
 import { getTokenNamespace, type Token } from '@lockstep/auth/token/lookup';
 import { getTokenMetadata, getTokenRoleAndUser } from '@lockstep/auth/token/token-metadata';

@@ -1,5 +1,5 @@
-// The console's session cookie. It holds an encrypted reference to a stored token, and never the token itself. A node that
-// serves a request with the cookie does not know the token, so no response can reveal it.
+// The console's session cookie. It holds an encrypted reference to a stored token, and never the token itself.
+// A node that serves a request with the cookie does not know the token, so no response can reveal it.
 import { keepIfAlive, readTokenRecord, type Token } from '@lockstep/auth/token/lookup';
 import { decodeSessionCredential } from '@lockstep/auth/token/session-credential';
 import { LockstepError } from '@lockstep/contract/errors';
@@ -30,7 +30,9 @@ export function sealSessionCookie(
   return sessionEncryptor.seal(Buffer.from(content)).toString('base64url');
 }
 
-/** Returns the token of a session credential, if the cookie has not expired and the token and its ancestors are valid. */
+/**
+ * Returns the token of a session credential, if the cookie has not expired and the token and its ancestors are valid.
+ */
 export function openSessionCookie(
   runtime: Encryptor,
   tokens: ReadableState,

@@ -34,7 +34,9 @@ export class JobFailureLog {
     }
   }
 
-  /** Counts a failure, unless it is a conflict. `id` distinguishes jobs with the same description, and is never shown. */
+  /**
+   * Counts a failure, unless it is a conflict. `id` distinguishes jobs with the same description, and is never shown.
+   */
   add(job: string, error: unknown, id: string = job): void {
     if (isConflict(error)) return;
     const attempts = 1 + (this.#failures.get(id)?.attempts ?? 0);
@@ -80,7 +82,9 @@ const clusterFailureCodes: ReadonlySet<ErrorCode> = new Set([
   'unavailable',
 ]);
 
-/** Reports whether an error, such as a lost quorum, would fail any job that only reads the state and writes to the log. */
+/**
+ * Reports whether an error, such as a lost quorum, would fail any job that only reads the state and writes to the log.
+ */
 export function isClusterFailure(error: unknown): boolean {
   return error instanceof LockstepError && clusterFailureCodes.has(error.code);
 }

@@ -2,8 +2,8 @@
 export const recentLogCharactersMax: number = 1024 * 1024;
 
 /**
- * Interval of the timer behind the `nodejs_eventloop_lag_*_seconds` statistics, whose values include it. With prom-client's
- * default of 10 ms, this timer causes most wakeups of an idle node.
+ * Interval of the timer behind the `nodejs_eventloop_lag_*_seconds` statistics, whose values include it.
+ * With prom-client's default of 10 ms, this timer causes most wakeups of an idle node.
  */
 export const eventLoopSampleIntervalMs = 50;
 

@@ -13,7 +13,9 @@ export interface LogMonitorOptions {
   readonly authorize: () => void;
 }
 
-/** Streams a node's log to one reader. Logging never waits for the reader: lines that overflow the queue are dropped. */
+/**
+ * Streams a node's log to one reader. Logging never waits for the reader: lines that overflow the queue are dropped.
+ */
 export class LogMonitor {
   readonly #options: LogMonitorOptions;
   readonly #unsubscribe: () => void;

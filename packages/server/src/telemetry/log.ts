@@ -86,8 +86,8 @@ export function createLogger(options: {
 }
 
 /**
- * Codes of the temporary errors that are expected during an election, restart or restore, or while the node is sealed or
- * its disk is full.
+ * Codes of the temporary errors that are expected during an election, restart or restore, or while the node is sealed
+ * or its disk is full.
  */
 const transientCodes: ReadonlySet<ErrorCode> = new Set([
   'contended',

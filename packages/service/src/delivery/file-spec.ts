@@ -3,7 +3,10 @@
 export interface FileSpec {
   /** A name within the workload's directory, without a slash. */
   readonly name: string;
-  /** Only a template and a service's variables can have more than one. Equal sources of a workload share one lease or certificate. */
+  /**
+   * Only a template and a service's variables can have more than one.
+   * Equal sources of a workload share one lease or certificate.
+   */
   readonly sources: readonly FileSource[];
   readonly format: FileFormat;
 }

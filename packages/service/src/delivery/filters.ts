@@ -134,7 +134,10 @@ const escapeForXml = (character: string): string =>
 const toHex = (character: string, digits: number): string =>
   (character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(digits, '0');
 
-/** JSON is valid YAML, except that YAML forbids or folds some characters, and has no surrogate pairs (YAML 1.2, section 5). */
+/**
+ * JSON is valid YAML, except that YAML forbids or folds some characters, and has no surrogate pairs (YAML 1.2,
+ * section 5).
+ */
 function escapeForYaml(character: string): string {
   return character.length === 1 ? `\\u${toHex(character, 4)}` : `\\U${toHex(character, 8)}`;
 }
@@ -145,7 +148,9 @@ function escapeForProperties(character: string): string {
   return character >= ' ' && character <= '~' ? `\\${character}` : `\\u${toHex(character, 4)}`;
 }
 
-/** Accepts both alphabets of RFC 4648, with line breaks and without padding. Returns bytes only if they are not UTF-8. */
+/**
+ * Accepts both alphabets of RFC 4648, with line breaks and without padding. Returns bytes only if they are not UTF-8.
+ */
 function decodeBase64(text: string): string | Buffer {
   const compact = text.replace(/\s+/g, '').replace(/={1,2}$/, '');
   // `Buffer.from` skips what it cannot decode.

@@ -3,8 +3,9 @@ import type { SourceParameters } from './file-spec.ts';
 import type { Setting } from './setting.ts';
 
 /**
- * The writes that a source may send. `credentials` allows the keys of AWS and SSH roles, and `any` also allows `parameters`.
- * A service has `none`, because its owner's access is checked, and its policy derived, only for reads and certificates.
+ * The writes that a source may send. `credentials` allows the keys of AWS and SSH roles, and `any` also allows
+ * `parameters`. A service has `none`, because its owner's access is checked, and its policy derived, only for reads and
+ * certificates.
  */
 export type AllowedWrites = 'none' | 'credentials' | 'any';
 

@@ -1,4 +1,5 @@
-// Parses the subset of Liquid that templates may use. Liquid ignores much that it does not understand, so this file refuses it.
+// Parses the subset of Liquid that templates may use. Liquid ignores much that it does not understand, so this file
+// refuses it.
 import {
   ForTag,
   Liquid,
@@ -126,7 +127,10 @@ function hasIgnoredText({ token }: Template): boolean {
   return tokenizer.remaining().trim() !== '';
 }
 
-/** Reports whether a value is a keyword or a number. Liquid reads `{{ empty }}` and `{{ 1 }}` that way, even if a field has the name. */
+/**
+ * Reports whether a value is a keyword or a number. Liquid reads `{{ empty }}` and `{{ 1 }}` that way, even if a field
+ * has the name.
+ */
 function isConstant({ initial: { postfix } }: Value): boolean {
   return (
     postfix.length === 1 &&

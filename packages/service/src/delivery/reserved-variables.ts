@@ -26,8 +26,9 @@ const familyExceptions = matchWhole(
 );
 
 /**
- * Reports whether a variable is known to make a program load other code, write files or trust another server. Without this check,
- * everyone who can add a field to a secret could run code wherever the secret is used. No such list is complete.
+ * Reports whether a variable is known to make a program load other code, write files or trust another server. Without
+ * this check, everyone who can add a field to a secret could run code wherever the secret is used.
+ * No such list is complete.
  */
 export const isReservedVariable = (name: string): boolean =>
   reservedNames.test(name) || ((reservedFamilies.test(name) || npmSettings.test(name)) && !familyExceptions.test(name));

@@ -58,7 +58,9 @@ export function parseJsonSettings(value: object): Setting {
   return parseSettings(JSON.stringify(value), '');
 }
 
-/** One value of a document, which may be absent. Each `as…` method throws a `ConfigError` if it is absent or invalid. */
+/**
+ * One value of a document, which may be absent. Each `as…` method throws a `ConfigError` if it is absent or invalid.
+ */
 export class Setting {
   readonly #origin: Origin;
   readonly #path: Path;

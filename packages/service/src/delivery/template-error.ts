@@ -4,8 +4,8 @@ import { LiquidError } from 'liquidjs';
 export class TemplateError extends Error {}
 
 /**
- * Converts an error of the engine to one whose message starts with `line N of the template`. The engine's own messages and
- * stacks are dropped, because they can quote a secret.
+ * Converts an error of the engine to one whose message starts with `line N of the template`.
+ * The engine's own messages and stacks are dropped, because they can quote a secret.
  *
  * @param fallback - The problem, unless a `TemplateError` has caused `error`.
  */

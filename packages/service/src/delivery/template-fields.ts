@@ -3,8 +3,8 @@ import type { TemplateFormat } from './file-spec.ts';
 import { parseTemplate } from './parse-template.ts';
 
 /**
- * Returns, for each source of a valid template, the fields without which it cannot render. A field is optional if it has a
- * `default`, or appears only in an assignment, a condition or the body of a condition or loop.
+ * Returns, for each source of a valid template, the fields without which it cannot render. A field is optional if it
+ * has a `default`, or appears only in an assignment, a condition or the body of a condition or loop.
  */
 export function listTemplateFields({ text, sourceNames }: TemplateFormat): readonly (readonly string[])[] {
   const paths = listRequiredPaths(parseTemplate(text, sourceNames), new Set());
@@ -12,7 +12,10 @@ export function listTemplateFields({ text, sourceNames }: TemplateFormat): reado
   return (fields ?? [paths.flatMap(([field]) => field ?? [])]).map((names) => [...new Set(names)]);
 }
 
-/** Returns the property paths that always run. A computed property is undefined. Adds the assigned variables to `locals`. */
+/**
+ * Returns the property paths that always run. A computed property is undefined.
+ * Adds the assigned variables to `locals`.
+ */
 function listRequiredPaths(nodes: readonly Template[], locals: Set<string>): readonly (string | undefined)[][] {
   return nodes.flatMap((node) => {
     const own = listStrictOperands(node)

@@ -32,8 +32,8 @@ export interface SnapshotFileStream {
 }
 
 /**
- * Wraps a snapshot file in a Vault-compatible archive (RFC 1952). Yields the first bytes at once, and an empty block for
- * each empty chunk, which keeps the connection from becoming idle. If `chunks` throws, the archive has no end.
+ * Wraps a snapshot file in a Vault-compatible archive (RFC 1952). Yields the first bytes at once, and an empty block
+ * for each empty chunk, which keeps the connection from becoming idle. If `chunks` throws, the archive has no end.
  */
 export async function* createSnapshotArchive(file: SnapshotFileStream): AsyncGenerator<Uint8Array> {
   yield gzipHead;

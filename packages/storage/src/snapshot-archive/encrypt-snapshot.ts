@@ -23,8 +23,8 @@ export interface SnapshotEncryptionOptions {
 }
 
 /**
- * Encodes a view as a saved snapshot file (see saved-file.ts). The view's thread handles the records. The calling thread
- * only encrypts and hashes one chunk at a time.
+ * Encodes a view as a saved snapshot file (see saved-file.ts). The view's thread handles the records.
+ * The calling thread only encrypts and hashes one chunk at a time.
  */
 export function encryptSnapshot(options: SnapshotEncryptionOptions): SnapshotFileStream {
   const hash = createHash('sha256');

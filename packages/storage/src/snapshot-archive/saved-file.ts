@@ -106,7 +106,9 @@ export class SavedSnapshotParser {
     if (last !== undefined) this.#buffered.push(Buffer.from(last));
   }
 
-  /** Returns the header with the totals, and the file's id, its hex checksum. Throws `invalid-input` if it is truncated. */
+  /**
+   * Returns the header with the totals, and the file's id, its hex checksum. Throws `invalid-input` if it is truncated.
+   */
   finish(): { readonly id: string; readonly saved: SavedSnapshot } {
     if (this.#step.wants !== 'nothing' || this.#saved === undefined) throw invalidFileError('is truncated');
     return { id: this.#step.id, saved: this.#saved };

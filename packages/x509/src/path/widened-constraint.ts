@@ -10,7 +10,8 @@ import { isWithinSubtree, type NameConstraintSubtrees, readNameConstraints } fro
  *
  * @param before - The DER extensions of a CA certificate.
  * @param after - The DER extensions of its replacement.
- * @throws {LockstepError} `invalid-input` if an extension is malformed, or the name constraints are too many to compare.
+ * @throws {LockstepError} `invalid-input` if an extension is malformed, or the name constraints are too many to
+ *   compare.
  */
 export function findWidenedConstraint(before: readonly Uint8Array[], after: readonly Uint8Array[]): string | undefined {
   return constraints.find(({ id, isKept }) => {

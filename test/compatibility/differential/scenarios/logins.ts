@@ -32,7 +32,9 @@ const tokenSettings = [
   { token_no_default_policy: true, token_policies: ['reader'] },
 ];
 
-/** The operations that all auth methods share. `required` holds the fields that are needed to create the role or user. */
+/**
+ * The operations that all auth methods share. `required` holds the fields that are needed to create the role or user.
+ */
 function roleOperations(
   spellings: readonly string[],
   required: Fields,

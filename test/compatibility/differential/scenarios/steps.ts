@@ -44,7 +44,9 @@ export function logIn(variable: string, body: Fields, path = 'login'): ApiReques
   return post(`auth/$run/${path}`, body, { token: '', ...saveTokenAs(variable) });
 }
 
-/** Writes a policy from a map of paths to rules. Uses HCL, because OpenBao drops Booleans from lists in a JSON policy. */
+/**
+ * Writes a policy from a map of paths to rules. Uses HCL, because OpenBao drops Booleans from lists in a JSON policy.
+ */
 export function writePolicy(name: string, rules: { readonly [path: string]: Fields }): ApiRequest {
   const blocks = Object.entries(rules).map(
     ([path, rule]) => `path "${path}" ${JSON.stringify(rule).replaceAll(/"(\w+)":/g, '$1 = ')}`,

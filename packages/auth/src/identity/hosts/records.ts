@@ -1,4 +1,5 @@
-// The records of enrolled hosts. They are in the identity store, because each host is an entity. The server has the routes.
+// The records of enrolled hosts. They are in the identity store, because each host is an entity.
+// The server has the routes.
 import { readTimedRecord } from '@lockstep/contract/cluster-time';
 import { readCounter } from '@lockstep/contract/counter';
 import type { ReadableState } from '@lockstep/contract/state';
@@ -41,7 +42,10 @@ export function readHostReportJson(state: Pick<ReadableState, 'get'>, name: stri
   return Buffer.from(state.get(hostReportPrefix + name) ?? []).toString();
 }
 
-/** Reports whether someone has logged in with a host's invitation, but sent no report. A login gives the alias its metadata. */
+/**
+ * Reports whether someone has logged in with a host's invitation, but sent no report.
+ * A login gives the alias its metadata.
+ */
 export function isUnreported(state: Pick<ReadableState, 'get'>, host: StoredHost): boolean {
   return host.contactMs === 0 && (host.expiresMs === 0 || (findHostAlias(state, host)?.metadata.length ?? 0) > 0);
 }

@@ -9,7 +9,8 @@ import { mfaPasscodesPerRequestMax } from './limits.ts';
 export const mfaHeader = 'x-vault-mfa';
 
 /**
- * Parses `X-Vault-MFA` values of the form `METHOD[:[passcode=]CODE]`. Proxies and gRPC join repeated values with commas.
+ * Parses `X-Vault-MFA` values of the form `METHOD[:[passcode=]CODE]`.
+ * Proxies and gRPC join repeated values with commas.
  *
  * @returns Undefined if the request has no value.
  * @throws {LockstepError} `invalid-input` if a value is malformed.

@@ -16,7 +16,10 @@ export function validateClaimsTemplate(given: string): string {
   return template;
 }
 
-/** An empty list or object is valid inside a string, so a trial without an identity does not find these. A time is a number. */
+/**
+ * An empty list or object is valid inside a string, so a trial without an identity does not find these.
+ * A time is a number.
+ */
 function rejectQuotedPlaceholders(template: string): void {
   for (const [, quoted = ''] of template.matchAll(/\{\{[^{}]*\}\}|"((?:[^"\\]|\\.)*)"/gs)) {
     const [placeholder] = /\{\{\s*identity\.[^{}]*\}\}/.exec(quoted) ?? [];

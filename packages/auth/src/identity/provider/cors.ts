@@ -1,5 +1,5 @@
-// Lets single-page applications read the provider's responses (Fetch Standard, section 3.3). No response allows credentials, so a
-// browser shows none that it requested with a cookie.
+// Lets single-page applications read the provider's responses (Fetch Standard, section 3.3).
+// No response allows credentials, so a browser shows none that it requested with a cookie.
 import type { Call, Reply } from '@lockstep/contract/engine';
 import type { OidcClient } from '../facts.generated.ts';
 import { matchesRedirectOrigin } from './redirect-uri.ts';
@@ -11,11 +11,14 @@ export function allowClientOrigin({ from }: Pick<Call, 'from'>, client: OidcClie
   return allowOrigin(reply, { 'access-control-allow-origin': origin, vary: 'Origin' });
 }
 
-/** Shows a public reply to every page. The discovery document is also the response to each endpoint's preflight request. */
+/**
+ * Shows a public reply to every page. The discovery document is also the response to each endpoint's preflight request.
+ */
 export function allowAnyOrigin(reply: Reply): Reply {
   return allowOrigin(reply, {
     'access-control-allow-origin': '*',
-    // With `X-Lockstep-Console` or `X-Vault-Namespace`, a request could use the console's cookie or reach another mount.
+    // With `X-Lockstep-Console` or `X-Vault-Namespace`, a request could use the console's cookie or reach another
+    // mount.
     'access-control-allow-headers': 'Authorization, Content-Type, X-Requested-With',
   });
 }

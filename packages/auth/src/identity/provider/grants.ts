@@ -1,4 +1,5 @@
-// A grant is one authorization of a client by an entity. Its code and tokens contain its ID, and it stores their hashes.
+// A grant is one authorization of a client by an entity. Its code and tokens contain its ID, and it stores their
+// hashes.
 import { createHmac, hash } from 'node:crypto';
 import type { CredentialStore } from '@lockstep/contract/credential-store';
 import type { Call, Decision } from '@lockstep/contract/engine';
@@ -27,8 +28,8 @@ export function generateCredential(call: Pick<Call, 'random'>, kind: keyof typeo
 }
 
 /**
- * Returns the part of a refresh token that its successors keep. Only a holder of one of them knows it, so it identifies a
- * used token without a record for each.
+ * Returns the part of a refresh token that its successors keep.
+ * Only a holder of one of them knows it, so it identifies a used token without a record for each.
  */
 export function getFamily(refreshToken: string): string {
   return refreshToken.slice(0, familyLength);
@@ -40,8 +41,9 @@ export interface GrantTokens {
 }
 
 /**
- * Derives the tokens that replace a used refresh token. A repeated refresh therefore gets the same ones, although the state
- * has only their hashes. Without the salt, which never leaves the cluster, a token reveals nothing about its successors.
+ * Derives the tokens that replace a used refresh token. A repeated refresh therefore gets the same ones, although the
+ * state has only their hashes. Without the salt, which never leaves the cluster, a token reveals nothing about its
+ * successors.
  */
 export function deriveTokens({ id, salt }: Pick<OidcGrant, 'id' | 'salt'>, usedToken: string): GrantTokens {
   let counter = 0;
@@ -52,7 +54,9 @@ export function deriveTokens({ id, salt }: Pick<OidcGrant, 'id' | 'salt'>, usedT
   };
 }
 
-/** Returns SHA-256 in base64url, which is also PKCE's S256. Comparing two results reveals nothing about their inputs. */
+/**
+ * Returns SHA-256 in base64url, which is also PKCE's S256. Comparing two results reveals nothing about their inputs.
+ */
 export function hashCredential(text: string): string {
   return hash('sha256', text, 'base64url');
 }
@@ -63,7 +67,9 @@ export function findGrantOf(call: Call, kind: keyof typeof prefixes, credential:
   return credential.startsWith(prefixes[kind]) && /^\w+$/.test(id) ? findValidGrant(call, id) : undefined;
 }
 
-/** A rollback ends every earlier grant, because it may have erased the use of a code or refresh token, or a revocation. */
+/**
+ * A rollback ends every earlier grant, because it may have erased the use of a code or refresh token, or a revocation.
+ */
 function findValidGrant(call: Call, id: string): OidcGrant | undefined {
   const grant = readGrant(call.state, id);
   if (grant === undefined || grant.expiresMs <= call.now) return undefined;

@@ -31,8 +31,8 @@ interface Exchange {
 type SubjectClaims = JsonObject & { readonly sub: string };
 
 /**
- * Checks a grant's entity again, and replaces the grant's tokens. Issues a refresh token if `grant.refreshExpiresMs` is in
- * the future.
+ * Checks a grant's entity again, and replaces the grant's tokens.
+ * Issues a refresh token if `grant.refreshExpiresMs` is in the future.
  */
 export async function issueTokens(
   call: Call,
@@ -45,7 +45,8 @@ export async function issueTokens(
   if (isOAuthError(resolved)) return endGrant(grant, resolved);
   requireTtlOutsideStep(call, Math.min(client.accessTokenTtlSeconds, client.idTokenTtlSeconds));
   const salt = call.random(32).toString('base64url');
-  // The first tokens succeed one that nobody has. The family alone would not do, because each refresh token contains it.
+  // The first tokens succeed one that nobody has. The family alone would not do, because each refresh token contains
+  // it.
   const tokens = deriveTokens({ id: grant.id, salt }, previous ?? generateCredential(call, 'refresh', grant.id) + salt);
   const canRefresh = grant.refreshExpiresMs > call.now;
   const accessExpiresMs = call.now + client.accessTokenTtlSeconds * 1000;
@@ -156,7 +157,10 @@ function signIdToken(
     .sign(loadStoredPrivateKey(signing.pkcs8));
 }
 
-/** Returns `at_hash` or `c_hash`: the first half of the digest that the signature uses (OpenID Connect Core, section 3.1.3.6). */
+/**
+ * Returns `at_hash` or `c_hash`: the first half of the digest that the signature uses (OpenID Connect Core,
+ * section 3.1.3.6).
+ */
 function hashForClaim(algorithm: string, text: string): string {
   const digest = hash(algorithm === 'EdDSA' ? 'sha512' : `sha${algorithm.slice(2)}`, text, 'buffer');
   return digest.subarray(0, digest.length / 2).toString('base64url');

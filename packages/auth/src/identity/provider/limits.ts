@@ -12,7 +12,9 @@ export const clientSecretLengthMin = 32;
 export const codeTtlSeconds = 300;
 /** Maximum age of a login for `prompt=login` and `max_age=0`. It allows for the time to enter a second factor. */
 export const recentLoginSeconds = 300;
-/** Maximum `refresh_token_ttl`. A refresh does not consult the auth method, so every user must log in again eventually. */
+/**
+ * Maximum `refresh_token_ttl`. A refresh does not consult the auth method, so every user must log in again eventually.
+ */
 export const refreshTtlSecondsMax: number = 90 * 86_400;
 /** Time for which a client may repeat a refresh. It covers concurrent requests, and a retry after an election. */
 export const refreshGraceMs = 10_000;

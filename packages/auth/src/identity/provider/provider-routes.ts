@@ -14,7 +14,9 @@ import { createNameField, createReadAndDeleteRoutes, normalizeList, requireStora
 
 const route = createRouteFactory<IdentityFact>();
 
-/** An issuer cannot have a path, query or fragment, so its URL always ends with the provider's own namespace and name. */
+/**
+ * An issuer cannot have a path, query or fragment, so its URL always ends with the provider's own namespace and name.
+ */
 const originPattern = /^https?:\/\/(?:[\w.-]+|\[[\da-fA-F:.]+\])(?::\d{1,5})?$/;
 
 const fields = {

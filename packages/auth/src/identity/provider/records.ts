@@ -1,4 +1,5 @@
-// Reads the provider's resources. The built-in ones are constants, so a namespace that does not use them stores nothing.
+// Reads the provider's resources. The built-in ones are constants, so a namespace that does not use them stores
+// nothing.
 import { readTimedRecord } from '@lockstep/contract/cluster-time';
 import { memoizeParser, type ReadableState } from '@lockstep/contract/state';
 import {

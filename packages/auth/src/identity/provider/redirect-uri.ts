@@ -14,8 +14,8 @@ const forbiddenSchemes = [
 const loopbackPattern = /^(https?:\/\/(?:127\.0\.0\.1|\[::1\]|localhost))(?::\d{1,5})?(?=[/?]|$)/;
 
 /**
- * Reports whether a client may register and use `uri`: an absolute URI without a fragment (RFC 6749, section 3.1.2), which does
- * not cross a network without TLS (RFC 9700, section 2.6).
+ * Reports whether a client may register and use `uri`: an absolute URI without a fragment (RFC 6749, section 3.1.2),
+ * which does not cross a network without TLS (RFC 9700, section 2.6).
  */
 export function isValidRedirectUri(uri: string): boolean {
   if (/^(?:http|ftp|ws):/i.test(uri) && !loopbackPattern.test(uri)) return false;
@@ -31,14 +31,17 @@ export function isLocalRedirectUri(uri: string): boolean {
 }
 
 /**
- * Reports whether `uri` is one of the registered URIs. They are compared as strings (RFC 9700, section 2.1), except that a
- * loopback URI may have any port (RFC 8252, section 7.3).
+ * Reports whether `uri` is one of the registered URIs. They are compared as strings (RFC 9700, section 2.1), except
+ * that a loopback URI may have any port (RFC 8252, section 7.3).
  */
 export function matchesRedirectUri(registered: readonly string[], uri: string): boolean {
   return isValidRedirectUri(uri) && registered.map(omitLoopbackPort).includes(omitLoopbackPort(uri));
 }
 
-/** Reports whether an `Origin` header has the scheme, host and port of a registered URI. A loopback origin may have any port. */
+/**
+ * Reports whether an `Origin` header has the scheme, host and port of a registered URI.
+ * A loopback origin may have any port.
+ */
 export function matchesRedirectOrigin(registered: readonly string[], origin: string): boolean {
   return registered
     .flatMap((uri) => URL.parse(uri) ?? [])

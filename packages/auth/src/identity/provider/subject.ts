@@ -58,7 +58,9 @@ export function resolveSubject(
     : { refusal: unassignedMessage };
 }
 
-/** Returns `sub`, and the claims of those `scopes` that the provider still supports. Two must not set the same claim. */
+/**
+ * Returns `sub`, and the claims of those `scopes` that the provider still supports. Two must not set the same claim.
+ */
 export function renderScopeClaims(
   call: Call,
   provider: OidcProvider,

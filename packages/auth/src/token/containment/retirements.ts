@@ -1,5 +1,5 @@
-// A retirement blocks the credentials of a removed host, or of a deleted or moved service. Unlike a containment, it has no
-// status, and its block expires. See docs/design/containment.md.
+// A retirement blocks the credentials of a removed host, or of a deleted or moved service.
+// Unlike a containment, it has no status, and its block expires. See docs/design/containment.md.
 import type { FactApplyContext } from '@lockstep/contract/engine';
 import { parsePrincipal } from '@lockstep/contract/provenance';
 import type { Link } from '@lockstep/contract/provenance.generated';
@@ -55,8 +55,8 @@ export function findRetirement(state: PointState, principal: string): Block | un
 }
 
 /**
- * Reports whether a retirement requires a credential's revocation. It spares what was handed over to others, such as the
- * hosts that a provisioning service has invited, but not orphan tokens or a host's own leaf certificates.
+ * Reports whether a retirement requires a credential's revocation. It spares what was handed over to others, such as
+ * the hosts that a provisioning service has invited, but not orphan tokens or a host's own leaf certificates.
  */
 export function isRetired(
   { kind, links, isCa }: { readonly kind: string; readonly links: readonly Link[]; readonly isCa?: boolean },
@@ -119,7 +119,10 @@ export function parseRetirementKey(key: string): { readonly timeMs: number; read
 const formatKey = (prefix: string, timeMs: number, principal: string): string =>
   `${prefix}${String(timeMs).padStart(16, '0')}/${principal}`;
 
-/** The retention starts again when a restore or failback repeats the fact, because a snapshot from just before may lack it. */
+/**
+ * The retention starts again when a restore or failback repeats the fact, because a snapshot from just before may lack
+ * it.
+ */
 function retire(state: WritableState, fact: PrincipalRetired, { timeMs }: FactApplyContext): undefined {
   if (!isNewRetirement(state, fact)) return;
   const { principal, retiredMs } = fact;

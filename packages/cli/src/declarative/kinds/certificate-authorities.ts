@@ -6,7 +6,10 @@ import { CliError } from '../../failure.ts';
 import { formatValue } from '../../output.ts';
 import { readIfExists, resolveAncestorReference, type ResourceHandler } from './resource-handler.ts';
 
-/** Creates a PKI mount's initial CA, as a root, signed by another mount, or from the certificate of an external key. An existing CA is never modified. */
+/**
+ * Creates a PKI mount's initial CA, as a root, signed by another mount, or from the certificate of an external key.
+ * An existing CA is never modified.
+ */
 export const caResourceHandler: ResourceHandler = {
   read: async (api, { path, data }) => {
     const issuers = await readIfExists(api, `${path}/config/issuers`);

@@ -57,7 +57,8 @@ async function readPlugin(api: ApiClient, key: string): Promise<JsonObject | und
   const [type, name, version = ''] = key.split('/');
   try {
     const { data = {} } = await api.call('read', `${catalogPath}/${type}/${name}`, { version });
-    // Without a version, the server may return another version, a built-in engine or a plugin of the node's configuration.
+    // Without a version, the server may return another version, a built-in engine or a plugin of the node's
+    // configuration.
     return data['version'] === version && data['declarative'] !== true ? data : undefined;
   } catch (error) {
     if (error instanceof CliError && error.status === 404) return undefined;
@@ -77,7 +78,9 @@ export async function exportPlugins(api: ApiClient): Promise<JsonObject> {
   return Object.fromEntries(all);
 }
 
-/** Lists the catalog's external plugins as `TYPE/NAME[/VERSION]`. Returns none if the token may not read the catalog. */
+/**
+ * Lists the catalog's external plugins as `TYPE/NAME[/VERSION]`. Returns none if the token may not read the catalog.
+ */
 export async function listRegisteredPlugins(api: ApiClient): Promise<readonly string[]> {
   const { detailed } = await readIfAllowed(api, catalogPath);
   return [detailed]
@@ -97,7 +100,10 @@ export async function listPluginMountPaths(api: ApiClient): Promise<readonly str
   return [...select(secret, ''), ...select(auth, 'auth/')];
 }
 
-/** Reports whether an external plugin serves a mount that the server has returned. Its type may be that of a built-in engine. */
+/**
+ * Reports whether an external plugin serves a mount that the server has returned.
+ * Its type may be that of a built-in engine.
+ */
 export function isPluginMount({ config }: JsonObject): boolean {
   return isJsonObject(config) && 'plugin_waits_for_standby' in config;
 }

@@ -28,7 +28,10 @@ export function resolveAncestorReference(
   return resolveAncestorReference(api.inNamespace('..'), reference.slice('../'.length));
 }
 
-/** Paths at which Vault's API returns 400 instead of 404: mounts, external keys, and the default issuer of a PKI or SSH mount. */
+/**
+ * Paths at which Vault's API returns 400 instead of 404: mounts, external keys, and the default issuer of a PKI or SSH
+ * mount.
+ */
 const absentAs400 = /^sys\/(mounts|auth|external-keys)\/|\/(config\/(ca|issuers)|issuer\/default)$/;
 
 /** Returns the data at an API path, or undefined if it does not exist. */

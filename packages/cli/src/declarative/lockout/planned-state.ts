@@ -12,7 +12,9 @@ import { getNestedObject, readRouteSchema } from '../writable-paths.ts';
  */
 export type PlannedStateReader = (path: string, applied: readonly PlanStep[]) => Promise<JsonObject | undefined>;
 
-/** Creates a reader that requests each path once. It throws if the caller cannot read a resource that `plan` changes. */
+/**
+ * Creates a reader that requests each path once. It throws if the caller cannot read a resource that `plan` changes.
+ */
 export function createPlannedStateReader(api: ApiClient, plan: readonly PlanStep[]): PlannedStateReader {
   const cache = new Map<string, JsonObject | undefined>();
   const readCurrent = (path: string): Promise<JsonObject | undefined> =>

@@ -32,8 +32,9 @@ const deniedReason = 'your token may not examine it';
 
 /**
  * Finds the undeclared resources of one namespace that can grant a policy, also in collections that the file does not
- * use: the roles, users, mappings and configurations of auth methods, token roles, services, owner records, access rules, groups, and entities.
- * An entity counts only if it has policies or is among the `members`. The comparison of declared resources finds all other grants.
+ * use: the roles, users, mappings and configurations of auth methods, token roles, services, owner records, access
+ * rules, groups, and entities. An entity counts only if it has policies or is among the `members`.
+ * The comparison of declared resources finds all other grants.
  */
 export async function findUndeclaredGrants(
   api: ApiClient,

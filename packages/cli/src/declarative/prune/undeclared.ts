@@ -81,7 +81,8 @@ export async function findUndeclaredResources(
     service === undefined ? [] : [...listDerivedPaths(service), ...service.sources.map(({ path }) => path)],
   );
   for (const folder of servicePaths.flatMap((path) => listFoldersAndSelf(getFolder(path)))) usedFolders.add(folder);
-  // A mount, or a role with paths of its own, is in use if the file declares a resource inside it, or a service needs one.
+  // A mount, or a role with paths of its own, is in use if the file declares a resource inside it, or a service needs
+  // one.
   const isUnused = (path: string): boolean =>
     !isDeclared(path) && !usedFolders.has(path) && !usedFolders.has(path.replace(/^sys\/(?:mounts\/|(?=auth\/))/, ''));
   const folders = new Set(declared.flatMap((item) => getManagedFolder(item)));
@@ -166,7 +167,9 @@ function getManagedFolder({ kind, path }: DeclaredResource): readonly string[] {
   return [kind === 'mount' || kind === 'audit' ? path.split('/').slice(0, 2).join('/') : getFolder(path)];
 }
 
-/** Ranks folders for deletion: services first, then roles, then the policies and keys that they reference, then mounts. */
+/**
+ * Ranks folders for deletion: services first, then roles, then the policies and keys that they reference, then mounts.
+ */
 function deletionOrder(folder: string): number {
   if (folder === 'sys/services') return -1;
   if (['sys/mounts', 'sys/auth', 'sys/audit'].includes(folder)) return 2;

@@ -31,7 +31,9 @@ export function requireNoDerivedDeclarations(resources: readonly DeclaredResourc
   }
 }
 
-/** Throws if the resources, which are of one namespace, include an object that a stored service or host group derives. */
+/**
+ * Throws if the resources, which are of one namespace, include an object that a stored service or host group derives.
+ */
 export async function requireUnderivedResources(api: ApiClient, resources: readonly DeclaredResource[]): Promise<void> {
   const findDerivation = createDerivationFinder(api);
   for (const resource of resources) {

@@ -8,8 +8,9 @@ import { isServiceStep } from './review-services.ts';
 const warningsMax = 10;
 
 /**
- * Warns about each secret or field that a created or changed service lacks. The server accepts such a definition, but an
- * agent cannot update the files that need it. A check that is denied or fails is skipped, because the plan is already applied.
+ * Warns about each secret or field that a created or changed service lacks. The server accepts such a definition, but
+ * an agent cannot update the files that need it. A check that is denied or fails is skipped, because the plan is
+ * already applied.
  */
 export async function warnAboutMissingSecrets(
   { api, terminal }: Pick<CommandSession, 'api' | 'terminal'>,

@@ -31,8 +31,8 @@ export type ServiceOutcome =
 type Read = (path: string) => Promise<JsonObject | undefined>;
 
 /**
- * Returns a function that predicts the outcome for a service after `steps`, which are those of the client's namespace. It
- * does not check the caller's own access, or the names that a PKI role allows.
+ * Returns a function that predicts the outcome for a service after `steps`, which are those of the client's namespace.
+ * It does not check the caller's own access, or the names that a PKI role allows.
  */
 export function createServicePredictor(
   api: ApiClient,
@@ -117,7 +117,8 @@ async function listPlannedMounts(
 }
 
 /**
- * Returns the ACL of a group's owner record, or else of the group and its ancestors, or undefined if only the server can evaluate it.
+ * Returns the ACL of a group's owner record, or else of the group and its ancestors, or undefined if only the server
+ * can evaluate it.
  *
  * @param changedGroups - The API paths of groups that may have become ancestors.
  */

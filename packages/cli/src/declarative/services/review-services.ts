@@ -30,8 +30,9 @@ type Outcomes = ReadonlyMap<PlanStep, ServiceOutcome>;
 const servicesPerProgressLine = 200;
 
 /**
- * Adds the derived objects and the obstacles to the steps of services. The server decides in a dry run, unless the service
- * depends on an earlier step. The outcome is then predicted, and `apply` calls {@link confirmServices} after those steps.
+ * Adds the derived objects and the obstacles to the steps of services. The server decides in a dry run, unless the
+ * service depends on an earlier step. The outcome is then predicted, and `apply` calls {@link confirmServices} after
+ * those steps.
  *
  * @param purpose - A plan needs no permission to write, and predicts the outcome if the dry run is denied.
  */

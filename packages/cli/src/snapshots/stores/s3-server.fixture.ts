@@ -22,7 +22,8 @@ const id = 'backup';
 const secret = 'canary-s3-secret';
 
 /**
- * S3 servers to test against. `.ci/run setup` installs moto. SeaweedFS also verifies signatures and stores objects on disk.
+ * S3 servers to test against. `.ci/run setup` installs moto. SeaweedFS also verifies signatures and stores objects on
+ * disk.
  */
 export const s3Servers: readonly [readonly [name: string, program: string], readonly [name: string, program: string]] =
   [

@@ -92,7 +92,10 @@ export function ContainmentAction(object: ObjectReference): JSX.Element | null {
   return isLocal && isContainable ? <ContainLink principal={toSelector(object)} /> : null;
 }
 
-/** Returns the name under which `sys/containment` finds an object. A credential without an API path has that name as its path. */
+/**
+ * Returns the name under which `sys/containment` finds an object.
+ * A credential without an API path has that name as its path.
+ */
 function toSelector({ name, path }: ObjectReference): string {
   return path.startsWith('identity/') ? `entity:${name}` : path.replace(/^auth\/token\/accessors\//, 'accessor:');
 }

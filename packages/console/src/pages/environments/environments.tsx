@@ -11,7 +11,10 @@ import { environmentsMax, findEnvironments, isComparable, labelGroup } from './f
 import { KeyGrid } from './key-grid.tsx';
 import { listEnvironment } from './read-keys.ts';
 
-/** Renders `#/environments/PATH/PATH…`, which compares the keys below the paths. Without paths, it finds the environments. */
+/**
+ * Renders `#/environments/PATH/PATH…`, which compares the keys below the paths.
+ * Without paths, it finds the environments.
+ */
 export function EnvironmentsPage({ parts, query }: HashRoute): JSX.Element {
   const paths = [...new Set(parts)].filter((path) => path !== '');
   return (

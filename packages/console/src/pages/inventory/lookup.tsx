@@ -8,7 +8,10 @@ import { ActionForm, TextField } from '../../components/forms.tsx';
 import { PrincipalLink } from '../../reports/links.tsx';
 import { buildLink, selectNamespace } from '../../router.ts';
 
-/** Form that leads from any name to its report. The name may be a token, so the URL gets only the path that it resolves to. */
+/**
+ * Form that leads from any name to its report. The name may be a token, so the URL gets only the path that it resolves
+ * to.
+ */
 export function AccessLookup(): JSX.Element | null {
   const { request, permissions } = useSession();
   const [found, setFound] = useState<{ readonly holder: ObjectReference; readonly host: ObjectReference }>();

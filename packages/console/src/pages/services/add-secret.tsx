@@ -11,7 +11,10 @@ interface AddSecretProps {
   readonly onDone: () => void;
 }
 
-/** Button that adds a secret or the fields that a service lacks. It renders nothing if the token may not write the secret. */
+/**
+ * Button that adds a secret or the fields that a service lacks.
+ * It renders nothing if the token may not write the secret.
+ */
 export function AddSecretButton(props: AddSecretProps & { readonly exists: boolean }): JSX.Element | null {
   const { missing, exists, onDone } = props;
   const { mounts, permissions } = useSession();

@@ -48,7 +48,8 @@ function ServiceDetails(props: { readonly service: Service; readonly onRefresh: 
     refreshCheck();
     refreshStatus();
   };
-  // Agents report some seconds after a repair. A failed refresh would close the dialog of a secret that is still missing.
+  // Agents report some seconds after a repair. A failed refresh would close the dialog of a secret that is still
+  // missing.
   const [hasRepaired, setRepaired] = useState(false);
   useEffect(() => {
     if (!hasRepaired || check.kind !== 'loaded' || check.value.ok) return undefined;

@@ -1,5 +1,5 @@
-// Derives the history of objects from the keys that a transaction writes, so that no route or job can omit it. Changing what
-// is recorded changes the state: it needs a new fact version.
+// Derives the history of objects from the keys that a transaction writes, so that no route or job can omit it.
+// Changing what is recorded changes the state: it needs a new fact version.
 import { accessRulePrefix } from '@lockstep/auth/identity/access-grants/records';
 import { type AccessRuleEntry, accessRuleCodec, type Group, groupCodec } from '@lockstep/auth/identity/facts.generated';
 import { groupPrefix, groupStorageKey, membersPrefix } from '@lockstep/auth/identity/keys';
@@ -29,7 +29,9 @@ const kinds = [
 const groupPrefixes = [groupPrefix, membersPrefix, accessRulePrefix];
 const prefixes = [...kinds.map(({ prefix }) => prefix), ...groupPrefixes];
 
-/** Reports whether a mount has objects with a history. Only a transaction with a fact for such a mount needs an author. */
+/**
+ * Reports whether a mount has objects with a history. Only a transaction with a fact for such a mount needs an author.
+ */
 export function hasHistory(mount: string): boolean {
   return /(?:^|\.)(?:policy|service|identity)$/.test(mount);
 }
@@ -104,7 +106,9 @@ function listIdentityChanges(
   });
 }
 
-/** A group has a history at its ID and another at its name, because a policy may allow reading only one of those paths. */
+/**
+ * A group has a history at its ID and another at its name, because a policy may allow reading only one of those paths.
+ */
 function describeGroupChange({ before, after, keys }: GroupChange): readonly Change[] {
   // Logins change the members of an external group, and would displace its versions.
   const members = after?.isExternal === false ? keys.filter(({ key }) => key.startsWith(membersPrefix)) : [];

@@ -55,7 +55,10 @@ export function appendVersion(state: WritableState, path: string, stored: Stored
   state.put(deletionQueueKey, deletionQueueCodec.encode({ head, tail: tail + 1, size: size + sum(sizes) }));
 }
 
-/** Removes the histories of the objects that were deleted up to `untilMs` or exceed `bytesMax`, oldest first, and sets the timer. */
+/**
+ * Removes the histories of the objects that were deleted up to `untilMs` or exceed `bytesMax`, oldest first, and sets
+ * the timer.
+ */
 export function trimDeletions(
   state: WritableState,
   nowMs: number,

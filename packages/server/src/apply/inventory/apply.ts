@@ -91,7 +91,10 @@ function removeKey(state: WritableState, key: string): void {
   if (after.counts.some((count) => count !== 0)) state.put(callerKey(callerId), storedCallerCodec.encode(after));
 }
 
-/** Updates the counts of a tenant, and returns the caller's new record without writing it. It deletes a caller without uses. */
+/**
+ * Updates the counts of a tenant, and returns the caller's new record without writing it.
+ * It deletes a caller without uses.
+ */
 function countUse(state: WritableState, stored: StoredCaller, use: StoredUse, change: 1 | -1): StoredCaller {
   const { caller, tenant } = stored;
   assert(caller !== undefined, "a caller's record must include the caller");

@@ -6,7 +6,9 @@ export const coverageKey = 'coverage';
 export const usePrefix = 'use/';
 export const callerIndexRoot = 'by-caller/';
 export const tenantGapsPrefix = 'gaps/';
-/** The tenant ID for the total of all namespaces except root. It cannot collide, because a namespace's ID has no dot. */
+/**
+ * The tenant ID for the total of all namespaces except root. It cannot collide, because a namespace's ID has no dot.
+ */
 export const allTenants = '.';
 
 export const tenantGapsKey = (tenant: string): string => tenantGapsPrefix + tenant;

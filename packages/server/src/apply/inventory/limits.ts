@@ -1,10 +1,13 @@
 import type { UseLimits } from './facts.generated.ts';
 
-/** The pools among which a caller's uses are divided, so that one kind cannot displace another. The numbers are stored. */
+/**
+ * The pools among which a caller's uses are divided, so that one kind cannot displace another. The numbers are stored.
+ */
 export const usePools = { mounted: 0, builtIn: 1, missing: 2, event: 3, login: 4, folder: 5, mount: 6 } as const;
 
 export const useLimits: UseLimits = {
-  // Maximum uses of one caller in each of `usePools`. Hosts that share an AppRole are one caller, with a login per secret ID.
+  // Maximum uses of one caller in each of `usePools`. Hosts that share an AppRole are one caller, with a login per
+  // secret ID.
   poolSizes: [1_000, 1_000, 200, 200, 20_000, 200, 100_000],
   // A share is the storage budget of the root namespace, or of all others together. A unit is about 400 bytes on disk.
   shareUnits: 1_000_000,
@@ -23,7 +26,9 @@ export const useResolutionMs: number = 60 * 60_000;
 export const useRepeatWindowMs: number = 10 * 60_000;
 /** Retention of a use. It exceeds a year, so that the uses of annual jobs are kept. */
 export const useRetentionMs: number = 400 * 86_400_000;
-/** Retention in a nearly full share, which could otherwise record nothing new for a year. Reports default to 90 days. */
+/**
+ * Retention in a nearly full share, which could otherwise record nothing new for a year. Reports default to 90 days.
+ */
 export const crowdedUseRetentionMs: number = 100 * 86_400_000;
 /** Fraction of a share above which `crowdedUseRetentionMs` applies. It frees space before uses have to be merged. */
 export const sweptShareFraction = 0.8;
@@ -45,11 +50,16 @@ export const useCollectIntervalMs = 1_000;
 export const useFlushIntervalMs = 10_000;
 /** Time after which a flush starts no further batch, so that a report does not wait for another tenant's backlog. */
 export const useFlushDurationMsMax = 1_500;
-/** How long a report waits for a member's flush. It allows for a flush in progress and the one that the report requests. */
+/**
+ * How long a report waits for a member's flush. It allows for a flush in progress and the one that the report requests.
+ */
 export const useFlushTimeoutMs = 5_000;
 /** How long sealing or stopping waits for the last flush. */
 export const lastUseFlushTimeoutMs = 1_500;
-/** Interval at which a node without new uses reports its progress. The gap after a kill starts at most this much earlier. */
+/**
+ * Interval at which a node without new uses reports its progress.
+ * The gap after a kill starts at most this much earlier.
+ */
 export const useProgressIntervalMs: number = 10 * 60_000;
 /** Interval between the leader's scans for uses to remove. */
 export const useSweepIntervalMs: number = 6 * 3_600_000;

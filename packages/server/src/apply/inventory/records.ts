@@ -82,9 +82,9 @@ export function getUsePool(use: StoredUse): number {
 }
 
 /**
- * Returns the fraction of its share that a tenant uses with `addedUnits` more. A tenant other than root may hold as many
- * units as the tenants still have free, so each flood leaves room for the others (Choudhury and Hahne, "Dynamic queue
- * length thresholds for shared-memory packet switches", 1998).
+ * Returns the fraction of its share that a tenant uses with `addedUnits` more. A tenant other than root may hold as
+ * many units as the tenants still have free, so each flood leaves room for the others (Choudhury and Hahne, "Dynamic
+ * queue length thresholds for shared-memory packet switches", 1998).
  */
 export function getShareFraction(state: PointState, tenant: string, { shareUnits }: UseLimits, addedUnits = 0): number {
   const read = (id: string): number => readCounter(state.get(shareKey(id))) + addedUnits;
@@ -103,7 +103,10 @@ export function countUnits(bytes: number): number {
   return 1 + Math.floor(bytes / bytesPerUnit);
 }
 
-/** Combines two records of one use. The result has the later time with its address, the newer revision and the later expiry. */
+/**
+ * Combines two records of one use. The result has the later time with its address, the newer revision and the later
+ * expiry.
+ */
 export function combineUses(known: StoredUse, use: StoredUse): StoredUse {
   const revision = isNewerRevision(use.revision, known.revision) ? use.revision : known.revision;
   const [earlier, later] = use.lastMs >= known.lastMs ? [known, use] : [use, known];

@@ -2,8 +2,8 @@ import type { ServerHttp2Session } from 'node:http2';
 import type { Server } from '@grpc/grpc-js';
 
 /**
- * Sends GOAWAY on each connection, which then closes after its last call (RFC 9113, section 6.8). The server still accepts
- * connections. The public `drain` of grpc-js would abort calls, even on later connections.
+ * Sends GOAWAY on each connection, which then closes after its last call (RFC 9113, section 6.8).
+ * The server still accepts connections. The public `drain` of grpc-js would abort calls, even on later connections.
  */
 export function closeSessions(server: Server): void {
   const servers: ReadonlyMap<unknown, { readonly sessions: ReadonlySet<ServerHttp2Session> }> = Reflect.get(
@@ -17,7 +17,9 @@ export function closeSessions(server: Server): void {
     }
 }
 
-/** Node.js fails each ping of a closing session, so the next keepalive ping of grpc-js would abort the session's calls. */
+/**
+ * Node.js fails each ping of a closing session, so the next keepalive ping of grpc-js would abort the session's calls.
+ */
 function skipPing(done: (error: null) => void): boolean {
   process.nextTick(done, null);
   return true;

@@ -3,7 +3,9 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { message, repeatedBytes, repeatedEmbed, repeatedText, text } from '@lockstep/contract/wire';
 
-/** Maps a name to encoded FileDescriptorProtos: that of the file that declares it, and then those of all its imports. */
+/**
+ * Maps a name to encoded FileDescriptorProtos: that of the file that declares it, and then those of all its imports.
+ */
 type FilesByName = ReadonlyMap<string, readonly Uint8Array[]>;
 
 /** Reads the API's encoded FileDescriptorSet, which `npm run generate -- protos` compiles with buf. */

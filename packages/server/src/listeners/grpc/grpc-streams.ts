@@ -67,7 +67,10 @@ export async function serveSnapshotDownload(
   }
 }
 
-/** Waits until the client has read the buffered messages. Throws `unavailable` if it stalls, as HTTP closes an idle socket. */
+/**
+ * Waits until the client has read the buffered messages. Throws `unavailable` if it stalls, as HTTP closes an idle
+ * socket.
+ */
 async function waitForDrain(call: DownloadCall, cancelled: AbortSignal): Promise<void> {
   const stalled = new AbortController();
   const timer = setTimeout(() => stalled.abort(), socketIdleTimeoutMs);

@@ -37,7 +37,9 @@ function frame(flag: number, message: Buffer): Buffer {
   return Buffer.concat([prefix, message]);
 }
 
-/** Sends each chunk in its own DATA frame. Returns the call's status, and the number of decompressors that it started. */
+/**
+ * Sends each chunk in its own DATA frame. Returns the call's status, and the number of decompressors that it started.
+ */
 async function send(path: string, chunks: readonly Buffer[]): Promise<{ code: number; decompressors: number }> {
   let decompressors = 0;
   const hook = createHook({

@@ -25,7 +25,8 @@ const prefixBytes = 5;
  * Creates an interceptor that counts incoming bytes against the connection's memory limit, rejects large
  * unauthenticated messages and times out incomplete ones. grpc-js itself limits only the size of a single message.
  *
- * @param wrapCall - Intercepts all responses, including these rejections. A preceding interceptor would hide the HTTP/2 stream.
+ * @param wrapCall - Intercepts all responses, including these rejections.
+ *   A preceding interceptor would hide the HTTP/2 stream.
  */
 export function createMessageLimitInterceptor(
   connections: ConnectionTracker,

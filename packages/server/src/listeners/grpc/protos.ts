@@ -13,8 +13,8 @@ export interface ServiceDefinition {
 type ServicesByName = ReadonlyMap<string, ServiceDefinition>;
 
 /**
- * Returns the services of the API. Field names keep their case, and unset fields stay absent so that the route's defaults
- * apply. Each codec is compiled at its first use.
+ * Returns the services of the API. Field names keep their case, and unset fields stay absent so that the route's
+ * defaults apply. Each codec is compiled at its first use.
  */
 export const loadProtos: () => ServicesByName = computeOnce(() => {
   const services = [...Map.groupBy(rpcSchemas, (rpc) => rpc.service)];

@@ -1,5 +1,5 @@
-// The OIDC authorization endpoint must accept a form (OpenID Connect Core, section 3.1.2.1). The endpoint is a static page, which
-// cannot read a request's body, so a redirect moves the form to its query.
+// The OIDC authorization endpoint must accept a form (OpenID Connect Core, section 3.1.2.1).
+// The endpoint is a static page, which cannot read a request's body, so a redirect moves the form to its query.
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { MemoryReservation } from '../connection-tracker.ts';

@@ -3,8 +3,9 @@ import type { Socket } from 'node:net';
 /**
  * Ends HTTP/1.1 connections without failing a request.
  *
- * A request that crosses the close of an idle connection has an unknown outcome. A round therefore first marks a connection,
- * so that its next response has `Connection: close`, and closes it only if it stays idle until the next round.
+ * A request that crosses the close of an idle connection has an unknown outcome. A round therefore first marks a
+ * connection, so that its next response has `Connection: close`, and closes it only if it stays idle until the next
+ * round.
  */
 export class ConnectionDrainer {
   readonly #states = new Map<Socket, 'unmarked' | 'active' | 'idle'>();

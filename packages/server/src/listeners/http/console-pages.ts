@@ -44,8 +44,8 @@ const securityHeaders: readonly (readonly [string, string])[] = [
 const openerPolicyHeader: readonly [string, string] = ['Cross-Origin-Opener-Policy', 'same-origin-allow-popups'];
 
 /**
- * The authorization endpoint that an OIDC provider advertises, with the provider's namespace. The pattern must equal that in
- * the console's `api/authorization.ts`. Any other path would show the whole console without the opener policy.
+ * The authorization endpoint that an OIDC provider advertises, with the provider's namespace. The pattern must equal
+ * that in the console's `api/authorization.ts`. Any other path would show the whole console without the opener policy.
  */
 export const authorizationPath: RegExp = /^\/ui\/vault\/(?:[^/]+\/)*identity\/oidc\/provider\/\w[\w.-]*\/authorize$/;
 
@@ -68,8 +68,8 @@ export function createConsoleHandler(folder: string): ConsoleHandler {
     const isOidcCallback = path.endsWith('/oidc/callback') && query !== undefined;
     const mayBePopup = isOidcCallback || authorizationPath.test(path);
     const page = pages.get(path === '/ui/' || mayBePopup ? '/ui/index.html' : path);
-    // Omit the opener policy in the popup of an OIDC login. The policy would detach the popup from the window that opened
-    // it, and the popup could then neither report its result nor close itself.
+    // Omit the opener policy in the popup of an OIDC login. The policy would detach the popup from the window that
+    // opened it, and the popup could then neither report its result nor close itself.
     if (!mayBePopup) response.setHeader(...openerPolicyHeader);
     send(request, response, page);
     return true;

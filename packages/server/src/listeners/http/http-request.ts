@@ -97,7 +97,9 @@ const folderPaths = /(?:^|\/)sys\/(?:mounts|auth|audit|namespaces)\//;
 /** Such paths that Vault does not have. They can also be written with the slash. */
 const ownFolderPaths = /(?:^|\/)sys\/(?:forwarding|quotas\/namespace|config\/namespace-access)\//;
 
-/** Refuses a change at a path with a trailing slash. In Vault it has no effect, so `DELETE app/` must not delete `app`. */
+/**
+ * Refuses a change at a path with a trailing slash. In Vault it has no effect, so `DELETE app/` must not delete `app`.
+ */
 function rejectChangeOfFolder(operation: ApiRequest['operation'], path: string): void {
   if (ownFolderPaths.test(path)) return;
   if (operation === 'write' || operation === 'patch')
@@ -191,7 +193,9 @@ interface ParsedOperation {
   readonly query: Parameters;
 }
 
-/** Matches the endpoints of an OIDC provider that a page of another origin may call, and captures the provider's path. */
+/**
+ * Matches the endpoints of an OIDC provider that a page of another origin may call, and captures the provider's path.
+ */
 const corsEndpointPattern =
   /^((?:.+\/)?identity\/oidc\/provider\/[^/]+)\/(?:token|userinfo|\.well-known\/(?:keys|openid-configuration))$/;
 
@@ -206,7 +210,8 @@ function parseOperation(method: string, path: string, query: Parameters): Parsed
       if (path === 'sys/health' || path.endsWith('/acme/new-nonce')) return { path, operation: 'read', query };
       break;
     case 'OPTIONS': {
-      // A CORS preflight reads the provider's discovery document, which has the headers. A secret's path can look the same.
+      // A CORS preflight reads the provider's discovery document, which has the headers.
+      // A secret's path can look the same.
       const provider = corsEndpointPattern.exec(path)?.[1];
       if (provider === undefined) break;
       return { path: `${provider}/.well-known/openid-configuration`, operation: 'read', query: {} };

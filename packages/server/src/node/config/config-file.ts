@@ -6,8 +6,8 @@ import { parseBoundedYaml } from '@lockstep/yaml/bounded-yaml';
 /**
  * Reads a node configuration in JSON or YAML, without validating its settings.
  *
- * @throws {LockstepError} `invalid-input` if the file is unreadable, malformed, a cluster file or a Vault configuration.
- * Messages never quote the file, which may contain secrets.
+ * @throws {LockstepError} `invalid-input` if the file is unreadable, malformed, a cluster file or a Vault
+ *   configuration. Messages never quote the file, which may contain secrets.
  */
 export function readConfigFile(file: string): unknown {
   const content = parseFile(file);

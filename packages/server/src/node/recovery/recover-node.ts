@@ -139,8 +139,8 @@ function requireNotQuarantined(directory: string): void {
 }
 
 /**
- * Throws unless this process runs as the directory's owner. Otherwise the databases would create files that the node cannot
- * open.
+ * Throws unless this process runs as the directory's owner. Otherwise the databases would create files that the node
+ * cannot open.
  */
 export function requireOwner(directory: string, uid: number | undefined): void {
   const owner = DataDirectory.getOwnerUid(directory);

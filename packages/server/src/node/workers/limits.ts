@@ -24,9 +24,16 @@ export const workerCheckIntervalMs = 100;
 export const workerMissedChecksMax = 300;
 /** Maximum size of the state changes that a worker has not processed. Beyond it, the worker is terminated. */
 export const workerBacklogBytesMax: number = 256 * 1024 * 1024;
-/** Interval at which a worker moves to a newer database snapshot. It holds the writes of about two intervals in memory. */
+/**
+ * Interval at which a worker moves to a newer database snapshot. It holds the writes of about two intervals in memory.
+ */
 export const replicaRefreshIntervalMs = 100;
-/** Interval at which the positions of event subscriptions are sent to a worker. Listeners report them far less often. */
+/**
+ * Interval at which the positions of event subscriptions are sent to a worker. Listeners report them far less often.
+ */
 export const subscriptionPositionIntervalMs = 1_000;
-/** Audit lines that a worker sends at once, and from its backlog for each turn of the main thread. A full batch of KV moves has about 100,000. */
+/**
+ * Audit lines that a worker sends at once, and from its backlog for each turn of the main thread.
+ * A full batch of KV moves has about 100,000.
+ */
 export const auditLinesPerTurnMax = 1_024;

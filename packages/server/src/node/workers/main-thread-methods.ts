@@ -100,7 +100,9 @@ async function recordAuditLine(
   return missing;
 }
 
-/** Runs the workers' CPU-intensive tasks in the node's one pool, and their engines' tasks with the node's one `Runtime`. */
+/**
+ * Runs the workers' CPU-intensive tasks in the node's one pool, and their engines' tasks with the node's one `Runtime`.
+ */
 function createTaskMethods(
   runtime: EngineRunner,
   offload: WorkerPool,

@@ -1,5 +1,5 @@
-// Cloneable forms of requests, responses and write outcomes. JSON values travel as text, because a number that keeps its
-// source text (`RawNumber`) cannot be cloned.
+// Cloneable forms of requests, responses and write outcomes. JSON values travel as text, because a number that keeps
+// its source text (`RawNumber`) cannot be cloned.
 import type { Reply } from '@lockstep/contract/engine';
 import type { MountId } from '@lockstep/contract/ids';
 import { type JsonObject, parseExactJson } from '@lockstep/contract/json';

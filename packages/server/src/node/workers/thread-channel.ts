@@ -27,8 +27,8 @@ export interface ThreadChannelOptions {
 /**
  * Remote procedure calls between two threads.
  *
- * Messages arrive in order. Those of one event loop turn travel as one batch, and the receiver runs all calls of a batch
- * before any promise callback. So code that awaits a result sees the effect of every message in the same batch.
+ * Messages arrive in order. Those of one event loop turn travel as one batch, and the receiver runs all calls of a
+ * batch before any promise callback. So code that awaits a result sees the effect of every message in the same batch.
  */
 export class ThreadChannel<Remote extends Methods<Remote>> {
   readonly #options: ThreadChannelOptions;

@@ -12,7 +12,9 @@ import { RelayServer } from './relay-server.ts';
 import { ThreadChannel } from './thread-channel.ts';
 import { inventoryFeature } from '../../features/access/inventory/feature.ts';
 
-/** The main thread's handle on one request worker. It sends the worker keys and state, and terminates it if it stalls. */
+/**
+ * The main thread's handle on one request worker. It sends the worker keys and state, and terminates it if it stalls.
+ */
 export class WorkerThread {
   /** Resolves when the thread has exited, with the reason as log fields. */
   readonly exited: Promise<LogFields>;

@@ -1,4 +1,5 @@
-// Decides whether an access grant still applies. Nothing waits for the leader to record its end. See docs/design/access-grants.md.
+// Decides whether an access grant still applies. Nothing waits for the leader to record its end.
+// See docs/design/access-grants.md.
 import {
   openAccessRequestPrefix,
   readAccessRequest,
@@ -38,7 +39,9 @@ export interface AccessGrant extends LinkedAccessGrant {
   readonly groupId: string;
 }
 
-/** Returns a clause that says why a request or grant has ended by the cluster time `nowMs`, or undefined if it is open. */
+/**
+ * Returns a clause that says why a request or grant has ended by the cluster time `nowMs`, or undefined if it is open.
+ */
 export function findEndReason(
   runtime: AccessGrantReader,
   namespace: NamespaceId,
@@ -122,8 +125,8 @@ export function listAccessGrants(
 }
 
 /**
- * Reports whether a token's login has passed the MFA that is enforced on a group and its parents. No login sees a temporary
- * membership, so those enforcements would otherwise never apply.
+ * Reports whether a token's login has passed the MFA that is enforced on a group and its parents.
+ * No login sees a temporary membership, so those enforcements would otherwise never apply.
  */
 export function satisfiesGroupMfa(state: ReadableState, groupId: string, satisfiedMfa: readonly string[]): boolean {
   const unsatisfied = readMfaConfig(state).enforcements.filter(

@@ -6,8 +6,8 @@ import type { RequestAuditWriter } from './request-auditor.ts';
 
 /**
  * Holds the response lines of implied, nested and delegated requests until the outcome of their transaction is known.
- * Their request lines precede the commit, so that no recorded fact lacks a line. A read set identifies one attempt of the
- * enclosing request or timer.
+ * Their request lines precede the commit, so that no recorded fact lacks a line.
+ * A read set identifies one attempt of the enclosing request or timer.
  */
 export class DeferredResponses {
   readonly #byAttempt = new WeakMap<ReadSet, (DeferredResponse & { isCommitted: boolean })[]>();

@@ -59,7 +59,9 @@ export class ReservationClient {
     return this.read().reservations.find(({ holder }) => holder === reservation.holder)?.sequence;
   }
 
-  /** Waits until no reservation up to `sequence` covers one of the keys. That takes at most a reservation's lifetime. */
+  /**
+   * Waits until no reservation up to `sequence` covers one of the keys. That takes at most a reservation's lifetime.
+   */
   async waitForKeys(keyHashes: readonly string[], sequence: number): Promise<void> {
     const earlier = this.read().reservations.filter(
       (one) => one.sequence <= sequence && one.keyHashes.some((key) => keyHashes.includes(key)),

@@ -36,8 +36,9 @@ function listSecretConfigurations({ routes }: Engine): readonly string[] {
 }
 
 /**
- * Returns the paths of the collections, such as `role`, and of the configurations that have a field with `grantsPolicies`.
- * An auth method's connection to its identity provider counts too, because it decides who may use every role.
+ * Returns the paths of the collections, such as `role`, and of the configurations that have a field with
+ * `grantsPolicies`. An auth method's connection to its identity provider counts too, because it decides who may use
+ * every role.
  */
 function listPolicyGrants(engine: Engine): JsonObject {
   const collections = new Set<string>();

@@ -2,7 +2,9 @@
 import { getObjectField, isJsonObject, type Json, type JsonObject } from '@lockstep/contract/json';
 import { isSecretField } from '@lockstep/contract/secret-fields';
 
-/** Maximum size of a plugin's paths as JSON. Many paths can refer to one large schema, so the input's size is no bound. */
+/**
+ * Maximum size of a plugin's paths as JSON. Many paths can refer to one large schema, so the input's size is no bound.
+ */
 const pathsLengthMax = 2 * 1024 * 1024;
 const bodyMembers = ['requestBody', 'content', 'application/json', 'schema'];
 

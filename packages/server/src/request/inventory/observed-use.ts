@@ -20,7 +20,9 @@ export interface ObservedUse {
   /** The cluster time. */
   readonly nowMs: number;
   readonly address: string;
-  /** The type of an event, the accessor of a login's credential, or `forwarded` if a source Vault served the request. */
+  /**
+   * The type of an event, the accessor of a login's credential, or `forwarded` if a source Vault served the request.
+   */
   readonly detail?: string | undefined;
   readonly usedSudo?: boolean;
   readonly isMissing?: boolean;
@@ -75,7 +77,10 @@ export function omitUnrecordedName(path: string): string {
   return unrecordedNames.reduce((rest, pattern) => pattern.exec(rest)?.[0] ?? rest, path);
 }
 
-/** Returns the lifetime of the issued credential, or 0. It is read now, because the role may change while the credential is valid. */
+/**
+ * Returns the lifetime of the issued credential, or 0. It is read now, because the role may change while the credential
+ * is valid.
+ */
 function findIssuedTtlSeconds(runtime: MountRouter, { scope, capability }: ObservedUse, path: string): number {
   const [exposed] = listUsedRoutes(runtime, { scope, path, capability }).map(findExposed);
   if (typeof exposed !== 'object' || path.startsWith('auth/')) return 0;

@@ -38,7 +38,9 @@ export function recordRequestUse(
   );
 }
 
-/** Records the failures that count as uses: a 404, on which a client may depend, and a write that may have been applied. */
+/**
+ * Records the failures that count as uses: a 404, on which a client may depend, and a write that may have been applied.
+ */
 export function recordFailedRequestUse(runtime: UseObserver, admitted: AdmittedRequest, error: unknown): void {
   if (!(error instanceof LockstepError) || (error.code !== 'not-found' && error.code !== 'outcome-unknown')) return;
   try {

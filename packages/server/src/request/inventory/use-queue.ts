@@ -133,7 +133,9 @@ export class UseQueue {
     for (const { tenant, gap } of saved) if (this.#gaps.get(tenant) === gap) this.#gaps.delete(tenant);
   }
 
-  /** Marks the queued uses as the backlog. Later uses are not part of it, so a flush ends even if uses keep arriving. */
+  /**
+   * Marks the queued uses as the backlog. Later uses are not part of it, so a flush ends even if uses keep arriving.
+   */
   markBacklog(): void {
     for (const queue of this.#queues.values()) queue.backlog = queue.uses.size;
   }
@@ -152,7 +154,9 @@ export class UseQueue {
   }
 }
 
-/** Returns the tenant whose share is charged for a use. Only a token of the root namespace can act in another tenant. */
+/**
+ * Returns the tenant whose share is charged for a use. Only a token of the root namespace can act in another tenant.
+ */
 export function getCallerTenant({ caller, tenant }: QueuedUse): string {
   return caller.namespace === rootNamespace ? rootNamespace : tenant;
 }

@@ -34,8 +34,8 @@ interface RecentUse {
 }
 
 /**
- * Queues the uses of one thread, and ignores their repetitions for up to `useRepeatWindowMs`. A repetition costs only a few
- * map lookups. Forgetting a use is always safe, because the node compares each queued use with the state.
+ * Queues the uses of one thread, and ignores their repetitions for up to `useRepeatWindowMs`. A repetition costs only a
+ * few map lookups. Forgetting a use is always safe, because the node compares each queued use with the state.
  */
 export class UseRecorder {
   readonly queue: UseQueue;

@@ -153,7 +153,9 @@ function withEarliestLink(runtime: StateReader, mount: MountView, grant: LoginGr
   return { ...grant, alias: { ...alias, linkTimeMs } };
 }
 
-/** If the login changes a password, returns the retirement of its name, and a grant whose token that retirement allows. */
+/**
+ * If the login changes a password, returns the retirement of its name, and a grant whose token that retirement allows.
+ */
 function endEarlierLogins(
   runtime: LoginRuntime,
   call: Call,
@@ -167,8 +169,8 @@ function endEarlierLogins(
 }
 
 /**
- * Makes the checks of a login for a token that lasts only for the current request. Nothing stores the token, so it counts toward
- * no quota. Its ID is that of its caller in the access inventory.
+ * Makes the checks of a login for a token that lasts only for the current request.
+ * Nothing stores the token, so it counts toward no quota. Its ID is that of its caller in the access inventory.
  *
  * @returns The token, and the facts that its entity needs first.
  * @throws {LockstepError} If the login is refused, or needs a second factor.
@@ -293,10 +295,11 @@ function rejectIdempotentBatchLogin(request: ApiRequest, token: LoginToken): voi
 }
 
 /**
- * Enforces the lease count quota of a login's role, or else that of its auth mount. Only tokens that are issued under a quota
- * are counted, so that other logins do not write a counter.
+ * Enforces the lease count quota of a login's role, or else that of its auth mount.
+ * Only tokens that are issued under a quota are counted, so that other logins do not write a counter.
  *
- * @returns The fact that counts the token and the precondition that bounds concurrent logins, or undefined without a quota.
+ * @returns The fact that counts the token and the precondition that bounds concurrent logins, or undefined without a
+ *   quota.
  * @throws {LockstepError} `rate-limited` if the quota is used up.
  */
 function chargeLoginQuota(

@@ -51,8 +51,8 @@ export class ClusterAddresses {
 }
 
 /**
- * Returns the addresses of this machine's network interfaces, without loopback. Returns undefined if the system refuses, as
- * systemd does if `RestrictAddressFamilies` omits `AF_NETLINK`.
+ * Returns the addresses of this machine's network interfaces, without loopback.
+ * Returns undefined if the system refuses, as systemd does if `RestrictAddressFamilies` omits `AF_NETLINK`.
  */
 export function listInterfaceAddresses(
   read: typeof networkInterfaces = networkInterfaces,

@@ -5,8 +5,8 @@ import { concurrentTenantLookupsMax, lookupsPerTenantMax, queuedLookupsPerTenant
 import { FairQueue } from '../../offload/fair-queue.ts';
 
 /**
- * Shares the system's resolver between tenants. Without it, a tenant whose name server never responds would occupy every
- * lookup thread, and the node could not resolve the names of its peers.
+ * Shares the system's resolver between tenants. Without it, a tenant whose name server never responds would occupy
+ * every lookup thread, and the node could not resolve the names of its peers.
  */
 export class TenantResolver {
   readonly #resolve: NameResolver;

@@ -11,8 +11,9 @@ export interface Deferral {
 }
 
 /**
- * Admits the requests that wait instead of being shed. An agent has one batch in flight, so waiting slows it down, and shedding would
- * only make it send more. A namespace's deferred requests run in order, so that each batch ends soon after it starts.
+ * Admits the requests that wait instead of being shed. An agent has one batch in flight, so waiting slows it down, and
+ * shedding would only make it send more. A namespace's deferred requests run in order, so that each batch ends soon
+ * after it starts.
  */
 export class DeferredRequests {
   readonly #countMax: number;
@@ -26,7 +27,8 @@ export class DeferredRequests {
   }
 
   /**
-   * Returns undefined if the request must queue as an ordinary one, where tokens take turns. So one client's backlog cannot starve the others.
+   * Returns undefined if the request must queue as an ordinary one, where tokens take turns.
+   * So one client's backlog cannot starve the others.
    *
    * @param ordinaryKeys - The `shareKeys` of its `RequestClass`.
    */

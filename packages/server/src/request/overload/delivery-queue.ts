@@ -36,8 +36,9 @@ const systemClock: QueueClock = {
 };
 
 /**
- * Runs a few of each tenant's deliveries at a time. A delivery costs as much as dozens of requests, so a whole window of them would
- * miss their deadlines together. Running hosts get most of the turns, but cannot starve the starting hosts.
+ * Runs a few of each tenant's deliveries at a time. A delivery costs as much as dozens of requests, so a whole window
+ * of them would miss their deadlines together. Running hosts get most of the turns, but cannot starve the starting
+ * hosts.
  */
 export class DeliveryQueue {
   readonly #tenants = new Map<string, TenantQueue>();
@@ -47,14 +48,16 @@ export class DeliveryQueue {
     this.#clock = clock;
   }
 
-  /** Whether no delivery waits for its turn. Each delivery that the node has received then ends within `deliveryRunMs`. */
+  /**
+   * Whether no delivery waits for its turn. Each delivery that the node has received then ends within `deliveryRunMs`.
+   */
   get isEmpty(): boolean {
     return [...this.#tenants.values()].every((queue) => queue.isEmpty);
   }
 
   /**
-   * Passes a delivery to `handle`, or refuses it if it waits too long. A host has few places, so that it cannot fill the queue.
-   * Any other client takes no place, because the route refuses it at little cost.
+   * Passes a delivery to `handle`, or refuses it if it waits too long. A host has few places, so that it cannot fill
+   * the queue. Any other client takes no place, because the route refuses it at little cost.
    */
   async run(
     request: ApiRequest,
@@ -94,7 +97,10 @@ export function isDelivery({ path, data: { services } }: Pick<ApiRequest, 'path'
   return path.endsWith(deliveryPath) && (Array.isArray(services) ? services.length > 0 : isObject(services));
 }
 
-/** Its window shrinks while deliveries are slow, whether this node, the leader or the requests of running hosts are the cause. */
+/**
+ * Its window shrinks while deliveries are slow, whether this node, the leader or the requests of running hosts are the
+ * cause.
+ */
 class TenantQueue {
   /** The host's ID and a number, for each waiting or running delivery. */
   readonly places = new Set<string>();
@@ -103,7 +109,10 @@ class TenantQueue {
   #window: number = deliveryWindow.initial;
   #running = 0;
   #runningHostRequests = 0;
-  /** The times at which the latest starting hosts got their slots. The polls of running hosts do not shorten the backlog. */
+  /**
+   * The times at which the latest starting hosts got their slots.
+   * The polls of running hosts do not shorten the backlog.
+   */
   #startTimesMs: readonly number[] = [];
   /** The time at which the last refused host returns. */
   #lastReturnMs = 0;

@@ -2,7 +2,9 @@
 
 /** Longest wait in a queue while the node sheds load. With `windowPeriodMs`, it keeps responses within a second. */
 export const queueDelayTargetMs = 200;
-/** Time for which a queue must stay above the target delay before shedding starts, and below it before shedding stops. */
+/**
+ * Time for which a queue must stay above the target delay before shedding starts, and below it before shedding stops.
+ */
 export const overloadIntervalMs = 1_000;
 /** Most time that one gap in a queue's progress adds to the interval, so that a pause does not count as overload. */
 export const progressGapMsMax = 200;
@@ -17,8 +19,8 @@ export const protectedRequestsMax: number = waitingRequestsMax / 2;
 /** A token's request is exempt only while the token has at most this many waiting in its class. */
 export const protectedRequestsPerClientMax = 16;
 /**
- * Maximum waiting requests of clients that prefer waiting to shedding. Threads divide it. With `requestOverheadBytes` each,
- * they take at most half of a listener's memory.
+ * Maximum waiting requests of clients that prefer waiting to shedding. Threads divide it.
+ * With `requestOverheadBytes` each, they take at most half of a listener's memory.
  */
 export const deferredRequestsMax = 8_192;
 /** The same limit for one token. It exceeds what an agent sends to one mount at once. */
@@ -26,7 +28,9 @@ export const deferredRequestsPerTokenMax = 64;
 /** Maximum requests that leave the queue by shedding in one event loop turn. */
 export const shedPerTurnMax = 256;
 
-/** Longest time for which other work waits while connections are being accepted. It suffices for a full listen backlog. */
+/**
+ * Longest time for which other work waits while connections are being accepted. It suffices for a full listen backlog.
+ */
 export const acceptOnlyMsMax = 100;
 /** The most time and tasks of each kind in one event loop turn. The sum is far below Raft's election timeout. */
 export const turnBudgets = {
@@ -47,8 +51,8 @@ export const turnBudgets = {
   handshake: { ms: 10, tasks: 8 },
 } as const;
 /**
- * Most elapsed time for authenticated handlers in one turn. Their budget counts CPU time, because a thread that is often
- * preempted would otherwise put few writes in each log entry, and need even more CPU time.
+ * Most elapsed time for authenticated handlers in one turn. Their budget counts CPU time, because a thread that is
+ * often preempted would otherwise put few writes in each log entry, and need even more CPU time.
  */
 export const preemptedHandlersMsMax = 100;
 /** Time for checking tokens and policies in one turn, after which further requests yield before their checks. */
@@ -80,11 +84,20 @@ export const queuePollIntervalMs = 50;
 /** `Retry-After` of a shed request. The header has no smaller unit. */
 export const shedRetryAfterSeconds = 1;
 
-/** The running deliveries of one tenant. A faster delivery than `targetMs` adds a slot, and a slower one multiplies them by `decrease`. */
+/**
+ * The running deliveries of one tenant. A faster delivery than `targetMs` adds a slot, and a slower one multiplies them
+ * by `decrease`.
+ */
 export const deliveryWindow = { min: 3, initial: 4, max: 16, targetMs: 1_500, decrease: 0.8 } as const;
-/** Maximum waiting and running deliveries of one host. An agent sends one, but the node may still have one that the agent has given up. It is below `deliveryWindow.min`. */
+/**
+ * Maximum waiting and running deliveries of one host. An agent sends one, but the node may still have one that the
+ * agent has given up. It is below `deliveryWindow.min`.
+ */
 export const deliveriesPerHostMax = 2;
-/** Turns of running hosts for each turn of a starting host, while both wait. It does not grow with the fleet, so a new host always starts. */
+/**
+ * Turns of running hosts for each turn of a starting host, while both wait.
+ * It does not grow with the fleet, so a new host always starts.
+ */
 export const runningHostTurns = 7;
 /** Maximum waiting deliveries of one tenant's starting hosts, and of its running hosts. */
 export const waitingDeliveriesMax = 1_024;
@@ -92,11 +105,17 @@ export const waitingDeliveriesMax = 1_024;
 export const deliveryWaitFraction = 0.45;
 /** Longest time for which a delivery runs. The rest of a longer timeout is for waiting in the queue. */
 export const deliveryRunMs = 10_000;
-/** An unhealthy node refuses a delivery that has waited longer than this. It still tries the others, which a full disk does not stop. */
+/**
+ * An unhealthy node refuses a delivery that has waited longer than this.
+ * It still tries the others, which a full disk does not stop.
+ */
 export const drainingDeliveryWaitMsMax = 1_000;
 /** The number of recent starts from which their interval is estimated. It is twice the largest window. */
 export const startIntervalSamples = 32;
 /** Longest `Retry-After` of a starting host. It bounds the idle time that a wrong estimate can cause. */
 export const deliveryRetryAfterMsMax = 180_000;
-/** Refused hosts return at this fraction of the interval between starts. An early host only waits, and a late one wastes capacity. */
+/**
+ * Refused hosts return at this fraction of the interval between starts.
+ * An early host only waits, and a late one wastes capacity.
+ */
 export const returnIntervalFraction = 0.8;

@@ -60,7 +60,8 @@ export class LoadShedder {
     const found = this.#options.classify(request);
     const queuedMs = performance.now();
     const response = await this.#deliveries.run(request, found, (one) => {
-      // A stuck node would fail only a few deliveries in each timeout. Behind a load balancer, the other hosts cannot notice that.
+      // A stuck node would fail only a few deliveries in each timeout.
+      // Behind a load balancer, the other hosts cannot notice that.
       const mustLeave =
         performance.now() - queuedMs > drainingDeliveryWaitMsMax && this.#options.isDraining?.() === true;
       return mustLeave ? this.#refuse(one, unhealthy) : this.#runInTurn(one, handle);

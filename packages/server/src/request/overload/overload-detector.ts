@@ -26,14 +26,20 @@ export class OverloadDetector {
     return nowMs < this.#overloadedUntilMs;
   }
 
-  /** Ends an overload. Call it on evidence of spare capacity, because periodic bursts could otherwise prolong it forever. */
+  /**
+   * Ends an overload. Call it on evidence of spare capacity, because periodic bursts could otherwise prolong it
+   * forever.
+   */
   reset(): void {
     this.#previousPeakLength = Number.POSITIVE_INFINITY;
     this.#interval = undefined;
     this.#overloadedUntilMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** Reports whether the queue is overloaded, and if so extends that state. Call it to shed an item before it has waited. */
+  /**
+   * Reports whether the queue is overloaded, and if so extends that state.
+   * Call it to shed an item before it has waited.
+   */
   prolong(nowMs: number): boolean {
     if (!this.isOverloaded(nowMs)) return false;
     this.#overloadedUntilMs = nowMs + overloadIntervalMs;

@@ -18,9 +18,9 @@ export interface Proposal {
 }
 
 /**
- * Bounds the work that a node has proposed and not yet applied, to `proposedWorkMax` plus one transaction. That bounds the
- * node's part of an entry, and of the log before any new write. While the window is full, tenants and their clients take
- * turns to fill it.
+ * Bounds the work that a node has proposed and not yet applied, to `proposedWorkMax` plus one transaction. That bounds
+ * the node's part of an entry, and of the log before any new write.
+ * While the window is full, tenants and their clients take turns to fill it.
  */
 export class ProposalWindow {
   readonly #clock: Timers;
@@ -58,8 +58,8 @@ export class ProposalWindow {
   }
 
   /**
-   * Counts work until the returned function is called. The work counts for at least its own duration, so that the dry runs of
-   * refused transactions leave time for other requests.
+   * Counts work until the returned function is called. The work counts for at least its own duration, so that the dry
+   * runs of refused transactions leave time for other requests.
    */
   charge(work: number): () => void {
     const earliestEndMs = this.#clock.nowMs() + work / applyWorkPerMs;

@@ -25,7 +25,10 @@ export interface QueuedRequest {
   readonly isProtected: boolean;
   /** Exempts the request from shedding and from the queue's limits. The queue's owner bounds such requests. */
   readonly isDeferred?: boolean;
-  /** The number of requests as which it counts in the window, in its share and in the length of the backlog. Defaults to 1. */
+  /**
+   * The number of requests as which it counts in the window, in its share and in the length of the backlog.
+   * Defaults to 1.
+   */
   readonly weight?: number;
   /** Reports whether nobody needs the result any more. */
   readonly isAbandoned: (waitedMs: number) => boolean;

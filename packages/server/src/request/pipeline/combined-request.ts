@@ -1,5 +1,5 @@
-// A combined request carries several bodies for one route. They share an admission, a transaction and a pair of audit lines.
-// The node declines it wherever single requests could be treated differently. See docs/reference/batches.md.
+// A combined request carries several bodies for one route. They share an admission, a transaction and a pair of audit
+// lines. The node declines it wherever single requests could be treated differently. See docs/reference/batches.md.
 import type { Call, EncodedDecision } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { parseFields } from '@lockstep/contract/fields';

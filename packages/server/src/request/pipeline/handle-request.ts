@@ -140,8 +140,8 @@ async function respondWithError(runtime: Runtime, failed: FailedRequest, thrown:
 }
 
 /**
- * Converts an error that follows a write, such as `sealed` or `no-leader`. Its code would state that nothing has changed,
- * and the client would send the write again.
+ * Converts an error that follows a write, such as `sealed` or `no-leader`.
+ * Its code would state that nothing has changed, and the client would send the write again.
  */
 function toUnknownOutcome({ request, admitted, isApplied }: FailedRequest, cause: unknown): unknown {
   if (!(cause instanceof LockstepError) || !errorTable[cause.code].refused || isClientError(cause)) return cause;
@@ -164,8 +164,8 @@ interface AdmissionTimes {
 }
 
 /**
- * Charges the quotas for each item of a combined request, or declines it. The client then sends the items singly, so a declined
- * request must spend no quota and no use of its token.
+ * Charges the quotas for each item of a combined request, or declines it.
+ * The client then sends the items singly, so a declined request must spend no quota and no use of its token.
  */
 async function acceptCombinedRequest(
   runtime: Runtime,
@@ -182,7 +182,10 @@ async function acceptCombinedRequest(
   await chargeItems();
 }
 
-/** Admits a request at once, unless others have used up this turn. Each item of a batch can spend a whole work budget here. */
+/**
+ * Admits a request at once, unless others have used up this turn.
+ * Each item of a batch can spend a whole work budget here.
+ */
 function admitInTurn(
   runtime: Runtime,
   request: ScopedRequest,

@@ -4,8 +4,8 @@ import type { Runtime } from '../runtime.ts';
 import { handleRequest } from './handle-request.ts';
 
 /**
- * Sends a request with an unknown token through a thread's pipeline, which audits and denies it. No client can influence
- * the request or the size of its audit lines. Never rejects.
+ * Sends a request with an unknown token through a thread's pipeline, which audits and denies it.
+ * No client can influence the request or the size of its audit lines. Never rejects.
  *
  * @returns False if the request failed with an internal error.
  */

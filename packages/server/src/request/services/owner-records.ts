@@ -23,7 +23,9 @@ export function isWithinOwnerRecord(
   return records.length > 0 && records.every((record) => allowsPlace(record, definition.runs_on, mountPath));
 }
 
-/** Returns the group's record. A group without one inherits the records of its nearest ancestors, like their policies. */
+/**
+ * Returns the group's record. A group without one inherits the records of its nearest ancestors, like their policies.
+ */
 export function listOwnerRecords(runtime: Reader, scope: Scope, owner: string): readonly OwnerRecord[] {
   const identities = runtime.state(scope.mounts.identity);
   const id = findGroupByName(identities, owner)?.id ?? '';

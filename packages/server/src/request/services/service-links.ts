@@ -16,8 +16,8 @@ import { type AccessGrantReader, hasEndedAccessGrant } from '../access-grants/ac
 type Reader = Pick<StateReader, 'state'>;
 
 /**
- * Returns the principal that a service's deletion or move retires, or with `group`, the removal of that host group. The name of
- * every other login has a slash.
+ * Returns the principal that a service's deletion or move retires, or with `group`, the removal of that host group.
+ * The name of every other login has a slash.
  */
 export const deriveServicePrincipal = (namespace: NamespaceId, name: string, group?: string): string =>
   derivePrincipal(namespace, 'login', group === undefined ? name : `${name}@${group}`);
@@ -38,15 +38,18 @@ export function isNameReserved(runtime: Reader, namespace: NamespaceId, name: st
 }
 
 /**
- * Returns a link to a service, or to the service in one host group. It has the earliest time that its block allows. The current
- * time could be later than a retirement that has not committed yet.
+ * Returns a link to a service, or to the service in one host group. It has the earliest time that its block allows.
+ * The current time could be later than a retirement that has not committed yet.
  */
 export function createServiceLink(runtime: Reader, namespace: NamespaceId, name: string, group?: string): Link {
   const { releasedMs = 0 } = findServiceRetirement(runtime, namespace, name, group) ?? {};
   return createLink(deriveServicePrincipal(namespace, name, group), releasedMs);
 }
 
-/** Returns the link to the service that has a SPIFFE ID. Any other ID has none. The `role` of a host group adds its link. */
+/**
+ * Returns the link to the service that has a SPIFFE ID. Any other ID has none.
+ * The `role` of a host group adds its link.
+ */
 export function listSpiffeIdLinks(
   runtime: Reader,
   namespace: NamespaceId,

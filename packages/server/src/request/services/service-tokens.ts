@@ -9,7 +9,10 @@ import type { StateReader } from '../runtime-interfaces.ts';
 
 type Reader = Pick<StateReader, 'state'>;
 
-/** Reports whether the entity of the job, service account or host that obtained a service's token is disabled, deleted or merged. */
+/**
+ * Reports whether the entity of the job, service account or host that obtained a service's token is disabled, deleted
+ * or merged.
+ */
 export function hasDisabledSubject(runtime: Reader, token: Token): boolean {
   if (findServiceName(token.loginRole, token.policies) === undefined) return false;
   return toLinkedEntities(token.links).some(

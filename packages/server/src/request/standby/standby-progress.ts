@@ -19,9 +19,9 @@ interface WaitGroup {
 /**
  * Waits for standby regions by polling the leader's replication progress. It sends nothing while no request waits.
  *
- * A promotion chooses the most recent log of a majority of the region. So an entry survives if a majority has it, and also
- * has an entry at or after it that a leader committed in its own term (Raft paper, section 5.4.2). The wait is therefore
- * for a leader's commit index, not for the index of the request's entry.
+ * A promotion chooses the most recent log of a majority of the region. So an entry survives if a majority has it, and
+ * also has an entry at or after it that a leader committed in its own term (Raft paper, section 5.4.2).
+ * The wait is therefore for a leader's commit index, not for the index of the request's entry.
  */
 export class StandbyProgress {
   readonly #consensus: Pick<Consensus, 'status' | 'members'>;
@@ -86,8 +86,8 @@ export class StandbyProgress {
 }
 
 /**
- * Returns the regions that would need a promotion to serve alone: those without a majority of the voters. During a switch,
- * that can include the primary. A cluster that names no primary has none.
+ * Returns the regions that would need a promotion to serve alone: those without a majority of the voters.
+ * During a switch, that can include the primary. A cluster that names no primary has none.
  */
 export function listRegionsToAwait(membership: Membership): readonly string[] {
   if (membership.memberList?.primaryRegion === undefined) return [];
@@ -99,8 +99,8 @@ export function listRegionsToAwait(membership: Membership): readonly string[] {
 }
 
 /**
- * Returns the regions in which no majority has confirmed `index`, and whether waiting longer can help. A member must also
- * have responded during the wait. Otherwise an idle cluster would not notice that its standby has just failed.
+ * Returns the regions in which no majority has confirmed `index`, and whether waiting longer can help. A member must
+ * also have responded during the wait. Otherwise an idle cluster would not notice that its standby has just failed.
  *
  * @param reports - The members from which this node has a recent status report.
  */

@@ -45,7 +45,9 @@ export function getPublicWrappingFields(
   return { displayName, meta: [{ key: 'namespace_id', value: origin.id }], path: origin.path + path };
 }
 
-/** Returns the namespace whose response a public wrapping token holds. The token's path starts with that namespace's. */
+/**
+ * Returns the namespace whose response a public wrapping token holds. The token's path starts with that namespace's.
+ */
 export function getPublicWrappingOrigin({ meta }: Token): NamespaceId {
   return NamespaceId(meta[0]?.value ?? rootNamespace);
 }

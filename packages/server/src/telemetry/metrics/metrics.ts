@@ -133,7 +133,9 @@ export class Metrics {
     ]);
   }
 
-  /** Registers the metrics of the request workers. `inFlight` includes the requests that they relay to the main thread. */
+  /**
+   * Registers the metrics of the request workers. `inFlight` includes the requests that they relay to the main thread.
+   */
   watchRequestWorkers(
     workers: Readonly<Record<'running' | 'restarts' | 'completed' | 'inFlight', () => number>>,
   ): void {

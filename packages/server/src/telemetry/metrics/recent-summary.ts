@@ -4,8 +4,8 @@ import { type Registry, Summary } from 'prom-client';
 const recentObservationsMax = 1_024;
 
 /**
- * A summary with Vault's quantiles, over the latest observations. It sorts them at scrape time, because the library's own
- * estimator would slow down every request.
+ * A summary with Vault's quantiles, over the latest observations.
+ * It sorts them at scrape time, because the library's own estimator would slow down every request.
  */
 export class RecentSummary extends Summary {
   readonly #name: string;

@@ -115,7 +115,10 @@ async function makeRoom(party: Party, isEmergency: boolean): Promise<readonly Id
   return [{ type: 'accessRequestRemoved', id: oldest.id }];
 }
 
-/** A last share is for the emergencies of the tenant's children that have few requests, so that no child can block another. */
+/**
+ * A last share is for the emergencies of the tenant's children that have few requests, so that no child can block
+ * another.
+ */
 async function requireTenantRoom({ runtime, call }: Party, isEmergency: boolean): Promise<void> {
   const sharedMax = (isEmergency ? 2 : 1) * openPerTenantMax;
   const limit = sharedMax + (isEmergency ? openPerTenantMax : 0);

@@ -7,7 +7,8 @@ import { createRequestRoutes } from './request-routes.ts';
 import { createRuleRoutes } from './rule-routes.ts';
 
 export const accessGrantsFeature: Feature = {
-  // A request from before a rollback has ended, whatever its record says. The leader removes each index entry by itself.
+  // A request from before a rollback has ended, whatever its record says.
+  // The leader removes each index entry by itself.
   records: [
     { mount: 'identity', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'deleted' },
     { mount: 'token', afterRestore: 'reverted', afterPromotion: 'ignored', afterNamespaceDeletion: 'kept' },

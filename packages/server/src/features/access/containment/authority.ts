@@ -5,8 +5,8 @@ import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { getCallScope, readScope, type Scope } from '../../../request/scope.ts';
 
 /**
- * Returns the namespace for which the caller acts: that of the call, or an ancestor. It can lie below the token's, because a
- * tenant's administrators can log in to the root namespace.
+ * Returns the namespace for which the caller acts: that of the call, or an ancestor.
+ * It can lie below the token's, because a tenant's administrators can log in to the root namespace.
  */
 export function findCallerScope(runtime: Pick<StateReader, 'state'>, call: Call): Scope {
   const id = call.caller?.operatorNamespace;

@@ -52,9 +52,9 @@ export class RetirementCollector {
 }
 
 /**
- * Selects the retirements for a restore's log entry. Those since the snapshot's log time, `savedMs`, come first, starting
- * with the root namespace and the tenants that have the fewest. Earlier ones use the remaining room, because the snapshot
- * lacks any that a failback has repeated since.
+ * Selects the retirements for a restore's log entry. Those since the snapshot's log time, `savedMs`, come first,
+ * starting with the root namespace and the tenants that have the fewest.
+ * Earlier ones use the remaining room, because the snapshot lacks any that a failback has repeated since.
  */
 export async function selectCarriedRetirements(
   all: readonly PrincipalRetired[],
@@ -99,7 +99,10 @@ export async function writeCarriedRetirements(runtime: CarryoverRuntime): Promis
   });
 }
 
-/** A containment whose namespace the snapshot lacks becomes a retirement, so that it counts toward the limits and expires. */
+/**
+ * A containment whose namespace the snapshot lacks becomes a retirement, so that it counts toward the limits and
+ * expires.
+ */
 function listCarried(
   runtime: LogWriter,
   { retirements, containments }: CarriedContainments,

@@ -1,5 +1,5 @@
-// Keeps containments and retirements across a restore. The restore's log entry has their blocks, which `withCarriedBlocks`
-// enforces at once. The leader then writes them to the state, which restarts their scans.
+// Keeps containments and retirements across a restore. The restore's log entry has their blocks, which
+// `withCarriedBlocks` enforces at once. The leader then writes them to the state, which restarts their scans.
 import { randomBytes } from 'node:crypto';
 import { decodeCarried } from '@lockstep/auth/token/containment/carried-blocks';
 import { readContainment } from '@lockstep/auth/token/containment/records';

@@ -48,7 +48,10 @@ export async function contain(runtime: Runtime, call: Call, options: ContainOpti
   };
 }
 
-/** Returns the credentials that {@link contain} would revoke and the items that it would list, without changing anything. */
+/**
+ * Returns the credentials that {@link contain} would revoke and the items that it would list, without changing
+ * anything.
+ */
 export async function previewContainment(
   runtime: Runtime,
   call: Call,

@@ -29,7 +29,8 @@ export class CredentialTally {
   /** Counts a credential if it derives from the contained principal. Returns true if it must be revoked. */
   add(runtime: StateReader, credential: Credential): boolean {
     const links = credential.links.filter(({ principal }) => this.#principals.has(principal));
-    // The principal could log in with its own secret IDs after a release. Those issued after the block are replacements.
+    // The principal could log in with its own secret IDs after a release.
+    // Those issued after the block are replacements.
     const isOwn =
       this.#principals.has(findLoginPrincipal(credential) ?? '') &&
       (credential.links.at(-1)?.timeMs ?? 0) <= this.containment.blockedMs;

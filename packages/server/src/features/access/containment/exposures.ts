@@ -1,4 +1,5 @@
-// Lists what a contained principal has used. The lists come from the record of uses at each request, and nothing is stored.
+// Lists what a contained principal has used. The lists come from the record of uses at each request, and nothing is
+// stored.
 import type { Containment } from '@lockstep/auth/token/facts.generated';
 import type { ExposedItem } from '@lockstep/reports/containment-reports';
 import type { Call } from '@lockstep/contract/engine';
@@ -148,7 +149,9 @@ function describeExposure(
   return { kind, validUntilMs: ttlSeconds < unknownTtl / 2 ? issuedMs + 1000 * ttlSeconds : Infinity };
 }
 
-/** Adds the entities that share a subject with the principal. They are not blocked, because they may be other clients. */
+/**
+ * Adds the entities that share a subject with the principal. They are not blocked, because they may be other clients.
+ */
 async function addOtherEntities(listing: Listing): Promise<void> {
   const { runtime, home, linked, subjects, limit } = listing;
   for await (const scope of limit(scanScopes(runtime, home)))

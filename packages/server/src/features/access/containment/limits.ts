@@ -1,13 +1,15 @@
 /**
- * Maximum blocks and retirements of a cluster, and of one top-level namespace. Half of the cluster's are reserved for the root
- * namespace. A restore's log entry must hold the blocks of all containments. A retirement lasts
- * 32 days, so a host group of the root namespace can replace over 6,000 hosts a day.
+ * Maximum blocks and retirements of a cluster, and of one top-level namespace. Half of the cluster's are reserved for
+ * the root namespace. A restore's log entry must hold the blocks of all containments.
+ * A retirement lasts 32 days, so a host group of the root namespace can replace over 6,000 hosts a day.
  */
 export const containmentLimits = {
   blocks: { cluster: 20_000, tenant: 2_000 },
   retirements: { cluster: 500_000, tenant: 50_000 },
 } as const;
-/** Room that only a root token can use, so that a thief with `sudo` in the root namespace cannot prevent a containment. */
+/**
+ * Room that only a root token can use, so that a thief with `sudo` in the root namespace cannot prevent a containment.
+ */
 export const blocksReservedForRootTokens = 1_000;
 /** Interval between the leader's searches for containments to archive. */
 export const archiveIntervalMs = 600_000;
@@ -15,13 +17,18 @@ export const archiveIntervalMs = 600_000;
 export const carriedContainmentBytesMax: number = 2.5 * 1024 * 1024;
 /** The fraction that a tenant or team may use of the room that the others leave. None can therefore use all of it. */
 export const shareMax: number = 2 / 3;
-/** Room for about 20,000 retirements in a restore's log entry. With the containments, they must fit in `controlEntryBytesMax`. */
+/**
+ * Room for about 20,000 retirements in a restore's log entry. With the containments, they must fit in
+ * `controlEntryBytesMax`.
+ */
 export const carriedRetirementBytesMax: number = 1.25 * 1024 * 1024;
 /** Scans for retirements take at most this fraction of the leader's time. Unused time accumulates for `windowMs`. */
 export const retirementScanBudget = { fraction: 0.05, windowMs: 600_000 } as const;
 /** Maximum items in all lists of a containment. Each status request holds and sorts them. */
 export const exposuresMax = 10_000;
-/** The part of a request's remaining time for reading the record of uses, so that a large record cannot fail a status. */
+/**
+ * The part of a request's remaining time for reading the record of uses, so that a large record cannot fail a status.
+ */
 export const listingDeadlineFraction = 0.5;
 /** Maximum periods without a record that a status names. `lockstep access` lists more. */
 export const gapsListedMax = 5;

@@ -27,7 +27,9 @@ export interface LinkedCallers {
   readonly fromMs: number;
 }
 
-/** Callers record entities and not credentials, so a contained credential also selects the other callers of its holder. */
+/**
+ * Callers record entities and not credentials, so a contained credential also selects the other callers of its holder.
+ */
 export async function findLinkedCallers(search: CallerSearch): Promise<LinkedCallers> {
   const { runtime, containment } = search;
   const { kind, callerId, sparedUntilMs, blockedMs, createdMs } = containment;
@@ -68,7 +70,9 @@ export async function* iterateLogins(runtime: StateReader, scope: Scope, method?
   }
 }
 
-/** Yields the entities that a blocked login name or secret ID has had. It gets another if its alias is moved or deleted. */
+/**
+ * Yields the entities that a blocked login name or secret ID has had. It gets another if its alias is moved or deleted.
+ */
 async function* scanLoginEntities({ runtime, home, containment, limit }: CallerSearch): AsyncGenerator<string> {
   const { kind, name, principals } = containment;
   if (kind === 'secret-id') {
@@ -77,7 +81,8 @@ async function* scanLoginEntities({ runtime, home, containment, limit }: CallerS
     for await (const { caller, credentialAccessor } of limit(iterateLogins(runtime, home, 'approle')))
       if ((credentialAccessor || stampSecretIdAccessor(accessor, caller.login)) === accessor) yield caller.entityId;
   } else if (kind === 'spiffe-id') {
-    // Each namespace that trusts the issuer gives the ID an entity of its own. An unrelated one may also issue the same ID.
+    // Each namespace that trusts the issuer gives the ID an entity of its own.
+    // An unrelated one may also issue the same ID.
     const spiffeId = parsePrincipal(principals[0] ?? '', 'login')?.id ?? '';
     for await (const { login, entityId, namespace, linkedEntities } of limit(iterateCallers(runtime))) {
       if (parsePrincipal(login, 'login')?.id !== spiffeId && !principals.includes(login)) continue;
@@ -91,8 +96,8 @@ async function* scanLoginEntities({ runtime, home, containment, limit }: CallerS
 }
 
 /**
- * From the third certificate without a name in a chain, each login drops its predecessor's entity. If the holder of a contained
- * credential may have such an entity, returns the ID of the last entity that its successors keep.
+ * From the third certificate without a name in a chain, each login drops its predecessor's entity. If the holder of a
+ * contained credential may have such an entity, returns the ID of the last entity that its successors keep.
  */
 async function findUnnamedPredecessor({
   runtime,

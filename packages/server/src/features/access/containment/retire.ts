@@ -140,7 +140,9 @@ export function omitNames(containment: Containment): Containment {
   };
 }
 
-/** Returns the latest cluster time since the log time `sinceMs`. An SVID from before a rewind becomes valid at its date. */
+/**
+ * Returns the latest cluster time since the log time `sinceMs`. An SVID from before a rewind becomes valid at its date.
+ */
 function findLatestTimeMs(call: Call, sinceMs: number): number {
   const { rewinds, offsetMs } = call.cluster.time();
   return rewinds

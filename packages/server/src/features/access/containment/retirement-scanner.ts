@@ -22,8 +22,8 @@ import { revokeMatching } from './revoke-matching.ts';
 import { getStore, toFactRecord } from './store.ts';
 
 /**
- * Revokes the credentials of retired principals, and deletes their expired blocks. The blocks already refuse the tokens, so
- * scans are spaced out, and one serves many retirements.
+ * Revokes the credentials of retired principals, and deletes their expired blocks.
+ * The blocks already refuse the tokens, so scans are spaced out, and one serves many retirements.
  */
 export class RetirementScanner {
   readonly #runtime: Runtime;

@@ -28,7 +28,10 @@ export interface RevocationResult<Owner> {
   readonly failed: ReadonlySet<Owner>;
 }
 
-/** Scans all credentials of the cluster, and revokes the matching ones. It reports and skips a credential or mount that fails. */
+/**
+ * Scans all credentials of the cluster, and revokes the matching ones.
+ * It reports and skips a credential or mount that fails.
+ */
 export async function revokeMatching<Owner>(
   runtime: EngineRunner & Pick<Runtime, 'jobFailures'>,
   { kind, call, match }: RevocationScan<Owner>,
@@ -78,7 +81,9 @@ export async function revokeMatching<Owner>(
   return result;
 }
 
-/** Builds the facts that revoke credentials. A lease is only marked; the scheduler revokes it, fairly across tenants. */
+/**
+ * Builds the facts that revoke credentials. A lease is only marked; the scheduler revokes it, fairly across tenants.
+ */
 async function buildRevocations(
   runtime: EngineRunner,
   { now, signal }: Pick<Call, 'now' | 'signal'>,

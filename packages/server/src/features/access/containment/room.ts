@@ -58,8 +58,8 @@ function isShortOfRoom(runtime: Runtime, tenant: string): boolean {
 }
 
 /**
- * Selects the containments for a restore's log entry. All that count toward the limits fit, unless a restore has exceeded
- * those. Containments from before the snapshot's log time, `savedMs`, are omitted first.
+ * Selects the containments for a restore's log entry. All that count toward the limits fit, unless a restore has
+ * exceeded those. Containments from before the snapshot's log time, `savedMs`, are omitted first.
  */
 export function selectCarried(all: readonly Containment[], savedMs: number): Promise<readonly Containment[]> {
   const byTenant = Map.groupBy(all, ({ tenant }) => tenant);

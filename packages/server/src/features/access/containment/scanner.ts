@@ -28,7 +28,9 @@ interface Target {
 }
 
 const failureAdvice = "It is repeated. The cluster's operators find the cause with `lockstep doctor`.";
-/** The problems that keep a containment unfinished. They name nothing, because the cause can lie in another namespace. */
+/**
+ * The problems that keep a containment unfinished. They name nothing, because the cause can lie in another namespace.
+ */
 const scanProblems = {
   reading: `The last scan could not read all credentials. ${failureAdvice}`,
   revoking: `The last scan could not revoke some credentials. ${failureAdvice}`,

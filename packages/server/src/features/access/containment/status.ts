@@ -70,7 +70,8 @@ export async function readStatus(
   const { ending, spared, revoked: found } = decodeScannedCredentials(scan);
   const revoked = { ...found };
   for (const name of Object.values(countNames)) revoked[name] -= ending.counts[name];
-  // A rewind moves `startedMs` back even if the clock was correct then. Earlier writes must not seem to follow the block.
+  // A rewind moves `startedMs` back even if the clock was correct then.
+  // Earlier writes must not seem to follow the block.
   const { containedMs } = containment;
   const blockedMs = Math.max(scan.startedMs || call.now, containedMs <= call.now ? containedMs : 0);
   return {
@@ -181,7 +182,9 @@ function describeServicePlace(runtime: StateReader, { scope, path }: Exposed): s
   return 'github' in place ? `github ${formatRepository(place.github)}` : `gitlab ${formatRepository(place.gitlab)}`;
 }
 
-/** Returns the API paths of a contained entity's users and roles, and the names of the logins that other systems manage. */
+/**
+ * Returns the API paths of a contained entity's users and roles, and the names of the logins that other systems manage.
+ */
 function listLogins(
   runtime: StateReader,
   scope: Scope,

@@ -1,5 +1,5 @@
-// Lists the objects of auth mounts that give policies to tokens. The list is derived from the routes, so a new auth method
-// only has to declare `grantsPolicies` on its fields.
+// Lists the objects of auth mounts that give policies to tokens.
+// The list is derived from the routes, so a new auth method only has to declare `grantsPolicies` on its fields.
 import type { Engine, EngineRoute, MountView } from '@lockstep/contract/engine';
 import { assert } from '@lockstep/contract/errors';
 import type { Json, JsonObject } from '@lockstep/contract/json';
@@ -17,7 +17,10 @@ import { getOwnerRecordPath } from '@lockstep/service/names';
 import { ownerPrefix, readOwnerRecord } from '../../../apply/services/records.ts';
 import { getScanState } from '../../../background/credential-scans.ts';
 
-/** A role, user, group or configuration of an auth mount, with the policies that it gives to tokens. An owner record counts as a configuration. */
+/**
+ * A role, user, group or configuration of an auth mount, with the policies that it gives to tokens.
+ * An owner record counts as a configuration.
+ */
 export interface Grant {
   /** The policies of a `config` apply to every login of the mount. A token from a `token-role` may have any subset. */
   readonly kind: 'role' | 'user' | 'group' | 'config' | 'token-role';

@@ -60,8 +60,8 @@ export function createHoldings(): Holdings {
 }
 
 /**
- * Lists the stored credentials that derive from a subject, in the call's namespace and below. Batch tokens and SVIDs are
- * not stored. A role's credentials are its secret IDs, its stored tokens, and what derives from those tokens.
+ * Lists the stored credentials that derive from a subject, in the call's namespace and below. Batch tokens and SVIDs
+ * are not stored. A role's credentials are its secret IDs, its stored tokens, and what derives from those tokens.
  *
  * @param limit - Maximum items of each kind. The counts are complete.
  */

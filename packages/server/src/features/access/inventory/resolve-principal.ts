@@ -249,7 +249,10 @@ function matchCredential({ runtime, scope }: Search, kind: Match['kind'], name: 
   return { kind, name, entity: findHolder(runtime, scope, links).entity, token: undefined, links, principals };
 }
 
-/** Finds a SPIFFE ID. Minting records nothing, so an ID without a login may be mistyped, and requires its explicit prefix. */
+/**
+ * Finds a SPIFFE ID. Minting records nothing, so an ID without a login may be mistyped, and requires its explicit
+ * prefix.
+ */
 function findSpiffeId(search: Search): readonly Match[] {
   const { scope, text, spelling } = search;
   if (!/^spiffe:\/\/[\w.-]+\/[\w./-]+$/.test(text)) return [];
@@ -364,7 +367,9 @@ function listAuthMounts({ runtime, scope }: Search): readonly AuthMount[] {
     .map((mount) => ({ ...mount, id: MountId(mount.id), namespace: scope.id }));
 }
 
-/** Returns the aliases that `NAME`, `MOUNT/NAME` or `auth/MOUNT/NAME` can mean. After a mount, `NAME` may be an AppRole. */
+/**
+ * Returns the aliases that `NAME`, `MOUNT/NAME` or `auth/MOUNT/NAME` can mean. After a mount, `NAME` may be an AppRole.
+ */
 function listLoginNames(search: Search): readonly { readonly mount: AuthMount; readonly name: string }[] {
   if (search.text.startsWith('spiffe://')) return [];
   return listAuthMounts(search).map((mount) => {
@@ -396,7 +401,10 @@ function findAliasOwner(
   return readEntity(state, alias.ownerId);
 }
 
-/** Reports whether to search by audit hash. A tenant may not: it could import chosen accessors to test guesses of audited values. */
+/**
+ * Reports whether to search by audit hash. A tenant may not: it could import chosen accessors to test guesses of
+ * audited values.
+ */
 function isAuditHash({ call, scope, text }: Search): boolean {
   return text.startsWith('hmac-sha256:') && (scope.id === rootNamespace || call.caller?.isRoot === true);
 }

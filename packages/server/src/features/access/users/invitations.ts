@@ -157,8 +157,8 @@ export async function listInvitations(runtime: Runtime, call: Call, page: PageRe
 }
 
 /**
- * Returns the author's token, unless the invitation has ended. A rollback may have lost the record of its use. A reset also
- * ends with any change of its user, who may then be another person, or have a password that she knows.
+ * Returns the author's token, unless the invitation has ended. A rollback may have lost the record of its use.
+ * A reset also ends with any change of its user, who may then be another person, or have a password that she knows.
  */
 function findAuthor(runtime: Runtime, call: Call, invitation: UserInvitation, password?: string): Token | undefined {
   const { name, expiresMs, authorTokenId, userVersion } = invitation;
@@ -180,7 +180,9 @@ function isRefusal(error: unknown): boolean {
   return error instanceof LockstepError && ['denied', 'failed-precondition', 'not-found'].includes(error.code);
 }
 
-/** Checks the author's authority, and that the name is free. Returns the groups to join, and those of a prepared entity. */
+/**
+ * Checks the author's authority, and that the name is free. Returns the groups to join, and those of a prepared entity.
+ */
 async function validateTerms(
   user: UserRequests,
   terms: Terms,
@@ -209,7 +211,9 @@ async function validateTerms(
   return { joined: [...joined.values()], present };
 }
 
-/** Allows an existing entity only if it was prepared for this login: it has no other alias, and nobody has logged in. */
+/**
+ * Allows an existing entity only if it was prepared for this login: it has no other alias, and nobody has logged in.
+ */
 async function requireFreeName({ name, path, mount, alias, entity, requests }: UserRequests): Promise<void> {
   const principals = [deriveLoginPrincipal(mount, name), deriveLoginPathPrincipal(mount, name)];
   requireUncontained(requests.runtime, `user "${name}"`, principals);

@@ -42,9 +42,11 @@ export function openUser(runtime: Runtime, call: Call, name: string, author: Tok
 }
 
 /**
- * Throws `denied` unless the author could send the ordinary request. Without `data`, a rule with constraints refuses it.
+ * Throws `denied` unless the author could send the ordinary request.
+ * Without `data`, a rule with constraints refuses it.
  *
- * @param paths - The request's path, followed by the object's other paths, whose `deny` rules and constraints also apply.
+ * @param paths - The request's path, followed by the object's other paths, whose `deny` rules and constraints also
+ *   apply.
  */
 export function requireAuthority(
   { acl, requests: { runtime, scope } }: UserRequests,

@@ -15,8 +15,9 @@ import { canonicalizePath } from '../../../request/pipeline/1-resolve/canonicali
 import { toTemplateIdentity } from '../../../request/caller-acl.ts';
 
 /**
- * Explains the denial with the given id by re-evaluating the request against the current policies. The denied token must
- * belong to the call's namespace or a descendant, because the explanation shows the policies of the token's namespace.
+ * Explains the denial with the given id by re-evaluating the request against the current policies. The denied token
+ * must belong to the call's namespace or a descendant, because the explanation shows the policies of the token's
+ * namespace.
  */
 export function explainDenial(runtime: Authorizer, id: string, call: Pick<Call, 'now' | 'namespace'>): JsonObject {
   const denial = runtime.audit.denials.open(id);

@@ -56,8 +56,8 @@ export class RemovalRateTracker {
 }
 
 /**
- * Removes the token groups whose allowance is below the mean. All tokens expire through one index, so the backlog of one
- * tenant makes the removals of every other tenant late too.
+ * Removes the token groups whose allowance is below the mean. All tokens expire through one index, so the backlog of
+ * one tenant makes the removals of every other tenant late too.
  */
 function exemptLightTokenGroups(allowances: ReadonlyMap<string, number>): ReadonlyMap<string, number> {
   const tokenGroups = [...allowances].filter(([group]) => isTokenIssuanceGroup(group));

@@ -54,8 +54,8 @@ export function newSweepCursor(): SweepCursor {
 
 /**
  * Runs one cleanup round. Removes a limited number of expired idempotency records and invalid tokens, and cleans up
- * after revoked tokens, disabled mounts and deleted namespaces. Also adds this build to the version history if it is missing.
- * A step or namespace that fails is reported in `runtime.jobFailures`, and the others continue.
+ * after revoked tokens, disabled mounts and deleted namespaces. Also adds this build to the version history if it is
+ * missing. A step or namespace that fails is reported in `runtime.jobFailures`, and the others continue.
  *
  * @returns The number of storage keys cleaned up, and whether more remain.
  * @throws {LockstepError} If no leader is available.

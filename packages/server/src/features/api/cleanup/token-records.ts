@@ -19,7 +19,9 @@ export const tokenRecords: RecordRules<unknown> = {
   afterNamespaceDeletion: buildTokenStoreFacts,
 };
 
-/** Builds the facts that remove the namespace's tokens, token roles and index entries from the cluster's token store. */
+/**
+ * Builds the facts that remove the namespace's tokens, token roles and index entries from the cluster's token store.
+ */
 export async function buildTokenStoreFacts(
   runtime: RecordReader,
   namespace: NamespaceId,

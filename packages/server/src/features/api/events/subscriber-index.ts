@@ -3,12 +3,18 @@ import type { EventRecord } from '../../../apply/facts.generated.ts';
 import { indexedPathSegmentsMax, indexedPathsPerSubscriberMax } from './limits.ts';
 import { getEventDataPath } from './published-event.ts';
 
-/** The events that a subscriber might receive: those at or below `paths` in one namespace, or all. The empty path is the root. */
+/**
+ * The events that a subscriber might receive: those at or below `paths` in one namespace, or all.
+ * The empty path is the root.
+ */
 export type EventInterest = { readonly namespace: NamespaceId; readonly paths: readonly string[] } | 'all';
 
 const allEventsKey = '';
 
-/** Finds the subscribers that an event concerns. It may find others too, so it replaces neither a filter nor a policy check. */
+/**
+ * Finds the subscribers that an event concerns. It may find others too, so it replaces neither a filter nor a policy
+ * check.
+ */
 export class SubscriberIndex<Subscriber> {
   readonly #subscribersByKey = new Map<string, Set<Subscriber>>();
   readonly #keysBySubscriber = new Map<Subscriber, readonly string[]>();

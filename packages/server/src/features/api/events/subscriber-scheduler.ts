@@ -9,7 +9,9 @@ export interface TimeSlice {
   /** The log time, in milliseconds since the Unix epoch. */
   readonly logTimeMs: number;
   readonly durationMs: number;
-  /** Set after `waitForEvents`, if events were stored meanwhile: those up to here are outside the subscriber's interest. */
+  /**
+   * Set after `waitForEvents`, if events were stored meanwhile: those up to here are outside the subscriber's interest.
+   */
   readonly skipTo: EventPosition | undefined;
 }
 
@@ -18,8 +20,8 @@ interface Waiter extends PromiseWithResolvers<TimeSlice> {
 }
 
 /**
- * Runs a node's subscribers round-robin, in a bounded part of each event loop turn. They share one timer and one clock, so
- * their number delays only their own events. A subscriber that has waited longer processes more events in one slice.
+ * Runs a node's subscribers round-robin, in a bounded part of each event loop turn. They share one timer and one clock,
+ * so their number delays only their own events. A subscriber that has waited longer processes more events in one slice.
  */
 export class SubscriberScheduler<Subscriber> {
   /** Decides which idle subscribers an event wakes. */
@@ -32,7 +34,9 @@ export class SubscriberScheduler<Subscriber> {
   #isCheckScheduled = false;
   #isRunning = false;
 
-  /** @param readClock - Returns the cluster's time. If it rejects, so does the wait of every subscriber that is ready. */
+  /**
+   * @param readClock - Returns the cluster's time. If it rejects, so does the wait of every subscriber that is ready.
+   */
   constructor(notifier: EventNotifier, readClock: () => Promise<number>) {
     this.#readClock = readClock;
     notifier.listener = {

@@ -64,7 +64,8 @@ export class SubscriptionAuthorizer {
 
   /**
    * Reports whether the subscriber may receive an event of its own namespace or a descendant. In a descendant, it also
-   * needs permission to subscribe there, as in Vault. The permissions must come from `authorize`, with no `await` in between.
+   * needs permission to subscribe there, as in Vault. The permissions must come from `authorize`, with no `await` in
+   * between.
    */
   allowsEvent({ acl, token }: SubscriberPermissions, event: EventRecord, origin: Scope): boolean {
     if (origin.id === this.scope.id) return acl.allowsEvent(getEventDataPath(event), event.type);

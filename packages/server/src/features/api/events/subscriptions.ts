@@ -151,8 +151,9 @@ export class Subscriptions {
   }
 
   /**
-   * Moves the cursor over the events that the subscriber does not receive, until `endMs` on the `performance.now` clock. It is
-   * synchronous, so one authorization check covers all events. That check also disconnects an idle client that has lost access.
+   * Moves the cursor over the events that the subscriber does not receive, until `endMs` on the `performance.now`
+   * clock. It is synchronous, so one authorization check covers all events.
+   * That check also disconnects an idle client that has lost access.
    */
   #findNextEvent(
     state: SubscriptionState,
@@ -197,8 +198,8 @@ export class Subscriptions {
   }
 
   /**
-   * Returns the cached log time, and periodically refreshes it with a linearizable read. That read also ensures that this
-   * node sees recent token revocations.
+   * Returns the cached log time, and periodically refreshes it with a linearizable read.
+   * That read also ensures that this node sees recent token revocations.
    */
   async #readClock(): Promise<number> {
     const { runtime, requireState } = this.#dependencies;
@@ -252,7 +253,8 @@ function computeInterest(
 ): EventInterest {
   // The policies of descendants are read only for their events.
   if (namespaces.length > 0) return 'all';
-  // An event must match both the policy and the filter, so either path selects enough. The longer one usually selects less.
+  // An event must match both the policy and the filter, so either path selects enough.
+  // The longer one usually selects less.
   const paths = acl.listEventPaths().map((path) => (path.length > pathPrefix.length ? path : pathPrefix));
   return { namespace: scope.id, paths };
 }

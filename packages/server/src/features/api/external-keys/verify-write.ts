@@ -19,7 +19,8 @@ export interface Members {
  *
  * @param region - Selects the connection, and so the nodes that can reach it.
  * @returns The public keys, in the order of the keys.
- * @throws {LockstepError} `failed-precondition`, even for an outage, so that no client repeats the write on another node.
+ * @throws {LockstepError} `failed-precondition`, even for an outage, so that no client repeats the write on another
+ *   node.
  */
 export type WriteVerifier = (call: Call, config: ExternalKeyConfig, region: string) => Promise<readonly Uint8Array[]>;
 

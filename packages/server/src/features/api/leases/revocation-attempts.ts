@@ -15,8 +15,8 @@ import { getCallScope } from '../../../request/scope.ts';
 import { revokeCredential } from './revoke-credential.ts';
 
 /**
- * Revokes credentials for one request, and ignores failures. External calls start only in the first half of the request's
- * time, and each may take a sixth of it. A system that has timed out is not called again.
+ * Revokes credentials for one request, and ignores failures. External calls start only in the first half of the
+ * request's time, and each may take a sixth of it. A system that has timed out is not called again.
  */
 export class RevocationAttempts {
   readonly #runtime: EngineRunner;

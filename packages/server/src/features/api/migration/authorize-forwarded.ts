@@ -80,7 +80,10 @@ export function requireSudoToBypassForwarding(
   });
 }
 
-/** Throws `denied` if a login presents a JWT that derives from an access grant. The source Vault's token would have no link. */
+/**
+ * Throws `denied` if a login presents a JWT that derives from an access grant.
+ * The source Vault's token would have no link.
+ */
 export function rejectTemporaryJwts(runtime: Authorizer, { data }: ApiRequest): void {
   const texts = Object.values(data).filter((value) => typeof value === 'string');
   if (listJwtLinks(runtime, texts).some(isAccessGrantLink))

@@ -76,8 +76,8 @@ export function resolveForwardingDestination(
 }
 
 /**
- * Reports whether a request must wait for the take-over of a held mount. Even a read can create a lease there, and the last
- * copy would miss it, as it would a renewal or revocation.
+ * Reports whether a request must wait for the take-over of a held mount.
+ * Even a read can create a lease there, and the last copy would miss it, as it would a renewal or revocation.
  */
 export function isHeldForTakeOver(runtime: StateReader, { path, data }: ApiRequest): boolean {
   const lease = leasePathPattern.exec(path);

@@ -105,7 +105,10 @@ export async function forwardRequest(
   return { kind: 'reply', reply, requestId: request.requestId };
 }
 
-/** After a redirect, the client would send its token directly to the source Vault, and the migration would miss the write. */
+/**
+ * After a redirect, the client would send its token directly to the source Vault, and the migration would miss the
+ * write.
+ */
 function rejectRedirect(status: number): void {
   if (status >= 300 && status < 400)
     throw new LockstepError(
@@ -152,8 +155,8 @@ async function send(
 }
 
 /**
- * Returns the token to send for a client of the source Vault. That server still has a policy that was deleted here after its
- * import, so the remaining policies of this cluster must also allow the request of a token that names one.
+ * Returns the token to send for a client of the source Vault. That server still has a policy that was deleted here
+ * after its import, so the remaining policies of this cluster must also allow the request of a token that names one.
  */
 async function authorizeOldToken(
   forwarding: ForwardingLimitersAndCaches,

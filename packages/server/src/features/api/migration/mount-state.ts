@@ -15,8 +15,8 @@ import { resolveMount } from '../../../request/resolve-mount.ts';
 import { rootScope, type Scope, type ScopedRequest } from '../../../request/scope.ts';
 
 /**
- * The stage of a mount's migration. This cluster owns the contents of a `switched` mount, and the source Vault owns them in
- * every other state.
+ * The stage of a mount's migration. This cluster owns the contents of a `switched` mount, and the source Vault owns
+ * them in every other state.
  *
  * - `copied`: the importer has written to it, and it is not forwarded.
  * - `reverted`: it was switched and is forwarded again, so the local copy may have writes that the source Vault lacks.
@@ -55,7 +55,9 @@ function isMountedLocally(runtime: Runtime, scope: Scope, path: string): boolean
   return readMountTable(runtime.state(scope.mounts.system)).byPath.has(path);
 }
 
-/** Returns the facts to record when the forwarding of mounts ends. A path without a local mount has nothing to protect. */
+/**
+ * Returns the facts to record when the forwarding of mounts ends. A path without a local mount has nothing to protect.
+ */
 export function buildSwitchFacts(
   runtime: Runtime,
   call: Pick<Call, 'state'>,

@@ -72,7 +72,10 @@ export async function cleanUpAfterForwardedRevocation(
     await revokeLeasesOfToken(runtime, deriveSourceVaultTokenId(token));
 }
 
-/** Rejects disabling or moving a forwarded mount. That would affect only the local copy, and revoke none of the mount's leases. */
+/**
+ * Rejects disabling or moving a forwarded mount. That would affect only the local copy, and revoke none of the mount's
+ * leases.
+ */
 export function rejectUnmountOfForwardedMount(runtime: Authorizer, request: ApiRequest, now: TimeMs): void {
   const target = getUnmountPath(request);
   if (typeof target !== 'string') return;

@@ -112,7 +112,9 @@ async function formatUsage({ state, cluster }: Call): Promise<JsonObject> {
   };
 }
 
-/** Returns the source Vault's cluster ID and the accessor of the forwarding token, or the reason that they are unknown. */
+/**
+ * Returns the source Vault's cluster ID and the accessor of the forwarding token, or the reason that they are unknown.
+ */
 async function identifySource(
   runtime: Pick<StateReader, 'areExternalCallsAllowed'>,
   vault: SourceVault,

@@ -1,6 +1,6 @@
 // The entries of a mount that awaits its take-over. A key starts with `leases/`, `static-roles/` or `storage/`.
-// A plugin's storage is written in place, because no instance runs. The others are kept as JSON in the mount's state, so
-// that nothing expires or rotates, and disabling the copy revokes nothing.
+// A plugin's storage is written in place, because no instance runs. The others are kept as JSON in the mount's state,
+// so that nothing expires or rotates, and disabling the copy revokes nothing.
 import { generateBatchTokenId } from '@lockstep/auth/token/batch-token';
 import { durationSecondsMax } from '@lockstep/contract/duration';
 import type { Call } from '@lockstep/contract/engine';

@@ -52,7 +52,9 @@ export async function forceDeletion(
   };
 }
 
-/** Returns the `deletion` field of a namespace that is being deleted. As on `sys/leases`, revocation errors need sudo. */
+/**
+ * Returns the `deletion` field of a namespace that is being deleted. As on `sys/leases`, revocation errors need sudo.
+ */
 export async function describeDeletion(runtime: StateReader, call: Call, record: Namespace): Promise<JsonObject> {
   if (record.deletion === undefined) return {};
   const scope = getRecordScope(record);

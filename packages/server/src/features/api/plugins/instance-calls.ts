@@ -70,7 +70,9 @@ const codesByStatus: { readonly [status: number]: ErrorCode } = {
   429: 'rate-limited',
 };
 
-/** Converts an error that a plugin returned. The plugin may have made changes before it, unless it refused the request. */
+/**
+ * Converts an error that a plugin returned. The plugin may have made changes before it, unless it refused the request.
+ */
 export function toLockstepError({ status, message }: PluginError): LockstepError {
   const code = codesByStatus[status] ?? (status < 500 ? 'invalid-input' : 'internal');
   // The log gets the message of an internal error but not its hint, and a plugin's message may quote a secret.

@@ -64,7 +64,9 @@ export class InstanceStorage implements BackendStorage {
     return new InstanceStorage(runtime, mount, runtime.state(mount).version(ownerKey), restoredIndex);
   }
 
-  /** False once the mount has another owner, or a write had an unknown outcome. The plugin's caches may then be wrong. */
+  /**
+   * False once the mount has another owner, or a write had an unknown outcome. The plugin's caches may then be wrong.
+   */
   get isCurrent(): boolean {
     const runtime = this.#runtime;
     return (
@@ -131,7 +133,8 @@ export class InstanceStorage implements BackendStorage {
     const isEntry = fact.type === 'entryStored';
     const outcome = await this.#runtime.record(transaction, performance.now() + requestDeadlineMs, {
       allowedWhenDiskFull: !isEntry,
-      // An entry may be the only copy of a new password, so it must not time out behind other writes. `#pace` bounds the work.
+      // An entry may be the only copy of a new password, so it must not time out behind other writes.
+      // `#pace` bounds the work.
       skipsProposalWindow: isEntry,
     });
     if (outcome.kind === 'applied') return;

@@ -64,7 +64,8 @@ export function buildPluginLease(
 /**
  * Records a lease under the same conditions as that of a built-in engine.
  *
- * @throws {LockstepError} If the lease is refused, or its outcome is unknown. The caller must then revoke the credential.
+ * @throws {LockstepError} If the lease is refused, or its outcome is unknown.
+ *   The caller must then revoke the credential.
  */
 export async function recordPluginLease(
   runtime: Runtime,
@@ -165,7 +166,9 @@ export async function revokePluginLease(
   return { reply: {} };
 }
 
-/** Unlike `toLockstepError`, it has the plugin's message, because an operator reads it later in `lockstep lease stuck`. */
+/**
+ * Unlike `toLockstepError`, it has the plugin's message, because an operator reads it later in `lockstep lease stuck`.
+ */
 export function createRefusalError(action: string, { status, message }: PluginError): LockstepError {
   return new LockstepError(
     status < 500 ? 'failed-precondition' : 'unavailable',

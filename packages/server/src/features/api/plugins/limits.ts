@@ -12,7 +12,9 @@ export const publicRequestsInFlightMax = 48;
 export const clientRequestsInFlightMax = 60;
 /** Maximum size of one mount's entries. The root namespace has no storage quota, so this bounds a plugin's flood. */
 export const storedBytesPerMountMax: number = 256 * MiB;
-/** Rate at which one instance may write, so that it cannot crowd other writes out of the log. It may burst for a second. */
+/**
+ * Rate at which one instance may write, so that it cannot crowd other writes out of the log. It may burst for a second.
+ */
 export const writtenBytesPerSecondMax: number = 4 * MiB;
 /** Size that a write counts for at least, which limits an instance to 1,024 writes a second. */
 export const chargedBytesPerWriteMin = 4_096;
@@ -20,7 +22,10 @@ export const chargedBytesPerWriteMin = 4_096;
 export const keysPerListRead = 1_000;
 /** Maximum WAL deletions that one instance holds back. Further deletions fail. */
 export const heldDeletionsMax = 1_000;
-/** Time for which a finished request waits for others that may have made a WAL deletion. A deletion is a request's last step. */
+/**
+ * Time for which a finished request waits for others that may have made a WAL deletion.
+ * A deletion is a request's last step.
+ */
 export const deletionHoldMs = 5_000;
 /** Maximum size of a lease's or login's plugin data, which is stored with the lease or token. */
 export const issuedPayloadBytesMax: number = 256 * 1024;
@@ -32,19 +37,30 @@ export const specialPathsLengthMax = 8_192;
 export const rollbackIntervalMs = 60_000;
 /** Time for the requests in flight to finish before an upgrade stops their instance. New requests wait meanwhile. */
 export const upgradeDrainMs = 15_000;
-/** Time for the requests in flight to finish before any other stop. Their writes fail once a successor has claimed the mount. */
+/**
+ * Time for the requests in flight to finish before any other stop.
+ * Their writes fail once a successor has claimed the mount.
+ */
 export const deposedDrainMs = 3_000;
 /** Time after which an instance that was started only for revocations is stopped. */
 export const idleRevocationInstanceMs = 5_000;
 /** Revocations that an instance remembers. Each is needed only until the deletion of its lease is recorded. */
 export const rememberedRevocationsMax = 2_000;
-/** Maximum instances that the leader starts at once on its own, and maximum trial starts. A start hashes a large file. */
+/**
+ * Maximum instances that the leader starts at once on its own, and maximum trial starts. A start hashes a large file.
+ */
 export const concurrentStartsMax = 4;
 /** Maximum trial starts of one tenant. */
 export const concurrentTrialsPerTenantMax = 2;
-/** Maximum calls that a node has forwarded to the leader. Forwarded calls share `pendingAdminRequestsMax` with other peer requests. */
+/**
+ * Maximum calls that a node has forwarded to the leader. Forwarded calls share `pendingAdminRequestsMax` with other
+ * peer requests.
+ */
 export const forwardedCallsMax = 40;
-/** Maximum forwarded calls for one mount, so that a plugin that hangs leaves room for others. Its public paths count separately. */
+/**
+ * Maximum forwarded calls for one mount, so that a plugin that hangs leaves room for others.
+ * Its public paths count separately.
+ */
 export const forwardedCallsPerMountMax = 10;
 /** Delay before a call is sent again after a node has declined it because it is not the leader. */
 export const leaderRetryDelayMs = 50;

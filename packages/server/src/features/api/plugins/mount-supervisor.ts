@@ -185,7 +185,9 @@ export class MountSupervisor {
     return isUsable ? running : undefined;
   }
 
-  /** Changes when the instance must be replaced. As in Vault, registering the same version again does not replace it. */
+  /**
+   * Changes when the instance must be replaced. As in Vault, registering the same version again does not replace it.
+   */
   #getRevision({ class: engineClass, plugin, view }: PluginMount): string {
     const reloads = this.#options.catalog.findBackendFile(engineClass, plugin)?.reloads ?? 0;
     return JSON.stringify([plugin.version, plugin.reloads, reloads, view.options]);

@@ -15,10 +15,16 @@ export interface PluginSettings {
 
 type PluginName = Pick<MountPlugin, 'name' | 'version'>;
 
-/** Variables with which the dynamic linker, or the shell that starts a plugin, runs other code. Oracle's plugin needs `LD_LIBRARY_PATH`. */
+/**
+ * Variables with which the dynamic linker, or the shell that starts a plugin, runs other code.
+ * Oracle's plugin needs `LD_LIBRARY_PATH`.
+ */
 const codeLoadingVariable = /^(?:LD_(?!LIBRARY_PATH=)\w*|DYLD_INSERT_LIBRARIES|BASH\w*|SHELLOPTS|PS4)(?==)/;
 
-/** Returns the field with which a catalog entry could run code from outside the plugin directory, and the rule that it breaks. */
+/**
+ * Returns the field with which a catalog entry could run code from outside the plugin directory, and the rule that it
+ * breaks.
+ */
 export function findUnsafeField({
   command,
   env,
@@ -45,7 +51,10 @@ export class PluginCatalog {
     this.#list = settings.databasePlugins;
   }
 
-  /** Returns the configured database plugins, then registered ones. The same array is returned until the catalog changes. */
+  /**
+   * Returns the configured database plugins, then registered ones.
+   * The same array is returned until the catalog changes.
+   */
   list(): readonly PluginFile[] {
     const cataloged = readPlugins(this.#system());
     if (cataloged === this.#cataloged) return this.#list;
@@ -76,7 +85,10 @@ export class PluginCatalog {
     return found && { ...this.resolveFile(found.registered), reloads: found.reloads };
   }
 
-  /** Like `findBackendFile`, but throws `failed-precondition` if the plugin is not registered, is unsafe, or has no directory. */
+  /**
+   * Like `findBackendFile`, but throws `failed-precondition` if the plugin is not registered, is unsafe, or has no
+   * directory.
+   */
   requireBackendFile(engineClass: EngineClass, plugin: PluginName): PluginFile {
     const file = this.findBackendFile(engineClass, plugin);
     if (file?.refusal !== undefined) throw new LockstepError('failed-precondition', file.refusal);

@@ -32,8 +32,8 @@ export function checkExistence(instance: PluginInstance, request: InstanceReques
 }
 
 /**
- * Sends a request to the plugin, and records the lease of a credential that it returns. The call is not canceled with its
- * client, because the answer is the only record of that credential.
+ * Sends a request to the plugin, and records the lease of a credential that it returns.
+ * The call is not canceled with its client, because the answer is the only record of that credential.
  *
  * @param deadline - When the client stops waiting, on the `performance.now()` clock.
  */

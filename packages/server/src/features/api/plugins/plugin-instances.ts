@@ -37,7 +37,9 @@ export class PluginInstances {
     return this.#options.runtime.withoutTracking(() => withoutWorkBudget(() => this.#serve(call, deadline)));
   }
 
-  /** Starts and stops instances as the state requires. Call it every second. Without plugin mounts, it reads one key. */
+  /**
+   * Starts and stops instances as the state requires. Call it every second. Without plugin mounts, it reads one key.
+   */
   reconcile(): void {
     const { runtime, findOwner } = this.#options;
     if (this.#closing.signal.aborted) return;

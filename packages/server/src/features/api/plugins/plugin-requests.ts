@@ -125,7 +125,8 @@ export class PluginRequests {
     const { request, admitted } = context;
     const name = await this.#findLoginName(context);
     requireNotLockedOut(admitted.call, name);
-    // Many servers delay a refusal. With a short timeout, a client could make guesses of which only the right one is seen.
+    // Many servers delay a refusal. With a short timeout, a client could make guesses of which only the right one is
+    // seen.
     const deadline = name === undefined ? context.deadline : performance.now() + requestDeadlineMs;
     const answer = await this.#handle({ ...context, deadline }, getOperation(context));
     const asked = { mountId: admitted.mount.view.id, name, answer };

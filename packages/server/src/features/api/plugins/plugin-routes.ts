@@ -215,7 +215,10 @@ function validatePlugin(fields: FieldValues<typeof registration>): RegisteredPlu
   return { name, version: canonicalizeVersion(version), command, sha256, args, env, engineClass };
 }
 
-/** As in Vault, removing an absent entry succeeds. No mount or lease prevents a removal, because the plugin may be malicious. */
+/**
+ * As in Vault, removing an absent entry succeeds. No mount or lease prevents a removal, because the plugin may be
+ * malicious.
+ */
 async function deregister(
   runtime: StateReader,
   call: Call,
@@ -307,7 +310,8 @@ function listNames(entries: readonly Entry[]): readonly string[] {
 }
 
 /**
- * Starts a secret or auth plugin on this node to learn its type. It gets an empty storage and is not initialized, so it has nothing to act on.
+ * Starts a secret or auth plugin on this node to learn its type.
+ * It gets an empty storage and is not initialized, so it has nothing to act on.
  *
  * @throws {LockstepError} `failed-precondition` if it does not start.
  */

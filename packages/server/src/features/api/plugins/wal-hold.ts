@@ -9,11 +9,14 @@ export interface HeldRequest {
   /** Call it when the plugin has answered. Later deletions are not this request's. */
   readonly markAnswered: () => void;
   /**
-   * Call it once the request's credential, if any, has a lease or is revoked. Resolves when the deletions that the request
-   * may have made are applied. If it rejects, a WAL entry may remain, and the plugin may roll the request back.
+   * Call it once the request's credential, if any, has a lease or is revoked. Resolves when the deletions that the
+   * request may have made are applied. If it rejects, a WAL entry may remain, and the plugin may roll the request back.
    */
   readonly release: () => Promise<void>;
-  /** Call it if the request may have left a credential without a lease. Its deletions are dropped, so the plugin rolls it back. */
+  /**
+   * Call it if the request may have left a credential without a lease.
+   * Its deletions are dropped, so the plugin rolls it back.
+   */
   readonly abandon: () => void;
 }
 
@@ -27,9 +30,9 @@ interface Deletion {
 /**
  * Delays a plugin's deletions of WAL entries until leases are recorded.
  *
- * A plugin writes a WAL entry, creates a credential, deletes the entry, and only then returns the lease. A crash after the
- * deletion would leave a credential that nothing revokes. Storage calls name no request, so each deletion waits for all
- * requests that the plugin was handling at the time, and each of those waits for the deletion before it responds.
+ * A plugin writes a WAL entry, creates a credential, deletes the entry, and only then returns the lease. A crash after
+ * the deletion would leave a credential that nothing revokes. Storage calls name no request, so each deletion waits for
+ * all requests that the plugin was handling at the time, and each of those waits for the deletion before it responds.
  */
 export class WalHold {
   readonly #apply: (key: string) => Promise<void>;

@@ -9,9 +9,9 @@ import type { LogWriter } from '../../../request/runtime-interfaces.ts';
 import { buildHostFact } from './job-facts.ts';
 
 /**
- * Records the transactions of one run of a scheduled job. A deferral replaces only the time at which the run started, or one
- * that the run is known to have set. Apply rejects it after any other write of the timer, such as a request or the run's own
- * transaction with an unknown outcome.
+ * Records the transactions of one run of a scheduled job. A deferral replaces only the time at which the run started,
+ * or one that the run is known to have set. Apply rejects it after any other write of the timer, such as a request or
+ * the run's own transaction with an unknown outcome.
  */
 export class JobRecorder {
   readonly #runtime: LogWriter;
@@ -37,7 +37,10 @@ export class JobRecorder {
     return results;
   };
 
-  /** Records a deferral and `others`, unless the job has a newer time. Uses a new deadline, because the run's may have passed. */
+  /**
+   * Records a deferral and `others`, unless the job has a newer time.
+   * Uses a new deadline, because the run's may have passed.
+   */
   async defer(deferral: JobDeferred, decidedMs: TimeMs, others: readonly FactRecord[] = []): Promise<void> {
     const facts = [buildHostFact(this.#runtime, { type: 'jobDeferred', ...deferral }), ...others];
     try {

@@ -24,7 +24,10 @@ interface RotationContext {
 
 /** A namespace, mount or record that the search has examined. */
 interface Examined {
-  /** Where the search resumes: the namespace's ID (empty for the root), and then the mount's ID and the storage key, if any. */
+  /**
+   * Where the search resumes: the namespace's ID (empty for the root), and then the mount's ID and the storage key, if
+   * any.
+   */
   readonly position: readonly string[];
   readonly rotation?: { readonly path: string; readonly dueMs: number; readonly job: ScheduledJobId };
 }

@@ -193,7 +193,9 @@ export class ScheduledJobWorker implements LeaderTask {
     return true;
   }
 
-  /** Ends leases in one transaction. If that fails, ends each one separately, so that one lease cannot block the rest. */
+  /**
+   * Ends leases in one transaction. If that fails, ends each one separately, so that one lease cannot block the rest.
+   */
   async #runLeaseBatch(batch: readonly DueJob[], now: TimeMs, round: Round): Promise<void> {
     // The next scan, on any leader, finds the leases of a dropped batch.
     if (!round.isCurrent()) return;

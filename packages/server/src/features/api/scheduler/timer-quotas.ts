@@ -8,14 +8,20 @@ export interface TimerDelay {
 }
 
 /**
- * Limits the recurring timers of each namespace to its rate quota, by virtual scheduling (GCRA, ITU-T I.371). A run is charged
- * afterwards, and delays only the next run of the same timer. So no job waits in a queue, and the delays survive a change of leader.
+ * Limits the recurring timers of each namespace to its rate quota, by virtual scheduling (GCRA, ITU-T I.371). A run is
+ * charged afterwards, and delays only the next run of the same timer.
+ * So no job waits in a queue, and the delays survive a change of leader.
  */
 export class TimerQuotas {
-  /** By namespace, the time at which its quota covers all charges so far. The least recently charged namespace is first. */
+  /**
+   * By namespace, the time at which its quota covers all charges so far. The least recently charged namespace is first.
+   */
   readonly #coveredMs = new Map<string, number>();
 
-  /** Charges a run that wrote `bytes` of facts to each of `quotas`. Returns the longest delay, or undefined if there is none. */
+  /**
+   * Charges a run that wrote `bytes` of facts to each of `quotas`.
+   * Returns the longest delay, or undefined if there is none.
+   */
   charge(quotas: readonly NamespaceRate[], bytes: number, nowMs: number): TimerDelay | undefined {
     for (const [id, coveredMs] of this.#coveredMs) {
       if (coveredMs > nowMs) break;

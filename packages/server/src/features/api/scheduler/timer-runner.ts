@@ -105,7 +105,8 @@ export class TimerRunner {
     run.bytes = facts.reduce((sum, { fact }) => sum + fact.length, 0);
     if (decision.hasKeyFact === true && rule?.class === 'ca-rotation')
       facts.push(...this.#scheduleStandbyCheck(run, 'ca-not-replicated'));
-    // Without facts, nothing sets a new timer before the effect. The job must then stay scheduled until the effect succeeds.
+    // Without facts, nothing sets a new timer before the effect. The job must then stay scheduled until the effect
+    // succeeds.
     const staysScheduled = facts.length === 0 && decision.effect !== undefined;
     const cause = run.failures.cause || 'the previous attempt was interrupted';
     const first = staysScheduled
@@ -123,7 +124,10 @@ export class TimerRunner {
     return staysScheduled;
   }
 
-  /** Charges a timer that recurs, and returns the time of its next run. The request that set any other timer has been charged. */
+  /**
+   * Charges a timer that recurs, and returns the time of its next run.
+   * The request that set any other timer has been charged.
+   */
   async #delayNextRun(run: TimerRun): Promise<number | undefined> {
     const nextMs = this.#getRunTime(run.due);
     if (nextMs === undefined) return undefined;

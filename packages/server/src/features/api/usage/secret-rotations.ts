@@ -65,7 +65,8 @@ interface DueSecret extends IndexEntry {
 async function buildReport(runtime: Authorizer, call: Call, untilMs: number): Promise<JsonObject> {
   const all = await listDue(runtime.state(internalMountId), untilMs);
   const mountIds = new Set(all.map(({ path }) => path.slice(0, path.indexOf('/'))));
-  // The caller's namespace comes first and uses its own indexes, so that no other tenant's secrets can displace its own.
+  // The caller's namespace comes first and uses its own indexes, so that no other tenant's secrets can displace its
+  // own.
   const namespaces = new Set([call.namespace.id, ...[...mountIds].map(getMountNamespace)]);
   const found: DueSecret[] = [];
   for await (const secret of iterateVisible(runtime, call, namespaces, untilMs))

@@ -16,8 +16,8 @@ export interface ClusterWideAuditSearchRequest extends AuditSearchRequestToNode 
 }
 
 /**
- * Returns one page of `sys/audit-query`. Members that could not be searched are listed in `failed_nodes`, and later pages
- * omit them.
+ * Returns one page of `sys/audit-query`. Members that could not be searched are listed in `failed_nodes`, and later
+ * pages omit them.
  *
  * @throws {LockstepError} The first member's error, if no member could be searched.
  */

@@ -56,8 +56,8 @@ const fields = {
 } as const;
 
 /**
- * Creates the `sys/audit-query` route, which searches one file audit device on each node. Outside the root namespace, it
- * returns only the requests in that namespace and its descendants, without HMACs.
+ * Creates the `sys/audit-query` route, which searches one file audit device on each node.
+ * Outside the root namespace, it returns only the requests in that namespace and its descendants, without HMACs.
  */
 export function createAuditQueryRoute(search: ClusterAuditSearch, resolvePath: AuditPathResolver): Route<AuditFact> {
   /** The top-level namespace of each running search outside the root namespace. */

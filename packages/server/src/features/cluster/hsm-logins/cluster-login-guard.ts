@@ -26,12 +26,13 @@ const requestSchema = z.object({ token: z.string(), rejected: fingerprintSchema.
 const responseSchema = z.object({ isClaimed: z.boolean(), rejected: z.array(fingerprintSchema).max(fingerprintsMax) });
 
 /**
- * Lets all connected nodes together send a wrong PIN to a PKCS#11 token once. It needs neither a leader nor the cluster's keys,
- * because a seal logs in while the nodes are sealed.
+ * Lets all connected nodes together send a wrong PIN to a PKCS#11 token once.
+ * It needs neither a leader nor the cluster's keys, because a seal logs in while the nodes are sealed.
  *
- * A node claims the token, and then asks its peers for their claims and rejected PINs. It logs in only if none has a claim, so
- * of two nodes at least one sees the other. The one with the higher id withdraws while the other's claim lasts. A node records a
- * rejection before it releases its claim. Nothing derived from a PIN is stored or sent unless a token has rejected that PIN.
+ * A node claims the token, and then asks its peers for their claims and rejected PINs. It logs in only if none has a
+ * claim, so of two nodes at least one sees the other. The one with the higher id withdraws while the other's claim
+ * lasts. A node records a rejection before it releases its claim.
+ * Nothing derived from a PIN is stored or sent unless a token has rejected that PIN.
  */
 export class ClusterLoginGuard implements LoginGuard, Disposable {
   readonly #log: Logger;

@@ -1,7 +1,10 @@
 /** Maximum fingerprints that a node stores, or accepts in one response. The oldest one is dropped first. */
 export const fingerprintsMax = 64;
 
-/** Maximum fingerprints of peers that one process stores. Each costs an fsync, and its sender need not have the cluster's keys. */
+/**
+ * Maximum fingerprints of peers that one process stores. Each costs an fsync, and its sender need not have the
+ * cluster's keys.
+ */
 export const announcementsMax = 32;
 
 /** Maximum size of a peer's request or response. */

@@ -8,7 +8,10 @@ import { fingerprintsMax } from './limits.ts';
 export const rejectedPinsFileName = 'rejected-pins';
 export const fingerprintPattern: RegExp = /^[\da-f]{8}$/;
 
-/** The fingerprints of rejected PINs, one on each line of a file. Every use reads the file, so an operator can delete it. */
+/**
+ * The fingerprints of rejected PINs, one on each line of a file.
+ * Every use reads the file, so an operator can delete it.
+ */
 export class RejectedPins {
   readonly #path: string;
   readonly #onError: (error: unknown) => void;
@@ -42,7 +45,9 @@ export class RejectedPins {
   }
 }
 
-/** Returns 32 bits of scrypt (RFC 7914). The hash is slow and short, because a rejected PIN may resemble the right one. */
+/**
+ * Returns 32 bits of scrypt (RFC 7914). The hash is slow and short, because a rejected PIN may resemble the right one.
+ */
 export function computeFingerprint(tokenId: string, pin: Secret): Promise<string> {
   return new Promise((resolve, reject) => {
     scrypt(pin.reveal(), tokenId, 4, (error, key) => (error === null ? resolve(key.toString('hex')) : reject(error)));

@@ -58,8 +58,8 @@ export interface AdmitNodeRequestFields {
  * Adds a joining node as a Raft learner. The node authenticates with the secret of its join token, not with an API
  * token.
  *
- * The join token is first bound to the node's id and public key, so that only this node can retry with it. A retry needs
- * a valid join token too, and obtains a certificate only for the names in the node's member record.
+ * The join token is first bound to the node's id and public key, so that only this node can retry with it.
+ * A retry needs a valid join token too, and obtains a certificate only for the names in the node's member record.
  */
 export async function admitNode(
   call: Call,
@@ -203,8 +203,8 @@ async function removeLearner({ consensus, record }: AdmitNodeDependencies, { nod
 }
 
 /**
- * Lists the voters and the proven learners for a joining node. The node cannot verify its first Raft snapshot, and accepts
- * it from any of them.
+ * Lists the voters and the proven learners for a joining node.
+ * The node cannot verify its first Raft snapshot, and accepts it from any of them.
  */
 async function listPeers(consensus: ConsensusNode, joiningNode: number): Promise<JsonObject[]> {
   const { membership } = await fetchMembers(consensus);

@@ -37,7 +37,8 @@ interface SavedRecords {
 
 /**
  * Preserves the cluster CA and each member's desired role (voter or learner) across a snapshot restore. A restore keeps
- * the members but replaces the state that holds this data. The snapshot's CA is retained, so that an operator can adopt it.
+ * the members but replaces the state that holds this data. The snapshot's CA is retained, so that an operator can adopt
+ * it.
  *
  * The leader copies the data before the restore, and writes it back to the state afterwards. A forced restore may wait
  * for an unseal, so its copy is also saved to a file.

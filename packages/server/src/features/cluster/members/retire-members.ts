@@ -1,4 +1,5 @@
-// The token that `lockstep up` saves links to its node. A retirement of that link ends the token when the node is removed.
+// The token that `lockstep up` saves links to its node. A retirement of that link ends the token when the node is
+// removed.
 import { findRetirement } from '@lockstep/auth/token/containment/retirements';
 import { principalRetiredCodec, tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { deriveMemberPrincipal } from '@lockstep/auth/token/links';

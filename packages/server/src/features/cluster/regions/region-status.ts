@@ -8,7 +8,9 @@ export interface RegionStatus {
   /** `voting` if the cluster names no primary. */
   readonly role: 'primary' | 'standby' | 'voting';
   readonly members: readonly RegionMemberStatus[];
-  /** The smallest lag that a majority of the members does not exceed. A forced promotion loses at most these entries. */
+  /**
+   * The smallest lag that a majority of the members does not exceed. A forced promotion loses at most these entries.
+   */
   readonly lag: ReplicationLag;
 }
 

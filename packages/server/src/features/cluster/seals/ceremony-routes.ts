@@ -52,8 +52,8 @@ const keyShareFields = {
 };
 
 /**
- * Vault's rekey and generate-root routes, and OpenBao's paths for them, which put the response in `data`. Rekeying unseal
- * keys and rekeying recovery keys replace the same set of shares.
+ * Vault's rekey and generate-root routes, and OpenBao's paths for them, which put the response in `data`.
+ * Rekeying unseal keys and rekeying recovery keys replace the same set of shares.
  */
 export const keyCeremonyRoutes: readonly NodeRoute<SealManagementDependencies>[] = [
   ...defineAliases(['rekey', 'rekey-recovery-key', 'rotate/root', 'rotate/recovery'], (prefix) =>

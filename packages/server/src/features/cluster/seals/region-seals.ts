@@ -19,8 +19,8 @@ type LocalSeals = Pick<SealController, 'configuration' | 'autoSeals'>;
 export type RegionSealCheck = (signal: AbortSignal) => Promise<ReadonlyMap<string, JsonObject>>;
 
 /**
- * Returns the seals with which a region unseals alone: key files, and seals named `REGION` or `REGION-SUFFIX`. Key shares
- * count only in a cluster without auto-unseal, because their holders take long to gather.
+ * Returns the seals with which a region unseals alone: key files, and seals named `REGION` or `REGION-SUFFIX`.
+ * Key shares count only in a cluster without auto-unseal, because their holders take long to gather.
  */
 export function listRegionSeals(seals: readonly Seal[], region: string, regions: readonly string[]): readonly string[] {
   const isShamirOnly = seals.every(({ kind }) => kind === shamirSealType);
@@ -35,7 +35,10 @@ export function listRegionSeals(seals: readonly Seal[], region: string, regions:
     .map(({ name }) => name);
 }
 
-/** Returns the regions that can unseal alone with the seals `before`, but not with `after`. One region alone has no such need. */
+/**
+ * Returns the regions that can unseal alone with the seals `before`, but not with `after`.
+ * One region alone has no such need.
+ */
 export function listRegionsLosingSeal(
   regions: readonly string[],
   { before, after }: { readonly before: readonly Seal[]; readonly after: readonly Seal[] },

@@ -3,7 +3,8 @@
 // 1. The leader adds a wrapping with the current key version. Any wrapping unseals, so no node loses access.
 // 2. The leader removes the others once every member, including each learner, has unwrapped the new one.
 //
-// The configuration holds all progress, so any leader continues. A saved snapshot has its own copy, which never changes.
+// The configuration holds all progress, so any leader continues.
+// A saved snapshot has its own copy, which never changes.
 import { randomBytes } from 'node:crypto';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { WrappedRootKey } from '@lockstep/contract/log.generated';

@@ -28,8 +28,8 @@ export interface ConfigParseOptions {
 }
 
 /**
- * Schema of `seal`: one entry or a list. Missing settings fall back to Vault's environment variables. A Shamir seal needs no
- * configuration, so it is left out of the result.
+ * Schema of `seal`: one entry or a list. Missing settings fall back to Vault's environment variables.
+ * A Shamir seal needs no configuration, so it is left out of the result.
  */
 export function createSealsSchema(context: ConfigParseOptions): z.ZodType<readonly ConfiguredSeal[]> {
   const all: readonly AutoSealDefinition[] = Object.values(kinds);

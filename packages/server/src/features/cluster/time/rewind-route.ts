@@ -57,7 +57,10 @@ export function planRewindMs({ nowMs, leadMs }: ClockSurvey): number {
   return leadMs;
 }
 
-/** Sets the cluster time back as {@link planRewindMs} says, and returns the amount. Throws `contended` after a concurrent rewind. */
+/**
+ * Sets the cluster time back as {@link planRewindMs} says, and returns the amount.
+ * Throws `contended` after a concurrent rewind.
+ */
 export async function rewindClusterTime({ runtime, log }: RewindContext, survey: ClockSurvey): Promise<number> {
   const byMs = planRewindMs(survey);
   if (byMs === 0) return 0;

@@ -16,7 +16,9 @@ export interface ClockSurvey {
   readonly rewindsVersion: number;
   /** The voters that responded, each with the lead of the cluster time over its clock. */
   readonly clocks: readonly { readonly name: string; readonly leadMs: number }[];
-  /** The greatest lead, or lag if negative, that a majority of the voters confirms. Undefined if no majority responded. */
+  /**
+   * The greatest lead, or lag if negative, that a majority of the voters confirms. Undefined if no majority responded.
+   */
   readonly leadMs: number | undefined;
 }
 

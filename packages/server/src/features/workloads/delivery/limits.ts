@@ -1,6 +1,9 @@
 const MiB = 1024 * 1024;
 
-/** A response takes no further service once it has this many reads, or bytes of JSON. Both bound the time to audit and encode it. */
+/**
+ * A response takes no further service once it has this many reads, or bytes of JSON.
+ * Both bound the time to audit and encode it.
+ */
 export const fullResponse = { reads: 128, bytes: MiB } as const;
 /** Maximum size of the secrets that a response has for one service, as JSON. An agent accepts no more. */
 export const serviceSecretsBytesMax: number = 4 * MiB;
@@ -12,9 +15,14 @@ export const heldLengthMax = 8_192;
 export const tagMacLength = 16;
 /** Attempts to read a service in one request. The first may create its entity, and the second may meet a change. */
 export const readAttemptsMax = 3;
-/** The part of a request's remaining time that a write may take, so that the other services still get their response. */
+/**
+ * The part of a request's remaining time that a write may take, so that the other services still get their response.
+ */
 export const writeTimeFraction = 0.6;
-/** Maximum size of several services' entries in the audit line. With the HMACs of their fields, the line then fits a datagram. */
+/**
+ * Maximum size of several services' entries in the audit line.
+ * With the HMACs of their fields, the line then fits a datagram.
+ */
 export const auditedCharsMax: number = 32 * 1024;
 /** Maximum size of the values that a request reads and then drops, because their service has changed. */
 export const droppedBytesMax: number = 16 * MiB;

@@ -24,7 +24,10 @@ export const hostEdges: EdgeSupplier = {
   },
 };
 
-/** Leads from a host group to each host that runs its services. The group needs only one, so its list of dependencies omits these. */
+/**
+ * Leads from a host group to each host that runs its services.
+ * The group needs only one, so its list of dependencies omits these.
+ */
 export const workingHostEdges: EdgeSupplier = {
   kinds: ['depends-on'],
   async *listFrom({ runtime, requester, pace }, from) {

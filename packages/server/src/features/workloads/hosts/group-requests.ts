@@ -3,7 +3,10 @@ import type { Call } from '@lockstep/contract/engine';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { HostIdentity } from '@lockstep/reports/service-reports';
 
-/** The policy and roles of a host group, which `features/workloads/services` maintains. Changes join the call's transaction. */
+/**
+ * The policy and roles of a host group, which `features/workloads/services` maintains.
+ * Changes join the call's transaction.
+ */
 export interface GroupRequests {
   /** Creates or repairs the objects. */
   readonly ensure: () => Promise<void>;

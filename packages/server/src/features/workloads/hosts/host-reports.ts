@@ -101,7 +101,10 @@ export function storeReport(call: Call, stored: StoredHost, report: ReportReques
   };
 }
 
-/** Reports whether a host's last report predates a restore or forced recovery, after which the host may not reach the cluster. */
+/**
+ * Reports whether a host's last report predates a restore or forced recovery, after which the host may not reach the
+ * cluster.
+ */
 export function isReportRestored({ contactMs }: StoredHost, rollback: StateRollback): boolean {
   return !rollback.isPromotion && contactMs < rollback.timeMs;
 }
@@ -113,7 +116,10 @@ function encodeReport({ id, repeats, ...report }: ReportRequest, storedJson: str
   throw new LockstepError('failed-precondition', 'the stored report has another ID; send the whole report');
 }
 
-/** A program keeps its values when its agent loses them, as after the service's deletion. So only a ready service can drop a path. */
+/**
+ * A program keeps its values when its agent loses them, as after the service's deletion.
+ * So only a ready service can drop a path.
+ */
 function keepRetained(report: HostReport, storedJson: string): HostReport {
   const stored: HostReport['services'] = storedJson === '' ? [] : JSON.parse(storedJson).services;
   const earlier = new Map(stored.map(({ name, retained }) => [name, retained]));

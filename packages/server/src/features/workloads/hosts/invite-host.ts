@@ -29,7 +29,10 @@ export interface InviteOptions extends Pick<StoredHost, 'group' | 'name'> {
   readonly members: HostInvitation['members'];
 }
 
-/** Creates a host with its entity and secret ID, and wraps the secret ID. It replaces an invitation that is still pending. */
+/**
+ * Creates a host with its entity and secret ID, and wraps the secret ID.
+ * It replaces an invitation that is still pending.
+ */
 export async function inviteHost(
   runtime: Runtime,
   call: Call,
@@ -118,8 +121,8 @@ function buildReplacement(
 }
 
 /**
- * Creates the host's entity, and never adopts one. The name has a prefix, because a cluster file could later give policies
- * to an entity with the bare name.
+ * Creates the host's entity, and never adopts one. The name has a prefix, because a cluster file could later give
+ * policies to an entity with the bare name.
  */
 function buildIdentity(
   call: Call,

@@ -27,7 +27,10 @@ type Reader = Pick<StateReader, 'state'>;
 type ReportReader = Pick<StateReader, 'state' | 'rollback'>;
 type ScopedCall = Pick<Call, 'namespace' | 'now'>;
 
-/** Yields the hosts of a group, or of the namespace if `group` is empty, in the order of their names. No read is tracked. */
+/**
+ * Yields the hosts of a group, or of the namespace if `group` is empty, in the order of their names.
+ * No read is tracked.
+ */
 export async function* scanGroupHosts(
   runtime: ReportReader,
   call: ScopedCall,

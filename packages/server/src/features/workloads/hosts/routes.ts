@@ -114,7 +114,9 @@ function createSelfRoutes(runtime: Runtime, deps: HostRouteDependencies): readon
   ];
 }
 
-/** Adds the timers of invitations and groups to the identity engine, because only one engine can run a mount's timers. */
+/**
+ * Adds the timers of invitations and groups to the identity engine, because only one engine can run a mount's timers.
+ */
 export function withHostTimers(runtime: Runtime, identity: Engine, openGroup: OpenGroup): Engine {
   const { due } = identity;
   assert(due !== undefined, 'the identity engine has timers');

@@ -3,7 +3,9 @@ import { resolveMount } from '../../../request/resolve-mount.ts';
 import type { MountRouter } from '../../../request/runtime-interfaces.ts';
 import type { Scope } from '../../../request/scope.ts';
 
-/** Returns why a service cannot have an entry of `allow`, as a clause that follows the entry's key, or else undefined. */
+/**
+ * Returns why a service cannot have an entry of `allow`, as a clause that follows the entry's key, or else undefined.
+ */
 export function findRequestViolation(runtime: MountRouter, scope: Scope, need: Need): string | undefined {
   const operation = need.capability === 'update' ? 'write' : 'read';
   const mount = resolveMount(runtime, scope, operation, need.apiPath);

@@ -11,8 +11,8 @@ import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import type { Scope } from '../../../request/scope.ts';
 
 /**
- * Returns why a service cannot have a need's certificates from the role that it names, or undefined if it can. The result
- * continues a sentence that starts with the need's key. A role's identity templates allow no name.
+ * Returns why a service cannot have a need's certificates from the role that it names, or undefined if it can.
+ * The result continues a sentence that starts with the need's key. A role's identity templates allow no name.
  */
 export function findNameViolation(
   runtime: Pick<StateReader, 'state'>,

@@ -9,7 +9,10 @@ interface DeclaredService {
 const hasCredential = ({ spiffe }: ServiceDelivery, kind: 'svid' | 'token'): boolean =>
   spiffe?.identity?.includes(kind) ?? true;
 
-/** Returns the delivery to store. A service that 0.1.0-rc.1 ran on hosts keeps both credentials until its definition has `identity`. */
+/**
+ * Returns the delivery to store. A service that 0.1.0-rc.1 ran on hosts keeps both credentials until its definition has
+ * `identity`.
+ */
 export function keepEarlierIdentity(
   { definition, delivery }: DeclaredService,
   before: DeclaredService | undefined,
@@ -21,7 +24,9 @@ export function keepEarlierIdentity(
   return { ...delivery, spiffe };
 }
 
-/** Warns of each credential that a write removes, and of each new peer that has no SVID with which to call the service. */
+/**
+ * Warns of each credential that a write removes, and of each new peer that has no SVID with which to call the service.
+ */
 export function listIdentityWarnings(
   { definition, delivery }: DeclaredService,
   before: DeclaredService | undefined,

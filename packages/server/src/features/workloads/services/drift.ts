@@ -146,7 +146,9 @@ function findRoleDrift(
   return fields.length === 0 ? [] : report(`${path} has changed in ${fields.join(', ')} since the service copied it`);
 }
 
-/** Replaces each named PKI role with the service's copy, so that the expansion succeeds although the former has changed. */
+/**
+ * Replaces each named PKI role with the service's copy, so that the expansion succeeds although the former has changed.
+ */
 function withCopiedRoles(
   requests: NestedRequests,
   service: StoredService,

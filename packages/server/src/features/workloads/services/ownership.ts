@@ -86,7 +86,10 @@ export function requireAllowedPlace(runtime: Authorizer, call: Call, { name, def
   throw new ServiceError(name, ['runs_on'], rule, 'denied');
 }
 
-/** @throws {ServiceError} `denied` unless the caller has each need. Under a record with policies, a member must only have no `deny` for it. */
+/**
+ * @throws {ServiceError} `denied` unless the caller has each need.
+ *   Under a record with policies, a member must only have no `deny` for it.
+ */
 export function requireCallerHasNeeds(
   runtime: Authorizer,
   call: Call,

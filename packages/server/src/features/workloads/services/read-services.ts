@@ -44,7 +44,10 @@ export function requireService(runtime: Reader, scope: Scope, name: string): Sto
   return service;
 }
 
-/** Returns the HTTP entity tag of a service's record. The time distinguishes writes that have the same index after a rollback. */
+/**
+ * Returns the HTTP entity tag of a service's record. The time distinguishes writes that have the same index after a
+ * rollback.
+ */
 export function getServiceEntityTag(runtime: Reader, scope: Scope, name: string): string {
   const state = runtime.state(scope.mounts.service);
   const record = readServiceRecord(state, name);

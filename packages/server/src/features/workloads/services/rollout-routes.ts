@@ -110,7 +110,9 @@ async function skipSlots(runtime: Runtime, call: Call, name: string): Promise<De
   return facts.length === 0 ? { reply } : { facts, events: [buildEvent(name)], reply };
 }
 
-/** The error is the same whether or not the service exists. It is no denial, which would make an agent check its token. */
+/**
+ * The error is the same whether or not the service exists. It is no denial, which would make an agent check its token.
+ */
 function openAsHost(
   runtime: Runtime,
   call: Call,

@@ -35,8 +35,8 @@ export function findServiceAlias(runtime: Reader, scope: Scope, service: PlacedS
 }
 
 /**
- * Keeps a team from taking what an administrator has put on a service's entity to another place or owner, and from leaving
- * it behind.
+ * Keeps a team from taking what an administrator has put on a service's entity to another place or owner, and from
+ * leaving it behind.
  *
  * @throws {ServiceError} `denied` if the entity of the service's name in any auth mount is edited or contained.
  */
@@ -54,7 +54,10 @@ export async function requireUneditedEntities(
   }
 }
 
-/** Deletes the entities that a service's logins have created, except those that an administrator has edited or contained. */
+/**
+ * Deletes the entities that a service's logins have created, except those that an administrator has edited or
+ * contained.
+ */
 export async function deleteUneditedEntities(requests: NestedRequests, service: PlacedService): Promise<void> {
   const { runtime, scope } = requests;
   for (const alias of listAliases(runtime, scope, service, runtime.state(scope.mounts.identity)))

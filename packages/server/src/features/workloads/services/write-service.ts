@@ -138,7 +138,10 @@ export async function deleteService(runtime: Runtime, call: Call, name: string):
   };
 }
 
-/** The policies are checked before the roles are read, so that an error says nothing about a role that the caller cannot use. */
+/**
+ * The policies are checked before the roles are read, so that an error says nothing about a role that the caller cannot
+ * use.
+ */
 async function expandIfAllowed(requests: NestedRequests, service: ParsedService): Promise<ServiceExpansion> {
   const { runtime, call, scope } = requests;
   const { name, definition } = service;
@@ -178,7 +181,10 @@ function reviewIdentity(
   return { ...expansion, delivery };
 }
 
-/** Throws if a write without `sudo` takes an entity that an administrator has edited to a new service, place or auth mount. */
+/**
+ * Throws if a write without `sudo` takes an entity that an administrator has edited to a new service, place or auth
+ * mount.
+ */
 async function requireAllowedTransfer(
   { runtime, call, scope }: NestedRequests,
   service: ParsedService & ServiceExpansion,

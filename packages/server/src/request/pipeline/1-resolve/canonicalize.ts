@@ -74,7 +74,9 @@ function expandEquivalentPattern(
   }));
 }
 
-/** Returns a field's value or its elements as text. Returns none for an invalid value, which validation refuses later. */
+/**
+ * Returns a field's value or its elements as text. Returns none for an invalid value, which validation refuses later.
+ */
 function listValues(spec: FieldSpec<unknown> | undefined, raw: unknown): readonly string[] {
   const given = spec && resolveEmptyValue(spec, raw);
   if (spec === undefined || given === undefined) return [];

@@ -65,7 +65,9 @@ function resolveHeader(runtime: StateReader, header = ''): Scope {
   return scope;
 }
 
-/** Removes the namespace's path from the `mount` field of a typed RPC. A mount that ends inside that path matches none. */
+/**
+ * Removes the namespace's path from the `mount` field of a typed RPC. A mount that ends inside that path matches none.
+ */
 function relocateExpectedMount({ expectedMount }: ApiRequest, prefix: string): Pick<ApiRequest, 'expectedMount'> {
   return expectedMount === undefined
     ? {}

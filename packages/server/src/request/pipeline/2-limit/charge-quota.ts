@@ -47,8 +47,8 @@ export function chargeRateLimitQuota(
 }
 
 /**
- * Checks that the quotas have room for all items of a combined request, and returns a function that counts them. Both steps
- * throw `rate-limited` as `RateLimiter.countItems` does.
+ * Checks that the quotas have room for all items of a combined request, and returns a function that counts them.
+ * Both steps throw `rate-limited` as `RateLimiter.countItems` does.
  */
 export async function prepareItemCharges(
   runtime: Runtime,
@@ -66,9 +66,9 @@ export async function prepareItemCharges(
 }
 
 /**
- * Returns a function that counts a verified login against the quota of the role that its auth method selected, for example
- * by the client's certificate. It counts once, however often the handler runs. It does nothing if the request itself
- * selects a role, because {@link chargeRateLimitQuota} has then counted it.
+ * Returns a function that counts a verified login against the quota of the role that its auth method selected, for
+ * example by the client's certificate. It counts once, however often the handler runs.
+ * It does nothing if the request itself selects a role, because {@link chargeRateLimitQuota} has then counted it.
  */
 export function createRoleQuotaCharger(
   runtime: Runtime,

@@ -78,8 +78,8 @@ export class RateLimiter {
   }
 
   /**
-   * Counts a combined request. Its items count only once it is admitted, because the client repeats declined ones singly. On
-   * receipt, it counts against a second counter with the same rate, which bounds the declined requests.
+   * Counts a combined request. Its items count only once it is admitted, because the client repeats declined ones
+   * singly. On receipt, it counts against a second counter with the same rate, which bounds the declined requests.
    *
    * @throws {LockstepError} `rate-limited` if a quota lacks room for all items. No item is then counted.
    */

@@ -24,7 +24,9 @@ export class ImpliedRequests {
   readonly #context: Context;
   readonly #allowed = new Map<string, ImpliedRequest>();
 
-  /** @throws {LockstepError} `denied` unless the policies allow `first`, and no rule of the route's own path refuses. */
+  /**
+   * @throws {LockstepError} `denied` unless the policies allow `first`, and no rule of the route's own path refuses.
+   */
   constructor(runtime: Authorizer & LogWriter, context: Context, first: ImpliedRequest) {
     this.#runtime = runtime;
     this.#context = context;

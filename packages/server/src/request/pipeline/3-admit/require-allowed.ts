@@ -41,7 +41,9 @@ export function requireAllowedByPolicy(runtime: Authorizer, request: ApiRequest,
   }
 }
 
-/** Throws `denied` if the caller cannot reach the namespace, or a rule denies the request's path or an equivalent one. */
+/**
+ * Throws `denied` if the caller cannot reach the namespace, or a rule denies the request's path or an equivalent one.
+ */
 export function requireNotDenied(
   runtime: Authorizer,
   request: ApiRequest,

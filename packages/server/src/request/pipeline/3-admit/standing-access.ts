@@ -1,4 +1,5 @@
-// Temporary access obtains only the listed kinds of credential. See "Other credentials" in docs/design/access-grants.md.
+// Temporary access obtains only the listed kinds of credential.
+// See "Other credentials" in docs/design/access-grants.md.
 import { getTokenLinks } from '@lockstep/auth/token/links';
 import { isAccessGrantLink } from '@lockstep/contract/access-grant-links';
 import { temporaryAccessOption } from '@lockstep/contract/temporary-access';
@@ -20,7 +21,10 @@ const reasons = {
   other: 'this path, because its credential would outlast the access grant; ask for standing access',
 } as const;
 
-/** The credentials that end with an access grant, as docs/reference/security.md lists them, and the stored secrets that it may read. */
+/**
+ * The credentials that end with an access grant, as docs/reference/security.md lists them, and the stored secrets that
+ * it may read.
+ */
 const allowedKinds: ReadonlySet<RouteDeclaration['issues'] | Exposure['kind']> = new Set([
   ...(['token', 'secret-id', 'certificate', 'svid', 'x509-svid', 'jwt-svid'] as const),
   ...(['ssh-certificate', 'identity-token', 'id-token'] as const),

@@ -7,7 +7,10 @@ import { type Permissions, type PermissionSource, type Principal, resolvePermiss
 import { toTemplateIdentity } from '../../caller-acl.ts';
 import type { Scope } from '../../scope.ts';
 
-/** Returns the access grants that add a policy with a rule for a request's path, or that change its rule through a template. */
+/**
+ * Returns the access grants that add a policy with a rule for a request's path, or that change its rule through a
+ * template.
+ */
 export function listUsedAccessGrants(
   runtime: PermissionSource,
   principal: Principal,

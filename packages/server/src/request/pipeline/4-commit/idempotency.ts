@@ -79,7 +79,10 @@ function parseAttemptNumber(request: ApiRequest): number | undefined {
   );
 }
 
-/** Returns a request's raw body, and the client certificate and bearer token if the route may identify the client by them. */
+/**
+ * Returns a request's raw body, and the client certificate and bearer token if the route may identify the client by
+ * them.
+ */
 function listOtherInputs(request: ApiRequest, { route, caller }: AdmittedRequest): readonly Uint8Array[] {
   const { rawBody, clientCertificate } = request;
   const bearerToken = caller === undefined ? findBearerToken(request)?.reveal() : undefined;
@@ -89,9 +92,9 @@ function listOtherInputs(request: ApiRequest, { route, caller }: AdmittedRequest
 }
 
 /**
- * Checks that a request may replace the credential of the applied attempt. A late attempt must not, because the client may be
- * using that credential. The numbers of the two attempts decide which one is newer. The decision still holds at apply, because
- * the transaction expects the same version of the record.
+ * Checks that a request may replace the credential of the applied attempt. A late attempt must not, because the client
+ * may be using that credential. The numbers of the two attempts decide which one is newer.
+ * The decision still holds at apply, because the transaction expects the same version of the record.
  *
  * @param firstVersion - The version of the record when the request arrived.
  */
@@ -110,7 +113,10 @@ export async function requireNewerAttempt(
   );
 }
 
-/** Without numbers, an attempt counts as newer if it arrived after the credential was issued, and its client is still connected. */
+/**
+ * Without numbers, an attempt counts as newer if it arrived after the credential was issued, and its client is still
+ * connected.
+ */
 async function requireLiveRetry(request: ApiRequest, isConcurrent: boolean): Promise<void> {
   if (isConcurrent)
     throw new LockstepError(

@@ -209,8 +209,8 @@ export function buildLease(call: Pick<Call, 'mount' | 'now' | 'random'>, owner: 
 }
 
 /**
- * Enforces the lease count quotas of a mount and of its namespace. Returns preconditions that stop concurrent requests from
- * exceeding a quota.
+ * Enforces the lease count quotas of a mount and of its namespace.
+ * Returns preconditions that stop concurrent requests from exceeding a quota.
  */
 export function checkLeaseQuotas(
   runtime: StateReader,
@@ -323,7 +323,10 @@ export function requireTokensReplaceableOnRetry(
   });
 }
 
-/** Returns true if a request's stored results include a token, lease or pending login. A retry must then issue a new one. */
+/**
+ * Returns true if a request's stored results include a token, lease or pending login.
+ * A retry must then issue a new one.
+ */
 export function hasIssuedCredentials(results: readonly (JsonObject | undefined)[]): boolean {
   return results.some((result) =>
     ['issuedTokenId', 'leaseId', 'pendingLoginId'].some((name) => result?.[name] !== undefined),

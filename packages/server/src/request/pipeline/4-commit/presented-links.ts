@@ -12,7 +12,10 @@ import type { StateReader } from '../../runtime-interfaces.ts';
 import { NetworkOrigin } from '../3-admit/request-caller.ts';
 import { listChainLinks } from './chain-links.ts';
 
-/** A signature and links need more characters. Skipping shorter texts bounds the parse errors that one request can cause. */
+/**
+ * A signature and links need more characters. Skipping shorter texts bounds the parse errors that one request can
+ * cause.
+ */
 const linkedJwtLengthMin = 128;
 
 /**
@@ -39,7 +42,9 @@ export function listJwtLinks(runtime: StateReader, texts: readonly string[]): re
   return texts.flatMap((text) => verifyClaimLinks(runtime.state(clusterMounts.token), parseClaims(text)));
 }
 
-/** Returns the subjects of the presented JWTs and the URIs of the certificate, if they carry links. None is verified. */
+/**
+ * Returns the subjects of the presented JWTs and the URIs of the certificate, if they carry links. None is verified.
+ */
 export function listPresentedSubjects(admitted: AdmittedRequest): readonly string[] {
   const { texts, certificate } = getPresented(admitted);
   const isLinked = certificate !== undefined && readCertificateOrigin(certificate).signed !== '';
@@ -59,8 +64,8 @@ function getPresented({ call: { from }, fields }: AdmittedRequest): {
 }
 
 /**
- * Accepts the same forms as go-jose, with which Vault and its plugins verify a JWT. It ignores Unicode white space, and also
- * reads the JSON serialization (RFC 7515, section 7.2).
+ * Accepts the same forms as go-jose, with which Vault and its plugins verify a JWT.
+ * It ignores Unicode white space, and also reads the JSON serialization (RFC 7515, section 7.2).
  */
 function parseClaims(text: string): unknown {
   if (text.length < linkedJwtLengthMin) return undefined;

@@ -77,7 +77,8 @@ export function isClientError(error: unknown): boolean {
 
 /**
  * Returns true if the request does not count against a token's use limit. As in OpenBao, unauthenticated routes and the
- * CLI's mount lookup are exempt. So are a refused impact check, and a combined request, whose items the client then sends singly.
+ * CLI's mount lookup are exempt. So are a refused impact check, and a combined request, whose items the client then
+ * sends singly.
  */
 function isUseExempt({ path, items }: MaybeScopedRequest, { isPublic }: RequestProgressAtFailure): boolean {
   if (isPublic === true || items !== undefined) return true;

@@ -19,7 +19,8 @@ import { isReadOperation } from '@lockstep/contract/operation';
 
 /**
  * Wraps the reply if requested, waits for the standby if the route does, and writes the audit line. If the request was
- * slow, also checks that the issued credentials are still valid. Records the use. Revokes the new lease if any step fails.
+ * slow, also checks that the issued credentials are still valid. Records the use.
+ * Revokes the new lease if any step fails.
  */
 export async function finalizeResponse(
   runtime: Runtime,

@@ -24,8 +24,8 @@ type EdgeIndex = Record<Direction, Map<string, AccessEdge[]>> & { readonly all: 
  * Reads the edges that the features supply. It caches them, so create one graph for each report. It is not a snapshot,
  * and does no authorization.
  *
- * Each method throws `too-large` at the limit of edges, and `deadline-exceeded` once the requester's signal is aborted. No
- * method returns a partial result.
+ * Each method throws `too-large` at the limit of edges, and `deadline-exceeded` once the requester's signal is aborted.
+ * No method returns a partial result.
  */
 export class AccessGraph implements EdgeContext {
   readonly runtime: EngineRunner;

@@ -15,7 +15,10 @@ interface DependentSearch {
   readonly isRemoved: (edge: AccessEdge) => boolean;
 }
 
-/** Lists the objects of a namespace that have a failing edge, and those that depend on them in turn. Does no authorization. */
+/**
+ * Lists the objects of a namespace that have a failing edge, and those that depend on them in turn.
+ * Does no authorization.
+ */
 export async function listDependents(
   graph: AccessGraph,
   scope: Scope,
@@ -39,7 +42,8 @@ export async function listDependents(
     const key = getNodeKey({ ...edge.to, name: findNodeMount(graph, edge.to)?.path ?? edge.to.name });
     if (byTarget.get(key)?.push(edge) === undefined) byTarget.set(key, [edge]);
   }
-  // The loop also visits the entries that it adds. A mount may keep working for a while, as a CA does until its rotation.
+  // The loop also visits the entries that it adds. A mount may keep working for a while, as a CA does until its
+  // rotation.
   for (const [key, { kind, is_certain: isCertain, reason, change }] of found)
     for (const edge of byTarget.get(key) ?? []) {
       await graph.pace();

@@ -7,7 +7,10 @@ import { listLineage, type ReportContext } from './context.ts';
 import { type Access, iterateRecords, resolveGroupAccess, type Subject } from './subjects.ts';
 import { listAccessRequestIds, readAccessRequest } from '@lockstep/auth/identity/access-grants/records';
 
-/** Returns the IDs of a principal's groups, if it belongs to the accessed namespace. Only then can it satisfy an access rule. */
+/**
+ * Returns the IDs of a principal's groups, if it belongs to the accessed namespace.
+ * Only then can it satisfy an access rule.
+ */
 export function listOwnGroupIds({ scope, grants: [home] }: Access): readonly string[] {
   return home?.scope.id === scope.id ? (home.groups ?? home.identity?.groups ?? []).map(({ id }) => id) : [];
 }
@@ -29,7 +32,9 @@ export async function listMemberIds(
   return ids;
 }
 
-/** Returns a subject once for each group that its stored requests have granted. A use does not record its access grant. */
+/**
+ * Returns a subject once for each group that its stored requests have granted. A use does not record its access grant.
+ */
 export function listGrantedVariants({ runtime }: ReportContext, subject: Subject): readonly Subject[] {
   const { id: namespace, mounts } = subject.scope;
   const state = runtime.state(mounts.identity);
@@ -38,7 +43,9 @@ export function listGrantedVariants({ runtime }: ReportContext, subject: Subject
   return [...byGroup.values()].map((one) => ({ ...subject, accessGrants: [{ ...one, namespace }] }));
 }
 
-/** Lists the policies of a namespace that someone can gain through an access rule. They are needed even without a use. */
+/**
+ * Lists the policies of a namespace that someone can gain through an access rule. They are needed even without a use.
+ */
 export async function listRequestablePolicies(context: ReportContext, scope: Scope): Promise<ReadonlySet<string>> {
   const found = new Set<string>();
   for (const home of listLineage(context, scope)) {

@@ -26,7 +26,9 @@ interface MountPolicies {
   readonly byLogin: Map<string, readonly string[]>;
 }
 
-/** Lists the policies of a namespace that a token has together with the policy `name`, or can get with it by logging in. */
+/**
+ * Lists the policies of a namespace that a token has together with the policy `name`, or can get with it by logging in.
+ */
 export async function listCompanions(context: ReportContext, scope: Scope, name: string): Promise<readonly string[]> {
   const companions = new Set([defaultPolicyName]);
   const pools = new Set<ReadonlySet<string>>();
@@ -59,7 +61,10 @@ export async function listCompanions(context: ReportContext, scope: Scope, name:
   return [...companions].filter((policy) => policy !== name);
 }
 
-/** Returns the policies of `scope` by the accessor of each auth mount of `home`. Passes those of each role and group to `add`. */
+/**
+ * Returns the policies of `scope` by the accessor of each auth mount of `home`.
+ * Passes those of each role and group to `add`.
+ */
 async function readMountPolicies(
   context: ReportContext,
   { home, scope }: { readonly home: Scope; readonly scope: Scope },

@@ -29,7 +29,9 @@ export interface ReportContext {
   readonly newAfterMs: number;
   readonly evidence: Evidence;
   readonly notes: Set<string>;
-  /** Lets the event loop run if the time slice has elapsed, and throws once no client waits. Every loop must await it. */
+  /**
+   * Lets the event loop run if the time slice has elapsed, and throws once no client waits. Every loop must await it.
+   */
   readonly pace: () => Promise<void>;
   readonly targets: Map<string, AclRequestPath>;
 }

@@ -1,4 +1,5 @@
-// Relates the requests that consume a secret, role or key to that object. Reading an object's settings does not consume it.
+// Relates the requests that consume a secret, role or key to that object.
+// Reading an object's settings does not consume it.
 import type { ResolvedMount } from '../../../../request/resolution.ts';
 import { resolveMount } from '../../../../request/resolve-mount.ts';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -30,7 +31,10 @@ export function listConsumedObjects({ runtime }: ReportContext, use: UsedPath): 
   );
 }
 
-/** Reports whether a use may have obtained something with a TTL. Only a harmless route that uses and issues nothing cannot. */
+/**
+ * Reports whether a use may have obtained something with a TTL.
+ * Only a harmless route that uses and issues nothing cannot.
+ */
 export function mayIssue({ runtime }: ReportContext, use: UsedPath): boolean {
   return listUsedRoutes(runtime, use).some(
     ({ route }) => route.exposes !== 'nothing' || route.issues !== undefined || route.uses !== undefined,

@@ -1,4 +1,5 @@
-// Evaluates recorded uses with the real ACL. Their parameters are not recorded, so constraints are compared and not checked.
+// Evaluates recorded uses with the real ACL. Their parameters are not recorded, so constraints are compared and not
+// checked.
 import type { Capability, Operation } from '@lockstep/contract/engine';
 import { expandTemplateRule } from '@lockstep/policy/acl';
 import type { CompiledPolicy } from '@lockstep/policy/compile';
@@ -48,7 +49,9 @@ export function findLoss(
   return losses.find(({ isCertain }) => isCertain) ?? losses[0];
 }
 
-/** Lists the capabilities needed to repeat a use. Repeating a `create` needs `update`, and an event also needs `list`. */
+/**
+ * Lists the capabilities needed to repeat a use. Repeating a `create` needs `update`, and an event also needs `list`.
+ */
 export function listNeededCapabilities({ capability, usedSudo }: EvaluatedUse): readonly Capability[] {
   if (capability === 'login') return [];
   const needed: Capability[] = [capability];
@@ -93,7 +96,10 @@ function findFolderLoss(folder: string, capability: Capability, before: Access, 
     : undefined;
 }
 
-/** Reports whether `after` removes or overrides a `subscribe` rule. A subscriber needs those rules for future events too. */
+/**
+ * Reports whether `after` removes or overrides a `subscribe` rule.
+ * A subscriber needs those rules for future events too.
+ */
 function hasLostEventRule(before: Access, after: Access): boolean {
   const allows = ({ acl }: Access, path: string): boolean => acl.capabilities(path).includes('subscribe');
   if (listSamplePaths(after, '').some((path) => allows(before, path) && !allows(after, path))) return true;
@@ -120,7 +126,9 @@ function describeRulesBelow(access: Access, folder: string, capability: Capabili
 /** The part of an {@link Access} that one namespace's policies give. */
 export type Layer = Access['grants'][number];
 
-/** Returns the path of the accessed namespace relative to the layer's, which prefixes the paths in the layer's policies. */
+/**
+ * Returns the path of the accessed namespace relative to the layer's, which prefixes the paths in the layer's policies.
+ */
 export function getLayerPrefix({ scope }: Access, layer: Pick<Layer, 'scope'>): string {
   return scope.path.slice(layer.scope.path.length);
 }

@@ -50,8 +50,8 @@ export type FoundPrincipal = Target & {
 };
 
 /**
- * Finds a principal by its name or by one of its credentials. The name may start with a descendant namespace. Without one,
- * the descendants are searched only if the request's namespace has no match.
+ * Finds a principal by its name or by one of its credentials. The name may start with a descendant namespace.
+ * Without one, the descendants are searched only if the request's namespace has no match.
  *
  * @throws {LockstepError} `invalid-input` if several visible principals match.
  */
@@ -77,7 +77,9 @@ export async function findPrincipal(
   return select(below);
 }
 
-/** Selects the only match. If a user or AppRole and its entity both match, returns the entity, whose report covers both. */
+/**
+ * Selects the only match. If a user or AppRole and its entity both match, returns the entity, whose report covers both.
+ */
 function selectOne(context: ReportContext, all: readonly FoundPrincipal[]): FoundPrincipal | undefined {
   const { runtime, scope } = context;
   const logins = all.flatMap((one) =>

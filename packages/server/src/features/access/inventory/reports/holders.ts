@@ -32,7 +32,10 @@ import { listAccessGrants } from '../../../../request/access-grants/access-grant
 export interface VisibleHolder extends Holder {
   readonly principal: ObjectReference;
   readonly conditions: readonly AccessCondition[];
-  /** The entity without its role, or the token after a new login. A report omits this holder if both have the same access. */
+  /**
+   * The entity without its role, or the token after a new login.
+   * A report omits this holder if both have the same access.
+   */
   readonly baseline?: Subject | undefined;
 }
 
@@ -52,7 +55,10 @@ interface CandidateIndex {
   readonly byPolicy: ReadonlyMap<string, readonly Candidate[]>;
 }
 
-/** Yields the visible holders in a namespace: those with a policy that `isRelevant` selects, or all. `isIncluded` adds others. */
+/**
+ * Yields the visible holders in a namespace: those with a policy that `isRelevant` selects, or all.
+ * `isIncluded` adds others.
+ */
 export async function* iterateHolders(
   context: ReportContext,
   scope: Scope,
@@ -154,7 +160,10 @@ async function readCandidates(context: ReportContext, scope: Scope): Promise<Can
   return index;
 }
 
-/** Lists the policies of a candidate's entity or group. Those of an ancestor can also come from groups of the namespaces below it. */
+/**
+ * Lists the policies of a candidate's entity or group. Those of an ancestor can also come from groups of the namespaces
+ * below it.
+ */
 function listInheritedPolicies(context: ReportContext, { subject, group }: Candidate, scope: Scope): readonly string[] {
   if (group === undefined && subject.accessGrants === undefined && subject.scope.id === scope.id)
     return listIdentityPolicies(readIdentity(context.runtime, scope, subject.entityId)).map((name) =>

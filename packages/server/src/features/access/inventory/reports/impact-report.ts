@@ -124,7 +124,10 @@ function createDependencyJudge(context: ReportContext, last: Stage): DependencyJ
   };
 }
 
-/** Applies the effects on an entity's logins to its child tokens, which have no role. Terraform always uses a child token. */
+/**
+ * Applies the effects on an entity's logins to its child tokens, which have no role.
+ * Terraform always uses a child token.
+ */
 async function extendToChildTokens(context: ReportContext, { logins, roleChanges }: Plan): Promise<void> {
   if (roleChanges.size === 0) return;
   for await (const caller of iterateCallers(context, await listRelatives(context, context.scope))) {
@@ -183,7 +186,9 @@ async function isAffected(context: ReportContext, stage: Stage, caller: Caller):
   return overlay.hits > hits || hasChangedLogin || hasOtherEntity || listLostMounts(context, stage, caller).length > 0;
 }
 
-/** Reads the keys on which a subject's permissions depend. If only its namespace's policies change, that needs no ACL. */
+/**
+ * Reads the keys on which a subject's permissions depend. If only its namespace's policies change, that needs no ACL.
+ */
 function readPermissionInputs(context: ReportContext, stage: Stage, subject: Subject, scope: Scope): void {
   const { identity, policy } = scope.mounts;
   if (scope.id !== subject.scope.id || stage.plan.overlay.hasWrites(identity)) resolveAccess(stage, subject, scope);
@@ -283,7 +288,10 @@ function listPathEffects(context: ReportContext, stage: Stage, use: Use): readon
   ]);
 }
 
-/** Returns a deletion's effect on a recorded write: a deleted secret cannot be patched, and writing it again needs `create`. */
+/**
+ * Returns a deletion's effect on a recorded write: a deleted secret cannot be patched, and writing it again needs
+ * `create`.
+ */
 function findWriteEffect(stage: Stage, { scope, path, capability, caller }: Use): Effect | undefined {
   const effect = stage.plan.writes.get(`${capability} ${scope.path}${path}`);
   if (effect === undefined || capability === 'patch') return effect;
@@ -296,7 +304,10 @@ function findWriteEffect(stage: Stage, { scope, path, capability, caller }: Use)
     : { ...effect, reason: `${effect.reason}, and the caller lacks create` };
 }
 
-/** Lists the deletions of auth mounts that affect a caller. They revoke tokens with their children, and end external memberships. */
+/**
+ * Lists the deletions of auth mounts that affect a caller. They revoke tokens with their children, and end external
+ * memberships.
+ */
 function listLostMounts(context: ReportContext, { plan: { removed } }: Stage, caller: Caller): readonly Effect[] {
   if (removed.size === 0) return [];
   const own = removed.get(caller.loginMount);
@@ -318,7 +329,10 @@ function getIssuerKey({ loginMount, entityId, linkedEntities }: Caller): string 
   return loginMount || entityId || (linkedEntities.at(-1)?.entityId ?? '');
 }
 
-/** Lists the subjects that a caller may become at its next login. A change of a directory group or a parent's role may not apply. */
+/**
+ * Lists the subjects that a caller may become at its next login.
+ * A change of a directory group or a parent's role may not apply.
+ */
 function listNextSubjects(context: ReportContext, stage: Stage, caller: Caller): readonly Subject[] {
   const list = (key: string): readonly RoleChange[] =>
     stage.plan.roleChanges.get(key)?.filter(({ change }) => change <= stage.step) ?? [];
@@ -338,7 +352,10 @@ function listNextSubjects(context: ReportContext, stage: Stage, caller: Caller):
   return added.length === 0 ? [next] : [next, { ...next, policies: [...policies, ...added] }];
 }
 
-/** Returns the entity of a caller's next login. The ID is empty if its alias is deleted, because a new entity has no policies. */
+/**
+ * Returns the entity of a caller's next login. The ID is empty if its alias is deleted, because a new entity has no
+ * policies.
+ */
 function findNextEntityId(context: ReportContext, stage: Stage, { scope, entityId, loginMount }: Caller): string {
   if (!stage.plan.overlay.hasWrites(scope.mounts.identity)) return entityId;
   const before = context.runtime.state(scope.mounts.identity);

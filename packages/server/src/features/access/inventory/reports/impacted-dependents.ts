@@ -138,7 +138,10 @@ function findTargetFailure(
   return { is_certain: effect.isCertain, reason: effect.reason, change: effect.change };
 }
 
-/** Returns the caller that a node's next login creates. Without a graph it has no role, which suffices to evaluate paths. */
+/**
+ * Returns the caller that a node's next login creates. Without a graph it has no role, which suffices to evaluate
+ * paths.
+ */
 async function buildCaller(
   { runtime, call }: ReportContext,
   graph: AccessGraph | undefined,

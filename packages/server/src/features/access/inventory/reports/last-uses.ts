@@ -141,7 +141,10 @@ function markCaller({ runtime }: ReportContext, found: LastUses, caller: Caller,
   }
 }
 
-/** Reports whether a use identifies its caller as `lockstep plan`, which reads secrets like a workload but also reads settings. */
+/**
+ * Reports whether a use identifies its caller as `lockstep plan`, which reads secrets like a workload but also reads
+ * settings.
+ */
 function isPartOfPlan({ path, capability }: Use): boolean {
   return path === 'sys/access/impact' || (capability === 'read' && /^sys\/(?:mounts|policies\/acl)\//.test(path));
 }

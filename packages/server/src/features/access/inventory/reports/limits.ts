@@ -21,11 +21,17 @@ export const choicesPerErrorMax = 20;
 export const companionsSizeMax: number = 8 * 1024 * 1024;
 /** Maximum size of the records that the changes of one report write in memory. Each change copies its whole record. */
 export const overlayBytesMax: number = 32 * 1024 * 1024;
-/** Maximum length of the names and values in a response, which is serialized without yielding. Each rule repeats its groups. */
+/**
+ * Maximum length of the names and values in a response, which is serialized without yielding.
+ * Each rule repeats its groups.
+ */
 export const reportLengthMax: number = 8 * 1024 * 1024;
 /** Default period of `unused`, unless the record is shorter. */
 export const unusedPeriodMsDefault: number = 90 * 86_400_000;
-/** Age below which an object is too new to be reported as unused, unless the client chose the period. It covers monthly jobs. */
+/**
+ * Age below which an object is too new to be reported as unused, unless the client chose the period.
+ * It covers monthly jobs.
+ */
 export const newObjectAgeMsMax: number = 31 * 86_400_000;
 /** Maximum time spent on indirect access, so that the rest of the report can meet the request's deadline. */
 export const indirectAccessMsMax = 15_000;

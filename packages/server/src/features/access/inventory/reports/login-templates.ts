@@ -16,8 +16,8 @@ import { type Access, getPolicyKey, iterateRecords } from './subjects.ts';
 export type LoginTemplates = ReadonlyMap<string, readonly TemplateRule[]>;
 
 /**
- * Lists the rules that lack a value which a login can supply: an alias's metadata, an external group, or the alias of an entity that
- * has none yet. A value that exists is taken as final.
+ * Lists the rules that lack a value which a login can supply: an alias's metadata, an external group, or the alias of
+ * an entity that has none yet. A value that exists is taken as final.
  */
 export async function listLoginTemplates(context: ReportContext, { grants }: Access): Promise<LoginTemplates> {
   const found = new Map<string, TemplateRule[]>();

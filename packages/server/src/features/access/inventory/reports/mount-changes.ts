@@ -16,7 +16,10 @@ type MountLoss = Omit<Effect, 'change'>;
 
 export const unknownAcmeClients = 'the requests of ACME clients are not recorded';
 
-/** Adds the effect of a change to a whole mount or namespace. A write to an existing mount tunes it, as in a cluster file. */
+/**
+ * Adds the effect of a change to a whole mount or namespace. A write to an existing mount tunes it, as in a cluster
+ * file.
+ */
 export async function addMountChange(context: ReportContext, plan: Plan, change: RoutedChange): Promise<void> {
   const { runtime } = context;
   const { scope, operation, index, match } = change;

@@ -83,7 +83,10 @@ export async function reportPath(context: ReportContext, located: LocatedPath): 
   };
 }
 
-/** Lists the versions of a secret that a service has, by its host's last report. A host can read a version and fail to deliver it. */
+/**
+ * Lists the versions of a secret that a service has, by its host's last report.
+ * A host can read a version and fail to deliver it.
+ */
 async function listReportedVersions(
   { runtime, graph }: ReportContext,
   { scope, path }: LocatedPath,
@@ -132,7 +135,9 @@ function mayHaveWritten({ caller, capability, lastMs, isMerged }: Use, { author,
   return author.entityId === caller.entityId && (author.entityId !== '' || author.actor === caller.displayName);
 }
 
-/** Returns a key that identifies a workload across policy changes and enrollments, each of which creates a new caller. */
+/**
+ * Returns a key that identifies a workload across policy changes and enrollments, each of which creates a new caller.
+ */
 function identifyReader({ caller }: Use): string {
   const { id, entityId, role } = caller;
   if (entityId === '' || role === undefined) return id;
@@ -142,7 +147,8 @@ function identifyReader({ caller }: Use): string {
 /**
  * Resolves either spelling of a path. A trailing `/` or `/*` selects a folder.
  *
- * @returns An error if no route serves the path. Without `sudo`, that error does not differ from the one for a hidden path.
+ * @returns An error if no route serves the path. Without `sudo`, that error does not differ from the one for a hidden
+ *   path.
  */
 export async function locatePath(context: ReportContext, given: string): Promise<LocatedPath | LockstepError> {
   const { runtime, visibility } = context;

@@ -42,7 +42,9 @@ export interface Plan extends Simulation {
   readonly objects: Map<string, Effect>;
   /** The data of the secrets that are replaced. Only the names of the fields are known. */
   readonly replaced: Map<string, { readonly change: number; readonly data: JsonObject }>;
-  /** The effects on writes to a deleted secret. A key is `update` or `patch`, a space, and the key of the written path. */
+  /**
+   * The effects on writes to a deleted secret. A key is `update` or `patch`, a space, and the key of the written path.
+   */
   readonly writes: Map<string, Effect>;
   /** The paths and folders whose callers `removed`, `objects` and `writes` may affect. */
   readonly paths: Map<string, { readonly scope: Scope; readonly path: string }>;

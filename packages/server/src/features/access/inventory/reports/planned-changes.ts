@@ -1,5 +1,6 @@
-// Translates proposed requests to their effects. Policies and identities are changed by their real handlers, in an overlay. Other
-// handlers may call external systems or need secret fields, so their effects are derived from the declarations of their routes.
+// Translates proposed requests to their effects. Policies and identities are changed by their real handlers, in an
+// overlay. Other handlers may call external systems or need secret fields, so their effects are derived from the
+// declarations of their routes.
 import { isDeepStrictEqual } from 'node:util';
 import { readHost } from '@lockstep/auth/identity/hosts/records';
 import { errorTable, LockstepError } from '@lockstep/contract/errors';
@@ -224,7 +225,9 @@ async function addObjectChange(context: ReportContext, plan: Plan, change: Route
   if (await hasAcmeClients(context, scope, mount)) throwUnevaluated(unknownAcmeClients);
 }
 
-/** Returns a change's fields, with null for each stored setting that its route resets. A route with a form has settings. */
+/**
+ * Returns a change's fields, with null for each stored setting that its route resets. A route with a form has settings.
+ */
 async function addResetFields(context: ReportContext, change: RoutedChange): Promise<JsonObject> {
   const { form, fields: specs } = change.match.route;
   if (change.isWholeBody !== true || form === undefined || (form.update ?? 'replace') !== 'replace')

@@ -39,7 +39,9 @@ export async function listCallerUses(context: ReportContext, caller: Caller): Pr
   return uses;
 }
 
-/** Yields the uses of a path, or of all paths below it if it ends in a slash. Includes the merged paths that cover it. */
+/**
+ * Yields the uses of a path, or of all paths below it if it ends in a slash. Includes the merged paths that cover it.
+ */
 export async function* iteratePathUses(context: ReportContext, scope: Scope, path: string): AsyncGenerator<Use> {
   const { runtime } = context;
   const iterate = path === '' || path.endsWith('/') ? stored.iterateUsesBelow : stored.iterateUsesOfPath;
@@ -54,18 +56,25 @@ export async function* iteratePathUses(context: ReportContext, scope: Scope, pat
   }
 }
 
-/** Lists the entities that vouched for a caller, such as a workload's host. Whoever enrolled the host is not among them. */
+/**
+ * Lists the entities that vouched for a caller, such as a workload's host. Whoever enrolled the host is not among them.
+ */
 export function listHostIds({ linkedEntities }: Caller): readonly string[] {
   return linkedEntities.filter(({ isHandedOver }) => !isHandedOver).map(({ entityId }) => entityId);
 }
 
-/** Reports whether a use's caller or its host is contained. An orphan token may have been spared, so only the token of a login counts. */
+/**
+ * Reports whether a use's caller or its host is contained. An orphan token may have been spared, so only the token of a
+ * login counts.
+ */
 export function isContained({ runtime }: ReportContext, { caller }: Use): boolean {
   const ids = caller.loginMount === '' ? [] : [caller.entityId, ...listHostIds(caller)];
   return ids.some((id) => isEntityContained(runtime, caller.scope, id));
 }
 
-/** Reports whether a use may lie in the period, given that its last occurrence can be `useResolutionMs` after `lastMs`. */
+/**
+ * Reports whether a use may lie in the period, given that its last occurrence can be `useResolutionMs` after `lastMs`.
+ */
 export function isInPeriod({ startMs }: ReportContext, lastMs: number): boolean {
   return lastMs + useResolutionMs > startMs;
 }

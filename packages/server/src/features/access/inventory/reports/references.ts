@@ -60,7 +60,10 @@ export function referToEntity(context: ReportContext, scope: Scope, id: string):
   };
 }
 
-/** Lists an entity's aliases on enabled mounts. An AppRole's alias is its role ID, a credential, so `name` is the role's name. */
+/**
+ * Lists an entity's aliases on enabled mounts. An AppRole's alias is its role ID, a credential, so `name` is the role's
+ * name.
+ */
 export function listLogins(
   { runtime }: ReportContext,
   scope: Scope,

@@ -38,7 +38,10 @@ export function checkStep(context: ReportContext, access: Access, step: Step): A
   return undefined;
 }
 
-/** Yields the paths, and then each other spelling that a rule grants and the route accepts, such as `role/Web` for `role/web`. */
+/**
+ * Yields the paths, and then each other spelling that a rule grants and the route accepts, such as `role/Web` for
+ * `role/web`.
+ */
 function* iterateSpellings({ runtime }: ReportContext, access: Access, paths: ReadonlySet<string>): Generator<string> {
   yield* paths;
   const [path = ''] = paths;

@@ -196,7 +196,9 @@ const reports = [
   ),
 ];
 
-/** A name with a slash is a path if something exists there. A name without one is a path only if no principal has it. */
+/**
+ * A name with a slash is a path if something exists there. A name without one is a path only if no principal has it.
+ */
 async function reportPathOrPrincipal(
   context: ReportContext,
   { name, kind }: FieldValues<typeof nameFields>,

@@ -33,8 +33,8 @@ interface ReportJob {
 }
 
 /**
- * Builds a report in its tenant's turn, and adds the evidence. A report records nothing, so its reads are not tracked. The
- * work budget applies to each of its steps, and the request's deadline to their sum.
+ * Builds a report in its tenant's turn, and adds the evidence. A report records nothing, so its reads are not tracked.
+ * The work budget applies to each of its steps, and the request's deadline to their sum.
  */
 export function runReport(dependencies: ReportDependencies, call: Call, job: ReportJob): Promise<Report> {
   return dependencies.runtime.withoutTracking(() => buildInTurn(dependencies, call, job));

@@ -21,8 +21,8 @@ import { getNodeKey } from '../../../../request/access-edges.ts';
 import { createMountFinder } from '../../../../request/mount-finder.ts';
 
 /**
- * Applies the write or deletion of a service to its policy in the overlay. Leaving a place counts as a deletion, because
- * the recorded callers run in the old place.
+ * Applies the write or deletion of a service to its policy in the overlay.
+ * Leaving a place counts as a deletion, because the recorded callers run in the old place.
  */
 export function simulateServiceChange(
   context: ReportContext,
@@ -74,8 +74,8 @@ function listDroppedNeeds(
 function derivePolicy({ runtime }: ReportContext, scope: Scope, service: ParsedService): string {
   const environment: ServiceEnvironment = {
     ...createMountFinder(runtime, scope),
-    // The policy depends on no setting of the SPIFFE mount or a PKI role. An earlier change may create them, and an error
-    // would reveal them to a client that cannot read them.
+    // The policy depends on no setting of the SPIFFE mount or a PKI role.
+    // An earlier change may create them, and an error would reveal them to a client that cannot read them.
     readObject: () => ({ trust_domain: 'example.org', require_cn: false, key_type: 'any' }),
   };
   const hasOwnerAccess = createOwnerCheck(runtime, scope, service.definition.owner);

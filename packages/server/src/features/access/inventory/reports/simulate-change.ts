@@ -1,4 +1,5 @@
-// Runs the handlers of policies, entities, groups and aliases over an overlay. These handlers use nothing but the state.
+// Runs the handlers of policies, entities, groups and aliases over an overlay.
+// These handlers use nothing but the state.
 import { findEntityByName, findGroupByName, readAlias, readGroup } from '@lockstep/auth/identity/read-identity';
 import { LockstepError } from '@lockstep/contract/errors';
 import { listField, mapField } from '@lockstep/contract/fields';
@@ -24,7 +25,9 @@ export interface Change {
 
 export interface Simulation {
   readonly overlay: StateOverlay;
-  /** The paths, from the root namespace, of the mounts and namespaces that the changes create. They have no callers yet. */
+  /**
+   * The paths, from the root namespace, of the mounts and namespaces that the changes create. They have no callers yet.
+   */
   readonly created: Set<string>;
 }
 
@@ -32,7 +35,10 @@ export function throwUnevaluated(reason: string): never {
   throw new LockstepError('failed-precondition', reason);
 }
 
-/** Applies a change to the overlay. It accepts the names that a cluster file has in place of IDs, and throws the handler's errors. */
+/**
+ * Applies a change to the overlay. It accepts the names that a cluster file has in place of IDs, and throws the
+ * handler's errors.
+ */
 export async function simulateChange(context: ReportContext, simulation: Simulation, change: Change): Promise<void> {
   const withheld = Object.keys(change.fields).find((name) => change.fields[name] === null);
   if (withheld !== undefined) throwUnevaluated(`the value of ${withheld} is not known`);

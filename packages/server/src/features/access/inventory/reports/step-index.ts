@@ -9,7 +9,9 @@ import { mayAllow } from './request-rules.ts';
 import type { Step } from './steps.ts';
 import type { Access } from './subjects.ts';
 
-/** Selects the steps of one namespace that a principal may be able to take, so that a report need not check each pair. */
+/**
+ * Selects the steps of one namespace that a principal may be able to take, so that a report need not check each pair.
+ */
 export class StepIndex<S extends Step> {
   readonly #scope: Scope;
   readonly #pace: () => Promise<void>;
@@ -74,7 +76,9 @@ function append<T>(lists: Map<string, T[]>, key: string, item: T): void {
   if (lists.get(key)?.push(item) === undefined) lists.set(key, [item]);
 }
 
-/** Lists the folders above a pattern's first wildcard, starting with the empty one. An exact path counts as a folder. */
+/**
+ * Lists the folders above a pattern's first wildcard, starting with the empty one. An exact path counts as a folder.
+ */
 function listLiteralFolders({ stem, firstWildcardAt }: PathPattern): readonly string[] {
   return ['', ...listFolders(`${stem}/`.slice(0, firstWildcardAt).toLowerCase())];
 }

@@ -1,4 +1,5 @@
-// Lists the steps by which one principal can obtain the access of another. See docs/design/access-inventory.md#indirect-access.
+// Lists the steps by which one principal can obtain the access of another.
+// See docs/design/access-inventory.md#indirect-access.
 import { readAccessRule } from '@lockstep/auth/identity/access-grants/records';
 import { findGroupByName, readGroup } from '@lockstep/auth/identity/read-identity';
 import type { ObjectReference } from '@lockstep/reports/access-reports';
@@ -28,13 +29,18 @@ export interface Step extends StepRequest {
   readonly mayCreate?: boolean;
   /** The ID of the group to which the sender must belong, unless it has `sudo`. */
   readonly ownerId?: string | undefined;
-  /** The ID of a group or the path of a role. If it is set, their members can take the step, and policies do not count. */
+  /**
+   * The ID of a group or the path of a role. If it is set, their members can take the step, and policies do not count.
+   */
   readonly openTo?: string;
 }
 
 type UntargetedStep = Omit<Step, 'to' | 'entityId'>;
 
-/** Lists the steps to a role or group, or none if the client may not see it. A service or host group is named by its login role. */
+/**
+ * Lists the steps to a role or group, or none if the client may not see it.
+ * A service or host group is named by its login role.
+ */
 export async function listStepsTo(context: ReportContext, node: AccessNode): Promise<readonly Step[]> {
   await context.pace();
   if (node.kind === 'group') return listGroupSteps(context, node);

@@ -97,7 +97,10 @@ export function resolveGroupAccess(
   });
 }
 
-/** Returns undefined for a subject that exceeds the limits on groups or policies. It has no access, and must not fail the report. */
+/**
+ * Returns undefined for a subject that exceeds the limits on groups or policies.
+ * It has no access, and must not fail the report.
+ */
 function unlessDenied<T>(resolve: () => T): T | undefined {
   try {
     return resolve();

@@ -32,7 +32,10 @@ import { resolveCandidateAccess } from './holders.ts';
 import type { Access } from './subjects.ts';
 import { listRequestablePolicies } from './access-rules.ts';
 
-/** Proposes the smallest form of a policy that allows its recorded uses and the needs of services, and gives nobody new access. */
+/**
+ * Proposes the smallest form of a policy that allows its recorded uses and the needs of services, and gives nobody new
+ * access.
+ */
 export async function reportTightened(context: ReportContext, given: string): Promise<ReportBody<TightenReport>> {
   const { runtime, scope, evidence, notes } = context;
   const name = parsePolicyName('policy', given);
@@ -156,7 +159,10 @@ function addUse(
   return { capabilities, paths: hasOneSpelling && paths.size <= pathsPerNarrowedRuleMax ? paths : undefined };
 }
 
-/** Checks every use against the proposal. Removing a rule can activate a deny rule for a path alias or a descendant namespace. */
+/**
+ * Checks every use against the proposal. Removing a rule can activate a deny rule for a path alias or a descendant
+ * namespace.
+ */
 async function allowsRecordedUses(context: ReportContext, name: string, proposal: PolicySource): Promise<boolean> {
   const overlay = new StateOverlay(context.runtime);
   overlay.write(context.scope.mounts.policy, 0).put(policyStorageKey(name), encodeStoredPolicy(proposal));

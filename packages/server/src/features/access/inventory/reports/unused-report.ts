@@ -163,7 +163,10 @@ async function* iterateRoleSecretIds(context: ReportContext, scope: Scope): Asyn
   }
 }
 
-/** Yields the policies that may be unused. A rule that denies or constrains can be needed although it has no recorded use. */
+/**
+ * Yields the policies that may be unused. A rule that denies or constrains can be needed although it has no recorded
+ * use.
+ */
 async function* iteratePolicies(context: ReportContext, scope: Scope, { held }: LastUses): AsyncGenerator<Candidate> {
   const forwarded = listForwardedPaths(context, scope);
   for await (const name of iteratePolicyNames(context, scope)) {

@@ -11,8 +11,8 @@ import { canonicalizePath } from '../../../../request/pipeline/1-resolve/canonic
 import { isWithin, listEnclosingTenants, readScope, type Scope } from '../../../../request/scope.ts';
 
 /**
- * Decides what the client of a report may learn. `sudo` on the report's route in a namespace reveals that namespace and its
- * descendants. Otherwise the client sees only the paths and objects that it can read.
+ * Decides what the client of a report may learn. `sudo` on the report's route in a namespace reveals that namespace and
+ * its descendants. Otherwise the client sees only the paths and objects that it can read.
  */
 export class Visibility {
   readonly #runtime: Authorizer;
@@ -32,7 +32,10 @@ export class Visibility {
         : undefined;
   }
 
-  /** A note on what the report may omit. It depends only on the client, so it does not reveal whether anything was omitted. */
+  /**
+   * A note on what the report may omit. It depends only on the client, so it does not reveal whether anything was
+   * omitted.
+   */
   get restriction(): string | undefined {
     if (this.#sudoNamespace === undefined)
       return 'Without sudo, this report omits the paths, callers and policies that you cannot read.';
@@ -54,7 +57,10 @@ export class Visibility {
     return this.showsAll(scope) || this.#allows(scope, path, 'read');
   }
 
-  /** Reports whether a change may be evaluated. The errors of an identity's write reveal other names, so reading is not enough. */
+  /**
+   * Reports whether a change may be evaluated. The errors of an identity's write reveal other names, so reading is not
+   * enough.
+   */
   showsChange(scope: Scope, path: string, operation: 'write' | 'delete'): boolean {
     if (this.showsAll(scope) || this.#allows(scope, path, operation === 'write' ? 'update' : 'delete')) return true;
     return (operation === 'delete' || !path.startsWith('identity/')) && this.showsPath(scope, path);

@@ -68,7 +68,10 @@ function toDirectGrant(
 
 const isFolder = ({ path }: AclRequestPath): boolean => path.endsWith('/');
 
-/** Reports whether a holder adds nothing to its baseline. A login is kept if its role changes the access, or grants it too. */
+/**
+ * Reports whether a holder adds nothing to its baseline. A login is kept if its role changes the access, or grants it
+ * too.
+ */
 function isRedundant(
   context: ReportContext,
   holder: VisibleHolder,

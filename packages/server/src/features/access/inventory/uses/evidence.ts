@@ -42,8 +42,8 @@ export type FlushMembers = () => Promise<MemberFlush>;
 /**
  * Returns the evidence for the uses in a namespace, and for those of its callers.
  *
- * @param withDescendants - In the root namespace, also lists the gaps of all others. Any other namespace shares its gaps
- * with its descendants.
+ * @param withDescendants - In the root namespace, also lists the gaps of all others.
+ *   Any other namespace shares its gaps with its descendants.
  */
 export function readEvidence(
   runtime: Runtime,

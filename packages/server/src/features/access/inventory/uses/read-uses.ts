@@ -44,7 +44,10 @@ export interface Use {
   readonly usedSudo: boolean;
   /** True if the response was 404. The caller needs the capability, but has read nothing. */
   readonly isMissing: boolean;
-  /** True if `path` is a folder, and stands for any path below it. A merged login stands for any of its role's credentials. */
+  /**
+   * True if `path` is a folder, and stands for any path below it.
+   * A merged login stands for any of its role's credentials.
+   */
   readonly isMerged: boolean;
   /** True if a source Vault served the request. */
   readonly isForwarded: boolean;
@@ -138,7 +141,10 @@ export function readDetachedUse(runtime: Runtime, key: string): StoredUse | unde
   return stored?.isMissing === false && !['login', 'subscribe'].includes(stored.capability) ? stored : undefined;
 }
 
-/** Yields the callers whose tokens belong to a namespace, or else those of all, even deleted ones. Their uses may be in descendants. */
+/**
+ * Yields the callers whose tokens belong to a namespace, or else those of all, even deleted ones.
+ * Their uses may be in descendants.
+ */
 export async function* iterateCallers(runtime: Runtime, namespace?: NamespaceId): AsyncGenerator<UseCaller> {
   const state = getUsesState(runtime);
   for await (const key of scanKeys(state, namespace === undefined ? callerKey('') : namespaceIndexPrefix(namespace))) {

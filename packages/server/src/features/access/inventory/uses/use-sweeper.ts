@@ -35,7 +35,10 @@ import { findMountedEngine } from '../../../../request/resolve-mount.ts';
 /** The placeholder mount ID under which a caller's uses of deleted mounts are merged. */
 const deletedMountId = '(deleted)';
 
-/** Removes expired uses, and the records of deleted mounts and namespaces. It scans all keys once in `useSweepIntervalMs`. */
+/**
+ * Removes expired uses, and the records of deleted mounts and namespaces.
+ * It scans all keys once in `useSweepIntervalMs`.
+ */
 export class UseSweeper {
   readonly #runtime: LogWriter & Pick<Runtime, 'jobFailures'>;
   readonly #limits: UseLimits;

@@ -40,7 +40,10 @@ export class UseWriter {
   readonly #queue: UseQueue;
   readonly #flush = coalesce(() => this.#runFlush());
   #collect: () => Promise<void> = () => Promise.resolve();
-  /** A loss of uses that is not yet recorded as a gap. It began at `#collectedMs`, or else at the node's stored progress. */
+  /**
+   * A loss of uses that is not yet recorded as a gap. It began at `#collectedMs`, or else at the node's stored
+   * progress.
+   */
   #loss: { readonly reason: GapReason } | undefined;
   /** The log time up to which the uses of all workers have reached the queue. */
   #collectedMs: number | undefined;
@@ -61,7 +64,9 @@ export class UseWriter {
     return this.#written;
   }
 
-  /** @param collect - Moves the uses of all workers to the queue. It must call `noteLostWorker` instead of rejecting. */
+  /**
+   * @param collect - Moves the uses of all workers to the queue. It must call `noteLostWorker` instead of rejecting.
+   */
   watchWorkers(collect: () => Promise<void>): void {
     this.#collect = coalesce(collect);
   }
@@ -151,7 +156,10 @@ export class UseWriter {
     if (this.#loss === loss) this.#loss = undefined;
   }
 
-  /** Stores batches until all uses from before `startMs` are stored or the time limit is reached. Returns the remaining backlog. */
+  /**
+   * Stores batches until all uses from before `startMs` are stored or the time limit is reached.
+   * Returns the remaining backlog.
+   */
   async #storeQueuedUses(startMs: number): Promise<readonly UnsavedGap[]> {
     const queue = this.#queue;
     const endAtMs = performance.now() + useFlushDurationMsMax;

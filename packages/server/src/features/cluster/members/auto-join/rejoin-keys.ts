@@ -8,8 +8,8 @@ import { type AutoJoinKeys, deriveAutoJoinKeys } from './protocol.ts';
 import { rejoinWindowMs } from '../limits.ts';
 
 /**
- * Derives the keys with which a node that a promotion excluded uses the auto-join protocol. They come from the cluster's
- * keys, so only an unsealed node has them.
+ * Derives the keys with which a node that a promotion excluded uses the auto-join protocol.
+ * They come from the cluster's keys, so only an unsealed node has them.
  *
  * @throws {LockstepError} `sealed` if `cipher` is undefined.
  */

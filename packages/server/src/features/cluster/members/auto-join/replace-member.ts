@@ -48,7 +48,9 @@ export async function replaceMember(
   }
 }
 
-/** Throws an error with `code` unless `old` may be replaced now. Returns the index of the membership that was checked. */
+/**
+ * Throws an error with `code` unless `old` may be replaced now. Returns the index of the membership that was checked.
+ */
 export async function requireReplaceable(
   { state }: Pick<Call, 'state'>,
   { consensus, rules, autoJoin }: ReplacementDependencies,

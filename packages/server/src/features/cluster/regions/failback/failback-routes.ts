@@ -125,8 +125,9 @@ export async function repeatFacts(
 }
 
 /**
- * Builds the facts that revoke the credential of a repeated fact, if a containment, a retirement or the end of an access
- * grant requires that. Their scans may have finished. A block that is recorded meanwhile conflicts with the transaction.
+ * Builds the facts that revoke the credential of a repeated fact, if a containment, a retirement or the end of an
+ * access grant requires that. Their scans may have finished. A block that is recorded meanwhile conflicts with the
+ * transaction.
  */
 function buildRevocation(runtime: EngineRunner, { mount, fact }: FactRecord, nowMs: number): readonly FactRecord[] {
   const found = findMountedEngine(runtime.state(getSiblingMounts(mount).system), mount);

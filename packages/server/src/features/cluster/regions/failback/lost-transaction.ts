@@ -73,8 +73,8 @@ function selectFactToRepeat(runtime: Runtime, lost: FactRecord, rules: readonly 
 }
 
 /**
- * Returns whether the old leader removed tokens or leases by itself. That must not be repeated: the new primary may have
- * renewed what expired there, and it cleans up after a repeated revocation anyway.
+ * Returns whether the old leader removed tokens or leases by itself. That must not be repeated: the new primary may
+ * have renewed what expired there, and it cleans up after a repeated revocation anyway.
  *
  * An expiry expects only that its records are unchanged. A request expects either nothing, or more.
  */

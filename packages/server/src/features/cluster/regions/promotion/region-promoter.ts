@@ -86,7 +86,9 @@ export class RegionPromoter {
     });
   }
 
-  /** Queries the region's members and plans the promotion. If a leader has just gone silent, waits to see it stay so. */
+  /**
+   * Queries the region's members and plans the promotion. If a leader has just gone silent, waits to see it stay so.
+   */
   async survey(): Promise<PromotionSurvey> {
     const { consensus, silenceMs } = this.#options;
     const deadline = performance.now() + silenceMs + promotionQueryTimeoutMs;

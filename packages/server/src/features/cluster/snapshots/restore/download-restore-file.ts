@@ -21,7 +21,10 @@ export interface RestoreFileTarget {
   }) => Promise<void>;
 }
 
-/** Downloads the rest of a restore file. Resolves with false if the peer does not supply it, and rejects if `store` does. */
+/**
+ * Downloads the rest of a restore file. Resolves with false if the peer does not supply it, and rejects if `store`
+ * does.
+ */
 export function downloadRestoreFile(source: RestoreFileSource, target: RestoreFileTarget): Promise<boolean> {
   const { promise, resolve, reject } = Promise.withResolvers<boolean>();
   let { offset } = target;

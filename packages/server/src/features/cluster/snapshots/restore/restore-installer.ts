@@ -210,7 +210,9 @@ export class RestoreInstaller {
     return true;
   }
 
-  /** Gives up the local state if the file seems to be gone. The node then fetches a peer's state, as after corruption. */
+  /**
+   * Gives up the local state if the file seems to be gone. The node then fetches a peer's state, as after corruption.
+   */
   #fallBackToPeerState({ index }: PendingRestore): void {
     if (++this.#failedRounds < restoreDownloadRoundsMax || this.#peers?.isAppliedByPeer(index) !== true) return;
     // The transfer makes its own reservation, and a small volume cannot hold both.

@@ -280,7 +280,8 @@ export class SnapshotRestorer {
 
   /**
    * Throws unless the cluster's current keyring can decrypt the snapshot. Skips the check if this cluster has no mounts
-   * or namespaces, and the snapshot comes from another cluster. Vault's disaster recovery procedure relies on this exception.
+   * or namespaces, and the snapshot comes from another cluster. Vault's disaster recovery procedure relies on this
+   * exception.
    */
   async #verifyWithoutShares(id: string, saved: SavedSnapshot): Promise<void> {
     const { state, sealController, clusterId } = this.#deps;

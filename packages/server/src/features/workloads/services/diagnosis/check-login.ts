@@ -1,4 +1,5 @@
-// Checks that the service can log in and obtain its SPIFFE identity, and resolves the permissions that its token would have.
+// Checks that the service can log in and obtain its SPIFFE identity, and resolves the permissions that its token would
+// have.
 import { readEntity } from '@lockstep/auth/identity/read-identity';
 import { findBundle, findConfig as findLoginConfig } from '@lockstep/auth/spiffe/config';
 import { readBlocks } from '@lockstep/auth/token/containment/blocks';

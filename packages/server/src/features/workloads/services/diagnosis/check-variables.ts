@@ -1,4 +1,5 @@
-// Checks the variables that a service gets from KV secrets and databases. Several secrets can supply one, so `check-needs.ts` cannot.
+// Checks the variables that a service gets from KV secrets and databases.
+// Several secrets can supply one, so `check-needs.ts` cannot.
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ServiceCheckStep } from '@lockstep/reports/service-reports';
 import { mapYielding } from '@lockstep/contract/work-budget';
@@ -11,7 +12,10 @@ import { listCredentialFields, readSecretData } from './check-needs.ts';
 import { openMount, type ServiceContext } from './context.ts';
 import { fail } from './step.ts';
 
-/** Returns a failed step for each secret that sets a reserved variable, and each variable in `require` that has no value. */
+/**
+ * Returns a failed step for each secret that sets a reserved variable, and each variable in `require` that has no
+ * value.
+ */
 export async function checkVariables(context: ServiceContext): Promise<readonly ServiceCheckStep[]> {
   const { definition, variables } = parseDefinition(context.service.name, context.service.definition);
   const steps: ServiceCheckStep[] = [];

@@ -40,7 +40,9 @@ export const stepKinds: readonly Kind[] = [
   'denial',
 ];
 
-/** Runs the steps of the given kinds. What the agents report comes last, because an earlier step usually has its cause. */
+/**
+ * Runs the steps of the given kinds. What the agents report comes last, because an earlier step usually has its cause.
+ */
 export async function checkService(
   context: ServiceContext,
   kinds: ReadonlySet<Kind>,
@@ -74,7 +76,9 @@ export async function checkService(
   return { name: service.name, ok, ...(hosts && isHealthy(hosts) && { healthy: true }), steps };
 }
 
-/** The service keeps a need that its owner has lost, so that is only a warning. Exceeding an owner record is a failure. */
+/**
+ * The service keeps a need that its owner has lost, so that is only a warning. Exceeding an owner record is a failure.
+ */
 function checkOwner({ runtime, scope, service }: ServiceContext, drift: readonly Drift[]): readonly ServiceCheckStep[] {
   const nextStep = 'an operator must give the owner that access again, or the definition must change';
   const report = listDelegatingRecords(runtime, scope, service.definition.owner).length > 0 ? fail : warn;

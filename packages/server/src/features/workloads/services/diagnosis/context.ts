@@ -67,7 +67,9 @@ export function openMount(
   return runtime.createNestedCall(call, mount.view);
 }
 
-/** Returns a failure if the service's ACL lacks a capability. Without an ACL, the step for the login has already failed. */
+/**
+ * Returns a failure if the service's ACL lacks a capability. Without an ACL, the step for the login has already failed.
+ */
 export function findDenial(
   { runtime, scope }: ServiceContext,
   acl: Acl | undefined,

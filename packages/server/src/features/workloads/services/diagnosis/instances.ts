@@ -62,8 +62,8 @@ async function readHosts(
 }
 
 /**
- * Lists the callers that logged in to the service's role and used one of `paths`, the latest first. An agent always reads the
- * definition, so that path comes first.
+ * Lists the callers that logged in to the service's role and used one of `paths`, the latest first.
+ * An agent always reads the definition, so that path comes first.
  */
 export async function listCallers(
   context: ServiceContext,

@@ -1,4 +1,5 @@
-// Any owner of a service can request a check or a status, so each scan has a limit. A report says when it has reached one.
+// Any owner of a service can request a check or a status, so each scan has a limit.
+// A report says when it has reached one.
 
 /** Maximum hosts of a group that are read. Each has a report of up to 30 KB. */
 export const scannedHostsMax = 1_000;

@@ -8,7 +8,9 @@ import { listServiceNames } from '../read-services.ts';
 import { monitorDutyCycle } from './limits.ts';
 import { scanServiceScopes, startScan } from './scan.ts';
 
-/** Counts the results of all services for a gauge. A scrape checks nothing, and sees only a complete pass of the leader. */
+/**
+ * Counts the results of all services for a gauge. A scrape checks nothing, and sees only a complete pass of the leader.
+ */
 export class HealthMonitor {
   #last: { readonly counts: ServiceHealth['counts']; readonly isCurrent: () => boolean } | undefined;
 

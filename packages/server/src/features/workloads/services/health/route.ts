@@ -1,4 +1,5 @@
-// Serves `sys/service-health`. A request checks for a limited time, beginning with the services whose results are oldest.
+// Serves `sys/service-health`. A request checks for a limited time, beginning with the services whose results are
+// oldest.
 import { type Call, createRouteFactory, type Route } from '@lockstep/contract/engine';
 import { booleanField, type FieldValues, integerField } from '@lockstep/contract/fields';
 import type { ServiceHealth, ServiceResult } from '@lockstep/reports/service-reports';

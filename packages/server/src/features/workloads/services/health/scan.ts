@@ -17,7 +17,10 @@ import { messageLengthMax, sharedReadsMsMax, sliceMs } from './limits.ts';
 
 export type Verdict = Pick<ServiceResult, 'result' | 'message'>;
 
-/** Returns a function that checks one service, and must not be called concurrently. Its verdict does not depend on a client. */
+/**
+ * Returns a function that checks one service, and must not be called concurrently.
+ * Its verdict does not depend on a client.
+ */
 export function startScan(
   runtime: Runtime,
   signal: AbortSignal,

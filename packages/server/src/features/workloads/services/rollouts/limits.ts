@@ -6,5 +6,7 @@ export const maxParallelDefault = '25%';
 export const slotsMax = 100;
 /** Revisions that a service keeps. A host that runs an earlier one is treated as a starting host. */
 export const revisionsMax = 8;
-/** Maximum rounds of slots for which events wake the hosts. In a longer rollout, they find free slots by revalidation. */
+/**
+ * Maximum rounds of slots for which events wake the hosts. In a longer rollout, they find free slots by revalidation.
+ */
 export const announcedRoundsMax = 10;

@@ -49,7 +49,10 @@ export function listLatestVersions(
   );
 }
 
-/** Gives a secret whose metadata is deleted its earlier creation time, which distinguishes it from one that never existed. */
+/**
+ * Gives a secret whose metadata is deleted its earlier creation time, which distinguishes it from one that never
+ * existed.
+ */
 export function withCreationTimes(revision: Revision, earlier: readonly Revision[]): Revision {
   const known = earlier.flatMap(({ secrets }) => secrets);
   const secrets = revision.secrets.map((secret) => ({
@@ -65,7 +68,8 @@ export const computeDigest = (value: unknown): string => hash('sha256', JSON.str
  * Compares a revision's secret with the state.
  *
  * - `pruned`: `max_versions` has removed the version. Nobody decided that, so hosts may keep it.
- * - `rewritten`: the revision records a deletion, and a write has followed. Hosts keep their last value until its trial.
+ * - `rewritten`: the revision records a deletion, and a write has followed.
+ *   Hosts keep their last value until its trial.
  * - `withdrawn`: the version is deleted, destroyed or lost, or a secret has been written for the first time.
  */
 export function classifySecret(
@@ -104,8 +108,8 @@ export function isDeliverable(context: RolloutContext, revision: Revision, newes
 }
 
 /**
- * Returns `good` with the latest versions of only its withdrawn secrets, so that other changes still need a trial. Returns undefined
- * if there is no other change, or if hosts could not obtain the result.
+ * Returns `good` with the latest versions of only its withdrawn secrets, so that other changes still need a trial.
+ * Returns undefined if there is no other change, or if hosts could not obtain the result.
  */
 export function replaceWithdrawn(context: RolloutContext, good: Revision, newest: Revision): Revision | undefined {
   const secrets = good.secrets.map((secret) => {
@@ -118,7 +122,9 @@ export function replaceWithdrawn(context: RolloutContext, good: Revision, newest
   return !isNewest && good.deliveryJson !== '' && isDeliverable(context, repaired, newest) ? repaired : undefined;
 }
 
-/** Reports whether `latest` was written after the deletion of `secret`. Whoever deleted it has then not chosen `latest`. */
+/**
+ * Reports whether `latest` was written after the deletion of `secret`. Whoever deleted it has then not chosen `latest`.
+ */
 function isDeletedBefore(context: RolloutContext, secret: RevisionSecret, latest: RevisionSecret): boolean {
   if (secret.version === 0 || latest.mount !== secret.mount) return false;
   if (latest.createdMs !== secret.createdMs) return true;

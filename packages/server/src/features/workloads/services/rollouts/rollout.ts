@@ -36,8 +36,8 @@ export interface Assignment {
 }
 
 /**
- * The rollout of one service, during one request. The constructor derives what has happened since the last write: timeouts,
- * removed hosts and deleted versions. So no timer runs, and no other write needs to know of rollouts.
+ * The rollout of one service, during one request. The constructor derives what has happened since the last write:
+ * timeouts, removed hosts and deleted versions. So no timer runs, and no other write needs to know of rollouts.
  *
  * Invariants: the last good revision is not withdrawn, and all slots belong to the last of `revisions`.
  */
