@@ -1,7 +1,8 @@
 import { posix } from 'node:path';
-import { isTestFile, getLineNumber, type SourceFile } from '../../scripts/source-tree.ts';
+import { isTestFile, getLineNumber, lineWidth, type SourceFile } from '../../scripts/source-tree.ts';
+import { findTupleAssignments, findVoidEffects } from './statement-rules.ts';
 
-/** A convention from CONTRIBUTING.md that a text search can enforce. */
+/** A convention from CONTRIBUTING.md that a search of the source can enforce. */
 export interface TidyRule {
   readonly name: string;
   readonly because: string;
@@ -19,9 +20,6 @@ const waitMsMin = 50;
 
 /** The limit for what the formatter cannot split, such as a string or a regular expression. */
 const lineLengthMax = 200;
-
-/** The `lineWidth` in biome.json. */
-const formatterWidth = 120;
 
 const bannedWords: ReadonlySet<string> = new Set(
   'util utils helper helpers common misc shared base manager managers info stuff handler2'.split(' '),
@@ -125,7 +123,7 @@ export const tidyRules: readonly TidyRule[] = [
   }),
   {
     name: 'wide-table',
-    because: `a table may stay unformatted only if its rows fit into ${formatterWidth} columns`,
+    because: `a table may stay unformatted only if its rows fit into ${lineWidth} columns`,
     check: findWideRows,
   },
   createSearchRule({
@@ -316,6 +314,21 @@ export const tidyRules: readonly TidyRule[] = [
     in: 'bare',
     pattern: /\bas (unknown|any) as\b.*/g,
   }),
+  {
+    name: 'tuple-assignment',
+    because: 'write one declaration or assignment for each name',
+    check: findTupleAssignments,
+  },
+  {
+    name: 'void-effect',
+    because: 'write an effect as a statement in a block',
+    check: findVoidEffects,
+  },
+  {
+    name: 'comment-width',
+    because: `the formatter does not wrap comments: wrap them at ${lineWidth} columns`,
+    check: findWideComments,
+  },
 ];
 
 /** Finds the lines that exceed the formatter's width in code that a comment exempts from formatting. */
@@ -326,7 +339,17 @@ function findWideRows({ text }: SourceFile): readonly RuleViolation[] {
     const firstLine = getLineNumber(text, table.index);
     return table[0]
       .split('\n')
-      .flatMap((row, index) => (row.length > formatterWidth ? [{ line: firstLine + index, what: row.trim() }] : []));
+      .flatMap((row, index) => (row.length > lineWidth ? [{ line: firstLine + index, what: row.trim() }] : []));
+  });
+}
+
+/** Finds comments that extend beyond the line width. A directive, or one word such as a URL, cannot be wrapped. */
+function findWideComments({ text, code }: SourceFile): readonly RuleViolation[] {
+  const unbreakable = /\/\/ (biome-ignore|oxlint-disable)|^\s*(\/\/|\*) +\S+$/;
+  const codeLines = code.split('\n');
+  return text.split('\n').flatMap((line, index) => {
+    const isWide = line.slice(lineWidth) !== codeLines[index]?.slice(lineWidth);
+    return isWide && !unbreakable.test(line) ? [{ line: index + 1, what: `${line.length} columns` }] : [];
   });
 }
 

@@ -145,6 +145,17 @@ describe('rule detection', () => {
     ['inheritance', source, 'class Sealed extends Barrier {}'],
     ['module-state', source, 'let opened = 0;'],
     ['double-cast', source, 'const key = value as unknown as Key;'],
+    ['tuple-assignment', source, 'const [a, b] = [x, y];'],
+    ['tuple-assignment', source, 'const [a, b]: [A[], () => B] = [[], y];'],
+    ['tuple-assignment', source, 'const [{ a }, b = 0] = [x, y] as const;'],
+    ['tuple-assignment', source, '[this.count, limit] = [this.count + 1, this.countMax];'],
+    ['void-effect', source, 'const stop = () => void (isStopped = true);'],
+    ['void-effect', source, 'const count = () => void calls++;'],
+    ['void-effect', source, 'const stop = async () => void (await close());'],
+    ['void-effect', source, 'const stop = () => void (isOpen && close());'],
+    ['comment-width', source, '// a'.padEnd(121, ' b.')],
+    ['comment-width', source, `/**\n${' * a'.padEnd(121, ' b.')}\n */`],
+    ['comment-width', source, 'close(); // a'.padEnd(121, ' b.')],
   ];
   it.each(samples)('%s in %s: %s', (rule, path, text) => {
     expect(tidyRules.find(({ name }) => name === rule)?.check(parseSourceFile(path, text))).toHaveLength(1);
@@ -164,6 +175,11 @@ describe('rule detection', () => {
       ),
       parseSourceFile('packages/seal/src/database.ts', ''),
       parseSourceFile(source, `// biome-ignore format: a table\nf([\n  ${'1'.repeat(118)}\n]);\n${'a'.repeat(200)}`),
+      parseSourceFile(source, '[a, b] = [b, a];\nconst [c, d] = [x, y].map(parse);\nconst [first] = [...keys];'),
+      parseSourceFile(source, 'void close();\nvoid (async () => await close())();'),
+      parseSourceFile(source, '// a'.padEnd(120, ' b')),
+      parseSourceFile(source, `// https://example.com/${'a'.repeat(120)}\nconst text = '// ${'a '.repeat(120)}';`),
+      parseSourceFile(source, '// biome-ignore format: a'.padEnd(121, ' b.')),
     ];
     for (const file of allowed)
       expect(tidyRules.filter(({ check }) => check(file).length > 0).map(({ name }) => name)).toEqual([]);
