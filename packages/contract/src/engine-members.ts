@@ -23,8 +23,8 @@ export interface EngineCredentialMembers<Fact> {
     credential: IssuedLeaseOrToken & { readonly incrementSeconds: number },
   ) => Promise<Decision<Fact>>;
   /**
-   * Revokes a leased credential. Must succeed if the credential is already gone, because any node may retry the call. Its
-   * facts are recorded even if a key that it read has changed.
+   * Revokes a leased credential. Must succeed if the credential is already gone, because any node may retry the call.
+   * Its facts are recorded even if a key that it read has changed.
    *
    * An engine that implements `revoke` is assumed to change external systems. After a snapshot restore, those changes
    * are paused until an operator runs `lockstep lease resume`.
@@ -66,13 +66,14 @@ export interface EngineTimerMembers<Fact> {
 /** The members of an `EngineSpec` that only an auth method has. */
 export interface EngineLoginMembers<Fact> {
   /**
-   * Returns the fact that clears a user's failed logins. Declaring it marks an auth method as one with user lockout: its
-   * mounts accept `user_lockout_config`, and `sys/locked-users` lists and unlocks their users.
+   * Returns the fact that clears a user's failed logins. Declaring it marks an auth method as one with user lockout:
+   * its mounts accept `user_lockout_config`, and `sys/locked-users` lists and unlocks their users.
    */
   readonly buildUnlockFact?: (username: string) => Fact;
   /**
-   * Lets an auth method's `login` route and its `renew` run in a request worker. They must use `call.keep` and the network
-   * only inside the listed tasks, and must not use `call.offload`, which would bypass the queue of unauthenticated clients.
+   * Lets an auth method's `login` route and its `renew` run in a request worker. They must use `call.keep` and the
+   * network only inside the listed tasks, and must not use `call.offload`, which would bypass the queue of
+   * unauthenticated clients.
    */
   readonly workerSafeLogin?: { readonly mainThreadTasks: readonly MainThreadTask[] } | undefined;
 }
@@ -96,8 +97,8 @@ export interface EngineReportingMembers {
   readonly inventory?: EngineInventory | undefined;
   readonly gauges?: readonly EngineGauge[];
   /**
-   * Response fields that the audit log does not hash, in addition to the mount's `audit_non_hmac_response_keys`. Use it if
-   * the audit line is the only record of an issued credential.
+   * Response fields that the audit log does not hash, in addition to the mount's `audit_non_hmac_response_keys`. Use it
+   * if the audit line is the only record of an issued credential.
    */
   readonly plainAuditFields?: readonly string[];
   /** Like `plainAuditFields`, for the fields of an admitted request. */
@@ -107,8 +108,9 @@ export interface EngineReportingMembers {
 /** The members of an `EngineSpec` that the server calls for another mount: those of a parent CA, and of SPIFFE. */
 export interface EngineCrossMountMembers<Fact> {
   /**
-   * Handles a request from the mount with the accessor `child` (see `Call.delegation`). No policy applies, so the handler
-   * must refuse a child that an operator has not authorized. Only the decision's facts, events and data are used.
+   * Handles a request from the mount with the accessor `child` (see `Call.delegation`). No policy applies, so the
+   * handler must refuse a child that an operator has not authorized. Only the decision's facts, events and data are
+   * used.
    */
   readonly handleDelegated?: (call: Call, request: DelegatedRequest, child: string) => Promise<Decision<Fact>>;
   /** Returns the SPIFFE bundle that a mount holds for a trust domain, as JSON. See `ClusterView.findTrustBundle`. */

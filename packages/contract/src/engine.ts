@@ -550,9 +550,10 @@ export interface EngineSpec<Fact>
    */
   readonly apply: (state: WritableState, fact: Fact, at: FactApplyContext) => JsonObject | undefined;
   /**
-   * Maps each path whose list operation shows data that a cluster file cannot recreate to a plural noun for that data, as
-   * in `{ keys: 'private keys' }`. `lockstep apply --prune` keeps the resources below these paths, and a mount that has
-   * any. It also keeps a mount whose configuration has a secret field. If an engine omits this, nothing in it is pruned.
+   * Maps each path whose list operation shows data that a cluster file cannot recreate to a plural noun for that data,
+   * as in `{ keys: 'private keys' }`. `lockstep apply --prune` keeps the resources below these paths, and a mount that
+   * has any. It also keeps a mount whose configuration has a secret field. If an engine omits this, nothing in it is
+   * pruned.
    */
   readonly irreplaceableLists?: { readonly [path: string]: string } | undefined;
   /** Which writes wait for the standby region. */

@@ -18,14 +18,15 @@ export interface RouteAuthorizationMembers {
    */
   readonly restrictedBy?: readonly string[] | undefined;
   /**
-   * Returns the request that the caller's policies must allow instead of this one. The rules of the route's own path then
-   * only restrict it. If the request is invalid, `fields` has only the path parameters.
+   * Returns the request that the caller's policies must allow instead of this one. The rules of the route's own path
+   * then only restrict it. If the request is invalid, `fields` has only the path parameters.
    */
   readonly authorizedAs?: ((call: Call, fields: never) => ImpliedRequest) | undefined;
   /**
    * How policies apply, unless the route is public. The token must be valid and spends a use in each case.
    * - `capability`, the default: a policy must allow the request.
-   * - `deny-only`: the token must reach the namespace, and no rule may deny the path. The handler authorizes each object.
+   * - `deny-only`: the token must reach the namespace, and no rule may deny the path. The handler authorizes each
+   *   object.
    * - `none`: no rule applies to the path.
    */
   readonly policyCheck: 'capability' | 'deny-only' | 'none';
@@ -35,7 +36,9 @@ export interface RouteAuthorizationMembers {
 
 /** The members of a `Route` that change which requests it accepts, and how a client repeats one. */
 export interface RouteProtocolMembers {
-  /** Makes an undeclared field an error instead of a warning. Set it on a route that grants access, unless Vault has it. */
+  /**
+   * Makes an undeclared field an error instead of a warning. Set it on a route that grants access, unless Vault has it.
+   */
   readonly rejectsUnknownFields?: boolean | undefined;
   /** Receives the raw body (`call.body`) if the content type is not JSON. */
   readonly takesBody: boolean;
@@ -57,16 +60,18 @@ export interface RouteLoadMembers {
   /** Excludes the route from its engine's `EngineSpec.isWorkerSafe`. */
   readonly needsMainThread: boolean;
   /**
-   * Returns whether the server may run the handler for several bodies under one admission, and merge the decisions. The handler
-   * must be fast, and the route's authorization must depend only on its path. See docs/reference/batches.md.
+   * Returns whether the server may run the handler for several bodies under one admission, and merge the decisions. The
+   * handler must be fast, and the route's authorization must depend only on its path. See docs/reference/batches.md.
    */
   readonly isCombinable?: ((call: Call, pathParameters: { readonly [name: string]: string }) => boolean) | undefined;
   /**
-   * True if an overloaded node serves the route first, to callers with a valid token. The request also runs if its client
-   * has disconnected. Used for revocations, renewals and the operator's remedies.
+   * True if an overloaded node serves the route first, to callers with a valid token. The request also runs if its
+   * client has disconnected. Used for revocations, renewals and the operator's remedies.
    */
   readonly isPriority: boolean;
-  /** True if the route stays available when disks are almost full. Set it for revocations; deletes have it by default. */
+  /**
+   * True if the route stays available when disks are almost full. Set it for revocations; deletes have it by default.
+   */
   readonly allowedWhenDiskFull: boolean;
   /**
    * Returns the name of the role that a login request selects, or an empty string. Rate limit quotas with a `role` can

@@ -1,5 +1,5 @@
-// Keeps the bundles of other trust domains (SPIFFE Federation). Each is stored and served under its own domain, and never merged
-// with the mount's roots, so another domain's CA cannot sign for this one.
+// Keeps the bundles of other trust domains (SPIFFE Federation). Each is stored and served under its own domain, and
+// never merged with the mount's roots, so another domain's CA cannot sign for this one.
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { type FieldValues, ignoreEmpty, refuseNulls, textField } from '@lockstep/contract/fields';

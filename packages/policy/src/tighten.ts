@@ -1,5 +1,6 @@
-// Removes the unused grants of a policy. Only the most specific rule applies to a path, so removing a rule can uncover a broader
-// one, and a narrower rule can override another policy's `deny`. Each step therefore considers the policies that accompany this one.
+// Removes the unused grants of a policy. Only the most specific rule applies to a path, so removing a rule can uncover
+// a broader one, and a narrower rule can override another policy's `deny`. Each step therefore considers the policies
+// that accompany this one.
 import type { TightenedRule } from '@lockstep/reports/access-reports';
 import type { Capability } from '@lockstep/contract/engine';
 import { filterYielding } from '@lockstep/contract/work-budget';

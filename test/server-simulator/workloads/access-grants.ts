@@ -1,5 +1,6 @@
-// Invariants: temporary access begins only with another person's approval or an emergency. After its end, which no rollback
-// undoes, neither the membership nor a credential that derives from it works. The leader deletes those credentials.
+// Invariants: temporary access begins only with another person's approval or an emergency. After its end, which no
+// rollback undoes, neither the membership nor a credential that derives from it works. The leader deletes those
+// credentials.
 import type { AccessRequestList, ReportedAccessRequest } from '@lockstep/reports/access-requests';
 import { createPerson, issueSecretId, type Session } from '../approle.ts';
 import { startSequence } from '../model/oracle.ts';

@@ -1,6 +1,6 @@
-// Invariants: a change breaks only the services that its impact report names, and a move only those that its response names.
-// Moving a mount back repairs them, whatever was written meanwhile. Services fix the paths of their mounts, so this workload
-// has a namespace of its own.
+// Invariants: a change breaks only the services that its impact report names, and a move only those that its response
+// names. Moving a mount back repairs them, whatever was written meanwhile. Services fix the paths of their mounts, so
+// this workload has a namespace of its own.
 import type { ImpactReport } from '@lockstep/reports/access-reports';
 import type { Response } from '../client.ts';
 import {

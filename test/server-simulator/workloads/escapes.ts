@@ -1,5 +1,6 @@
-// A thief separates its access from the stolen credential. An operator contains it, and each entity that its status lists.
-// Invariants: the promises of ../suspect.ts. Nothing of the thief's works, and its reads, SVIDs and changes are listed.
+// A thief separates its access from the stolen credential. An operator contains it, and each entity that its status
+// lists. Invariants: the promises of ../suspect.ts. Nothing of the thief's works, and its reads, SVIDs and changes are
+// listed.
 import type { HostList } from '@lockstep/reports/service-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { issueSecretId } from '../approle.ts';

@@ -1,6 +1,7 @@
 // Gives a few roles random rights to become each other, a host or a service, in a namespace of their own.
-// Invariants: the report of a secret lists each role that can read it after one step, each listed step is allowed, a host is outdated
-// while it reports an earlier version, and the service works after all advice of `unused` and `tighten` is followed.
+// Invariants: the report of a secret lists each role that can read it after one step, each listed step is allowed, a
+// host is outdated while it reports an earlier version, and the service works after all advice of `unused` and
+// `tighten` is followed.
 import type { PathGrant, PathReport, TightenReport, UnusedReport } from '@lockstep/reports/access-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { createPerson, logInToRole } from '../approle.ts';

@@ -1,5 +1,5 @@
-// Invariants: a rollback needs only `update`, and restores its version. Only a forced write removes a required field. A move
-// loses no write.
+// Invariants: a rollback needs only `update`, and restores its version. Only a forced write removes a required field. A
+// move loses no write.
 import type { ServiceCheck } from '@lockstep/reports/service-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { startChecks, startSequence } from '../model/oracle.ts';

@@ -54,7 +54,9 @@ export function findConfig(call: Pick<Call, 'state'>): GithubConfig | undefined 
   return stored === undefined ? undefined : githubConfigCodec.decode(stored);
 }
 
-/** Updates the supplied fields and keeps the rest. As in Vault, a new name alone does not change the organization's id. */
+/**
+ * Updates the supplied fields and keeps the rest. As in Vault, a new name alone does not change the organization's id.
+ */
 async function writeConfig(call: Call, input: FieldValues<typeof configFields>): Promise<Decision<GithubFact>> {
   const before = findConfig(call) ?? githubConfigCodec.initial;
   const organization = input.organization ?? before.organization;

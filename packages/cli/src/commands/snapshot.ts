@@ -269,7 +269,9 @@ async function restoreFull(
     );
 }
 
-/** Authenticates a snapshot with key shares from the terminal, and returns its SHA-256. The shares stay in this process. */
+/**
+ * Authenticates a snapshot with key shares from the terminal, and returns its SHA-256. The shares stay in this process.
+ */
 async function verifyFile(terminal: Terminal, file: string): Promise<string> {
   const { verifySnapshotWithShares } = await import('@lockstep/storage/snapshot-archive/verify-with-shares');
   try {

@@ -4,8 +4,8 @@ import type { PeerMessage } from '../peers/peers.ts';
 
 /**
  * Limits the number of peer messages queued for one loop iteration. Flow control normally keeps the queue below the
- * limits. Each learner that has not proven the cluster's keys has its own limit, so that it cannot displace the messages
- * of any other peer.
+ * limits. Each learner that has not proven the cluster's keys has its own limit, so that it cannot displace the
+ * messages of any other peer.
  */
 export class PeerInbox {
   #queuedCount = 0;

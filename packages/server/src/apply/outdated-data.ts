@@ -27,7 +27,8 @@ export function rejectOutdatedFact({ mount, factVersion }: FactRecord): void {
 }
 
 /**
- * Throws `OutdatedDataError` if the cluster is still at the fact version of 0.1.0-rc.1, which only 0.1.0-rc.2 can raise.
+ * Throws `OutdatedDataError` if the cluster is still at the fact version of 0.1.0-rc.1, which only 0.1.0-rc.2 can
+ * raise.
  *
  * @param system - The system mount of a state that has every committed entry. A state that is behind can be at that
  * version although the cluster has finished its move.

@@ -56,7 +56,9 @@ export interface RestoreRequest {
   readonly force: boolean;
   /** SHA-256 of a snapshot that the caller has authenticated with its key shares, in hexadecimal. */
   readonly verifiedId?: string | undefined;
-  /** Returns by how many milliseconds the restore sets the cluster time back. It never goes back beyond the snapshot. */
+  /**
+   * Returns by how many milliseconds the restore sets the cluster time back. It never goes back beyond the snapshot.
+   */
   readonly measureRewindMs?: (() => Promise<number>) | undefined;
   /** Aborted when the client disconnects. Cancels the restore if it has not been proposed yet. */
   readonly signal: AbortSignal;
