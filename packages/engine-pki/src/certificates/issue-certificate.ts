@@ -25,7 +25,7 @@ import {
   type IssueParams,
   type ValidityParams,
 } from './issue-fields.ts';
-import { isIssuanceCombinable } from './issue-many.ts';
+import { isIssuanceCombinable } from './combinable-issuance.ts';
 import { certificateStorageKey } from '../keys.ts';
 import { signLeafCertificate } from './leaf.ts';
 import {

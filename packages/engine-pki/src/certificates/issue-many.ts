@@ -13,9 +13,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { PkiFact } from '../facts.generated.ts';
 import { issuesWithRole } from '../inventory.ts';
-import { hasExternalKey, requireSigningIssuer } from '../issuers/load-issuer.ts';
-import { certificatesPerBatchMax, combinedChainLengthMax } from '../limits.ts';
-import { requireRole } from '../roles/role-profile.ts';
+import { certificatesPerBatchMax } from '../limits.ts';
 import { issueCertificate, revokeCertificatesOfEarlierAttempt } from './issue-certificate.ts';
 import {
   issuerPathFields,
@@ -113,19 +111,6 @@ async function issueCertificateBatch(
 async function signCsrBatch(call: Call, values: BatchIssuanceParams & IssuerPathParams): Promise<Decision<PkiFact>> {
   return await runBatch(values, signFields, (fields) => signCsr(call, { ...fields, ...pickIssuerRef(values) }));
 }
-
-/** Implements `Route.isCombinable` for `issue/:role`. Throws if the role or its issuer is missing. */
-export function isIssuanceCombinable({ state, mount }: Call, { role: name = '' }: Partial<RolePathParams>): boolean {
-  const { role } = requireRole(state, name).profile;
-  const { issuer } = requireSigningIssuer(state, role.issuer_ref);
-  // Each caller would wait for all RSA keys, or for all signatures of an HSM.
-  const isFast = ['ec', 'ed25519'].includes(role.key_type) && !hasExternalKey(state, issuer);
-  const logsCertificates = mount.auditNonHmacKeys?.response.some((key) => certificateFields.includes(key)) === true;
-  const fitsInAuditLine = issuer.chain.length <= combinedChainLengthMax && !logsCertificates;
-  return isFast && fitsInAuditLine && !role.generate_lease;
-}
-
-const certificateFields: readonly string[] = ['certificate', 'issuing_ca', 'ca_chain'];
 
 const pickIssuerRef = ({ issuer_ref }: IssuerPathParams): IssuerPathParams =>
   issuer_ref === undefined ? {} : { issuer_ref };
