@@ -178,7 +178,7 @@ describe('rule detection', () => {
       parseSourceFile(source, '[a, b] = [b, a];\nconst [c, d] = [x, y].map(parse);\nconst [first] = [...keys];'),
       parseSourceFile(source, 'void close();\nvoid (async () => await close())();'),
       parseSourceFile(source, '// a'.padEnd(120, ' b')),
-      parseSourceFile(source, `// https://example.com/${'a'.repeat(120)}\nconst text = '// ${'a '.repeat(120)}';`),
+      parseSourceFile(source, `// https://example.com/${'a'.repeat(120)}\nconst text = '// ${'a '.repeat(80)}';`),
       parseSourceFile(source, '// biome-ignore format: a'.padEnd(121, ' b.')),
     ];
     for (const file of allowed)

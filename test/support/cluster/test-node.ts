@@ -258,6 +258,7 @@ export class TestNode implements DevNodeFiles {
     const check = async (): Promise<T | undefined> => {
       const result = await (async () => condition(this))().catch((error: unknown) => {
         lastError = String(error);
+        return undefined;
       });
       if (!result && !this.isRunning) throw new Error(`stopped while waiting for: ${subject}`);
       return result;

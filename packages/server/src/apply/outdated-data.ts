@@ -36,7 +36,9 @@ export function rejectOutdatedFact({ mount, factVersion }: FactRecord): void {
 export function rejectUnfinishedMove(system: Pick<ReadableState, 'get'>): void {
   if (readStoredFactVersion(system) !== rc1FactVersion) return;
   throw new OutdatedDataError(
-    `the cluster has not finished its move from 0.1.0-rc.1; no data was changed: run 0.1.0-rc.2 first, until the cluster uses fact version ${rc1FactVersion + 1}; see "Move from 0.1.0-rc.1" in docs/operations/upgrade.md`,
+    `the cluster has not finished its move from 0.1.0-rc.1; no data was changed: ` +
+      `run 0.1.0-rc.2 first, until the cluster uses fact version ${rc1FactVersion + 1}; ` +
+      'see "Move from 0.1.0-rc.1" in docs/operations/upgrade.md',
   );
 }
 
