@@ -29,7 +29,7 @@ import { appendLinks, createLink, derivePrincipal, prependLinks, provenanceClaim
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import { renderClaims } from './claims-template.ts';
-import { getIssuerUrl } from './config.ts';
+import { getIssuerUrl } from './issuer-url.ts';
 import type { Config, SpiffeFact } from './facts.generated.ts';
 import { roundDownToSecond, signJwtSvid, signX509Svid } from './issuer.ts';
 import { rolePrefix } from './keys.ts';

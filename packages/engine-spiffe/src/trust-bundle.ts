@@ -14,7 +14,7 @@ import {
 import { toSequence } from '@lockstep/x509/ca-time';
 import { encodePem } from '@lockstep/x509/pem';
 import { loadStoredPublicKey } from '@lockstep/x509/stored-key';
-import { getIssuerUrl } from './config.ts';
+import { getIssuerUrl } from './issuer-url.ts';
 import type { Issuer, SpiffeFact } from './facts.generated.ts';
 import { omitRevokedIssuers } from './parent.ts';
 import { findConfig, type Issuers, listIssuers, listRoots, requireConfig, requireIssuers } from './records.ts';
