@@ -104,6 +104,11 @@ export class LockstepError extends Error {
   }
 }
 
+/** Reports whether the error blames the request. Retryable errors and unknown outcomes do not. */
+export function isClientError(error: unknown): boolean {
+  return error instanceof LockstepError && [400, 403, 404, 405, 413, 415].includes(errorTable[error.code].http);
+}
+
 /**
  * Creates an `invalid-input` error whose message is the field's name followed by `rule`.
  *

@@ -22,11 +22,6 @@ export const keysPerDecisionMax = 10_000;
  */
 export class ReadSet {
   readonly #states = new Map<MountId, TrackedState>();
-  /**
-   * True once the reader has proposed a transaction, or a plugin has served it.
-   * It cannot run again as if it had changed nothing.
-   */
-  hasWritten = false;
 
   /** Returns a view of a mount's state that records its reads in this set. */
   track(mount: MountId, state: ReadableState): ReadableState {

@@ -272,7 +272,7 @@ export const mutants: readonly MutantRow[] = [
     'rate-not-limited',
     'quotas',
     'quota/rate',
-    ['/pipeline/handle-request.ts', 'chargeRateLimitQuota(runtime, request, context.now, resolution);', ''],
+    ['/steps/2-limit.ts', 'chargeRateLimitQuota(runtime, request, now, resolution);', ''],
   ],
   [
     'access-grant-self-approval',

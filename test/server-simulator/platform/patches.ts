@@ -13,7 +13,7 @@ patchSources([
     from: 'updatePluginMountIndex(writer, record.mount);',
     to: publish('fact', '[engine.decodeFact ?? hostFacts.decode, record.fact]'),
   },
-  { module: '/pipeline/handle-request.ts', from: "trace?.endStep('respond');", to: publish('route', 'admitted') },
+  { module: '/steps/5-respond.ts', from: "trace?.endStep('respond');", to: publish('route', 'admitted') },
   // workloads/apply-work.ts observes the transactions that have no dry run.
   {
     module: '/request/replicated-log.ts',

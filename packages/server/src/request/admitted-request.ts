@@ -1,16 +1,13 @@
 import type { Token } from '@lockstep/auth/token/lookup';
 import type { Call, Caller, Capability, Engine, EngineRoute, Reply } from '@lockstep/contract/engine';
 import type { SecretRevision } from '@lockstep/contract/secret-revision';
-import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
 import type { ReadSet } from '@lockstep/contract/read-set';
 import type { Lease } from '@lockstep/engine-system/leases/facts.generated';
 import type { TransactionExpectation } from '../apply/transaction.ts';
-import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
 import type { Scope } from './scope.ts';
 import type { CanonicalRequestTarget, ResolvedMount } from './resolution.ts';
 import type { ApiRequest } from './api-request.ts';
 import type { ConflictCause } from '../apply/apply-transaction.ts';
-import type { ConflictRetrier } from './conflicts/conflict-retrier.ts';
 import type { ImpliedRequest } from '@lockstep/contract/implied-request';
 
 /** A request that has passed authentication, authorization, routing and field validation. */
@@ -51,28 +48,15 @@ export interface RequestContext {
   readonly deadline: number;
 }
 
-/** The result of one attempt to commit a request. After `retry`, nothing has changed. */
-export type Outcome =
-  | {
-      readonly kind: 'completed';
-      readonly reply: Reply;
-      readonly leased?: Lease | undefined;
-      readonly revision?: SecretRevision | undefined;
-      /** Set if the reply must be wrapped even if the client did not ask for that. */
-      readonly wrapTtlSeconds?: number | undefined;
-    }
-  | { readonly kind: 'retry'; readonly conflict?: ConflictCause };
+/** The result of one attempt to commit a request. After `retry`, the attempt's decision has changed nothing. */
+export type Outcome = CompletedOutcome | { readonly kind: 'retry'; readonly conflict?: ConflictCause };
 
-export interface Attempt extends RequestContext {
-  readonly retrier: ConflictRetrier;
-  /** Shared by all attempts: the version of the idempotency record that the first one found. */
-  readonly first: { idempotencyVersion?: number | undefined };
-  readonly trace: RequestTrace | undefined;
-  readonly noteLogin: (subject: LoginRoleAndUser) => void;
-  /** Returns what the handler has passed to `noteLogin`. */
-  readonly getSubject: () => LoginRoleAndUser;
-  /** Counts a verified login against the quota of the role that the handler noted. */
-  readonly chargeLogin: () => Promise<void>;
-  /** Call it once the request has taken effect, unless a later failure revokes that effect. See `toUnknownOutcome`. */
-  readonly noteApplied: () => void;
+export interface CompletedOutcome {
+  readonly kind: 'completed';
+  readonly reply: Reply;
+  /** The lease that the request has created, if any. */
+  readonly leased?: Lease | undefined;
+  readonly revision?: SecretRevision | undefined;
+  /** Set if the reply must be wrapped even if the client did not ask for that. */
+  readonly wrapTtlSeconds?: number | undefined;
 }

@@ -11,6 +11,7 @@ import type { Transaction, TransactionExpectation, FactApplyResult } from '../ap
 import type { RequestAuditor } from './audit/request-auditor.ts';
 import type { AclCache } from './caller-acl.ts';
 import type { ClientHeldValueEncryptor } from './client-held-value-encryptor.ts';
+import type { WriteProgress } from './progress.ts';
 import type { RecordOptions } from './replicated-log.ts';
 import type { RuntimeFeatures } from './runtime-features.ts';
 import type { TimeRewinds } from '@lockstep/contract/log.generated';
@@ -26,8 +27,10 @@ export interface StateReader {
   readonly trackReads: <T>(reads: ReadSet, work: () => T) => T;
   /**
    * Like `trackReads`, until `work` settles. A timer or connection that outlives `work` then reads without tracking.
+   *
+   * @param progress - Advances to `partial` if `work` proposes a transaction.
    */
-  readonly trackReadsAsync: <T>(reads: ReadSet, work: () => T | Promise<T>) => Promise<T>;
+  readonly trackReadsAsync: <T>(reads: ReadSet, work: () => T | Promise<T>, progress?: WriteProgress) => Promise<T>;
   /** Returns true if all of the preconditions hold in the current local state. */
   readonly areExpectationsMet: (expects: readonly TransactionExpectation[], now: TimeMs) => boolean;
   /** Returns true if engines may change external systems. See `apply/external-calls.ts`. */

@@ -46,6 +46,7 @@ import { ConflictQueues } from './conflicts/conflict-queues.ts';
 import { createClusterView } from './cluster-view.ts';
 import { createDelegationClient } from './delegation-client.ts';
 import type { Authorizer, EngineRunner } from './runtime-interfaces.ts';
+import type { WriteProgress } from './progress.ts';
 import type { RuntimeFeatures } from './runtime-features.ts';
 import type { LoginFailureLog } from './login/login-failures.ts';
 import { ServiceDenialLog } from './service-denials.ts';
@@ -86,6 +87,12 @@ export interface RuntimeOptions {
   readonly logFault: (error: unknown, request: Pick<ApiRequest, 'requestId'>) => void;
 }
 
+/** Where the reads and the proposals of the running code are recorded. */
+interface Tracking {
+  reads: ReadSet | undefined;
+  progress?: WriteProgress | undefined;
+}
+
 /**
  * The services that all requests on a node share: state reads, transaction recording and auditing. Most functions
  * take one of the parts in `runtime-interfaces.ts` instead, which also documents the members.
@@ -120,7 +127,7 @@ export class Runtime implements Authorizer, EngineRunner {
   readonly tokenEngine: Engine;
   readonly #options: RuntimeOptions;
   readonly #outbound: OutboundAccess;
-  readonly #tracking = new AsyncLocalStorage<{ reads: ReadSet | undefined } | undefined>();
+  readonly #tracking = new AsyncLocalStorage<Tracking | undefined>();
   readonly #round = new AsyncLocalStorage<{ restoredIndex: number | undefined }>();
   #features: RuntimeFeatures | undefined;
   /** Log time minus monotonic time, at the last confirmed read. */
@@ -169,12 +176,13 @@ export class Runtime implements Authorizer, EngineRunner {
     return this.#tracking.run({ reads }, work);
   }
 
-  async trackReadsAsync<T>(reads: ReadSet, work: () => T | Promise<T>): Promise<T> {
-    const tracking: { reads: ReadSet | undefined } = { reads };
+  async trackReadsAsync<T>(reads: ReadSet, work: () => T | Promise<T>, progress?: WriteProgress): Promise<T> {
+    const tracking: Tracking = { reads, progress };
     try {
       return await this.#tracking.run(tracking, work);
     } finally {
       tracking.reads = undefined;
+      tracking.progress = undefined;
     }
   }
 
@@ -255,8 +263,8 @@ export class Runtime implements Authorizer, EngineRunner {
     // Apply refuses the transaction if a restore follows this check.
     const bound = this.#round.getStore()?.restoredIndex;
     if (bound !== undefined && bound !== this.restoredIndex) return Promise.reject(createRestoredError());
-    const reads = this.#tracking.getStore()?.reads;
-    if (reads !== undefined) reads.hasWritten = true;
+    // A handler or an effect may propose transactions of its own, before its request is complete.
+    this.#tracking.getStore()?.progress?.advance('partial');
     return this.withoutTracking(() => this.#options.replicatedLog.record(transaction, deadline, requestOptions));
   }
 

@@ -1,7 +1,7 @@
 // A combined request carries several bodies for one route. They share an admission, a transaction and a pair of audit
 // lines. The node declines it wherever single requests could be treated differently. See docs/reference/batches.md.
 import type { Call, EncodedDecision } from '@lockstep/contract/engine';
-import { assert, LockstepError } from '@lockstep/contract/errors';
+import { assert, isClientError, LockstepError } from '@lockstep/contract/errors';
 import { parseFields } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { validateUndeclaredFields } from '@lockstep/contract/vault-fields';
@@ -12,7 +12,6 @@ import { combinedItemsPerStep } from '../../limits.ts';
 import type { AdmittedRequest } from '../admitted-request.ts';
 import type { ApiRequest } from '../api-request.ts';
 import type { StateReader } from '../runtime-interfaces.ts';
-import { isClientError } from './4-commit/token-uses.ts';
 import { warnOfUnknownFields } from './5-respond/response-format.ts';
 
 type Items = NonNullable<ApiRequest['items']>;

@@ -10,7 +10,7 @@ import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/record
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { createExternalCallsPausedError } from '../../../apply/external-calls.ts';
 import type { ApiResponse, ApiRequest } from '../../../request/api-request.ts';
-import type { RuntimeFeatures } from '../../../request/runtime-features.ts';
+import type { ResolvedRequest } from '../../../request/in-flight-request.ts';
 import type { Authorizer, MountRouter } from '../../../request/runtime-interfaces.ts';
 import { resolveMount } from '../../../request/resolve-mount.ts';
 import { fetchFromSourceVault, forwardedRequestHeader } from './fetch-from-source-vault.ts';
@@ -28,7 +28,7 @@ import {
   requireSudoToBypassForwarding,
 } from './authorize-forwarded.ts';
 import type { ForwardingLimitersAndCaches } from './forwarding.ts';
-import { rootScope, type ScopedRequest } from '../../../request/scope.ts';
+import { rootScope } from '../../../request/scope.ts';
 import { unwrapPaths } from './token-bindings.ts';
 
 /**
@@ -46,8 +46,7 @@ const revocationPaths = /^(?:auth\/token|sys|sys\/leases)\/revoke/;
  */
 export async function forwardRequest(
   forwarding: ForwardingLimitersAndCaches,
-  request: ScopedRequest,
-  { now, deadline, audited, noteApplied }: Parameters<RuntimeFeatures['forward']>[1],
+  { request, now, deadline, audited, inFlight }: ResolvedRequest,
 ): Promise<ApiResponse | undefined> {
   const { runtime } = forwarding;
   // Only the root namespace is forwarded.
@@ -92,7 +91,7 @@ export async function forwardRequest(
   const isSourceCaller = destination.as === 'caller' && provesTokenValid(request, reply);
   if (isSourceCaller && token !== undefined) forwarding.tokens.markValid(token);
   const status = reply.http?.status ?? 0;
-  if (status < 300 || status >= 500) noteApplied();
+  if (status < 300 || status >= 500) inFlight.progress.advance('applied');
   if (use !== undefined && (status < 300 || status === 404))
     runtime.uses.record({ ...use, detail: 'forwarded', isMissing: status === 404 });
   // Only the source Vault knows the caller behind one of its tokens.

@@ -71,10 +71,10 @@ function createPlugins(node: FeatureContext & Dependencies): Plugins {
   const { send } = new CallForwarder(runtime, consensus, memberQueries, instances);
   const starter = { runtime, catalog, send };
   const status = createStatusRoute({ runtime, consensus, memberQueries, catalog, instances });
-  const { checkRequest, decideAndCommit } = new PluginRequests(runtime, send);
+  const { checkRequest, serve } = new PluginRequests(runtime, send);
   const runner: PluginRunner = {
     checkRequest,
-    decideAndCommit,
+    serve,
     credentialHandlers: {
       secret: {
         renew: (call, lease) => renewPluginLease(send, call, lease),

@@ -6,13 +6,14 @@ import { readLease } from '@lockstep/engine-system/leases/read-leases';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { PluginOperation } from '@lockstep/plugin-host/backend';
 import { requestDeadlineMs } from '../../../limits.ts';
-import type { Attempt, Outcome, RequestContext } from '../../../request/admitted-request.ts';
+import type { CompletedOutcome, Outcome, RequestContext } from '../../../request/admitted-request.ts';
+import type { Attempt } from '../../../request/in-flight-request.ts';
+import type { PluginRunner } from '../../../request/runtime-features.ts';
 import type { ApiRequest } from '../../../request/api-request.ts';
 import type { Runtime } from '../../../request/runtime.ts';
-import { decideAndCommit } from '../../../request/pipeline/4-commit/decide-and-commit.ts';
 import { getLeaseOwner } from '../../../request/pipeline/4-commit/issued-credentials.ts';
 import { consumeTokenUse } from '../../../request/pipeline/4-commit/token-uses.ts';
-import { revalidateRequest } from '../../../request/pipeline/5-respond/finalize-response.ts';
+import { revalidateRequest } from '../../../request/pipeline/5-respond/revalidate-request.ts';
 import { findWrapTtl, toInstanceRequest, toReply } from './convert-messages.ts';
 import { type InstanceAnswer, type InstanceCaller, toLockstepError } from './instance-calls.ts';
 import { decideFailedLogin, decideLogin, requireNotLockedOut, toLockoutName } from './logins.ts';
@@ -55,9 +56,8 @@ export class PluginRequests {
     return answer.kind !== 'absent';
   };
 
-  /** See `PluginRunner.decideAndCommit`. */
-  readonly decideAndCommit = (attempt: Attempt): Promise<Outcome> =>
-    attempt.admitted.route.isPublic ? this.#servePublic(attempt) : this.#serveAuthorized(attempt);
+  readonly serve: PluginRunner['serve'] = (attempt, commitLogin) =>
+    attempt.admitted.route.isPublic ? this.#servePublic(attempt, commitLogin) : this.#serveAuthorized(attempt);
 
   async #serveAuthorized(context: Attempt): Promise<Outcome> {
     const runtime = this.#runtime;
@@ -69,7 +69,7 @@ export class PluginRequests {
     if (answer.kind === 'error') throw toLockstepError(answer);
     if (answer.kind === 'response' && answer.auth !== undefined)
       throw new LockstepError('internal', 'the plugin returned a login on a path that requires a token');
-    admitted.reads.hasWritten = true;
+    context.inFlight.progress.advance('partial');
     const leaseId = answer.kind === 'response' ? answer.leaseId : undefined;
     if (leaseId === undefined) return this.#complete(context, answer);
     await runtime.confirmRead(deadline).catch(throwUnknownOutcome);
@@ -85,7 +85,7 @@ export class PluginRequests {
     }
   }
 
-  async #servePublic(attempt: Attempt): Promise<Outcome> {
+  async #servePublic(attempt: Attempt, commitLogin: (login: Attempt) => Promise<Outcome>): Promise<Outcome> {
     const { request, admitted } = attempt;
     const { mountId, answer, name } = this.#answers.get(request) ?? (await this.#askPublic(attempt));
     if (mountId !== admitted.mount.view.id)
@@ -113,7 +113,7 @@ export class PluginRequests {
       [...Object.values(sent.data), ...Object.values(sent.headers ?? {}).flat()].entries(),
     );
     const route = { ...admitted.route, handle: async (call: Call) => decide(call) };
-    const outcome = await decideAndCommit(this.#runtime, {
+    const outcome = await commitLogin({
       ...committed,
       admitted: { ...committed.admitted, route, fields },
     });
@@ -155,8 +155,8 @@ export class PluginRequests {
     return toReply(context.request, answer, this.#readMount(context));
   }
 
-  #complete(context: Attempt, answer: InstanceAnswer): Outcome & { readonly kind: 'completed' } {
-    if (answer.kind !== 'response' || answer.leaseId === undefined) context.noteApplied();
+  #complete(context: Attempt, answer: InstanceAnswer): CompletedOutcome {
+    if (answer.kind !== 'response' || answer.leaseId === undefined) context.inFlight.progress.advance('applied');
     return { kind: 'completed', reply: this.#toReply(context, answer), wrapTtlSeconds: findWrapTtl(answer) };
   }
 

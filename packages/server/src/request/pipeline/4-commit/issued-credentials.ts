@@ -56,7 +56,8 @@ interface DecidedRequest {
   readonly request: ApiRequest;
   readonly admitted: AdmittedRequest;
   readonly decision: EncodedDecision;
-  readonly getSubject: () => LoginRoleAndUser;
+  /** What the handler has passed to `noteLogin`. */
+  readonly login: LoginRoleAndUser;
   /** The preconditions of the decision. */
   readonly expects: readonly TransactionExpectation[];
   /** The apply results of the earlier request with the same idempotency key. */
@@ -138,8 +139,8 @@ export function expectLiveLease({
 }
 
 /** Adds the role and the inherited links to a grant. */
-function completeGrant(runtime: StateReader, { admitted, getSubject }: DecidedRequest, grant: LoginGrant): LoginGrant {
-  const { role, user = '' } = getSubject();
+function completeGrant(runtime: StateReader, { admitted, login }: DecidedRequest, grant: LoginGrant): LoginGrant {
+  const { role, user = '' } = login;
   const provenance = listPresentedLinks(runtime, admitted, grant);
   return { ...grant, role: grant.role ?? role ?? user, provenance };
 }

@@ -9,8 +9,9 @@ import { buildEventFacts } from '../../../apply/event-facts.ts';
 import type { FactRecord } from '../../../apply/transaction.ts';
 import type { Runtime } from '../../runtime.ts';
 import type { LogWriter } from '../../runtime-interfaces.ts';
-import { revalidateRequest } from '../5-respond/finalize-response.ts';
-import type { Attempt } from '../../admitted-request.ts';
+import { revalidateRequest } from '../5-respond/revalidate-request.ts';
+import type { Attempt } from '../../in-flight-request.ts';
+import type { WriteProgress } from '../../progress.ts';
 
 /**
  * Makes the calls to external systems that a handler requested, after its facts are committed. Then checks that the
@@ -21,7 +22,8 @@ export async function runEffects(
   runtime: Runtime,
   context: Attempt & { readonly decision: EncodedDecision; readonly lease: Lease | undefined },
 ): Promise<Reply> {
-  const { request, admitted, deadline, lease } = context;
+  const { request, admitted, deadline, decision, lease } = context;
+  const { progress } = context.inFlight;
   const timeout = AbortSignal.timeout(Math.max(1, Math.ceil(deadline - performance.now())));
   const signal = AbortSignal.any([request.signal, timeout]);
   const leaseInfo = lease === undefined ? undefined : { id: lease.id, expiresMs: TimeMs(lease.expiresMs) };
@@ -31,9 +33,9 @@ export async function runEffects(
     isLeaseCancelled = true;
   };
   try {
-    const { decision } = context;
-    const reply = await runEffectSteps(runtime, { call, reads: admitted.reads, decision, deadline, onLeaseCancelled });
-    if (lease === undefined) context.noteApplied();
+    const { reads } = admitted;
+    const reply = await runEffectSteps(runtime, { call, reads, progress, decision, deadline, onLeaseCancelled });
+    if (lease === undefined) progress.advance('applied');
     // Revalidate the caller's token only if the reply contains data. A request may legitimately revoke its own token,
     // for example by disabling its auth method.
     const returnsData = lease !== undefined || [reply.data, reply.auth, reply.raw].some((part) => part !== undefined);
@@ -54,6 +56,8 @@ export async function runEffectSteps(
   context: {
     readonly call: Call;
     readonly reads: ReadSet;
+    /** Absent for a background job. */
+    readonly progress?: WriteProgress;
     readonly decision: EncodedDecision;
     readonly deadline: number;
     /** Called once a step's `cancelsLease` is committed. */
@@ -71,7 +75,7 @@ export async function runEffectSteps(
     if (performance.now() > context.deadline)
       throw new LockstepError('deadline-exceeded', 'the request timed out; anything it created is being revoked');
     const { effect } = decision;
-    decision = await runtime.trackReadsAsync(context.reads, () => effect(context.call));
+    decision = await runtime.trackReadsAsync(context.reads, () => effect(context.call), context.progress);
     const facts = [
       ...(decision.facts ?? []).map((fact) => ({ mount, factVersion, fact })),
       ...buildEventFacts(context.call.mount, decision.events, factVersion),

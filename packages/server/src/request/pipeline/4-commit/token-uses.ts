@@ -1,6 +1,6 @@
 import type { Token } from '@lockstep/auth/token/lookup';
 import { isAddressInCidrs } from '@lockstep/net/cidr';
-import { errorTable, LockstepError } from '@lockstep/contract/errors';
+import { isClientError, LockstepError } from '@lockstep/contract/errors';
 import type { TimeMs } from '@lockstep/contract/ids';
 import { encodeTransaction, type TransactionExpectation } from '../../../apply/transaction.ts';
 import { findValidToken } from '../../authenticate.ts';
@@ -36,8 +36,8 @@ export function requireSpendableUse(path: string, token: Token | undefined): voi
     throw new LockstepError('failed-precondition', `${impactPath} does not accept a token with a use limit`);
 }
 
-/** How far a request got before it failed. */
-export interface RequestProgressAtFailure {
+/** What is known about the token of a failed request. */
+export interface FailedTokenUse {
   readonly now: TimeMs;
   readonly deadline: number;
   /** The caller's token, if the request was admitted. */
@@ -54,15 +54,15 @@ export interface RequestProgressAtFailure {
 export async function consumeTokenUseOnFailure(
   runtime: Runtime,
   request: MaybeScopedRequest,
-  progress: RequestProgressAtFailure,
+  use: FailedTokenUse,
   error: unknown,
 ): Promise<unknown> {
   if (request.token === undefined || runtime.chargedRequests.has(request) || !isClientError(error)) return error;
   try {
-    const token = progress.token ?? findValidToken(runtime, request.token, progress.now);
-    if (token === undefined || token.numUses === 0 || isUseExempt(request, progress)) return error;
+    const token = use.token ?? findValidToken(runtime, request.token, use.now);
+    if (token === undefined || token.numUses === 0 || isUseExempt(request, use)) return error;
     if (token.boundCidrs.length === 0 || isAddressInCidrs(token.boundCidrs, request.remoteAddress))
-      await consumeTokenUse(runtime, token, progress.deadline);
+      await consumeTokenUse(runtime, token, use.deadline);
     return error;
   } catch (cause) {
     // Keep the original error: clients match its message to detect a wrapping token that was already used.
@@ -70,17 +70,12 @@ export async function consumeTokenUseOnFailure(
   }
 }
 
-/** Reports whether the error blames the request. Retryable errors and unknown outcomes do not. */
-export function isClientError(error: unknown): boolean {
-  return error instanceof LockstepError && [400, 403, 404, 405, 413, 415].includes(errorTable[error.code].http);
-}
-
 /**
  * Returns true if the request does not count against a token's use limit. As in OpenBao, unauthenticated routes and the
  * CLI's mount lookup are exempt. So are a refused impact check, and a combined request, whose items the client then
  * sends singly.
  */
-function isUseExempt({ path, items }: MaybeScopedRequest, { isPublic }: RequestProgressAtFailure): boolean {
+function isUseExempt({ path, items }: MaybeScopedRequest, { isPublic }: FailedTokenUse): boolean {
   if (isPublic === true || items !== undefined) return true;
   return path === impactPath || path.startsWith('sys/internal/ui/mounts/');
 }

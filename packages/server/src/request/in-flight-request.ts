@@ -1,0 +1,108 @@
+import type { TimeMs } from '@lockstep/contract/ids';
+import type { LoginRoleAndUser } from '@lockstep/contract/login-failure';
+import { getRequestDeadline } from '../apply/wait.ts';
+import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
+import type { AdmittedRequest } from './admitted-request.ts';
+import type { ApiRequest } from './api-request.ts';
+import type { RequestAuditWriter } from './audit/request-auditor.ts';
+import type { ConflictQueues } from './conflicts/conflict-queues.ts';
+import { ConflictRetrier } from './conflicts/conflict-retrier.ts';
+import { WriteProgress } from './progress.ts';
+import type { Resolution } from './resolution.ts';
+import type { ScopedRequest } from './scope.ts';
+
+/**
+ * The state of a request that outlasts one attempt. A request makes another attempt if the first one conflicts with
+ * another write. After an error, this object tells `respondWithError` how far the request got.
+ */
+export class InFlightRequest {
+  readonly received: ApiRequest;
+  /** Milliseconds on the `performance.now()` clock. */
+  readonly deadline: number;
+  readonly progress: WriteProgress = new WriteProgress();
+  readonly retrier: ConflictRetrier;
+  readonly trace: RequestTrace | undefined;
+  readonly measured: RequestMeasurements;
+  /** The version of the idempotency record that the first attempt found. */
+  firstIdempotencyVersion: number | undefined;
+  #resolved: ResolvedRequest | undefined;
+  #admitted: AdmittedRequest | undefined;
+  #isAttemptAdmitted = false;
+  #login: LoginRoleAndUser = {};
+
+  constructor(
+    received: ApiRequest,
+    conflicts: ConflictQueues,
+    trace: RequestTrace | undefined,
+    measured: RequestMeasurements,
+  ) {
+    this.received = received;
+    this.deadline = getRequestDeadline(received, performance.now());
+    this.retrier = new ConflictRetrier(conflicts);
+    this.trace = trace;
+    this.measured = measured;
+  }
+
+  /** The latest result of step 1. */
+  get resolved(): ResolvedRequest | undefined {
+    return this.#resolved;
+  }
+
+  /** The latest result of step 3. It is that of an earlier attempt if the current one was not admitted. */
+  get admitted(): AdmittedRequest | undefined {
+    return this.#admitted;
+  }
+
+  /** True if `admitted` is the result of the current attempt. */
+  get isAttemptAdmitted(): boolean {
+    return this.#isAttemptAdmitted;
+  }
+
+  /** The role and the user that a login's handler has passed to `noteLogin`. */
+  get login(): LoginRoleAndUser {
+    return this.#login;
+  }
+
+  noteResolved(resolved: ResolvedRequest): void {
+    this.#resolved = resolved;
+    this.#isAttemptAdmitted = false;
+  }
+
+  noteAdmitted(admitted: AdmittedRequest): void {
+    this.#admitted = admitted;
+    this.#isAttemptAdmitted = true;
+    this.trace?.admitted(admitted.mount);
+  }
+
+  /** Implements `Call.noteLogin`. */
+  readonly noteLogin = (noted: LoginRoleAndUser): void => {
+    this.#login = { ...this.#login, ...noted };
+  };
+}
+
+/** What the pipeline finds out about a request for the metrics. */
+export interface RequestMeasurements {
+  isLogin?: boolean;
+  /** Time to check the token, its policies and the fields. Absent for a public route. */
+  tokenCheckMs?: number;
+}
+
+/** One attempt at a request, after step 1. The request has a namespace and a route, but its token is not checked. */
+export interface ResolvedRequest {
+  readonly inFlight: InFlightRequest;
+  readonly request: ScopedRequest;
+  readonly resolution: Resolution;
+  /** The cluster time of this attempt. */
+  readonly now: TimeMs;
+  /** Milliseconds on the `performance.now()` clock. */
+  readonly deadline: number;
+  /** Writes the request's audit lines. All attempts share it. */
+  readonly audited: RequestAuditWriter;
+  /** Counts a verified login against the rate limit quota of its role, once for all attempts. */
+  readonly chargeRoleQuota: (role: string) => Promise<void>;
+}
+
+/** One attempt at a request, after step 3. The caller may make the request, and its fields are valid. */
+export interface Attempt extends ResolvedRequest {
+  readonly admitted: AdmittedRequest;
+}

@@ -1,0 +1,81 @@
+import type { AuditedLogin } from '@lockstep/audit/entry';
+import type { Reply } from '@lockstep/contract/engine';
+import { isReadOperation } from '@lockstep/contract/operation';
+import { Secret } from '@lockstep/contract/secret';
+import { recheckIssuedCredentialsAfterMs } from '../../limits.ts';
+import type { CompletedOutcome, RequestContext } from '../admitted-request.ts';
+import type { ApiResponse } from '../api-request.ts';
+import { findAuditedWorkload } from '../audit/audited-workload.ts';
+import { findAnyToken } from '../authenticate.ts';
+import type { Attempt } from '../in-flight-request.ts';
+import { recordRequestUse } from '../inventory/request-use.ts';
+import { isLoginRoute } from '../login/login-failures.ts';
+import { revalidateIssuedTokens, revalidateRequest } from '../pipeline/5-respond/revalidate-request.ts';
+import { warnOfUnknownFields } from '../pipeline/5-respond/response-format.ts';
+import type { Runtime } from '../runtime.ts';
+import { warnUnlessReplicated } from '../standby/await-standby.ts';
+import { parseWrapTtl } from '../wrapping/wrapping-token.ts';
+
+/**
+ * Step 5: turns the outcome of a committed request into its response, and audits it. The client receives no reply whose
+ * audit line is not written. If this step throws, it first revokes the reply's new lease.
+ *
+ * @param startMs - The start of this attempt, on the `performance.now()` clock.
+ */
+export async function respond(
+  runtime: Runtime,
+  attempt: Attempt,
+  outcome: CompletedOutcome,
+  startMs: number,
+): Promise<ApiResponse> {
+  const { request, admitted, deadline, audited } = attempt;
+  const { leased, revision } = outcome;
+  const unwrapped = warnOfUnknownFields(outcome.reply, admitted.unknownFields, request.data);
+  let reply: Reply;
+  try {
+    // Write the response lines of the request's nested requests.
+    if (runtime.deferredResponses.has(admitted.reads)) await runtime.deferredResponses.write(admitted.reads);
+
+    reply = await runtime.features.wrap(withWrapTtl(attempt, outcome.wrapTtlSeconds), unwrapped);
+    // The warning is added after wrapping, so that the requester sees it. ACME returns its errors as replies.
+    if (admitted.route.waitsForStandby === true && (unwrapped.http?.status ?? 200) < 400)
+      reply = await warnUnlessReplicated(runtime, reply, deadline, request.releaseSlot);
+
+    // Write the request's own response line.
+    await audited.response(reply, describeLogin(runtime, attempt, unwrapped));
+
+    // The credentials of a slow request may have been revoked since the commit. The client must not receive them.
+    if (performance.now() - startMs > recheckIssuedCredentialsAfterMs) {
+      const leaseId = leased?.id ?? unwrapped.lease?.id;
+      if (leaseId !== undefined) await revalidateRequest(runtime, attempt, leaseId);
+      await revalidateIssuedTokens(runtime, deadline, [unwrapped.auth?.clientToken, reply.wrapped?.token]);
+    }
+    recordRequestUse(runtime, admitted, { revision });
+  } catch (error) {
+    if (leased !== undefined) runtime.revokeInBackground(leased);
+    // A write has taken effect, although its client gets an error.
+    if (!isReadOperation(request.operation)) recordRequestUse(runtime, admitted, {});
+    throw error;
+  }
+
+  // The reply of a new token already has Vault's own warning about unknown policies.
+  if (admitted.policyWarning !== undefined && unwrapped.auth === undefined)
+    reply = { ...reply, warnings: [...(reply.warnings ?? []), admitted.policyWarning] };
+  attempt.inFlight.trace?.endStep('respond');
+  return { kind: 'reply', requestId: request.requestId, ...runtime.features.attachSessionCookie(attempt, reply) };
+}
+
+/** As in Vault, the shorter of `seconds` and the client's wrapping TTL applies. */
+function withWrapTtl(context: RequestContext, seconds: number | undefined): RequestContext {
+  if (seconds === undefined) return context;
+  const wrapTtl = String(Math.min(seconds, parseWrapTtl(context.request) ?? seconds));
+  return { ...context, request: { ...context.request, wrapTtl } };
+}
+
+/** Describes a successful login for its audit line. Returns undefined for any other request. */
+function describeLogin(runtime: Runtime, { admitted, inFlight }: Attempt, { auth }: Reply): AuditedLogin | undefined {
+  if (!isLoginRoute(admitted)) return undefined;
+  if (auth?.metadata['spiffe_id'] === undefined) return { ...inFlight.login, auth };
+  const token = findAnyToken(runtime, Secret.fromText(auth.clientToken), admitted.call.now);
+  return { ...inFlight.login, auth, workload: token && findAuditedWorkload(runtime, token) };
+}

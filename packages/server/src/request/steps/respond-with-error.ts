@@ -1,0 +1,53 @@
+import type { ApiResponse } from '../api-request.ts';
+import type { InFlightRequest, ResolvedRequest } from '../in-flight-request.ts';
+import { recordFailedRequestUse } from '../inventory/request-use.ts';
+import { describeLoginFailure } from '../login/login-failures.ts';
+import { consumeTokenUseOnFailure, type FailedTokenUse } from '../pipeline/4-commit/token-uses.ts';
+import { recordFailure } from '../pipeline/5-respond/record-failure.ts';
+import type { Runtime } from '../runtime.ts';
+import { rootScope } from '../scope.ts';
+
+/** Handles the error of any step: chooses the error for the client, counts it, and writes its audit line. */
+export async function respondWithError(
+  runtime: Runtime,
+  inFlight: InFlightRequest,
+  thrown: unknown,
+): Promise<ApiResponse> {
+  const { resolved, admitted, progress } = inFlight;
+  inFlight.retrier.endTurn();
+  // A request that failed in step 1 has no namespace yet.
+  const request = resolved?.request ?? { ...inFlight.received, scope: rootScope };
+  const audited = resolved?.audited ?? runtime.audit.begin(request);
+
+  // Decide between a refusal and an unknown outcome.
+  const failedWrite = { operation: request.operation, isPublic: admitted?.route.isPublic === true };
+  const error = progress.classifyError(thrown, failedWrite);
+
+  // A failed request spends a use of a token that has a use limit. If that fails, its error replaces the request's.
+  const reported =
+    resolved === undefined ? error : await consumeTokenUseOnFailure(runtime, request, describeUse(resolved), error);
+  if (admitted !== undefined) recordFailedRequestUse(runtime, admitted, error);
+  let response = runtime.toErrorResponse(reported, request);
+  const login = admitted && describeLoginFailure(request, admitted, inFlight.login, error);
+
+  // Write the error's audit line, and those of the request's nested requests.
+  try {
+    const nestedLines = admitted && runtime.deferredResponses.write(admitted.reads, error);
+    await Promise.all([nestedLines, audited.refusal(response, login)]);
+  } catch (auditError) {
+    // Fail closed: the client receives only the audit failure. It must not hide that the outcome is unknown.
+    progress.noteErrorCode(response.code);
+    response = runtime.toErrorResponse(progress.classifyError(auditError, failedWrite), request);
+  }
+
+  // Log a failed login after responding, so that the response time does not reveal whether the role or user exists.
+  if (resolved !== undefined) setImmediate(recordFailure, runtime, request, { error, login, nowMs: resolved.now });
+  return response;
+}
+
+function describeUse({ inFlight, resolution, now, deadline }: ResolvedRequest): FailedTokenUse {
+  const { admitted, isAttemptAdmitted } = inFlight;
+  if (isAttemptAdmitted && admitted !== undefined)
+    return { now, deadline, isPublic: admitted.route.isPublic, token: admitted.token };
+  return { now, deadline, isPublic: resolution.kind === 'route' && resolution.route.isPublic };
+}
