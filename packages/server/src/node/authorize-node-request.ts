@@ -1,4 +1,5 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
+import type { Token } from '@lockstep/auth/token/lookup';
 import { LockstepError } from '@lockstep/contract/errors';
 import { parseFields } from '@lockstep/contract/fields';
 import type { TimeMs } from '@lockstep/contract/ids';
@@ -7,11 +8,11 @@ import { getRequestDeadline } from '../apply/wait.ts';
 import { breakGlassFields, consumeBreakGlassProof } from '../features/cluster/seals/break-glass.ts';
 import { generateRootRequestsPerMinute } from '../limits.ts';
 import type { ApiRequest } from '../request/api-request.ts';
-import { authenticateRequest, findValidToken } from '../request/authenticate.ts';
+import { findValidToken } from '../request/authenticate.ts';
+import { authorizeCaller } from '../request/authorize/authorize-caller.ts';
 import { canonicalizeNodeRequestTarget } from '../request/pipeline/1-resolve/canonicalize.ts';
 import { type NodeRouteDescription, needsSudo } from '../request/node-route.ts';
-import { requireAllowedByPolicy } from '../request/pipeline/3-admit/require-allowed.ts';
-import { getTurnKey, type MaybeScopedRequest, requireAvailableScope, rootScope } from '../request/scope.ts';
+import { getTurnKey, type MaybeScopedRequest, rootScope } from '../request/scope.ts';
 import { consumeTokenUse, consumeTokenUseOnFailure } from '../request/pipeline/4-commit/token-uses.ts';
 import { type NodeContext, requireInitialized } from './node-context.ts';
 
@@ -62,40 +63,32 @@ async function authorizeToken(
   // Each item of a batch can spend a whole work budget on its policies.
   if (!runtime.scheduler.hasAuthorizationTime)
     await runtime.scheduler.waitForTurn(getTurnKey(scope, findValidToken(runtime, request.token, now)?.id));
-  const startMs = performance.now();
-  const recordTime = (): void => runtime.scheduler.recordAuthorization(performance.now() - startMs);
-  const caller = authenticateRequest(runtime, request, scope, now);
-  requireAvailableScope(runtime, scope);
+
   const capability = route.operation === 'write' ? 'update' : route.operation;
   const target = canonicalizeNodeRequestTarget(runtime, request);
+  const usedSudo = needsSudo(route);
+  const needs = {
+    policyCheck: 'capability',
+    target,
+    anyOf: [capability],
+    needsSudo: usedSudo,
+    canWrap: false,
+  } as const;
+  const startMs = performance.now();
+  const recordTime = (): void => runtime.scheduler.recordAuthorization(performance.now() - startMs);
+  let token: Token;
   try {
-    if (caller === undefined) throw new LockstepError('denied', 'permission denied');
-    requireAllowedByPolicy(runtime, request, {
-      acl: caller.acl,
-      now,
-      anyOf: [capability],
-      needsSudo: needsSudo(route),
-      target,
-      canWrap: false,
-    });
+    token = authorizeCaller(runtime, request, { scope, now }, () => ({ needs })).principal.token;
     recordTime();
   } catch (error) {
     recordTime();
     throw await consumeTokenUseOnFailure(runtime, request, { now, deadline }, error);
   }
+
   await runtime.audit.beginLocal(request);
-  await consumeTokenUse(runtime, caller.token, deadline);
   // The use precedes the handler, which may stream for days or seal the node.
-  const address = request.remoteAddress;
-  runtime.uses.record({
-    token: caller.token,
-    scope,
-    target,
-    capability,
-    nowMs: now,
-    address,
-    usedSudo: needsSudo(route),
-  });
+  await consumeTokenUse(runtime, token, deadline);
+  runtime.uses.record({ token, scope, target, capability, nowMs: now, address: request.remoteAddress, usedSudo });
   return now;
 }
 

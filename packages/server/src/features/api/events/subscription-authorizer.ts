@@ -6,10 +6,10 @@ import { mountsKey } from '@lockstep/engine-system/keys';
 import type { Acl } from '@lockstep/policy/acl';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import type { TransactionExpectation } from '../../../apply/transaction.ts';
-import { authenticateRequest, resolvePermissions } from '../../../request/authenticate.ts';
+import { resolvePermissions } from '../../../request/authenticate.ts';
+import { authorizeCaller } from '../../../request/authorize/authorize-caller.ts';
 import { canonicalizeNodeRequestTarget } from '../../../request/pipeline/1-resolve/canonicalize.ts';
 import type { Authorizer } from '../../../request/runtime-interfaces.ts';
-import { requireAllowedByPolicy } from '../../../request/pipeline/3-admit/require-allowed.ts';
 import { rootScope, type MaybeScopedRequest, type Scope, requireAvailableScope } from '../../../request/scope.ts';
 import type { EventRecord } from '../../../apply/facts.generated.ts';
 import { getEventDataPath } from './published-event.ts';
@@ -99,18 +99,11 @@ export class SubscriptionAuthorizer {
     // Invalidate the cached authorization when the mount table changes. The token's auth method may have been disabled.
     const { scope } = this;
     for (const id of [...scope.ancestors, scope.id]) runtime.state(getNamespaceMounts(id).system).version(mountsKey);
-    requireAvailableScope(runtime, scope);
-    const caller = authenticateRequest(runtime, this.#request, scope, now);
-    if (caller === undefined) throw new LockstepError('denied', 'permission denied');
-    const { acl, expects, token } = caller;
-    requireAllowedByPolicy(runtime, this.#request, {
-      acl,
-      now,
-      anyOf: ['read'],
-      needsSudo: false,
-      target: this.#target,
-      canWrap: false,
-    });
+    const target = this.#target;
+    const needs = { policyCheck: 'capability', target, anyOf: ['read'], needsSudo: false, canWrap: false } as const;
+    const { acl, token, expects } = authorizeCaller(runtime, this.#request, { scope, now }, () => ({
+      needs,
+    })).principal;
     return { acl, token, expects, restoredIndex };
   }
 }

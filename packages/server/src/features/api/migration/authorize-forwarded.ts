@@ -5,8 +5,8 @@ import type { Secret } from '@lockstep/contract/secret';
 import type { ApiRequest } from '../../../request/api-request.ts';
 import { type Principal, authenticateRequest } from '../../../request/authenticate.ts';
 import type { Authorizer } from '../../../request/runtime-interfaces.ts';
-import { requireAllowedByPolicy } from '../../../request/pipeline/3-admit/require-allowed.ts';
-import { findStandingAcl, requireStandingAccess } from '../../../request/pipeline/3-admit/standing-access.ts';
+import { authorizeCaller, type RequiredAccess } from '../../../request/authorize/authorize-caller.ts';
+import { findStandingAcl } from '../../../request/pipeline/3-admit/standing-access.ts';
 import { listJwtLinks } from '../../../request/pipeline/4-commit/presented-links.ts';
 import { resolveMount } from '../../../request/resolve-mount.ts';
 import { type ForwardingDestination, leasePathPattern } from './destination.ts';
@@ -30,36 +30,63 @@ export function authorizeForwardedRequest(
   request: ApiRequest,
   { to, now }: { readonly to: ForwardingDestination; readonly now: TimeMs },
 ): { readonly principal: Principal; readonly token: Secret | undefined; readonly use?: ObservedUse | undefined } {
-  const principal = authenticateRequest(runtime, request, rootScope, now);
-  if (principal === undefined) throw deniedError();
-  if (isAnonymous(runtime, request, to, principal)) return { principal, token: undefined };
-  const { mount, vault } = to;
-  const { operation, path, data, remoteAddress: address } = request;
-  let use: ObservedUse | undefined;
-  if (mount !== undefined && !`${path}/`.startsWith(mount.path)) {
-    // This is a `sys/internal/ui/mounts/` lookup. Allow it if the client has access to any path in the mount.
-    if (operation !== 'read' || !principal.acl.grantsBelow(mount.path)) throw deniedError();
-  } else {
-    const anyOf = [operation === 'write' ? 'update' : operation] as const;
-    const target = canonicalizeForwardedRequest(runtime, request, mount?.path ?? '');
-    const usedSudo = needsSudo(request, to);
-    const access = { acl: principal.acl, now, anyOf, target, needsSudo: usedSudo };
-    requireAllowedByPolicy(runtime, request, access);
-    if (mayIssueCredentials(runtime, to))
-      requireStandingAccess(runtime, request, access, { token: principal.token, scope: rootScope, kind: 'forwarded' });
-    use = { token: principal.token, scope: rootScope, target, capability: anyOf[0], nowMs: now, address, usedSudo };
-  }
+  const describe = (caller: Principal): ForwardedAccess => describeAccess(runtime, request, to, caller);
+  const { principal, described } = authorizeCaller(runtime, request, { scope: rootScope, now }, describe);
+  if (described.isAnonymous) return { principal, token: undefined };
+
+  const { path, data, remoteAddress: address } = request;
   // Reject a lease id in the body that differs from the one in the path. Vault would use the id in the body, but only
   // the path was authorized.
   const lease = leasePathPattern.exec(path)?.[1];
   if (lease !== undefined && (data['lease_id'] || lease) !== lease)
     throw new LockstepError('invalid-input', 'lease_id must be the lease that the path names');
-  if (to.as === 'cluster' && vault.token === '')
+  if (to.as === 'cluster' && to.vault.token === '')
     throw new LockstepError(
       'failed-precondition',
       'forwarding to the source Vault needs a token for locally authenticated clients; set one in sys/forwarding',
     );
+  const use = described.use && { ...described.use, token: principal.token, scope: rootScope, nowMs: now, address };
   return { principal, token: to.token, use };
+}
+
+interface ForwardedAccess {
+  readonly needs: RequiredAccess;
+  /** True if the request is forwarded without a token. */
+  readonly isAnonymous: boolean;
+  readonly use?: Pick<ObservedUse, 'target' | 'capability' | 'usedSudo'>;
+}
+
+function describeAccess(
+  runtime: Authorizer,
+  request: ApiRequest,
+  to: ForwardingDestination,
+  principal: Principal,
+): ForwardedAccess {
+  if (isAnonymous(runtime, request, to, principal)) return { needs: { policyCheck: 'none' }, isAnonymous: true };
+
+  const { mount } = to;
+  const { operation, path } = request;
+  if (mount !== undefined && !`${path}/`.startsWith(mount.path)) {
+    // This is a `sys/internal/ui/mounts/` lookup. Allow it if the client has access to any path in the mount.
+    if (operation !== 'read' || !principal.acl.grantsBelow(mount.path)) throw deniedError();
+    return { needs: { policyCheck: 'none' }, isAnonymous: false };
+  }
+
+  const capability = operation === 'write' ? 'update' : operation;
+  const target = canonicalizeForwardedRequest(runtime, request, mount?.path ?? '');
+  const usedSudo = needsSudo(request, to);
+  return {
+    needs: {
+      policyCheck: 'capability',
+      target,
+      anyOf: [capability],
+      needsSudo: usedSudo,
+      canWrap: true,
+      unlinkedKind: mayIssueCredentials(runtime, to) ? 'forwarded' : undefined,
+    },
+    isAnonymous: false,
+    use: { target, capability, usedSudo },
+  };
 }
 
 /**

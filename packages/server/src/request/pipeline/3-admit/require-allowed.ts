@@ -9,7 +9,6 @@ import { findEquivalentPathRefusal, listRequiredAclChecks } from '@lockstep/poli
 import type { ApiRequest } from '../../api-request.ts';
 import type { Permissions } from '../../authenticate.ts';
 import type { Authorizer } from '../../runtime-interfaces.ts';
-import { getUnnormalizedRequestTarget } from '../1-resolve/canonicalize.ts';
 import type { CanonicalRequestTarget } from '../../resolution.ts';
 
 /** The capabilities that a request requires, and the caller's ACL. */
@@ -19,8 +18,8 @@ export interface AccessCheck {
   /** The capabilities that allow the request. The caller needs any one of them. */
   readonly anyOf: readonly Capability[];
   readonly needsSudo: boolean;
-  /** Path and fields to check against the ACL. Defaults to the request's unnormalized path and no fields. */
-  readonly target?: CanonicalRequestTarget;
+  /** Path and fields to check against the ACL. */
+  readonly target: CanonicalRequestTarget;
   /** False if the route never wraps its response, and so cannot satisfy a rule that requires wrapping. */
   readonly canWrap?: boolean;
   /** Replaces the request's body. No constraint allows an unknown one. */
@@ -48,7 +47,7 @@ export function requireNotDenied(
   runtime: Authorizer,
   request: ApiRequest,
   { grants }: Permissions,
-  { acl, now, anyOf, target }: AccessCheck & { readonly target: CanonicalRequestTarget },
+  { acl, now, anyOf, target }: AccessCheck,
 ): void {
   const denied = [target, ...(target.equivalentPaths ?? [])]
     .flatMap((one) => listRequiredAclChecks(acl, one))
@@ -61,7 +60,7 @@ export function requireNotDenied(
 }
 
 function checkPolicies(runtime: Authorizer, request: ApiRequest, access: AccessCheck): void {
-  const { acl, now, anyOf, needsSudo, target = getUnnormalizedRequestTarget(request) } = access;
+  const { acl, now, anyOf, needsSudo, target } = access;
   const { path } = target;
   const given = getPolicyInput(request, target, access);
   const failed = listRequiredAclChecks(acl, target).find(

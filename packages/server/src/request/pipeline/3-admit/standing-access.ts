@@ -21,6 +21,9 @@ const reasons = {
   other: 'this path, because its credential would outlast the access grant; ask for standing access',
 } as const;
 
+/** A kind of credential that does not end with the access grant that obtained it. */
+export type UnlinkedKind = keyof typeof reasons;
+
 /**
  * The credentials that end with an access grant, as docs/reference/security.md lists them, and the stored secrets that
  * it may read.
@@ -35,7 +38,7 @@ const allowedKinds: ReadonlySet<RouteDeclaration['issues'] | Exposure['kind']> =
 export function findUnlinkedKind(
   { pluginName, view }: { readonly pluginName?: string | undefined; readonly view: Pick<MountView, 'options'> },
   { exposes, issues }: RouteDeclaration,
-): keyof typeof reasons | undefined {
+): UnlinkedKind | undefined {
   const isExempt = view.options[temporaryAccessOption] === 'true';
   const exposed = typeof exposes === 'object' ? exposes.kind : undefined;
   if (pluginName !== undefined) return isExempt ? undefined : 'plugin';
@@ -49,11 +52,7 @@ export function requireStandingAccess(
   runtime: Authorizer,
   request: ApiRequest,
   access: AccessCheck,
-  {
-    token,
-    scope,
-    kind,
-  }: { readonly token: Principal['token']; readonly scope: Scope; readonly kind: keyof typeof reasons },
+  { token, scope, kind }: { readonly token: Principal['token']; readonly scope: Scope; readonly kind: UnlinkedKind },
 ): void {
   const refuse = (): never => {
     runtime.audit.updateCaller(request, { isAllowed: false });
