@@ -13,7 +13,7 @@ import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import { encodeTransaction } from '@lockstep/server/apply/transaction';
 import { InstanceStorage } from '@lockstep/server/features/api/plugins/instance-storage';
 import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
-import { runEffectSteps } from '@lockstep/server/request/pipeline/4-commit/run-effects';
+import { runEffectSteps } from '@lockstep/server/request/effect-steps';
 import { resolveMount } from '@lockstep/server/request/resolve-mount';
 import { rootScope } from '@lockstep/server/request/scope';
 import { internalMountId } from '@lockstep/storage/mounts';

@@ -14,9 +14,11 @@ import { withoutWorkBudget } from '@lockstep/contract/work-budget';
 import { mountsKey } from '@lockstep/engine-system/keys';
 import { buildEventFacts } from '../apply/event-facts.ts';
 import type { Runtime } from './runtime.ts';
-import type { ResolvedMount } from './resolution.ts';
+import type { Principal } from './authenticate.ts';
+import { admitRequest } from './pipeline/3-admit/admit-request.ts';
+import type { Resolution, ResolvedMount } from './resolution.ts';
 import { resolveMount } from './resolve-mount.ts';
-import { getCallScope, type Scope } from './scope.ts';
+import { getCallScope, type Scope, type ScopedRequest } from './scope.ts';
 import { StateOverlay } from '@lockstep/contract/state-overlay';
 import type { AdmittedRequest } from './admitted-request.ts';
 import type { ApiRequest, ApiResponse } from './api-request.ts';
@@ -78,6 +80,22 @@ export function sendAsClient(runtime: Runtime, client: Call, request: ApiRequest
   return withoutWorkBudget(() =>
     handleRequest(runtime, { ...request, ...describeOrigin(client), signal: client.signal }),
   );
+}
+
+/**
+ * Applies the pipeline's checks of the token, the policies and the fields to a request that a handler makes for its
+ * client. It runs no handler, charges no quota and writes no audit line.
+ *
+ * @param principal - The result of an implied login, for a request without a token.
+ * @throws {LockstepError} The error with which the pipeline would refuse the request.
+ */
+export function admitNestedRequest(
+  runtime: Runtime,
+  { request, resolution }: { readonly request: ScopedRequest; readonly resolution: Resolution },
+  { now, deadline }: Pick<Call, 'now' | 'deadline'>,
+  principal?: Principal,
+): AdmittedRequest {
+  return admitRequest(runtime, request, resolution, { now, deadline, principal });
 }
 
 /**

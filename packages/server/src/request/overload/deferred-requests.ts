@@ -1,4 +1,4 @@
-import { unauthenticatedShare } from './classify-request.ts';
+import { unauthenticatedShare } from './request-class.ts';
 import { deferredRequestsPerTokenMax } from './limits.ts';
 
 /** A request's place among the deferred ones. */

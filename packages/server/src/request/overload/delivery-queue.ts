@@ -3,7 +3,7 @@ import { deliveryPath } from '@lockstep/reports/host-delivery';
 import { RoundRobinQueue } from '@lockstep/net/round-robin-queue';
 import { getRequestDeadline } from '../../apply/wait.ts';
 import type { ApiRequest, ApiResponse, RequestHandler } from '../api-request.ts';
-import type { RequestClass } from './classify-request.ts';
+import type { RequestClass } from './request-class.ts';
 import {
   deliveriesPerHostMax,
   deliveryRetryAfterMsMax,

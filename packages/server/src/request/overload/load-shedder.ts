@@ -8,7 +8,7 @@ import type {
   RejectedRequestHandler,
   RequestHandler,
 } from '../api-request.ts';
-import type { RequestClass } from './classify-request.ts';
+import type { RequestClass } from './request-class.ts';
 import { DeferredRequests } from './deferred-requests.ts';
 import { DeliveryQueue, isDelivery } from './delivery-queue.ts';
 import {

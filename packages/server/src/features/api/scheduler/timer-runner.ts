@@ -11,7 +11,7 @@ import { getStandbyCheckKey, parseStandbyCheckKey, type StandbyCondition } from 
 import type { FactRecord } from '../../../apply/transaction.ts';
 import { jobDeadlineMs } from '../../../limits.ts';
 import type { EngineRunner } from '../../../request/runtime-interfaces.ts';
-import { runEffectSteps } from '../../../request/pipeline/4-commit/run-effects.ts';
+import { runEffectSteps } from '../../../request/effect-steps.ts';
 import { findEngineForScheduledJob } from '../../../request/resolve-mount.ts';
 import { findScope, listRateQuotas } from '../../../request/scope.ts';
 import { isCausedByStandby, requireCaReplicated, requireStandby } from '../../../request/standby/await-standby.ts';

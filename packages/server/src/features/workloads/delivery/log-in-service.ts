@@ -9,7 +9,7 @@ import { recordLoginUse } from '../../../request/inventory/request-use.ts';
 import { describeLoginFailure } from '../../../request/login/login-failures.ts';
 import { decideImpliedLogin } from '../../../request/login/login.ts';
 import { resolveRoute } from '../../../request/pipeline/1-resolve/resolve-request.ts';
-import { admitRequest } from '../../../request/pipeline/3-admit/admit-request.ts';
+import { admitNestedRequest } from '../../../request/nested-requests.ts';
 import { recordFailure } from '../../../request/pipeline/5-respond/record-failure.ts';
 import type { ScopedRequest } from '../../../request/scope.ts';
 import { buildRequest, type DeliveryContext, type RequestPart, sendWrite, type WriteResult } from './host-requests.ts';
@@ -95,5 +95,5 @@ function admitWrite({ runtime, call }: DeliveryContext, request: ScopedRequest):
   const resolution = resolveRoute(runtime, request);
   if (resolution.kind !== 'route')
     throw new LockstepError('failed-precondition', `no mount serves ${request.path}; run lockstep service check`);
-  return admitRequest(runtime, request, resolution, call);
+  return admitNestedRequest(runtime, { request, resolution }, call);
 }

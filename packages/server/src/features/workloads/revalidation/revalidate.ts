@@ -22,7 +22,7 @@ import { authenticateRequest } from '../../../request/authenticate.ts';
 import { recordRequestUse } from '../../../request/inventory/request-use.ts';
 import { normalizeRequestPath } from '../../../request/normalize-path.ts';
 import { resolveRequest } from '../../../request/pipeline/1-resolve/resolve-request.ts';
-import { admitRequest } from '../../../request/pipeline/3-admit/admit-request.ts';
+import { admitNestedRequest } from '../../../request/nested-requests.ts';
 import type { Runtime } from '../../../request/runtime.ts';
 import { getCallScope } from '../../../request/scope.ts';
 import { requireLease } from '../../api/leases/read-routes.ts';
@@ -130,7 +130,7 @@ function admit(runtime: Runtime, { now, deadline }: Call, received: ApiRequest):
   const { request, resolution } = resolveRequest(runtime, received, now);
   if (resolution.kind !== 'route' || resolveForwardingDestination(runtime, request, now) !== undefined)
     throw new LockstepError('not-found', 'this cluster does not serve the path');
-  return admitRequest(runtime, request, resolution, { now, deadline });
+  return admitNestedRequest(runtime, { request, resolution }, { now, deadline });
 }
 
 /** A confirmed read counts as a use of its revision, because the holder still has the value. */
