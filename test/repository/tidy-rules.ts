@@ -68,7 +68,7 @@ const keyParsers = [
 
 /** The pipeline, the entry points that start it, and the dispatchers of node routes. */
 const handlerCallers =
-  /\/src\/(request\/(pipeline\/|nested-requests)|listeners\/|node\/(node\.ts|node-routes|node-diagnostics|api-listeners|workers\/)|background\/member-queries)/;
+  /\/src\/(request\/(steps\/|probe-pipeline|nested-requests)|listeners\/|node\/(node\.ts|node-routes|node-diagnostics|api-listeners|workers\/)|background\/member-queries)/;
 
 /** Files that call an engine for the server or another mount, and so without a client. */
 const internalCallers =
@@ -142,7 +142,8 @@ export const tidyRules: readonly TidyRule[] = [
     because: "a direct call loses the client's context: use request/nested-requests.ts",
     in: 'code',
     pattern: /\.handle\b.*|\/handle-request\.ts'|\.createCall\(.*/g,
-    where: (path) => isServerSource(path) && !handlerCallers.test(path) && !path.endsWith('/request/runtime.ts'),
+    where: (path) =>
+      isServerSource(path) && !handlerCallers.test(path) && !path.endsWith('/request/runtime/runtime.ts'),
   }),
   createSearchRule({
     name: 'internal-call',

@@ -1,5 +1,5 @@
 import { toHostFactRecord } from '@lockstep/server/features/api/cleanup/sweep-mounts';
-import type { Runtime } from '@lockstep/server/request/runtime';
+import type { Runtime } from '@lockstep/server/request/runtime/runtime';
 import type { TestNode } from './cluster/test-node.ts';
 import { waitTimeoutMs } from './wait.ts';
 

@@ -56,7 +56,7 @@ const rules: readonly Rule[] = [
   { urlFragment: '/packages/policy/', category: 'token and policy' },
   { urlFragment: '/server/src/request/caller-acl', category: 'token and policy' },
   { urlFragment: '/server/src/request/admit', category: 'token and policy' },
-  { urlFragment: '/server/src/request/resolve-mount', category: 'token and policy' },
+  { urlFragment: '/server/src/request/routing/resolve-mount', category: 'token and policy' },
   { urlFragment: '/contract/src/route-table', category: 'token and policy' },
   { urlFragment: '/engine-system/src/mount-table', category: 'token and policy' },
   { urlFragment: '/engine-pki/src/apply', category: 'apply' },

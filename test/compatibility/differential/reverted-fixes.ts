@@ -42,12 +42,8 @@ export const reintroducedBugPatches: readonly RevertedFix[] = [
     name: 'short-wrap-ttl',
     scenario: 'wrapping',
     patches: [
-      patch(
-        'server/src/request/pipeline/3-admit/require-allowed.ts',
-        'canWrap && seconds > 0',
-        'wrapTtl !== undefined',
-      ),
-      patch('server/src/request/wrapping/wrapping-token.ts', '/[1-9]/.test(request.wrapTtl)', 'false'),
+      patch('server/src/request/authorize/require-allowed.ts', 'canWrap && seconds > 0', 'wrapTtl !== undefined'),
+      patch('server/src/request/credentials/wrapping-token.ts', '/[1-9]/.test(request.wrapTtl)', 'false'),
     ],
   },
   {
@@ -104,14 +100,14 @@ export const reintroducedBugPatches: readonly RevertedFix[] = [
   {
     name: 'free-failures',
     scenario: 'use-limits',
-    patches: [patch('server/src/request/pipeline/4-commit/token-uses.ts', '!isClientError(error)', 'true')],
+    patches: [patch('server/src/request/credentials/token-uses.ts', '!isClientError(error)', 'true')],
   },
   {
     name: 'retry-revoked-login',
     scenario: 'approle',
     patches: [
       patch(
-        'server/src/request/pipeline/4-commit/decide-and-commit.ts',
+        'server/src/request/steps/commit/decide-and-commit.ts',
         'requireTokensReplaceableOnRetry(runtime, previous?.results ?? [], call.now)',
         '[]',
       ),
@@ -120,6 +116,6 @@ export const reintroducedBugPatches: readonly RevertedFix[] = [
   {
     name: 'retry-failed-login',
     scenario: 'userpass',
-    patches: [patch('server/src/request/pipeline/4-commit/build-transaction.ts', '|| hostChanges.isRefused ||', '||')],
+    patches: [patch('server/src/request/steps/commit/build-transaction.ts', '|| hostChanges.isRefused ||', '||')],
   },
 ];

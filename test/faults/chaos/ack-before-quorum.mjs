@@ -4,7 +4,7 @@ import { patchSources } from '../../support/patch-sources.ts';
 
 patchSources([
   {
-    module: '/packages/server/src/request/replicated-log.ts',
+    module: '/packages/server/src/request/replication/replicated-log.ts',
     from: 'else pendingWrites.wait(outcome, complete);',
     // Handle the first writes correctly, so that the mount can be set up.
     to: `else if ((globalThis.writesSoFar = (globalThis.writesSoFar ?? 0) + 1) > 20) complete({ kind: 'applied', results: [] });

@@ -3,7 +3,7 @@ import { patchSources } from '../../support/patch-sources.ts';
 
 patchSources([
   {
-    module: '/packages/server/src/request/pipeline/4-commit/idempotency.ts',
+    module: '/packages/server/src/request/steps/commit/idempotency.ts',
     from: 'if (request.idempotencyKey === undefined) return undefined;',
     to: 'return undefined;',
   },

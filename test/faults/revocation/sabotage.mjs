@@ -3,7 +3,7 @@ import { patchSources } from '../../support/patch-sources.ts';
 
 patchSources([
   {
-    module: '/packages/server/src/request/runtime.ts',
+    module: '/packages/server/src/request/runtime/runtime.ts',
     from: 'confirmRead(deadline: number): Promise<TimeMs> {',
     to: 'confirmRead(deadline: number): Promise<TimeMs> { return Promise.resolve(Date.now());',
   },

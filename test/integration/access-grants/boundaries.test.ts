@@ -1,5 +1,5 @@
 import { tokenFacts } from '@lockstep/auth/token/facts.generated';
-import { recordInBatches } from '@lockstep/server/request/batches';
+import { recordInBatches } from '@lockstep/server/background/batches';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';

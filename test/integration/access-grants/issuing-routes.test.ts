@@ -1,5 +1,5 @@
 import { registeredEngines } from '@lockstep/server/apply/mount-engines';
-import { findUnlinkedKind } from '@lockstep/server/request/pipeline/3-admit/standing-access';
+import { findUnlinkedKind } from '@lockstep/server/request/authorize/standing-access';
 import { afterAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { Client, setUpFleet } from '../containment/fleet.fixture.ts';

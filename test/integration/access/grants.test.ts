@@ -1,8 +1,8 @@
 import { TimeMs } from '@lockstep/contract/ids';
 import * as engines from '@lockstep/server/engines';
 import { type Grant, iterateGrants, listGrantSources } from '@lockstep/server/features/access/inventory/grants';
-import type { Runtime } from '@lockstep/server/request/runtime';
-import { resolveKvPath } from '@lockstep/server/request/kv-path';
+import type { Runtime } from '@lockstep/server/request/runtime/runtime';
+import { resolveKvPath } from '@lockstep/server/request/routing/kv-path';
 import { rootScope } from '@lockstep/server/request/scope';
 import { rootCertificates } from 'node:tls';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
@@ -10,7 +10,7 @@ import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { mountEveryEngine } from '../../support/mount-types.fixture.ts';
 import { Session } from '../namespaces/tenants.fixture.ts';
-import { resolveMount } from '@lockstep/server/request/resolve-mount';
+import { resolveMount } from '@lockstep/server/request/routing/resolve-mount';
 
 let node: TestNode;
 let root: Session;

@@ -6,7 +6,7 @@ import { certificateCodec, pkiFacts } from '@lockstep/engine-pki/facts.generated
 import { certificateStorageKey } from '@lockstep/engine-pki/keys';
 import { getStore } from '@lockstep/server/features/access/containment/store';
 import { repeatFacts } from '@lockstep/server/features/cluster/regions/failback/failback-routes';
-import { listCredentialMounts } from '@lockstep/server/request/resolve-mount';
+import { listCredentialMounts } from '@lockstep/server/request/routing/resolve-mount';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { createTeam, decide } from '../access-grants/team.fixture.ts';

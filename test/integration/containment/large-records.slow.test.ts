@@ -10,7 +10,7 @@ import { newSweepCursor, sweepExpiredRecords } from '@lockstep/server/features/a
 import { ContainmentScanner } from '@lockstep/server/features/access/containment/scanner';
 import { clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { buildCsrPem } from '@lockstep/x509/csr.fixture';
-import { tryRecordInBatches } from '@lockstep/server/request/batches';
+import { tryRecordInBatches } from '@lockstep/server/background/batches';
 import { afterAll, expect, test } from 'vitest';
 import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
 import { waitTimeoutMs } from '../../support/wait.ts';

@@ -13,7 +13,7 @@ import { rootNamespace } from '@lockstep/contract/ids';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { RetirementScanner } from '@lockstep/server/features/access/containment/retirement-scanner';
 import { decodeCarried } from '@lockstep/auth/token/containment/carried-blocks';
-import type { Runtime } from '@lockstep/server/request/runtime';
+import type { Runtime } from '@lockstep/server/request/runtime/runtime';
 import { getStore, toFactRecord } from '@lockstep/server/features/access/containment/store';
 import { withProofFile } from '@lockstep/server/features/cluster/seals/break-glass';
 import { describe, expect, onTestFinished, test } from 'vitest';

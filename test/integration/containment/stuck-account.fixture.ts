@@ -7,7 +7,7 @@ import { transactionBytesMax } from '@lockstep/core/limits';
 import { acmeAccountCodec, pkiFacts } from '@lockstep/engine-pki/facts.generated';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { encodeTransaction, type FactRecord } from '@lockstep/server/apply/transaction';
-import type { Runtime } from '@lockstep/server/request/runtime';
+import type { Runtime } from '@lockstep/server/request/runtime/runtime';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { waitTimeoutMs } from '../../support/wait.ts';
 

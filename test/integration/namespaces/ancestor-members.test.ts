@@ -1,7 +1,7 @@
 // Entities of the root namespace use a tenant's namespace through its groups.
 import { identityFacts } from '@lockstep/auth/identity/facts.generated';
 import { NamespaceId } from '@lockstep/contract/ids';
-import type { Runtime } from '@lockstep/server/request/runtime';
+import type { Runtime } from '@lockstep/server/request/runtime/runtime';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';

@@ -4,7 +4,7 @@ import { createServer } from 'node:https';
 import { getMountNamespace } from '@lockstep/contract/ids';
 import { readScope } from '@lockstep/server/request/scope';
 import { findDeferral } from '@lockstep/server/apply/job-delays';
-import type { Runtime } from '@lockstep/server/request/runtime';
+import type { Runtime } from '@lockstep/server/request/runtime/runtime';
 import { createTestTrustDomain, signTestSvid } from '@lockstep/spiffe/trust-domain.fixture';
 import { internalMountId } from '@lockstep/storage/mounts';
 import { type DueJob, jobRetryStorageKey, listDueJobs } from '@lockstep/storage/schedule-index';

@@ -3,7 +3,7 @@ import { isObject } from '@lockstep/contract/fields';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { serializeOpenApi } from '@lockstep/server/request/describe/openapi';
+import { serializeOpenApi } from '@lockstep/server/features/api/capabilities/describe/openapi';
 
 let node: TestNode;
 let token: string;

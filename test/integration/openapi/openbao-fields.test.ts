@@ -1,7 +1,7 @@
 import { validateUndeclaredFields } from '@lockstep/contract/vault-fields';
 import type { JsonObject } from '@lockstep/contract/json';
-import type { Runtime } from '@lockstep/server/request/runtime';
-import { listMountedEngines } from '@lockstep/server/request/resolve-mount';
+import type { Runtime } from '@lockstep/server/request/runtime/runtime';
+import { listMountedEngines } from '@lockstep/server/request/routing/resolve-mount';
 import { rootScope } from '@lockstep/server/request/scope';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { mountEveryEngine } from '../../support/mount-types.fixture.ts';

@@ -14,7 +14,7 @@ import { encodeTransaction } from '@lockstep/server/apply/transaction';
 import { InstanceStorage } from '@lockstep/server/features/api/plugins/instance-storage';
 import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
 import { runEffectSteps } from '@lockstep/server/request/effect-steps';
-import { resolveMount } from '@lockstep/server/request/resolve-mount';
+import { resolveMount } from '@lockstep/server/request/routing/resolve-mount';
 import { rootScope } from '@lockstep/server/request/scope';
 import { internalMountId } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';

@@ -15,7 +15,7 @@ import { policyEngine } from '@lockstep/policy/engine';
 import { policyStorageKey } from '@lockstep/policy/keys';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import { prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
-import type { Runtime } from '@lockstep/server/request/runtime';
+import type { Runtime } from '@lockstep/server/request/runtime/runtime';
 import { rootNamespace } from '@lockstep/contract/ids';
 import { accessorIndexKey, tokenStorageKey } from '@lockstep/auth/token/keys';
 import { clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';

@@ -1,7 +1,7 @@
 import { type Call, createRouteFactory, type Decision, defineEngine } from '@lockstep/contract/engine';
 import { type SystemFact, systemFacts } from '@lockstep/engine-system/facts.generated';
 import { NestedRequests } from '@lockstep/server/request/nested-requests';
-import type { Runtime } from '@lockstep/server/request/runtime';
+import type { Runtime } from '@lockstep/server/request/runtime/runtime';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';

@@ -9,7 +9,7 @@ import {
 } from '@lockstep/server/limits';
 import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
 import { WorkerPool } from '@lockstep/server/offload/worker-pool';
-import { resolveMount } from '@lockstep/server/request/resolve-mount';
+import { resolveMount } from '@lockstep/server/request/routing/resolve-mount';
 import { integer, sequence } from '@lockstep/x509/der';
 import { loadSigningKey, selectSignatureAlgorithm, signDer } from '@lockstep/x509/sign-der';
 import { signDerOffloaded } from '@lockstep/x509/sign-offloaded';

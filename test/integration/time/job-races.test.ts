@@ -19,7 +19,7 @@ import { internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { type DueJob, getJobRunTime, jobScheduleStoragePrefix } from '@lockstep/storage/schedule-index';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { listOverdueRotations } from '@lockstep/server/features/api/scheduler/overdue-rotations';
-import type { ReplicatedLog } from '@lockstep/server/request/replicated-log';
+import type { ReplicatedLog } from '@lockstep/server/request/replication/replicated-log';
 import {
   openRecordReplayNode,
   type RecordReplayNode,

@@ -80,7 +80,7 @@ export const mutants: readonly MutantRow[] = [
     'kv@three-nodes',
     'refused-write-applied',
     [
-      '/4-commit/decide-and-commit.ts',
+      '/commit/decide-and-commit.ts',
       "case 'unknown':",
       "case 'unknown': throw new LockstepError('no-leader', 'try again');",
     ],

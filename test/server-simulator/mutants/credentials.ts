@@ -201,7 +201,7 @@ export const mutants: readonly MutantRow[] = [
     'token-leaves-namespace',
     'credentials',
     'wrongly-allowed',
-    ['/request/authenticate.ts', 'if (!isWithin(scope, home.id))', 'if (false)'],
+    ['/request/authorize/authenticate.ts', 'if (!isWithin(scope, home.id))', 'if (false)'],
   ],
   [
     'tenant-removes-lock',
@@ -288,7 +288,7 @@ export const mutants: readonly MutantRow[] = [
     'access-grant-link-unchecked',
     'access-grants',
     'access-grant/works-after',
-    ['/request/authenticate.ts', 'hasEndedAccessGrant(runtime, token.links, nowMs)', 'false'],
+    ['/request/authorize/authenticate.ts', 'hasEndedAccessGrant(runtime, token.links, nowMs)', 'false'],
   ],
   [
     'access-grant-revived-by-membership',
@@ -318,13 +318,13 @@ export const mutants: readonly MutantRow[] = [
     'access-grant-aws-credentials',
     'access-grants',
     'wrongly-allowed/access-grant/unlisted-credential',
-    ['/3-admit/standing-access.ts', "isExempt ? undefined : 'aws'", 'undefined'],
+    ['/authorize/standing-access.ts', "isExempt ? undefined : 'aws'", 'undefined'],
   ],
   [
     'access-grant-unlisted-credential',
     'access-grants',
     'wrongly-allowed/access-grant/unlisted-credential',
-    ['/3-admit/standing-access.ts', 'allowedKinds.has(kind)', 'true'],
+    ['/authorize/standing-access.ts', 'allowedKinds.has(kind)', 'true'],
   ],
   [
     'access-grant-equivalent-path-unlinked',

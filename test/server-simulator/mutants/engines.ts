@@ -107,7 +107,7 @@ export const mutants: readonly MutantRow[] = [
     'idempotency-key-ignored',
     'kv',
     'kv-version/idempotency',
-    ['/4-commit/idempotency.ts', 'request.idempotencyKey === undefined', 'true'],
+    ['/commit/idempotency.ts', 'request.idempotencyKey === undefined', 'true'],
   ],
   [
     'transit-uses-old-version',
@@ -157,7 +157,7 @@ export const mutants: readonly MutantRow[] = [
     'late-attempt-accepted',
     'combined-requests',
     'combined/late-attempt',
-    ['/4-commit/idempotency.ts', 'attemptNumber > appliedNumber', 'true'],
+    ['/commit/idempotency.ts', 'attemptNumber > appliedNumber', 'true'],
   ],
   [
     'certificate-not-stored',
@@ -218,7 +218,7 @@ export const mutants: readonly MutantRow[] = [
     'unknown-write-acknowledged',
     'kv@three-nodes',
     'lost-write',
-    ['/4-commit/decide-and-commit.ts', "case 'unknown':", "case 'unknown': return { kind: 'completed', reply: {} };"],
+    ['/commit/decide-and-commit.ts', "case 'unknown':", "case 'unknown': return { kind: 'completed', reply: {} };"],
   ],
   [
     'pruning-write-is-cheap',

@@ -41,7 +41,7 @@ export const mutants: readonly MutantRow[] = [
     'equivalent-path-changes-derived-object',
     'services',
     'wrongly-allowed/derived-object',
-    ['/3-admit/derived-roles.ts', 'target.equivalentPaths ?? []', '[]'],
+    ['/services/derived-roles.ts', 'target.equivalentPaths ?? []', '[]'],
   ],
   [
     'owner-token-limits-ignored',

@@ -16,7 +16,7 @@ patchSources([
   { module: '/steps/5-respond.ts', from: "trace?.endStep('respond');", to: publish('route', 'admitted') },
   // workloads/apply-work.ts observes the transactions that have no dry run.
   {
-    module: '/request/replicated-log.ts',
+    module: '/request/replication/replicated-log.ts',
     from: 'const startMs = performance.now();',
     to: publish('unmeasured-work', 'options.skipsProposalWindow ? machine.dryRun(transaction).work : 0'),
   },

@@ -23,7 +23,7 @@ import {
   findEngineForScheduledJob,
   findMountedEngine,
   listCredentialMounts,
-} from '../request/resolve-mount.ts';
+} from '../request/routing/resolve-mount.ts';
 import { getRecordScope, getRoutingState, type Scope } from '../request/scope.ts';
 
 export type Credential = { readonly scope: Scope; readonly links: readonly Link[] } & (

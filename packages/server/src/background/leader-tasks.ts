@@ -1,6 +1,6 @@
 import type { Consensus } from '@lockstep/core/port';
 import { type Logger, toErrorLogFields } from '../telemetry/log.ts';
-import type { Runtime } from '../request/runtime.ts';
+import type { Runtime } from '../request/runtime/runtime.ts';
 
 /** Periodic work of the unsealed leader. */
 export interface LeaderTask {

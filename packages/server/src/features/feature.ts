@@ -11,7 +11,7 @@ import type { LeaderTask } from '../background/leader-tasks.ts';
 import type { MemberQueries } from '../background/member-queries.ts';
 import type { Metrics } from '../telemetry/metrics/metrics.ts';
 import type { NodeRoute } from '../request/node-route.ts';
-import type { Runtime } from '../request/runtime.ts';
+import type { Runtime } from '../request/runtime/runtime.ts';
 
 /**
  * Everything that a folder of `features` adds to a node. See docs/design/extend-the-server.md.

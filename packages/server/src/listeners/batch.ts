@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import type { ApiRequest, RequestHandler, UnaryResponse } from '../request/api-request.ts';
-import type { ErrorReply } from '../request/pipeline/5-respond/response-format.ts';
+import type { ErrorReply } from '../request/response-format.ts';
 import type { MemoryReservation } from './connection-tracker.ts';
 import { validateHeaderValue } from './credentials.ts';
 import {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { pathSegmentBytesMax } from '../limits.ts';
-import { normalizeRequestPath } from '../request/normalize-path.ts';
+import { normalizeRequestPath } from '../request/routing/normalize-path.ts';
 import { parseRequestPath } from './request-path.ts';
 import { requestPathBytesMax, requestPathSegmentsMax } from '../limits.ts';
 

@@ -1,5 +1,5 @@
 import { LockstepError } from '@lockstep/contract/errors';
-import { normalizeRequestPath } from '../request/normalize-path.ts';
+import { normalizeRequestPath } from '../request/routing/normalize-path.ts';
 
 /**
  * Returns the validated path after `/v1/`, or undefined if that prefix is missing. The path is percent-decoded once, so

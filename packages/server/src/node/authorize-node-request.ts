@@ -8,12 +8,12 @@ import { getRequestDeadline } from '../apply/wait.ts';
 import { breakGlassFields, consumeBreakGlassProof } from '../features/cluster/seals/break-glass.ts';
 import { generateRootRequestsPerMinute } from '../limits.ts';
 import type { ApiRequest } from '../request/api-request.ts';
-import { findValidToken } from '../request/authenticate.ts';
+import { findValidToken } from '../request/authorize/authenticate.ts';
 import { authorizeCaller } from '../request/authorize/authorize-caller.ts';
-import { canonicalizeNodeRequestTarget } from '../request/pipeline/1-resolve/canonicalize.ts';
+import { canonicalizeNodeRequestTarget } from '../request/routing/canonicalize.ts';
 import { type NodeRouteDescription, needsSudo } from '../request/node-route.ts';
 import { getTurnKey, type MaybeScopedRequest, rootScope } from '../request/scope.ts';
-import { consumeTokenUse, consumeTokenUseOnFailure } from '../request/pipeline/4-commit/token-uses.ts';
+import { consumeTokenUse, consumeTokenUseOnFailure } from '../request/credentials/token-uses.ts';
 import { type NodeContext, requireInitialized } from './node-context.ts';
 
 type Match = RouteMatch<NodeRouteDescription>;

@@ -7,7 +7,7 @@ import { hasAbility, type NodeProblem } from '@lockstep/core/members/node-proble
 import { problemBits } from '@lockstep/core/peers/node-report';
 import { isExcludedFromCluster } from '../features/cluster/members/excluded-node.ts';
 import { healthProbeIntervalMs, outOfContactElectionTimeouts } from '../limits.ts';
-import { probePipeline } from '../request/pipeline/probe-pipeline.ts';
+import { probePipeline } from '../request/probe-pipeline.ts';
 import type { HealthCondition } from './health-status.ts';
 import { canServeReads, type NodeContext } from './node-context.ts';
 

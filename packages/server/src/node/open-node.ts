@@ -12,7 +12,7 @@ import type { NodeConfig } from './config/config.ts';
 import { decodeActiveSealConfiguration, type PendingRestore } from '../apply/control-entry.ts';
 import { DataDirectory } from '../disk/data-directory.ts';
 import { getFreeDiskBytes, startDiskMonitoring } from '../disk/node-disk.ts';
-import { Runtime } from '../request/runtime.ts';
+import { Runtime } from '../request/runtime/runtime.ts';
 import { logTaskFailure, toErrorLogFields, type Logger, type RootLogger } from '../telemetry/log.ts';
 import { NodeStateMachine } from '../apply/state-machine.ts';
 import { AuditedAutopilotHost, createSystemStateGetter } from '../features/cluster/members/audited-autopilot-host.ts';
@@ -39,7 +39,7 @@ import {
   type RestoreInstallerAndFileStore,
   openRestoreInstallerAndFileStore,
 } from '../features/cluster/snapshots/open-snapshots.ts';
-import { MountResourceCache } from '../request/mount-resource-cache.ts';
+import { MountResourceCache } from '../request/runtime/mount-resource-cache.ts';
 import { WorkerPool } from '../offload/worker-pool.ts';
 import { PendingWrites } from '../apply/pending-writes.ts';
 import { createAutoSeals } from '../features/cluster/seals/open-seals.ts';
@@ -53,8 +53,8 @@ import { openStateDb, type StateDb } from '@lockstep/storage/state-db';
 import type { StateDbOptions } from '@lockstep/storage/state-options';
 import type { StateScrubber } from '@lockstep/storage/state-scrubber';
 import { createPeerRequestHandlers, type PeerRequestHandlers } from './peer-handlers.ts';
-import { LoginFailureLog } from '../request/login/login-failures.ts';
-import { createReplicatedLog } from '../request/replicated-log.ts';
+import { LoginFailureLog } from '../request/audit/login-failures.ts';
+import { createReplicatedLog } from '../request/replication/replicated-log.ts';
 import { StateRepair } from './state-repair.ts';
 import { compactLog, startStateSync } from './state-sync.ts';
 import { TurnScheduler } from '../request/overload/turn-scheduler.ts';

@@ -13,16 +13,16 @@ import { generateUuid } from '@lockstep/contract/uuid';
 import { withoutWorkBudget } from '@lockstep/contract/work-budget';
 import { mountsKey } from '@lockstep/engine-system/keys';
 import { buildEventFacts } from '../apply/event-facts.ts';
-import type { Runtime } from './runtime.ts';
-import type { Principal } from './authenticate.ts';
-import { admitRequest } from './pipeline/3-admit/admit-request.ts';
+import type { Runtime } from './runtime/runtime.ts';
+import type { Principal } from './authorize/authenticate.ts';
+import { admitRequest } from './steps/admission/admit-request.ts';
 import type { Resolution, ResolvedMount } from './resolution.ts';
-import { resolveMount } from './resolve-mount.ts';
+import { resolveMount } from './routing/resolve-mount.ts';
 import { getCallScope, type Scope, type ScopedRequest } from './scope.ts';
 import { StateOverlay } from '@lockstep/contract/state-overlay';
 import type { AdmittedRequest } from './admitted-request.ts';
 import type { ApiRequest, ApiResponse } from './api-request.ts';
-import { handleRequest } from './pipeline/handle-request.ts';
+import { handleRequest } from './handle-request.ts';
 import type { EngineRunner } from './runtime-interfaces.ts';
 
 /** A route of a mount, with the parameters from its path. */

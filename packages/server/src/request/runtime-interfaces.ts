@@ -12,7 +12,7 @@ import type { RequestAuditor } from './audit/request-auditor.ts';
 import type { AclCache } from './caller-acl.ts';
 import type { ClientHeldValueEncryptor } from './client-held-value-encryptor.ts';
 import type { WriteProgress } from './progress.ts';
-import type { RecordOptions } from './replicated-log.ts';
+import type { RecordOptions } from './replication/replicated-log.ts';
 import type { RuntimeFeatures } from './runtime-features.ts';
 import type { TimeRewinds } from '@lockstep/contract/log.generated';
 import type { DeferredResponses } from './audit/deferred-responses.ts';

@@ -2,7 +2,7 @@ import { Metadata, type StatusObject, status } from '@grpc/grpc-js';
 import { type ErrorCode, errorTable } from '@lockstep/contract/errors';
 import { bytes, embed, message, repeatedEmbed, text, uint } from '@lockstep/contract/wire';
 import { grpcStatusMessageBytesMax } from '../limits.ts';
-import type { ErrorReply } from '../../request/pipeline/5-respond/response-format.ts';
+import type { ErrorReply } from '../../request/response-format.ts';
 
 // The fields that we use from google/rpc/status.proto and google/rpc/error_details.proto.
 const any = message({ type_url: text(1), value: bytes(2) });

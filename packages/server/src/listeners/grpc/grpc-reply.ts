@@ -1,6 +1,6 @@
 import type { Reply } from '@lockstep/contract/engine';
 import type { UnaryResponse } from '../../request/api-request.ts';
-import { formatAuth, formatWrapInfo } from '../../request/pipeline/5-respond/response-format.ts';
+import { formatAuth, formatWrapInfo } from '../../request/response-format.ts';
 import type { MessageSchema } from './api-schema.ts';
 import { type GrpcMessage, jsonSuffix } from './grpc-request.ts';
 

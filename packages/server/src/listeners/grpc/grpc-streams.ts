@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { sendUnaryData, ServerReadableStream, ServerWritableStream } from '@grpc/grpc-js';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ApiResponse, ApiRequest, RequestHandler, RejectedRequestHandler } from '../../request/api-request.ts';
-import { toErrorReply } from '../../request/pipeline/5-respond/response-format.ts';
+import { toErrorReply } from '../../request/response-format.ts';
 import { toGrpcError } from './grpc-error.ts';
 import {
   type GrpcCall,

@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ApiRequest, ApiResponse } from '../../request/api-request.ts';
-import { type ErrorReply, isEmptyReadResult, toErrorReply } from '../../request/pipeline/5-respond/response-format.ts';
+import { type ErrorReply, isEmptyReadResult, toErrorReply } from '../../request/response-format.ts';
 import { rejectDisabledBatch } from '../batch.ts';
 import { toGrpcError } from './grpc-error.ts';
 import type { toGenericCallResponse } from './grpc-reply.ts';

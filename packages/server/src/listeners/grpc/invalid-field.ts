@@ -1,4 +1,4 @@
-import type { ErrorReply } from '../../request/pipeline/5-respond/response-format.ts';
+import type { ErrorReply } from '../../request/response-format.ts';
 import type { MessageSchema } from './api-schema.ts';
 import { type GrpcMessage, jsonSuffix } from './grpc-request.ts';
 import { isSent } from './typed-request.ts';

@@ -10,7 +10,7 @@ import {
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Secret } from '@lockstep/contract/secret';
 import { requestOverheadBytes, requestTimeoutMs, unauthenticatedBodyBytesMax } from '../limits.ts';
-import { toErrorReply } from '../../request/pipeline/5-respond/response-format.ts';
+import { toErrorReply } from '../../request/response-format.ts';
 import { RequestBodyChunkCounter } from '../chunk-counter.ts';
 import type { MemoryReservation, ConnectionTracker } from '../connection-tracker.ts';
 import { toGrpcError } from './grpc-error.ts';

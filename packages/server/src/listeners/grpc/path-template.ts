@@ -1,5 +1,5 @@
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
-import { normalizeRequestPath } from '../../request/normalize-path.ts';
+import { normalizeRequestPath } from '../../request/routing/normalize-path.ts';
 
 type Fields = { readonly [name: string]: unknown };
 

@@ -1,9 +1,9 @@
-// The HTTP headers of the console's session. See request/session-cookie.ts for the content of the cookie.
+// The HTTP headers of the console's session. See request/authorize/session-cookie.ts for the content of the cookie.
 import type { IncomingHttpHeaders } from 'node:http';
 import { toSessionCredential } from '@lockstep/auth/token/session-credential';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ApiRequest, UnaryResponse } from '../../request/api-request.ts';
-import { isConsoleLogout, sessionPath } from '../../request/session-cookie.ts';
+import { isConsoleLogout, sessionPath } from '../../request/authorize/session-cookie.ts';
 
 /** The `__Host-` prefix stops other hosts of the domain, and plain HTTP pages, from setting the cookie. */
 const cookieName = '__Host-lockstep-session';

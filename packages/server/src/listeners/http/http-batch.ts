@@ -4,7 +4,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { isObject } from '@lockstep/contract/fields';
 import { getNetworkSocket } from '@lockstep/net/list-verb';
 import type { RejectedRequestHandler, RequestHandler, UnaryResponse } from '../../request/api-request.ts';
-import { toErrorReply } from '../../request/pipeline/5-respond/response-format.ts';
+import { toErrorReply } from '../../request/response-format.ts';
 import {
   type BatchConnection,
   type BatchItemContext,

@@ -5,11 +5,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { isReadOperation } from '@lockstep/contract/operation';
 import { unknownPolicyWarningPrefix } from '@lockstep/contract/policy-name';
 import type { UnaryResponse } from '../../request/api-request.ts';
-import {
-  type ErrorReply,
-  isEmptyReadResult,
-  buildResponseEnvelope,
-} from '../../request/pipeline/5-respond/response-format.ts';
+import { type ErrorReply, isEmptyReadResult, buildResponseEnvelope } from '../../request/response-format.ts';
 import { buildSessionHeader } from './console-session.ts';
 import type { RequestHead } from './http-request.ts';
 import { enforceVaultIndexHeader, formatVaultIndexHeader, type VaultIndexHeaderInputs } from './state-index.ts';

@@ -13,7 +13,7 @@ import type {
 import type { ApiResponse, ApiRequest } from '../../request/api-request.ts';
 import { startGrpcListener } from '../../listeners/grpc/grpc-server.ts';
 import { startHttpListener } from '../../listeners/http/http-server.ts';
-import { toErrorReply } from '../../request/pipeline/5-respond/response-format.ts';
+import { toErrorReply } from '../../request/response-format.ts';
 import { toErrorLogFields, type Logger } from '../../telemetry/log.ts';
 import { vaultApiVersion, version } from '../../version.ts';
 import { generateNodeKey, createSelfSignedCertificate } from '../../features/cluster/members/cluster-ca.ts';

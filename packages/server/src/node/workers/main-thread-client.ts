@@ -10,7 +10,7 @@ import {
   type ReplicatedLog,
   type ReadTime,
   type RecordOptions,
-} from '../../request/replicated-log.ts';
+} from '../../request/replication/replicated-log.ts';
 import { toErrorLogFields } from '../../telemetry/log.ts';
 import { auditLinesPerTurnMax } from './limits.ts';
 import {

@@ -6,7 +6,7 @@ import { requestDeadlineMsMax } from '../../limits.ts';
 import type { WorkerPool } from '../../offload/worker-pool.ts';
 import type { RequestAuditor } from '../../request/audit/request-auditor.ts';
 import type { EngineRunner } from '../../request/runtime-interfaces.ts';
-import { findMountedEngine } from '../../request/resolve-mount.ts';
+import { findMountedEngine } from '../../request/routing/resolve-mount.ts';
 import type { ApiListenerHooks } from '../api-listeners.ts';
 import type { CompletedRequest } from '../node.ts';
 import { type NodeContext, requireNodeCanServeReads } from '../node-context.ts';

@@ -7,9 +7,9 @@ import type { Member } from '@lockstep/core/raft/types';
 import type { PackedEntryWrites, ReplicaPosition } from '@lockstep/storage/replica-link';
 import type { TlsCredentials } from '../../features/cluster/members/join-context.ts';
 import type { RejectedRequest } from '../../request/api-request.ts';
-import type { LoginFailure } from '../../request/login/login-failures.ts';
-import type { RecordedServiceDenial } from '../../request/service-denials.ts';
-import type { ItemCharges, RateLimitCharge } from '../../request/pipeline/2-limit/rate-limiter.ts';
+import type { LoginFailure } from '../../request/audit/login-failures.ts';
+import type { RecordedServiceDenial } from '../../request/services/service-denials.ts';
+import type { ItemCharges, RateLimitCharge } from '../../request/overload/rate-limiter.ts';
 import type { PublishedEvent } from '../../request/subscription.ts';
 import type { UnsavedUses } from '../../request/inventory/use-queue.ts';
 import type { LogFields } from '../../telemetry/log.ts';
@@ -19,7 +19,7 @@ import type { CompletedRequest } from '../node.ts';
 import type { EncodedOutcome, EncodedRequest, EncodedResponse } from './relay-codec.ts';
 import type { ExternalSignRequest } from '../../request/runtime-features.ts';
 import type { OffloadTask } from '../../offload/run-offloaded-function.ts';
-import type { ReadTime, RecordOptions } from '../../request/replicated-log.ts';
+import type { ReadTime, RecordOptions } from '../../request/replication/replicated-log.ts';
 
 /** The `workerData` of a request worker. */
 export interface WorkerSettings {

@@ -5,9 +5,9 @@ import type { Secret } from '@lockstep/contract/secret';
 import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/records';
 import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../../request/api-request.ts';
-import { findValidToken } from '../../request/authenticate.ts';
+import { findValidToken } from '../../request/authorize/authenticate.ts';
 import type { MountRouter, TokenVerifier } from '../../request/runtime-interfaces.ts';
-import { findMountedEngine } from '../../request/resolve-mount.ts';
+import { findMountedEngine } from '../../request/routing/resolve-mount.ts';
 import type { Resolution } from '../../request/resolution.ts';
 
 /** Returns whether a request may run in a worker. All other requests are relayed to the main thread. */

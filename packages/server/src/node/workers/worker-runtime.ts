@@ -9,8 +9,8 @@ import { attachSessionCookie } from '../../features/api/console/session-routes.t
 import { formatLegacyUnwrapReply } from '../../features/api/wrapping/legacy-unwrap.ts';
 import { wrapReplyIfRequested } from '../../features/api/wrapping/wrap-reply.ts';
 import type { ApiResponse } from '../../request/api-request.ts';
-import { chargeRateLimitQuota } from '../../request/pipeline/2-limit/charge-quota.ts';
-import { Runtime } from '../../request/runtime.ts';
+import { chargeRateLimitQuota } from '../../request/quotas/charge-quota.ts';
+import { Runtime } from '../../request/runtime/runtime.ts';
 import type { RuntimeFeatures } from '../../request/runtime-features.ts';
 import type { KeyringSource } from '../../request/client-held-value-encryptor.ts';
 import { RequestAuditor } from '../../request/audit/request-auditor.ts';

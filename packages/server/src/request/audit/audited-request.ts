@@ -20,7 +20,7 @@ import type { SecretDeclarations } from '@lockstep/contract/secret-fields';
 import type { AuditHeaderConfig } from '@lockstep/engine-system/audit/facts.generated';
 import { findBuiltInMount } from '@lockstep/engine-system/built-in-mounts';
 import type { ApiRequest, RejectedRequest } from '../api-request.ts';
-import type { LoginFailure } from '../login/login-failures.ts';
+import type { LoginFailure } from './login-failures.ts';
 import type { Scope } from '../scope.ts';
 
 /** The audited fields of a request from a listener or from autopilot. */

@@ -18,9 +18,9 @@ import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespace
 import { combineNamespaceAcls } from '@lockstep/policy/namespace-acl';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../api-request.ts';
-import { authenticateRequest, type Principal } from '../authenticate.ts';
-import { requireAllowedByPolicy, requireNotDenied } from '../pipeline/3-admit/require-allowed.ts';
-import { requireStandingAccess, type UnlinkedKind } from '../pipeline/3-admit/standing-access.ts';
+import { authenticateRequest, type Principal } from './authenticate.ts';
+import { requireAllowedByPolicy, requireNotDenied } from './require-allowed.ts';
+import { requireStandingAccess, type UnlinkedKind } from './standing-access.ts';
 import type { CanonicalRequestTarget } from '../resolution.ts';
 import type { Authorizer } from '../runtime-interfaces.ts';
 import { requireAvailableScope, type Scope } from '../scope.ts';

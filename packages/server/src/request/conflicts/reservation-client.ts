@@ -8,7 +8,7 @@ import { hostFacts, type KeysReserved, type StoredReservations } from '../../app
 import { readReservations } from '../../apply/reservations.ts';
 import { reservationLifetimeMs } from '../../limits.ts';
 import type { Transaction } from '../../apply/transaction.ts';
-import type { RecordOptions } from '../replicated-log.ts';
+import type { RecordOptions } from '../replication/replicated-log.ts';
 import { reservationPollIntervalMs } from './limits.ts';
 
 /** The part of a `Runtime` that reservations use. */

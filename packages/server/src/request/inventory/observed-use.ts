@@ -7,7 +7,7 @@ import type { StoredUse } from '../../apply/inventory/facts.generated.ts';
 import { mergeUse } from '../../apply/inventory/records.ts';
 import type { MountRouter } from '../runtime-interfaces.ts';
 import { getRoutingState, type Scope } from '../scope.ts';
-import { resolveMount } from '../resolve-mount.ts';
+import { resolveMount } from '../routing/resolve-mount.ts';
 import { findExposed, listUsedRoutes } from './used-routes.ts';
 
 /** An access that a token's policies have allowed, or the login that issued the token. */

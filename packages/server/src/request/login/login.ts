@@ -27,7 +27,7 @@ import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { readQuotas } from '@lockstep/engine-system/quotas/read-quotas';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
 import type { ApiRequest } from '../api-request.ts';
-import { listIdentityPolicies, readIdentity } from '../authenticate.ts';
+import { listIdentityPolicies, readIdentity } from '../authorize/authenticate.ts';
 import { listCurrentMethodFacts, requireCurrentGroups } from './deferred-login.ts';
 import type { MountRouter, StateReader, TokenVerifier } from '../runtime-interfaces.ts';
 import {

@@ -9,7 +9,7 @@ import { readMfaConfig } from '@lockstep/auth/identity/mfa/records';
 import type { EarlierLogin } from '@lockstep/contract/cluster-view';
 import type { NamespaceId } from '@lockstep/contract/ids';
 import { getNamespaceMounts } from '@lockstep/storage/mounts';
-import { readIdentity } from '../authenticate.ts';
+import { readIdentity } from '../authorize/authenticate.ts';
 import type { StateReader } from '../runtime-interfaces.ts';
 import type { Scope } from '../scope.ts';
 

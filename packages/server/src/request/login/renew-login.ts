@@ -9,7 +9,7 @@ import { TimeMs, MountId } from '@lockstep/contract/ids';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { requestDeadlineMs } from '../../limits.ts';
 import type { EngineRunner, LogWriter } from '../runtime-interfaces.ts';
-import { findIssuingEngine } from '../resolve-mount.ts';
+import { findIssuingEngine } from '../routing/resolve-mount.ts';
 import { getCallScope, getRoutingState } from '../scope.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { lookup } from 'node:dns/promises';
 import { networkInterfaces } from 'node:os';
 import { AddressDeniedError } from '@lockstep/contract/outbound-network';
-import type { ReplicatedLog } from '../replicated-log.ts';
+import type { ReplicatedLog } from '../replication/replicated-log.ts';
 import { clusterAddressesTtlMs } from '../../limits.ts';
 
 /** The IP addresses of the cluster's members and of this node's network interfaces. They are resolved on demand. */

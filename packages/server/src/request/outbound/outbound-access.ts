@@ -8,7 +8,7 @@ import type { NodeEnvironment } from '@lockstep/contract/node-environment';
 import { type OutboundNetwork, type ResponseBudget, unrestrictedNetwork } from '@lockstep/contract/outbound-network';
 import type { PluginFile } from '@lockstep/contract/plugin-file';
 import type { ReadableState } from '@lockstep/contract/state';
-import type { ReplicatedLog } from '../replicated-log.ts';
+import type { ReplicatedLog } from '../replication/replicated-log.ts';
 import { resolveAccess } from '@lockstep/engine-system/namespaces/access';
 import type { NamespaceAccess } from '@lockstep/engine-system/namespaces/facts.generated';
 import { type AddressRule, type AddressRules, parseAddressRule } from '@lockstep/net/address-rules';

@@ -7,8 +7,8 @@ import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { getServicePath } from '@lockstep/service/names';
 import { createLostFieldFinder } from '@lockstep/service/required-fields';
 import { readConsumerNames, readServiceRecord } from '../../apply/services/records.ts';
-import type { PermissionSource } from '../authenticate.ts';
-import { findGroupAcl } from '../owner-access.ts';
+import type { PermissionSource } from '../authorize/authenticate.ts';
+import { findGroupAcl } from './owner-access.ts';
 import type { Scope } from '../scope.ts';
 
 export type ConsumerSource = PermissionSource & { readonly withoutTracking: <T>(work: () => T) => T };

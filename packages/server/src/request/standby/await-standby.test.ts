@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import type { ApiRequest, ApiResponse } from '../api-request.ts';
 import { windowSlotsMin } from '../overload/limits.ts';
 import { LoadShedder } from '../overload/load-shedder.ts';
-import { replayReply } from '../pipeline/4-commit/idempotency.ts';
+import { replayReply } from '../steps/commit/idempotency.ts';
 import { requireKeyReplicated, warnUnlessReplicated } from './await-standby.ts';
 import { TurnScheduler } from '../overload/turn-scheduler.ts';
 

@@ -5,7 +5,7 @@ import { standbyWarningPrefix } from '@lockstep/contract/standby-rules';
 import { readWaiverEndMs } from '@lockstep/engine-system/standby-settings';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { LogWriter } from '../runtime-interfaces.ts';
-import { keyStandbyWaitMs, revocationStandbyWaitMs, standbyWaitDeadlineMarginMs } from './limits.ts';
+import { keyStandbyWaitMs, revocationStandbyWaitMs, standbyWaitDeadlineMarginMs } from '../replication/limits.ts';
 
 export type StandbyWaiter = Pick<LogWriter, 'state' | 'waitForStandby'>;
 

@@ -1,8 +1,8 @@
 import type { TimeMs } from '@lockstep/contract/ids';
 import type { InFlightRequest, ResolvedRequest } from '../in-flight-request.ts';
-import { resolveRequest, resolveRoute } from '../pipeline/1-resolve/resolve-request.ts';
-import { createRoleQuotaCharger } from '../pipeline/2-limit/charge-quota.ts';
-import type { Runtime } from '../runtime.ts';
+import { resolveRequest, resolveRoute } from '../routing/resolve-request.ts';
+import { createRoleQuotaCharger } from '../quotas/charge-quota.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 
 /**
  * Step 1: finds the request's namespace and route. A path without a route is not an error yet, because only an

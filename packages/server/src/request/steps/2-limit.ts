@@ -1,9 +1,9 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { ApiResponse } from '../api-request.ts';
 import type { ResolvedRequest } from '../in-flight-request.ts';
-import { chargeRateLimitQuota, prepareItemCharges } from '../pipeline/2-limit/charge-quota.ts';
-import { createDeclinedError } from '../pipeline/combined-request.ts';
-import type { Runtime } from '../runtime.ts';
+import { chargeRateLimitQuota, prepareItemCharges } from '../quotas/charge-quota.ts';
+import { createDeclinedError } from './admission/combined-request.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import { admit } from './3-admit.ts';
 
 /**

@@ -1,12 +1,12 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { AdmittedRequest } from '../admitted-request.ts';
-import { findValidToken } from '../authenticate.ts';
+import { findValidToken } from '../authorize/authenticate.ts';
 import type { RequestMeasurements, ResolvedRequest } from '../in-flight-request.ts';
-import { isLoginRoute } from '../login/login-failures.ts';
-import { resolveRoute } from '../pipeline/1-resolve/resolve-request.ts';
-import { admitPluginRequest, admitRequest } from '../pipeline/3-admit/admit-request.ts';
-import { admitCombinedRequest } from '../pipeline/combined-request.ts';
-import type { Runtime } from '../runtime.ts';
+import { isLoginRoute } from '../audit/login-failures.ts';
+import { resolveRoute } from '../routing/resolve-request.ts';
+import { admitPluginRequest, admitRequest } from './admission/admit-request.ts';
+import { admitCombinedRequest } from './admission/combined-request.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import { getTurnKey } from '../scope.ts';
 
 /**

@@ -1,11 +1,11 @@
 import type { Outcome } from '../admitted-request.ts';
 import { ConflictError } from '../conflicts/conflict-error.ts';
 import type { Attempt } from '../in-flight-request.ts';
-import { decideAndCommit } from '../pipeline/4-commit/decide-and-commit.ts';
-import { requireSpendableUse } from '../pipeline/4-commit/token-uses.ts';
-import type { Runtime } from '../runtime.ts';
+import { decideAndCommit } from './commit/decide-and-commit.ts';
+import { requireSpendableUse } from '../credentials/token-uses.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import { getTenantId } from '../scope.ts';
-import { requireWrappable } from '../wrapping/wrapping-token.ts';
+import { requireWrappable } from '../credentials/wrapping-token.ts';
 
 /**
  * Step 4: runs the handler and commits its decision, or sends the request to the mount's plugin. After a conflict, it

@@ -5,16 +5,16 @@ import { Secret } from '@lockstep/contract/secret';
 import { recheckIssuedCredentialsAfterMs } from '../../limits.ts';
 import type { CompletedOutcome, RequestContext } from '../admitted-request.ts';
 import type { ApiResponse } from '../api-request.ts';
-import { findAuditedWorkload } from '../audit/audited-workload.ts';
-import { findAnyToken } from '../authenticate.ts';
+import { findAuditedWorkload } from '../authorize/audited-workload.ts';
+import { findAnyToken } from '../authorize/authenticate.ts';
 import type { Attempt } from '../in-flight-request.ts';
 import { recordRequestUse } from '../inventory/request-use.ts';
-import { isLoginRoute } from '../login/login-failures.ts';
-import { revalidateIssuedTokens, revalidateRequest } from '../pipeline/5-respond/revalidate-request.ts';
-import { warnOfUnknownFields } from '../pipeline/5-respond/response-format.ts';
-import type { Runtime } from '../runtime.ts';
+import { isLoginRoute } from '../audit/login-failures.ts';
+import { revalidateIssuedTokens, revalidateRequest } from '../credentials/revalidate-request.ts';
+import { warnOfUnknownFields } from '../response-format.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import { warnUnlessReplicated } from '../standby/await-standby.ts';
-import { parseWrapTtl } from '../wrapping/wrapping-token.ts';
+import { parseWrapTtl } from '../credentials/wrapping-token.ts';
 
 /**
  * Step 5: turns the outcome of a committed request into its response, and audits it. The client receives no reply whose

@@ -1,10 +1,10 @@
 import type { ApiResponse } from '../api-request.ts';
 import type { InFlightRequest, ResolvedRequest } from '../in-flight-request.ts';
 import { recordFailedRequestUse } from '../inventory/request-use.ts';
-import { describeLoginFailure } from '../login/login-failures.ts';
-import { consumeTokenUseOnFailure, type FailedTokenUse } from '../pipeline/4-commit/token-uses.ts';
-import { recordFailure } from '../pipeline/5-respond/record-failure.ts';
-import type { Runtime } from '../runtime.ts';
+import { describeLoginFailure } from '../audit/login-failures.ts';
+import { consumeTokenUseOnFailure, type FailedTokenUse } from '../credentials/token-uses.ts';
+import { recordFailure } from '../record-failure.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import { rootScope } from '../scope.ts';
 
 /** Handles the error of any step: chooses the error for the client, counts it, and writes its audit line. */

@@ -9,7 +9,7 @@ import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Acl } from '@lockstep/policy/acl';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { findValidToken, resolvePermissions } from '../../../request/authenticate.ts';
+import { findValidToken, resolvePermissions } from '../../../request/authorize/authenticate.ts';
 import type { TokenVerifier } from '../../../request/runtime-interfaces.ts';
 import { getCallScope } from '../../../request/scope.ts';
 import { isGeneratedEntityName } from '../inventory/resolve-principal.ts';

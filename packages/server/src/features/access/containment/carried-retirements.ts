@@ -14,8 +14,8 @@ import {
 } from '@lockstep/auth/token/facts.generated';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { filterYielding } from '@lockstep/contract/work-budget';
-import { recordInBatches } from '../../../request/batches.ts';
-import type { Runtime } from '../../../request/runtime.ts';
+import { recordInBatches } from '../../../background/batches.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import type { LogWriter } from '../../../request/runtime-interfaces.ts';
 import { carriedRetirementBytesMax, recordsPerBatchMax } from './limits.ts';
 import { toRetirement } from './retire.ts';

@@ -10,7 +10,7 @@ import {
 } from '@lockstep/auth/token/facts.generated';
 import { retirementRetentionDays } from '@lockstep/auth/token/limits';
 import { filterYielding } from '@lockstep/contract/work-budget';
-import { recordInBatches } from '../../../request/batches.ts';
+import { recordInBatches } from '../../../background/batches.ts';
 import type { LogWriter, StateReader } from '../../../request/runtime-interfaces.ts';
 import {
   type CarryoverRuntime,

@@ -10,7 +10,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { findLastOfFullSeries } from '@lockstep/contract/provenance';
 import type { Secret } from '@lockstep/contract/secret';
-import type { Runtime } from '../../../request/runtime.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { getCallScope, getTenantId } from '../../../request/scope.ts';
 import { identifyCaller } from '../../../request/inventory/identify-caller.ts';
 import { getScanState, scanCredentials } from '../../../background/credential-scans.ts';

@@ -10,8 +10,8 @@ import { getOwnerRecordPath, getServicePath, serviceRolePrefix } from '@lockstep
 import type { UseCaller } from '../../../apply/inventory/facts.generated.ts';
 import { useResolutionMs, useRetentionMs } from '../../../apply/inventory/limits.ts';
 import { findExposed, listUsedRoutes } from '../../../request/inventory/used-routes.ts';
-import { resolveMount } from '../../../request/resolve-mount.ts';
-import type { Runtime } from '../../../request/runtime.ts';
+import { resolveMount } from '../../../request/routing/resolve-mount.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { findScope, getCallScope, isWithin, type Scope } from '../../../request/scope.ts';
 import { getScanState, scanScopes } from '../../../background/credential-scans.ts';
 import { type MemberFlush, readEvidence } from '../inventory/uses/evidence.ts';

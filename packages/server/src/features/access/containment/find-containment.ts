@@ -5,7 +5,7 @@ import { deriveAccessor } from '@lockstep/auth/token/generate-token';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
-import type { Runtime } from '../../../request/runtime.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { findPrincipals } from '../inventory/resolve-principal.ts';
 import { findOperatorLevel } from './authority.ts';
 import { listUnwrittenContainments } from './carryover.ts';

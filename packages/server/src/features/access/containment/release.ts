@@ -5,7 +5,7 @@ import type { Containment, TokenFact } from '@lockstep/auth/token/facts.generate
 import { getLogTimeMs } from '@lockstep/contract/cluster-time';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import type { Runtime } from '../../../request/runtime.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { requireAuthority } from './authority.ts';
 import { buildEvent, describeOperator } from './contain.ts';
 import { formatContainment } from './status.ts';

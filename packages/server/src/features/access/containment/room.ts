@@ -10,7 +10,7 @@ import { filterYielding } from '@lockstep/contract/work-budget';
 import { internalMountId } from '@lockstep/storage/mounts';
 import { listTimeGaps, sumTimeGaps } from '../../../apply/cluster-time.ts';
 import { requestDeadlineMs } from '../../../limits.ts';
-import type { Runtime } from '../../../request/runtime.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { blocksReservedForRootTokens, carriedContainmentBytesMax, containmentLimits } from './limits.ts';
 import { omitNames } from './retire.ts';
 import { countRoom, getStore, scanContainments, toFactRecord } from './store.ts';

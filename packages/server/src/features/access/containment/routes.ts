@@ -10,7 +10,7 @@ import type { PageRequest } from '@lockstep/contract/list-page';
 import { Secret } from '@lockstep/contract/secret';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { TenantQueryQueues } from '../../../background/query-queue.ts';
-import type { Runtime } from '../../../request/runtime.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import type { FlushMembers } from '../inventory/uses/evidence.ts';
 import { listUnwrittenContainments } from './carryover.ts';
 import { contain, previewContainment } from './contain.ts';

@@ -10,7 +10,7 @@ import type { ContainmentScan } from '@lockstep/auth/token/facts.generated';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { requestDeadlineMs } from '../../../limits.ts';
-import type { Runtime } from '../../../request/runtime.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { type Credential, findLoginPrincipal, type ScanCall } from '../../../background/credential-scans.ts';
 import { countNames } from '../inventory/holdings.ts';
 import { listUnwrittenContainments, writeContainmentsBack } from './carryover.ts';

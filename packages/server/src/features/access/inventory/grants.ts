@@ -6,7 +6,7 @@ import type { Json, JsonObject } from '@lockstep/contract/json';
 import { listPolicyNames } from '@lockstep/contract/policy-name';
 import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import type { EngineRunner } from '../../../request/runtime-interfaces.ts';
-import { listMountedEngines, resolveMount } from '../../../request/resolve-mount.ts';
+import { listMountedEngines, resolveMount } from '../../../request/routing/resolve-mount.ts';
 import type { Scope } from '../../../request/scope.ts';
 import { findTarget, readAsServer, type Requester } from '../../../request/nested-requests.ts';
 import type { ResolvedMount } from '../../../request/resolution.ts';

@@ -10,7 +10,7 @@ import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { readQuotas } from '@lockstep/engine-system/quotas/read-quotas';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { extendRoute } from '../../../request/nested-requests.ts';
-import type { Runtime } from '../../../request/runtime.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { getCallScope } from '../../../request/scope.ts';
 import { AccessGraph } from './graph/access-graph.ts';
 import { findNodeMount, listDependents } from './graph/dependents.ts';

@@ -31,7 +31,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { normalizeSerial } from '@lockstep/x509/serials';
 import { storageKeyBytesMax } from '@lockstep/storage/limits';
 import type { Authorizer, EngineRunner } from '../../../request/runtime-interfaces.ts';
-import { listCredentialMounts } from '../../../request/resolve-mount.ts';
+import { listCredentialMounts } from '../../../request/routing/resolve-mount.ts';
 import { getCallScope, getRoutingState, type Scope } from '../../../request/scope.ts';
 import {
   findLeasedName,

@@ -2,8 +2,8 @@ import type { IdentityFact } from '@lockstep/auth/identity/facts.generated';
 import { readUserInvitation } from '@lockstep/auth/identity/user-invitations';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { findValidToken } from '../../../request/authenticate.ts';
-import type { Runtime } from '../../../request/runtime.ts';
+import { findValidToken } from '../../../request/authorize/authenticate.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { retireLogins } from '../containment/retire.ts';
 import { listIdentityPaths, openUser, requireAuthority } from './user-requests.ts';
 

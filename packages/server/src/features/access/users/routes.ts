@@ -9,7 +9,7 @@ import { createPageLimitField, listPageFields } from '@lockstep/contract/list-pa
 import { secretField } from '@lockstep/contract/secret-fields';
 import type { ConsensusNode } from '@lockstep/core/node';
 import { listInvitationMembers } from '../../../request/proven-members.ts';
-import type { Runtime } from '../../../request/runtime.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { acceptInvitation, inviteToReset, inviteUser, listInvitations } from './invitations.ts';
 import { invitationGrantsMax, invitationsPerPageMax, invitationTtlSecondsDefault } from './limits.ts';
 import { removeUser } from './remove-user.ts';

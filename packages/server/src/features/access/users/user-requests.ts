@@ -6,10 +6,10 @@ import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Acl } from '@lockstep/policy/acl';
 import { findEquivalentPathRefusal, listRequiredAclChecks } from '@lockstep/policy/policy-path';
-import { resolvePermissions } from '../../../request/authenticate.ts';
+import { resolvePermissions } from '../../../request/authorize/authenticate.ts';
 import { findTarget, NestedRequests } from '../../../request/nested-requests.ts';
-import { canonicalizePath } from '../../../request/pipeline/1-resolve/canonicalize.ts';
-import type { Runtime } from '../../../request/runtime.ts';
+import { canonicalizePath } from '../../../request/routing/canonicalize.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { getCallScope } from '../../../request/scope.ts';
 
 /** What a namespace has under one username, and the means to change it on behalf of an author. */

@@ -12,16 +12,20 @@ import type { Acl } from '@lockstep/policy/acl';
 import { NamespaceId } from '@lockstep/contract/ids';
 import { notImplemented, rejectVaultFields } from '@lockstep/contract/vault-fields';
 import { allowInNamespaces, defineRoutes, noFacts } from '@lockstep/contract/built-in-route';
-import { apiDescriptionRoutes } from '../../../request/describe/describe-routes.ts';
+import { apiDescriptionRoutes } from './describe/describe-routes.ts';
 import { createMountConditionsRoute } from '../usage/mount-conditions.ts';
 import { createSecretRotationsRoute } from '../usage/secret-rotations.ts';
 import { explainDenial } from './explain-denial.ts';
 import { denialIdLengthMax } from '../../../request/audit/denials.ts';
-import { resolveCurrentPermissions, findValidToken, findValidTokenInField } from '../../../request/authenticate.ts';
+import {
+  resolveCurrentPermissions,
+  findValidToken,
+  findValidTokenInField,
+} from '../../../request/authorize/authenticate.ts';
 import type { Authorizer, TokenVerifier } from '../../../request/runtime-interfaces.ts';
 import { readOnlySysRoutes } from './read-only-sys-routes.ts';
-import { canonicalizePath } from '../../../request/pipeline/1-resolve/canonicalize.ts';
-import { descendByPath } from '../../../request/pipeline/1-resolve/resolve-scope.ts';
+import { canonicalizePath } from '../../../request/routing/canonicalize.ts';
+import { descendByPath } from '../../../request/routing/resolve-scope.ts';
 import { findScope, getCallScope, isWithin } from '../../../request/scope.ts';
 
 const pathFields = {

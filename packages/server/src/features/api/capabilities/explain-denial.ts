@@ -8,10 +8,10 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { emptyIdentity } from '@lockstep/contract/identity-template';
 import { findTokenByAccessor } from '@lockstep/auth/token/lookup';
 import { type Denial, createInvalidDenialIdError } from '../../../request/audit/denials.ts';
-import { type NamespaceGrant, resolveCurrentPermissions } from '../../../request/authenticate.ts';
+import { type NamespaceGrant, resolveCurrentPermissions } from '../../../request/authorize/authenticate.ts';
 import { type Scope, findScope, isWithin, rootScope } from '../../../request/scope.ts';
 import type { Authorizer, MountRouter } from '../../../request/runtime-interfaces.ts';
-import { canonicalizePath } from '../../../request/pipeline/1-resolve/canonicalize.ts';
+import { canonicalizePath } from '../../../request/routing/canonicalize.ts';
 import { toTemplateIdentity } from '../../../request/caller-acl.ts';
 
 /**

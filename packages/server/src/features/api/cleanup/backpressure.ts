@@ -6,10 +6,10 @@ import { hostFacts, type IssuanceLimitSet } from '../../../apply/facts.generated
 import { isTokenIssuanceGroup, listIssuanceLimits } from '../../../apply/issuance-limits.ts';
 import { expiryLagMsMax, expirySweepTimeoutMs } from '../../../limits.ts';
 import type { LogWriter, StateReader } from '../../../request/runtime-interfaces.ts';
-import { findMountedEngine } from '../../../request/resolve-mount.ts';
+import { findMountedEngine } from '../../../request/routing/resolve-mount.ts';
 import { findScope } from '../../../request/scope.ts';
 import type { Logger } from '../../../telemetry/log.ts';
-import { type BatchWriter, recordInBatches } from '../../../request/batches.ts';
+import { type BatchWriter, recordInBatches } from '../../../background/batches.ts';
 
 /** Called after expired credentials of one issuance group were removed, the oldest `lagMs` after it was due. */
 export type RemovalListener = (group: string, count: number, lagMs: number) => void;

@@ -23,7 +23,7 @@ import type { StateReader } from '../../../request/runtime-interfaces.ts';
 
 import type { FactRecord } from '../../../apply/transaction.ts';
 import type { Scope } from '../../../request/scope.ts';
-import { fitBatch, measureBatch } from '../../../request/batches.ts';
+import { fitBatch, measureBatch } from '../../../background/batches.ts';
 
 export interface CleanupBatch {
   readonly facts: readonly FactRecord[];

@@ -12,7 +12,7 @@ import { sweepRemountedLeases } from './sweep-moved.ts';
 import type { TokenCleanupCursor } from './sweep-token-dependents.ts';
 import { getJobRunTime, jobRetryStoragePrefix, jobRunTimeStoragePrefix } from '@lockstep/storage/schedule-index';
 import type { RecordReader } from '../../../request/record-rules.ts';
-import { fitBatch } from '../../../request/batches.ts';
+import { fitBatch } from '../../../background/batches.ts';
 
 /** A batch of cleanup facts for one transaction, and their preconditions. */
 export interface ConditionalBatch extends CleanupBatch {

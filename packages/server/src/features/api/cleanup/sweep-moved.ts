@@ -10,7 +10,7 @@ import { keysPerExpirySweepMax } from '../../../limits.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { buildLeaseRevocationFacts, type CleanupBatch } from './sweep-dependents.ts';
 import type { Scope } from '../../../request/scope.ts';
-import { fitBatch } from '../../../request/batches.ts';
+import { fitBatch } from '../../../background/batches.ts';
 
 type Step = CleanupBatch & { readonly next: string };
 

@@ -12,8 +12,8 @@ import type { MountRouter } from '../../../request/runtime-interfaces.ts';
 import { buildClosingBatch, buildPurgeBatch, toNamespaceFactRecord } from './delete-namespace.ts';
 import { findScope, getRecordScope } from '../../../request/scope.ts';
 import { keysPerExpirySweepMax, namespacesPerSweepMax } from '../../../limits.ts';
-import { fitBatch } from '../../../request/batches.ts';
-import type { Runtime } from '../../../request/runtime.ts';
+import { fitBatch } from '../../../background/batches.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 
 interface NamespaceSweep {
   readonly cursor: SweepCursor;

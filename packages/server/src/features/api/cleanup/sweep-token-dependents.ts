@@ -11,8 +11,8 @@ import { keysPerExpirySweepMax, dependentsPrefetchedPerTokenMax, revokedTokensPe
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
 import { buildLeaseRevocationFacts, type CleanupBatch } from './sweep-dependents.ts';
 import { isNamespaceLive } from '../../../request/scope.ts';
-import { type BatchContext, type BatchWriter, fitBatch, tryRecordInBatches } from '../../../request/batches.ts';
-import type { Runtime } from '../../../request/runtime.ts';
+import { type BatchContext, type BatchWriter, fitBatch, tryRecordInBatches } from '../../../background/batches.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 
 type CleanupRuntime = Pick<StateReader, 'state' | 'factVersion'>;
 

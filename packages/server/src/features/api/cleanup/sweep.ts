@@ -10,11 +10,11 @@ import { getTokenIssuanceGroup, listLapsedIssuanceLimits } from '../../../apply/
 import type { RemovalListener } from './backpressure.ts';
 import { recordDependentsPage, sweepTokenChildrenAndLeases } from './sweep-token-dependents.ts';
 import { buildVersionHistoryFacts } from '../../../apply/leader-version.ts';
-import { type BatchContext, recordInBatches, tryRecordInBatches } from '../../../request/batches.ts';
+import { type BatchContext, recordInBatches, tryRecordInBatches } from '../../../background/batches.ts';
 import { findTenantId, rootScope } from '../../../request/scope.ts';
 import { buildMountCleanupBatches, toHostFactRecord, type ConditionalBatch, type SweepCursor } from './sweep-mounts.ts';
 import { sweepNamespaces } from './sweep-namespaces.ts';
-import type { Runtime } from '../../../request/runtime.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { isConflict } from '../../../telemetry/job-failures.ts';
 
 type SweepRuntime = LogWriter & MountRouter & Pick<Runtime, 'jobFailures'>;

@@ -7,12 +7,12 @@ import { type Call, createRouteFactory, type Engine, type Reply } from '@lockste
 import { LockstepError } from '@lockstep/contract/errors';
 import { Secret } from '@lockstep/contract/secret';
 import { rootPolicyName } from '@lockstep/policy/built-in';
-import { findValidToken, resolvePermissions } from '../../../request/authenticate.ts';
+import { findValidToken, resolvePermissions } from '../../../request/authorize/authenticate.ts';
 import type { RuntimeFeatures } from '../../../request/runtime-features.ts';
 import type { TokenVerifier } from '../../../request/runtime-interfaces.ts';
-import { isLoginRoute } from '../../../request/login/login-failures.ts';
+import { isLoginRoute } from '../../../request/audit/login-failures.ts';
 import { readScope } from '../../../request/scope.ts';
-import { sealSessionCookie, sessionIdleSeconds, sessionPath } from '../../../request/session-cookie.ts';
+import { sealSessionCookie, sessionIdleSeconds, sessionPath } from '../../../request/authorize/session-cookie.ts';
 import type { RequestContext } from '../../../request/admitted-request.ts';
 import type { UseObserver } from '../../../request/inventory/use-recorder.ts';
 import { defineRoutes } from '@lockstep/contract/built-in-route';

@@ -3,7 +3,7 @@ import { MountId, getMountNamespace } from '@lockstep/contract/ids';
 import { getSiblingMounts } from '@lockstep/storage/mounts';
 import type { FactRecord } from '../../../apply/transaction.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
-import { findMountedEngine } from '../../../request/resolve-mount.ts';
+import { findMountedEngine } from '../../../request/routing/resolve-mount.ts';
 import { buildEventFacts } from '../../../apply/event-facts.ts';
 import { stuckLeaseFailureThreshold } from './limits.ts';
 

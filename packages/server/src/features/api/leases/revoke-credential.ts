@@ -6,7 +6,7 @@ import type { FactRecord } from '../../../apply/transaction.ts';
 import { buildEventFacts } from '../../../apply/event-facts.ts';
 import { disabledMountPurgeDelayMs } from '../../../limits.ts';
 import type { EngineRunner } from '../../../request/runtime-interfaces.ts';
-import { findIssuingEngine } from '../../../request/resolve-mount.ts';
+import { findIssuingEngine } from '../../../request/routing/resolve-mount.ts';
 
 /**
  * Revokes a lease's credential through the issuing engine and returns the facts to record, with the engine's warnings.

@@ -11,7 +11,7 @@ import { RevocationAttempts } from './revocation-attempts.ts';
 import { revokeCredential } from './revoke-credential.ts';
 import { revokeTokens, revokeTokensByPrefix, findAnyTokenByLeaseId, type LeaseCall } from './token-leases.ts';
 import { rootScope, getCallScope } from '../../../request/scope.ts';
-import { recordInBatches } from '../../../request/batches.ts';
+import { recordInBatches } from '../../../background/batches.ts';
 
 /**
  * Ends a lease and tries to revoke its credential immediately. If that fails, the leader retries in the background, and

@@ -11,7 +11,7 @@ import { type TimeMs, rootNamespace } from '@lockstep/contract/ids';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../../../request/api-request.ts';
 import { findAnyTokenByLeaseId } from '../leases/token-leases.ts';
-import { findAnyToken, findValidToken } from '../../../request/authenticate.ts';
+import { findAnyToken, findValidToken } from '../../../request/authorize/authenticate.ts';
 import type { StateReader, TokenVerifier } from '../../../request/runtime-interfaces.ts';
 import { rootScope } from '../../../request/scope.ts';
 import { isAwaitingTakeOver } from './mount-state.ts';

@@ -12,7 +12,7 @@ import { createExternalCallsPausedError } from '../../../apply/external-calls.ts
 import type { ApiResponse, ApiRequest } from '../../../request/api-request.ts';
 import type { ResolvedRequest } from '../../../request/in-flight-request.ts';
 import type { Authorizer, MountRouter } from '../../../request/runtime-interfaces.ts';
-import { resolveMount } from '../../../request/resolve-mount.ts';
+import { resolveMount } from '../../../request/routing/resolve-mount.ts';
 import { fetchFromSourceVault, forwardedRequestHeader } from './fetch-from-source-vault.ts';
 import { type ForwardingDestination, isHeldForTakeOver, resolveForwardingDestination } from './destination.ts';
 import { findLocalPolicy } from './imported-policies.ts';

@@ -3,12 +3,9 @@ import { RouteTable } from '@lockstep/contract/route-table';
 import { tokenSettingFields } from '@lockstep/contract/token-settings';
 import type { ApiRequest } from '../../../request/api-request.ts';
 import * as engines from '../../../engines.ts';
-import {
-  canonicalizeRequestTarget,
-  getUnnormalizedRequestTarget,
-} from '../../../request/pipeline/1-resolve/canonicalize.ts';
+import { canonicalizeRequestTarget, getUnnormalizedRequestTarget } from '../../../request/routing/canonicalize.ts';
 import type { MountRouter } from '../../../request/runtime-interfaces.ts';
-import { resolveMount } from '../../../request/resolve-mount.ts';
+import { resolveMount } from '../../../request/routing/resolve-mount.ts';
 import { rootScope } from '../../../request/scope.ts';
 import type { CanonicalRequestTarget } from '../../../request/resolution.ts';
 

@@ -4,8 +4,8 @@ import { readSourceVaultConfig } from '@lockstep/engine-system/forwarding/record
 import type { TimeMs } from '@lockstep/contract/ids';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ApiRequest } from '../../../request/api-request.ts';
-import { findValidToken } from '../../../request/authenticate.ts';
-import type { Runtime } from '../../../request/runtime.ts';
+import { findValidToken } from '../../../request/authorize/authenticate.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import {
   forwardedRequestsInFlightMax,
   writesAwaitingMigrationMax,

@@ -9,9 +9,9 @@ import { isMountForwarded, readStoredMountState } from '@lockstep/engine-system/
 import { readImportRecord } from '@lockstep/engine-system/import-records';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { authenticateRequest } from '../../../request/authenticate.ts';
+import { authenticateRequest } from '../../../request/authorize/authenticate.ts';
 import type { Authorizer, MountRouter, StateReader } from '../../../request/runtime-interfaces.ts';
-import { resolveMount } from '../../../request/resolve-mount.ts';
+import { resolveMount } from '../../../request/routing/resolve-mount.ts';
 import { rootScope, type Scope, type ScopedRequest } from '../../../request/scope.ts';
 
 /**

@@ -7,11 +7,11 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { createExternalCallsPausedError } from '../../../apply/external-calls.ts';
 import type { ApiRequest } from '../../../request/api-request.ts';
 import { revokeLeasesOfToken } from '../leases/revoke-leases.ts';
-import { authenticateRequest } from '../../../request/authenticate.ts';
+import { authenticateRequest } from '../../../request/authorize/authenticate.ts';
 import type { Authorizer } from '../../../request/runtime-interfaces.ts';
 import { fetchFromSourceVault } from './fetch-from-source-vault.ts';
 import { deriveSourceVaultTokenId } from './source-vault-tokens.ts';
-import { sourceVaultTokenIdPrefix } from '../../../request/source-vault-identity.ts';
+import { sourceVaultTokenIdPrefix } from '../../../request/authorize/source-vault-identity.ts';
 import type { ForwardingLimitersAndCaches } from './forwarding.ts';
 import { rootScope } from '../../../request/scope.ts';
 

@@ -25,7 +25,7 @@ import {
   type SourceVaultToken,
   getStringField,
   sourceVaultTokenIdPrefix,
-} from '../../../request/source-vault-identity.ts';
+} from '../../../request/authorize/source-vault-identity.ts';
 
 interface CachedLookup {
   readonly token: SourceVaultToken | undefined;

@@ -13,7 +13,7 @@ import { storageKeyBytesMax, storageValueBytesMax } from '@lockstep/plugin-host/
 import { entryPrefix } from '../../../apply/plugins/records.ts';
 import { requestDeadlineMs } from '../../../limits.ts';
 import type { LogWriter } from '../../../request/runtime-interfaces.ts';
-import { expectWithinQuotas } from '../../../request/namespace-quotas.ts';
+import { expectWithinQuotas } from '../../../request/quotas/namespace-quotas.ts';
 import { getCallScope } from '../../../request/scope.ts';
 import { stagedEntriesPerRequestMax } from './limits.ts';
 import { isAwaitingTakeOver } from './mount-state.ts';

@@ -18,7 +18,7 @@ import { createExternalCallsPausedError } from '../../../apply/external-calls.ts
 import type { FactRecord } from '../../../apply/transaction.ts';
 import { requestDeadlineMs } from '../../../limits.ts';
 import type { LogWriter } from '../../../request/runtime-interfaces.ts';
-import { expectWithinQuotas } from '../../../request/namespace-quotas.ts';
+import { expectWithinQuotas } from '../../../request/quotas/namespace-quotas.ts';
 import { getCallScope, listEnclosingTenants } from '../../../request/scope.ts';
 import { getScanState } from '../../../background/credential-scans.ts';
 import { stagedEntriesPerRequestMax, takeOverBatchBytesMax } from './limits.ts';

@@ -25,7 +25,7 @@ import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespace
 import { readUsage, resourceNames, resources } from '@lockstep/engine-system/namespaces/usage';
 import { parseAddressRule } from '@lockstep/net/address-rules';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
-import { descendByPath } from '../../../request/pipeline/1-resolve/resolve-scope.ts';
+import { descendByPath } from '../../../request/routing/resolve-scope.ts';
 import { getCallScope, type Scope } from '../../../request/scope.ts';
 
 const route = createRouteFactory<NamespaceFact>();

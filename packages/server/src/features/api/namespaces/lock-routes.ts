@@ -8,7 +8,7 @@ import { textField } from '@lockstep/contract/fields';
 import type { Namespace, NamespaceFact, NamespaceLock } from '@lockstep/engine-system/namespaces/facts.generated';
 import type { StateReader, TokenVerifier } from '../../../request/runtime-interfaces.ts';
 import { type Scope, getCallScope, isWithin, readScope, requireAvailableScope } from '../../../request/scope.ts';
-import { descendByPath } from '../../../request/pipeline/1-resolve/resolve-scope.ts';
+import { descendByPath } from '../../../request/routing/resolve-scope.ts';
 import { resolveCallerPermissions } from './visible-namespaces.ts';
 
 const route = createRouteFactory<NamespaceFact>();

@@ -20,8 +20,12 @@ import {
   readScope,
   requireAvailableScope,
 } from '../../../request/scope.ts';
-import { descendByPath } from '../../../request/pipeline/1-resolve/resolve-scope.ts';
-import { findValidToken, resolveCurrentPermissions, type Permissions } from '../../../request/authenticate.ts';
+import { descendByPath } from '../../../request/routing/resolve-scope.ts';
+import {
+  findValidToken,
+  resolveCurrentPermissions,
+  type Permissions,
+} from '../../../request/authorize/authenticate.ts';
 import { groupLookupsPerNamespaceListMax } from '../../../limits.ts';
 
 const route = createRouteFactory<NamespaceFact>();

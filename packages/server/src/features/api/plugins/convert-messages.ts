@@ -8,9 +8,9 @@ import type { MountRecord } from '@lockstep/engine-system/facts.generated';
 import type { PluginOperation } from '@lockstep/plugin-host/backend';
 import type { RequestContext } from '../../../request/admitted-request.ts';
 import type { ApiRequest } from '../../../request/api-request.ts';
-import { findBearerToken } from '../../../request/pipeline/3-admit/request-caller.ts';
-import { getPluginPath } from '../../../request/resolve-mount.ts';
-import { parseWrapTtl } from '../../../request/wrapping/wrapping-token.ts';
+import { findBearerToken } from '../../../request/authorize/request-caller.ts';
+import { getPluginPath } from '../../../request/routing/resolve-mount.ts';
+import { parseWrapTtl } from '../../../request/credentials/wrapping-token.ts';
 import type { InstanceAnswer, InstanceRequest } from './instance-calls.ts';
 import { describeConnection } from './logins.ts';
 

@@ -7,7 +7,7 @@ import type { MountPlugin } from '@lockstep/engine-system/facts.generated';
 import type { PluginError, PluginRequest, PluginResponse, StringMap } from '@lockstep/plugin-host/backend';
 import type { PathAccess } from '../../../apply/plugins/engine.ts';
 import type { TransactionExpectation } from '../../../apply/transaction.ts';
-import type { LeaseOwner } from '../../../request/pipeline/4-commit/issued-credentials.ts';
+import type { LeaseOwner } from '../../../request/credentials/issued-credentials.ts';
 
 export type InstanceCall =
   /** Starts a plugin without its mount's storage, and stops it again. */

@@ -14,7 +14,7 @@ import { entryPrefix, ownerKey, storedBytesKey } from '../../../apply/plugins/re
 import { encodeTransaction, type TransactionExpectation } from '../../../apply/transaction.ts';
 import { requestDeadlineMs } from '../../../limits.ts';
 import type { LogWriter } from '../../../request/runtime-interfaces.ts';
-import { expectWithinQuotas } from '../../../request/namespace-quotas.ts';
+import { expectWithinQuotas } from '../../../request/quotas/namespace-quotas.ts';
 import { requireKeyReplicated, requireStandby } from '../../../request/standby/await-standby.ts';
 import {
   chargedBytesPerWriteMin,

@@ -9,15 +9,11 @@ import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { PluginError, PluginSecret } from '@lockstep/plugin-host/backend';
 import { requestDeadlineMs } from '../../../limits.ts';
 import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
-import type { Runtime } from '../../../request/runtime.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import type { LogWriter } from '../../../request/runtime-interfaces.ts';
-import { expectWithinQuotas } from '../../../request/namespace-quotas.ts';
-import { chargeLeaseIssuance } from '../../../request/pipeline/4-commit/charge-issuance.ts';
-import {
-  buildLease,
-  buildLeaseFacts,
-  checkLeaseQuotas,
-} from '../../../request/pipeline/4-commit/issued-credentials.ts';
+import { expectWithinQuotas } from '../../../request/quotas/namespace-quotas.ts';
+import { chargeLeaseIssuance } from '../../../request/credentials/charge-issuance.ts';
+import { buildLease, buildLeaseFacts, checkLeaseQuotas } from '../../../request/credentials/issued-credentials.ts';
 import { buildInternalRequest, type InstanceCaller, type InstanceRequest, type CallerTerms } from './instance-calls.ts';
 import { issuedPayloadBytesMax } from './limits.ts';
 import type { PluginMount } from './plugin-mount.ts';

@@ -15,7 +15,7 @@ import {
 import type { MountOwner } from '../../../apply/plugins/facts.generated.ts';
 import { readRunningPlugin } from '../../../apply/plugins/records.ts';
 import { requestDeadlineMs } from '../../../limits.ts';
-import type { Runtime } from '../../../request/runtime.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { type Logger, toErrorLogFields } from '../../../telemetry/log.ts';
 import { type BackendSettings, buildInternalRequest, type InstanceRequest, NotLeaderError } from './instance-calls.ts';
 import { InstanceStorage } from './instance-storage.ts';

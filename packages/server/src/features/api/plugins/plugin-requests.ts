@@ -10,10 +10,10 @@ import type { CompletedOutcome, Outcome, RequestContext } from '../../../request
 import type { Attempt } from '../../../request/in-flight-request.ts';
 import type { PluginRunner } from '../../../request/runtime-features.ts';
 import type { ApiRequest } from '../../../request/api-request.ts';
-import type { Runtime } from '../../../request/runtime.ts';
-import { getLeaseOwner } from '../../../request/pipeline/4-commit/issued-credentials.ts';
-import { consumeTokenUse } from '../../../request/pipeline/4-commit/token-uses.ts';
-import { revalidateRequest } from '../../../request/pipeline/5-respond/revalidate-request.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
+import { getLeaseOwner } from '../../../request/credentials/issued-credentials.ts';
+import { consumeTokenUse } from '../../../request/credentials/token-uses.ts';
+import { revalidateRequest } from '../../../request/credentials/revalidate-request.ts';
 import { findWrapTtl, toInstanceRequest, toReply } from './convert-messages.ts';
 import { type InstanceAnswer, type InstanceCaller, toLockstepError } from './instance-calls.ts';
 import { decideFailedLogin, decideLogin, requireNotLockedOut, toLockoutName } from './logins.ts';

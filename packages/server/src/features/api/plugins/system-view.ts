@@ -5,8 +5,8 @@ import { getMountType } from '@lockstep/engine-system/mount-plugin';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { PluginEntity, PluginGroup, StringMap, SystemView } from '@lockstep/plugin-host/backend';
 import { loadPasswordPolicy } from '@lockstep/policy/passwords/routes';
-import { readIdentity } from '../../../request/authenticate.ts';
-import type { Runtime } from '../../../request/runtime.ts';
+import { readIdentity } from '../../../request/authorize/authenticate.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { findPluginMount, type PluginMount } from './plugin-mount.ts';
 
 type Pairs = Identity['entity']['metadata'];

@@ -14,7 +14,7 @@ import type { SealController } from '../../../apply/seal-controller.ts';
 import { rotationRecordsPerPageMax } from '../../../limits.ts';
 import type { MountRouter } from '../../../request/runtime-interfaces.ts';
 import { createNodeRouteFactory, type NodeRoute } from '../../../request/node-route.ts';
-import { findEngineForScheduledJob } from '../../../request/resolve-mount.ts';
+import { findEngineForScheduledJob } from '../../../request/routing/resolve-mount.ts';
 import { findScope, isNamespaceLive, rootScope, type Scope } from '../../../request/scope.ts';
 
 interface RotationContext {

@@ -18,7 +18,7 @@ import {
 } from '../../../limits.ts';
 import type { EngineRunner } from '../../../request/runtime-interfaces.ts';
 import { internalMountId, getSiblingMounts } from '@lockstep/storage/mounts';
-import { findEngineForScheduledJob, findMountedEngine } from '../../../request/resolve-mount.ts';
+import { findEngineForScheduledJob, findMountedEngine } from '../../../request/routing/resolve-mount.ts';
 import { areRequestedCallsAllowed, mayEndLease } from '../../../apply/external-calls.ts';
 import { buildStuckLeaseEventFacts } from '../events/stuck-lease.ts';
 import { getLeaseIssuanceGroup } from '../../../apply/issuance-limits.ts';
@@ -32,7 +32,7 @@ import type { FactRecord, TransactionExpectation } from '../../../apply/transact
 import { type DueJob, getJobRunTime, listDueJobs } from '@lockstep/storage/schedule-index';
 import { isClusterFailure } from '../../../telemetry/job-failures.ts';
 import type { Logger } from '../../../telemetry/log.ts';
-import type { Runtime } from '../../../request/runtime.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { findScope } from '../../../request/scope.ts';
 import { JobRecorder } from './job-recorder.ts';
 import type { LeaderTask, Round } from '../../../background/leader-tasks.ts';

@@ -12,7 +12,7 @@ import type { FactRecord } from '../../../apply/transaction.ts';
 import { jobDeadlineMs } from '../../../limits.ts';
 import type { EngineRunner } from '../../../request/runtime-interfaces.ts';
 import { runEffectSteps } from '../../../request/effect-steps.ts';
-import { findEngineForScheduledJob } from '../../../request/resolve-mount.ts';
+import { findEngineForScheduledJob } from '../../../request/routing/resolve-mount.ts';
 import { findScope, listRateQuotas } from '../../../request/scope.ts';
 import { isCausedByStandby, requireCaReplicated, requireStandby } from '../../../request/standby/await-standby.ts';
 import type { Logger } from '../../../telemetry/log.ts';

@@ -11,7 +11,7 @@ import { clusterMounts, internalMountId } from '@lockstep/storage/mounts';
 import { Gauge, type Registry } from 'prom-client';
 import { dueSecretsExaminedMax, dueSecretsPerListMax, rotationNoticeSeconds } from '../../../limits.ts';
 import type { Authorizer } from '../../../request/runtime-interfaces.ts';
-import { listKvMounts } from '../../../request/kv-path.ts';
+import { listKvMounts } from '../../../request/routing/kv-path.ts';
 import { findScope, isWithin, listEnclosingTenants, type Scope } from '../../../request/scope.ts';
 import { resolveCallerPermissions } from '../namespaces/visible-namespaces.ts';
 import type { GaugeDependencies } from './mount-gauges.ts';

@@ -2,7 +2,7 @@ import type { Token } from '@lockstep/auth/token/lookup';
 import type { Reply } from '@lockstep/contract/engine';
 import { wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
 import type { ApiRequest } from '../../../request/api-request.ts';
-import { buildResponseEnvelope } from '../../../request/pipeline/5-respond/response-format.ts';
+import { buildResponseEnvelope } from '../../../request/response-format.ts';
 
 /**
  * Formats the reply for Vault's legacy unwrap method, a read of `cubbyhole/response`. Clients such as the Ruby gem

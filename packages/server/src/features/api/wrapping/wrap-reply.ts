@@ -3,7 +3,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { retryConflicts } from '../../../request/conflicts/conflict-retrier.ts';
 import { getTenantId } from '../../../request/scope.ts';
 import type { LogWriter } from '../../../request/runtime-interfaces.ts';
-import { buildWrappingToken, isPublicReply, parseWrapTtl } from '../../../request/wrapping/wrapping-token.ts';
+import { buildWrappingToken, isPublicReply, parseWrapTtl } from '../../../request/credentials/wrapping-token.ts';
 import type { RequestContext } from '../../../request/admitted-request.ts';
 
 /** Wraps a non-empty reply if the request has a wrapping TTL. */

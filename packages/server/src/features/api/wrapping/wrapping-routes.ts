@@ -6,7 +6,7 @@ import type { Call, Decision, Engine, Reply, Route } from '@lockstep/contract/en
 import { bodyField, textField, withExactNumbers } from '@lockstep/contract/fields';
 import { createBuiltInRouteFactory, defineRoutes } from '@lockstep/contract/built-in-route';
 import { cubbyholePrefix, wrappedResponsePath } from '@lockstep/engine-system/cubbyhole/keys';
-import { findValidToken, findValidTokenInField } from '../../../request/authenticate.ts';
+import { findValidToken, findValidTokenInField } from '../../../request/authorize/authenticate.ts';
 import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import type { TokenVerifier } from '../../../request/runtime-interfaces.ts';
 import { createInvalidWrappingTokenError } from '../../../request/wrapping/invalid-token-error.ts';

@@ -13,8 +13,8 @@ import {
   tenantAuditSearchesMax,
 } from '../../../limits.ts';
 import type { MountRouter } from '../../../request/runtime-interfaces.ts';
-import { resolveKvPath } from '../../../request/kv-path.ts';
-import { descendByPath } from '../../../request/pipeline/1-resolve/resolve-scope.ts';
+import { resolveKvPath } from '../../../request/routing/kv-path.ts';
+import { descendByPath } from '../../../request/routing/resolve-scope.ts';
 import { getCallScope, getTenantId } from '../../../request/scope.ts';
 import type { ClusterAuditSearch } from './cluster-search.ts';
 import type { AuditFileSearchParams } from './search-audit.ts';

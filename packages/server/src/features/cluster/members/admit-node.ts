@@ -14,7 +14,7 @@ import { encodePem } from '@lockstep/x509/pem';
 import { verifyCsrDer } from '@lockstep/x509/verify-csr';
 import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
 import { requestDeadlineMs } from '../../../limits.ts';
-import type { Runtime } from '../../../request/runtime.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import type { TokenVerifier } from '../../../request/runtime-interfaces.ts';
 import {
   findPredecessor,

@@ -6,7 +6,7 @@ import type { ReadableState } from '@lockstep/contract/state';
 import { readAutopilotSettings, readDesiredMemberRole } from '@lockstep/engine-system/cluster-state';
 import type { AutopilotSettings } from '@lockstep/engine-system/facts.generated';
 import type { RequestAuditWriter } from '../../../request/audit/request-auditor.ts';
-import type { Runtime } from '../../../request/runtime.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { requestDeadlineMs } from '../../../limits.ts';
 import { logTaskFailure, toErrorLogFields, type Logger } from '../../../telemetry/log.ts';
 import { rootNamespaceMounts } from '@lockstep/storage/mounts';

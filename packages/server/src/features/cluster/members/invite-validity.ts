@@ -6,7 +6,7 @@ import { wasWrittenBeforeRollback } from '@lockstep/contract/rollback';
 import type { StoredInvite } from '@lockstep/engine-system/facts.generated';
 import { inviteStorageKey } from '@lockstep/engine-system/keys';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { findValidTokenById, resolvePermissions } from '../../../request/authenticate.ts';
+import { findValidTokenById, resolvePermissions } from '../../../request/authorize/authenticate.ts';
 import type { TokenVerifier } from '../../../request/runtime-interfaces.ts';
 import { rootScope } from '../../../request/scope.ts';
 import { autoJoinInviteTtlMs } from './limits.ts';

@@ -1,6 +1,6 @@
 import type { ConsensusNode } from '@lockstep/core/node';
 import type { SealController } from '../../../apply/seal-controller.ts';
-import type { Runtime } from '../../../request/runtime.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import type { PendingWrites } from '../../../apply/pending-writes.ts';
 import type { Logger } from '../../../telemetry/log.ts';
 

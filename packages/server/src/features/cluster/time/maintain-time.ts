@@ -3,7 +3,7 @@ import { jobRunTimeStoragePrefix, type ScheduledJobId } from '@lockstep/storage/
 import { readTimeCheckpoint, rollbackSearchStorageKey, timerSearchStorageKey } from '../../../apply/cluster-time.ts';
 import { timeCheckpointIntervalMs, timersExaminedPerRoundMax } from '../../../limits.ts';
 import type { EngineRunner } from '../../../request/runtime-interfaces.ts';
-import { findEngineForScheduledJob } from '../../../request/resolve-mount.ts';
+import { findEngineForScheduledJob } from '../../../request/routing/resolve-mount.ts';
 import { toHostFactRecord } from '../../api/cleanup/sweep-mounts.ts';
 import { ignoredTimeGapMsMax } from '@lockstep/contract/cluster-time';
 import { findTimerRule } from '@lockstep/contract/scheduled-job';

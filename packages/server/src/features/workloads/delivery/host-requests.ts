@@ -7,7 +7,7 @@ import type { ParsedService } from '@lockstep/service/parse-definition';
 import type { ServiceRecord } from '../../../apply/services/facts.generated.ts';
 import type { ApiRequest } from '../../../request/api-request.ts';
 import { sendAsClient } from '../../../request/nested-requests.ts';
-import type { Runtime } from '../../../request/runtime.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import type { Scope, ScopedRequest } from '../../../request/scope.ts';
 import { writeTimeFraction } from './limits.ts';
 

@@ -4,13 +4,13 @@ import { ReadSet } from '@lockstep/contract/read-set';
 import { getServiceRoleName, getSpiffeRolePath, loginAudience, spiffeAuthMount } from '@lockstep/service/names';
 import type { FactRecord } from '../../../apply/transaction.ts';
 import type { AdmittedRequest } from '../../../request/admitted-request.ts';
-import { type Principal, resolveCurrentPermissions } from '../../../request/authenticate.ts';
+import { type Principal, resolveCurrentPermissions } from '../../../request/authorize/authenticate.ts';
 import { recordLoginUse } from '../../../request/inventory/request-use.ts';
-import { describeLoginFailure } from '../../../request/login/login-failures.ts';
+import { describeLoginFailure } from '../../../request/audit/login-failures.ts';
 import { decideImpliedLogin } from '../../../request/login/login.ts';
-import { resolveRoute } from '../../../request/pipeline/1-resolve/resolve-request.ts';
+import { resolveRoute } from '../../../request/routing/resolve-request.ts';
 import { admitNestedRequest } from '../../../request/nested-requests.ts';
-import { recordFailure } from '../../../request/pipeline/5-respond/record-failure.ts';
+import { recordFailure } from '../../../request/record-failure.ts';
 import type { ScopedRequest } from '../../../request/scope.ts';
 import { buildRequest, type DeliveryContext, type RequestPart, sendWrite, type WriteResult } from './host-requests.ts';
 

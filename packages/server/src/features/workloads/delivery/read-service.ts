@@ -14,8 +14,8 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import type { ServiceRecord } from '../../../apply/services/facts.generated.ts';
 import { readServiceRecord } from '../../../apply/services/records.ts';
 import { ConflictError } from '../../../request/conflicts/conflict-error.ts';
-import { createMountFinder } from '../../../request/mount-finder.ts';
-import { expectWithinQuotas } from '../../../request/namespace-quotas.ts';
+import { createMountFinder } from '../../../request/routing/mount-finder.ts';
+import { expectWithinQuotas } from '../../../request/quotas/namespace-quotas.ts';
 import { toStoredService } from '../services/read-services.ts';
 import {
   type DeliveryContext,

@@ -4,7 +4,7 @@ import { createRouteFactory, type Engine } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { booleanField, objectField, objectListField, refuseNulls, textField } from '@lockstep/contract/fields';
 import { servicesPerDeliveryMax } from '@lockstep/reports/host-delivery';
-import type { Runtime } from '../../../request/runtime.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { getCallScope } from '../../../request/scope.ts';
 import { requireCallingHost } from '../hosts/host-reports.ts';
 import { deliverServices } from './deliver-services.ts';

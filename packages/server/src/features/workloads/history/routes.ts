@@ -13,8 +13,8 @@ import { type HistoryFact, historyFacts } from '../../../apply/history/facts.gen
 import { deletedHistoryRetentionMs } from '../../../apply/history/limits.ts';
 import { readVersion, readVersionIndex } from '../../../apply/history/records.ts';
 import { ownerRecordCodec } from '../../../apply/services/facts.generated.ts';
-import { canonicalizeRequestTarget } from '../../../request/pipeline/1-resolve/canonicalize.ts';
-import { resolveMount } from '../../../request/resolve-mount.ts';
+import { canonicalizeRequestTarget } from '../../../request/routing/canonicalize.ts';
+import { resolveMount } from '../../../request/routing/resolve-mount.ts';
 import type { Authorizer } from '../../../request/runtime-interfaces.ts';
 import { getCallScope } from '../../../request/scope.ts';
 import { requireCallerPermissions } from '../../api/namespaces/visible-namespaces.ts';

@@ -15,7 +15,7 @@ import { tryParseJsonObject } from '@lockstep/contract/json';
 import type { StateRollback } from '@lockstep/contract/rollback';
 import type { HostReport } from '@lockstep/reports/service-reports';
 import { agentStoppedError } from '@lockstep/service/names';
-import { findValidToken } from '../../../request/authenticate.ts';
+import { findValidToken } from '../../../request/authorize/authenticate.ts';
 import type { TokenVerifier } from '../../../request/runtime-interfaces.ts';
 import { getStore } from '../../access/containment/store.ts';
 import {

@@ -1,5 +1,5 @@
 import type { Consensus } from '@lockstep/core/port';
-import type { Runtime } from '../../../request/runtime.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { reconnectionMs } from './limits.ts';
 
 interface Node {

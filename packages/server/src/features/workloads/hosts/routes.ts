@@ -9,7 +9,7 @@ import type { ConsensusNode } from '@lockstep/core/node-options';
 import { nameLengthMax } from '@lockstep/service/limits';
 import { requireName } from '@lockstep/service/names';
 import { listInvitationMembers } from '../../../request/proven-members.ts';
-import type { Runtime } from '../../../request/runtime.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import type { OpenGroup } from './group-requests.ts';
 import { reportFields, requireCallingHost, storeReport } from './host-reports.ts';
 import { inviteHost } from './invite-host.ts';

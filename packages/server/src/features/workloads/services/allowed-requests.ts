@@ -1,5 +1,5 @@
 import type { Need } from '@lockstep/service/needs';
-import { resolveMount } from '../../../request/resolve-mount.ts';
+import { resolveMount } from '../../../request/routing/resolve-mount.ts';
 import type { MountRouter } from '../../../request/runtime-interfaces.ts';
 import type { Scope } from '../../../request/scope.ts';
 

@@ -4,7 +4,7 @@ import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { type DerivedObject, getCompleteData, listEditedFields } from '@lockstep/service/derived-object';
 import type { DerivedReference } from '../../../apply/services/facts.generated.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
-import { resolveMount } from '../../../request/resolve-mount.ts';
+import { resolveMount } from '../../../request/routing/resolve-mount.ts';
 import type { Scope } from '../../../request/scope.ts';
 import type { NestedRequests } from '../../../request/nested-requests.ts';
 

@@ -13,8 +13,8 @@ import { getNamedRolePath, narrowPkiRole } from '@lockstep/service/pki-role';
 import { ServiceError } from '@lockstep/service/service-error';
 import { listPlaceGroups } from '@lockstep/reports/service-place';
 import type { DerivedReference } from '../../../apply/services/facts.generated.ts';
-import type { Runtime } from '../../../request/runtime.ts';
-import { createOwnerCheck } from '../../../request/owner-access.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
+import { createOwnerCheck } from '../../../request/services/owner-access.ts';
 import { keepEarlierIdentity } from './delivered-identity.ts';
 import { findNameViolation } from './certificate-names.ts';
 import { findOwned } from './derived-objects.ts';
@@ -23,7 +23,7 @@ import { findHostGroup, listHostedServices, tryExpandHostGroup } from './host-gr
 import { NestedRequests } from '../../../request/nested-requests.ts';
 import { listOwnerViolations } from './ownership.ts';
 import type { StoredService } from './read-services.ts';
-import { createMountFinder } from '../../../request/mount-finder.ts';
+import { createMountFinder } from '../../../request/routing/mount-finder.ts';
 
 export interface Drift {
   /**

@@ -23,7 +23,7 @@ import {
   getSpiffeRolePath,
 } from '@lockstep/service/names';
 import { getLoginMount } from '@lockstep/service/places';
-import { createMountFinder } from '../../../request/mount-finder.ts';
+import { createMountFinder } from '../../../request/routing/mount-finder.ts';
 import { getPkiReportPath, reportCapabilities, spiffeReportPath } from '@lockstep/service/policy-rules';
 import { listPlaceGroups } from '@lockstep/reports/service-place';
 import { listDelegatingRecords } from '../../../request/services/owner-records.ts';

@@ -3,7 +3,7 @@ import { findMountType, type ServiceEnvironment } from '@lockstep/service/enviro
 import { spiffeMount } from '@lockstep/service/names';
 import type { Need } from '@lockstep/service/needs';
 import { getNamedRolePath } from '@lockstep/service/pki-role';
-import { createMountFinder } from '../../../request/mount-finder.ts';
+import { createMountFinder } from '../../../request/routing/mount-finder.ts';
 import type { NestedRequests } from '../../../request/nested-requests.ts';
 
 /** Reads the SPIFFE configuration, and the PKI roles that `needs` name. */

@@ -1,5 +1,5 @@
 import type { Call } from '@lockstep/contract/engine';
-import type { Runtime } from '../../../request/runtime.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import type { GroupRequests } from '../hosts/group-requests.ts';
 import { ensureHostGroup, findHostGroup, getHostLoginSettings, releaseHostGroup } from './host-groups.ts';
 import { NestedRequests } from '../../../request/nested-requests.ts';

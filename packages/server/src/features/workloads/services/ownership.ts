@@ -13,9 +13,9 @@ import {
   type Permissions,
   type PermissionSource,
   resolvePermissions,
-} from '../../../request/authenticate.ts';
+} from '../../../request/authorize/authenticate.ts';
 import type { Authorizer, MountRouter, StateReader, TokenVerifier } from '../../../request/runtime-interfaces.ts';
-import { findGroupAcl, resolveTarget } from '../../../request/owner-access.ts';
+import { findGroupAcl, resolveTarget } from '../../../request/services/owner-access.ts';
 import { getCallScope, type Scope } from '../../../request/scope.ts';
 import { isAccessGrantLink } from '@lockstep/contract/access-grant-links';
 import { allowsPlace, listDelegatingRecords, listOwnerRecords } from '../../../request/services/owner-records.ts';

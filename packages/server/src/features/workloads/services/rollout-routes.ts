@@ -8,7 +8,7 @@ import type { RolloutAssignment, RolloutRequest } from '@lockstep/reports/rollou
 import { getServicePath } from '@lockstep/service/names';
 import { listPlaceGroups } from '@lockstep/reports/service-place';
 import type { ServiceFact } from '../../../apply/services/facts.generated.ts';
-import type { Runtime } from '../../../request/runtime.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { getCallScope } from '../../../request/scope.ts';
 import { findCallingHost, toPrintable } from '../hosts/host-reports.ts';
 import { getScanState } from '../../../background/credential-scans.ts';

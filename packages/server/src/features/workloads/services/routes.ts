@@ -16,7 +16,7 @@ import { parseDefinition } from '@lockstep/service/parse-definition';
 import { serviceEngine } from '../../../apply/services/engine.ts';
 import { type ServiceFact, serviceFacts } from '../../../apply/services/facts.generated.ts';
 import { servicePrefix } from '../../../apply/services/records.ts';
-import type { Runtime } from '../../../request/runtime.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { getCallScope } from '../../../request/scope.ts';
 import { createOwnerRoutes } from './owner-routes.ts';
 import { formatService, getServiceEntityTag, listHostGroups, listServices, requireService } from './read-services.ts';

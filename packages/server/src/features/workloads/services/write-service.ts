@@ -20,8 +20,8 @@ import { listOwnerRecords } from '../../../request/services/owner-records.ts';
 import { readVersionIndex } from '../../../apply/history/records.ts';
 import { getServicePath } from '@lockstep/service/names';
 import type { FactRecord } from '../../../apply/transaction.ts';
-import type { Runtime } from '../../../request/runtime.ts';
-import { createOwnerCheck } from '../../../request/owner-access.ts';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
+import { createOwnerCheck } from '../../../request/services/owner-access.ts';
 import { findNameViolation } from './certificate-names.ts';
 import { deleteObjects, reconcileObjects } from './derived-objects.ts';
 import { loadEnvironment } from './environment.ts';
@@ -39,7 +39,7 @@ import { formatService, readService, type StoredService, toStoredService } from 
 import { buildRetirement, requireRoomToRetire } from '../../access/containment/retire.ts';
 import { deriveServicePrincipal } from '../../../request/services/service-links.ts';
 import { deleteUneditedEntities, requireUneditedEntities } from './service-entity.ts';
-import { createMountFinder } from '../../../request/mount-finder.ts';
+import { createMountFinder } from '../../../request/routing/mount-finder.ts';
 import { listKvRequirements } from '@lockstep/service/required-fields';
 import { findRequestViolation } from './allowed-requests.ts';
 

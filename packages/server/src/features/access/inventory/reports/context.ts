@@ -5,8 +5,8 @@ import { readForwardedMounts } from '@lockstep/engine-system/forwarding/records'
 import { listDescendantNamespaces } from '@lockstep/engine-system/namespaces/read-namespaces';
 import type { AclRequestPath } from '@lockstep/policy/policy-path';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import type { PermissionSource } from '../../../../request/authenticate.ts';
-import type { Runtime } from '../../../../request/runtime.ts';
+import type { PermissionSource } from '../../../../request/authorize/authenticate.ts';
+import type { Runtime } from '../../../../request/runtime/runtime.ts';
 import { getRecordScope, readScope, type Scope } from '../../../../request/scope.ts';
 import type { PageRange } from './pages.ts';
 import type { Visibility } from './visibility.ts';

@@ -1,6 +1,6 @@
 import type { ObjectReference } from '@lockstep/reports/access-reports';
 import { readHostGroup, readServiceRecord } from '../../../../apply/services/records.ts';
-import { resolveMount } from '../../../../request/resolve-mount.ts';
+import { resolveMount } from '../../../../request/routing/resolve-mount.ts';
 import type { Scope } from '../../../../request/scope.ts';
 import type { ReportContext } from './context.ts';
 

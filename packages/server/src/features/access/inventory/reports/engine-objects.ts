@@ -1,7 +1,7 @@
 // Relates the requests that consume a secret, role or key to that object.
 // Reading an object's settings does not consume it.
 import type { ResolvedMount } from '../../../../request/resolution.ts';
-import { resolveMount } from '../../../../request/resolve-mount.ts';
+import { resolveMount } from '../../../../request/routing/resolve-mount.ts';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Scope } from '../../../../request/scope.ts';
 import type { ReportContext } from './context.ts';

@@ -18,7 +18,7 @@ import { hasPolicy } from '@lockstep/policy/read-policy';
 import { getServiceRoleName, namePattern } from '@lockstep/service/names';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { readServiceRecord } from '../../../../apply/services/records.ts';
-import { descendByPath } from '../../../../request/pipeline/1-resolve/resolve-scope.ts';
+import { descendByPath } from '../../../../request/routing/resolve-scope.ts';
 import type { Scope } from '../../../../request/scope.ts';
 import { findGrant, type Grant } from '../grants.ts';
 import { findHolder } from '../../../../background/credential-holder.ts';

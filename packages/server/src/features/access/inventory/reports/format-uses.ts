@@ -3,7 +3,7 @@ import type { Page, ReportedCaller, ReportedUse } from '@lockstep/reports/access
 import { NamespaceId } from '@lockstep/contract/ids';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { readMountTable } from '@lockstep/engine-system/mount-table';
-import { resolveKvPath } from '../../../../request/kv-path.ts';
+import { resolveKvPath } from '../../../../request/routing/kv-path.ts';
 import { findScope } from '../../../../request/scope.ts';
 import { formatTime, type ReportContext } from './context.ts';
 import { PageCollector } from './pages.ts';

@@ -3,7 +3,7 @@ import type { Group } from '@lockstep/auth/identity/facts.generated';
 import { LockstepError } from '@lockstep/contract/errors';
 import { getHostGroupRoleName } from '@lockstep/service/names';
 import type { AccessNode } from '../../../../request/access-edges.ts';
-import { listIdentityPolicies, readIdentity } from '../../../../request/authenticate.ts';
+import { listIdentityPolicies, readIdentity } from '../../../../request/authorize/authenticate.ts';
 import type { Scope } from '../../../../request/scope.ts';
 import { isEntityContained } from '../../../../background/credential-holder.ts';
 import { listLineage, type ReportContext } from './context.ts';

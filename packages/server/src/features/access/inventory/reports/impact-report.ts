@@ -3,7 +3,7 @@ import type { ImpactedUse, ImpactReport } from '@lockstep/reports/access-reports
 import { mapYielding } from '@lockstep/contract/work-budget';
 import { findMountById } from '@lockstep/engine-system/mount-table';
 import { policyStorageKey } from '@lockstep/policy/keys';
-import { findValidToken, type PermissionSource, readIdentity } from '../../../../request/authenticate.ts';
+import { findValidToken, type PermissionSource, readIdentity } from '../../../../request/authorize/authenticate.ts';
 import { AclCache } from '../../../../request/caller-acl.ts';
 import { isWithin, type Scope } from '../../../../request/scope.ts';
 import { identifyCaller } from '../../../../request/inventory/identify-caller.ts';

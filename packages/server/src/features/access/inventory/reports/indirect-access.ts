@@ -13,7 +13,7 @@ import { getTemplateBound } from '@lockstep/policy/pattern-overlap';
 import { readPolicy } from '@lockstep/policy/read-policy';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { type AccessNode, getNodeKey } from '../../../../request/access-edges.ts';
-import { listMountedEngines } from '../../../../request/resolve-mount.ts';
+import { listMountedEngines } from '../../../../request/routing/resolve-mount.ts';
 import { rootScope, type Scope } from '../../../../request/scope.ts';
 import { listMemberIds } from './access-rules.ts';
 import { listDescendants, listForwardedPaths, listLineage, type ReportContext } from './context.ts';

@@ -1,4 +1,4 @@
-import { listIdentityPolicies, readIdentity } from '../../../../request/authenticate.ts';
+import { listIdentityPolicies, readIdentity } from '../../../../request/authorize/authenticate.ts';
 import { isWithin, type Scope } from '../../../../request/scope.ts';
 import { listLineage, type ReportContext } from './context.ts';
 import { type Caller, iterateCallers, listCallerUses, type Use } from './recorded-uses.ts';

@@ -9,7 +9,7 @@ import type {
 import { derivePrincipal } from '@lockstep/contract/provenance';
 import { defaultPolicyName, rootPolicyName } from '@lockstep/policy/built-in';
 import { readPolicy } from '@lockstep/policy/read-policy';
-import { readIdentity } from '../../../../request/authenticate.ts';
+import { readIdentity } from '../../../../request/authorize/authenticate.ts';
 import { identifyCaller } from '../../../../request/inventory/identify-caller.ts';
 import { type HoldingsSubject, listHoldings } from '../holdings.ts';
 import { listDescendants, listLineage, type ReportBody, type ReportContext } from './context.ts';

@@ -7,7 +7,7 @@ import { isEntityContained } from '../../../../background/credential-holder.ts';
 import * as stored from '../uses/read-uses.ts';
 import type { ReportContext } from './context.ts';
 import { type Access, type Login, readRoles, resolveAccess, resolveLogin, type Subject } from './subjects.ts';
-import type { PermissionSource } from '../../../../request/authenticate.ts';
+import type { PermissionSource } from '../../../../request/authorize/authenticate.ts';
 import type { RoleIndex } from '../grants.ts';
 
 export interface Caller extends Subject, Login, Pick<UseCaller, 'id' | 'displayName' | 'linkedEntities' | 'login'> {}

@@ -22,7 +22,7 @@ import {
 } from '@lockstep/contract/fields';
 import type { JsonObject } from '@lockstep/contract/json';
 import { secretField } from '@lockstep/contract/secret-fields';
-import type { Runtime } from '../../../../request/runtime.ts';
+import type { Runtime } from '../../../../request/runtime/runtime.ts';
 import { TenantQueryQueues } from '../../../../background/query-queue.ts';
 import { unstoredCredentialHint } from '../resolve-principal.ts';
 import type { FlushMembers } from '../uses/evidence.ts';

@@ -6,7 +6,7 @@ import { renewWorkBudget, yieldIfTimeSliceElapsed } from '@lockstep/contract/wor
 import { requestDeadlineMs } from '../../../../limits.ts';
 import { createClientDisconnectedError } from '../../../../offload/client-disconnected.ts';
 import { AclCache } from '../../../../request/caller-acl.ts';
-import type { Runtime } from '../../../../request/runtime.ts';
+import type { Runtime } from '../../../../request/runtime/runtime.ts';
 import { getCallScope, getTenantId } from '../../../../request/scope.ts';
 import type { TenantQueryQueues } from '../../../../background/query-queue.ts';
 import { type FlushMembers, readEvidence, type UseEvidence } from '../uses/evidence.ts';

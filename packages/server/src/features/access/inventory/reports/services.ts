@@ -8,7 +8,7 @@ import { expandService } from '@lockstep/service/expand-service';
 import { getServicePolicyName } from '@lockstep/service/names';
 import { type ParsedService, parseDefinition } from '@lockstep/service/parse-definition';
 import { readOwnerRecord, readServiceRecord } from '../../../../apply/services/records.ts';
-import { createOwnerCheck } from '../../../../request/owner-access.ts';
+import { createOwnerCheck } from '../../../../request/services/owner-access.ts';
 import type { Scope } from '../../../../request/scope.ts';
 import type { ReportContext } from './context.ts';
 import { listFolders } from './engine-objects.ts';
@@ -18,7 +18,7 @@ import { resolveNeeds } from '@lockstep/service/needs';
 import { ServiceError } from '@lockstep/service/service-error';
 import { includesPlace } from '@lockstep/service/places';
 import { getNodeKey } from '../../../../request/access-edges.ts';
-import { createMountFinder } from '../../../../request/mount-finder.ts';
+import { createMountFinder } from '../../../../request/routing/mount-finder.ts';
 
 /**
  * Applies the write or deletion of a service to its policy in the overlay.

@@ -10,7 +10,7 @@ import { getStringArrayField } from '@lockstep/contract/json';
 import { getOwnerRecordPath, getServicePath } from '@lockstep/service/names';
 import { readOwnerRecord, readServiceRecord } from '../../../../apply/services/records.ts';
 import type { AccessNode } from '../../../../request/access-edges.ts';
-import { listMountedEngines } from '../../../../request/resolve-mount.ts';
+import { listMountedEngines } from '../../../../request/routing/resolve-mount.ts';
 import type { Scope } from '../../../../request/scope.ts';
 import type { Grant } from '../grants.ts';
 import type { ReportContext } from './context.ts';

@@ -26,7 +26,7 @@ import {
   type Permissions,
   type PermissionSource,
   resolvePermissions,
-} from '../../../../request/authenticate.ts';
+} from '../../../../request/authorize/authenticate.ts';
 import type { Scope } from '../../../../request/scope.ts';
 import { type Grant, readRoleIndex, type RoleIndex } from '../grants.ts';
 import { listLineage, type ReportContext } from './context.ts';

@@ -9,7 +9,7 @@ import { readPolicy } from '@lockstep/policy/read-policy';
 import { parsePathPattern } from '@lockstep/policy/rule';
 import { encodeStoredPolicy, type PolicySource } from '@lockstep/policy/stored-policy';
 import { type RuleUsage, tightenPolicy } from '@lockstep/policy/tighten';
-import type { PermissionSource } from '../../../../request/authenticate.ts';
+import type { PermissionSource } from '../../../../request/authorize/authenticate.ts';
 import { AclCache } from '../../../../request/caller-acl.ts';
 import { listCompanions } from './companions.ts';
 import { listForwardedPaths, type ReportBody, type ReportContext } from './context.ts';

@@ -2,8 +2,8 @@ import type { ObjectReference, Page, UnusedKind, UnusedObject, UnusedReport } fr
 import { defaultPolicyName } from '@lockstep/policy/built-in';
 import { hasPolicy, readPolicy } from '@lockstep/policy/read-policy';
 import { canMatchUnderPrefix } from '@lockstep/policy/rule';
-import { listKvMounts, resolveKvPath } from '../../../../request/kv-path.ts';
-import { listMountedEngines, resolveMount } from '../../../../request/resolve-mount.ts';
+import { listKvMounts, resolveKvPath } from '../../../../request/routing/kv-path.ts';
+import { listMountedEngines, resolveMount } from '../../../../request/routing/resolve-mount.ts';
 import type { Scope } from '../../../../request/scope.ts';
 import { iterateNames } from '../grants.ts';
 import { formatTime, listDescendants, listForwardedPaths, type ReportBody, type ReportContext } from './context.ts';

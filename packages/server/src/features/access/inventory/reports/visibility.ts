@@ -5,9 +5,9 @@ import { readNamespace } from '@lockstep/engine-system/namespaces/read-namespace
 import type { Acl } from '@lockstep/policy/acl';
 import { getEffectiveCapabilities } from '@lockstep/policy/policy-path';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { findValidToken, resolveCurrentPermissions } from '../../../../request/authenticate.ts';
+import { findValidToken, resolveCurrentPermissions } from '../../../../request/authorize/authenticate.ts';
 import type { Authorizer } from '../../../../request/runtime-interfaces.ts';
-import { canonicalizePath } from '../../../../request/pipeline/1-resolve/canonicalize.ts';
+import { canonicalizePath } from '../../../../request/routing/canonicalize.ts';
 import { isWithin, listEnclosingTenants, readScope, type Scope } from '../../../../request/scope.ts';
 
 /**

@@ -26,11 +26,11 @@ import type { LogWriter } from '../../../../request/runtime-interfaces.ts';
 import { findScope, findTenantId, getTenantId, getRoutingState } from '../../../../request/scope.ts';
 import { describeHistory } from './evidence.ts';
 import { getUsesState, readDetachedUse, readUse } from './read-uses.ts';
-import { tryRecordInBatches } from '../../../../request/batches.ts';
-import type { Runtime } from '../../../../request/runtime.ts';
+import { tryRecordInBatches } from '../../../../background/batches.ts';
+import type { Runtime } from '../../../../request/runtime/runtime.ts';
 import type { Transaction } from '../../../../apply/transaction.ts';
 import { reportedJobAttemptsMin } from '../../../../telemetry/limits.ts';
-import { findMountedEngine } from '../../../../request/resolve-mount.ts';
+import { findMountedEngine } from '../../../../request/routing/resolve-mount.ts';
 
 /** The placeholder mount ID under which a caller's uses of deleted mounts are merged. */
 const deletedMountId = '(deleted)';

@@ -15,7 +15,7 @@ import { postWebhookEvent } from './post-event.ts';
 import { webhookProgressStorageKey, readWebhookProgress, readWebhook } from '../../../../apply/webhooks/records.ts';
 import { recordWebhookUse, resolveWebhookAcl } from './webhook-acl.ts';
 import type { PublishedEvent } from '../../../../request/subscription.ts';
-import type { Runtime } from '../../../../request/runtime.ts';
+import type { Runtime } from '../../../../request/runtime/runtime.ts';
 
 export interface WebhookDeliveryDependencies {
   readonly runtime: LogWriter & TokenVerifier & Pick<Runtime, 'uses' | 'estimateNowMs'>;

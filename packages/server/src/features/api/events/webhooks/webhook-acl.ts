@@ -1,6 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import type { Acl } from '@lockstep/policy/acl';
-import { resolvePermissions } from '../../../../request/authenticate.ts';
+import { resolvePermissions } from '../../../../request/authorize/authenticate.ts';
 import type { TokenVerifier } from '../../../../request/runtime-interfaces.ts';
 import type { Webhook } from '../../../../apply/webhooks/facts.generated.ts';
 import { rootScope } from '../../../../request/scope.ts';

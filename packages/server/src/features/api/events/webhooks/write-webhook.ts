@@ -9,7 +9,7 @@ import type { Webhook, WebhookFact } from '../../../../apply/webhooks/facts.gene
 import * as limits from './limits.ts';
 import { readWebhookNames, readWebhook } from '../../../../apply/webhooks/records.ts';
 import { resolveWebhookAcl } from './webhook-acl.ts';
-import { sourceVaultTokenIdPrefix } from '../../../../request/source-vault-identity.ts';
+import { sourceVaultTokenIdPrefix } from '../../../../request/authorize/source-vault-identity.ts';
 
 type Values = FieldValues<typeof webhookFields>;
 

@@ -17,11 +17,11 @@ import {
   type Transaction,
   type TransactionExpectation,
 } from '../../../../apply/transaction.ts';
-import { recordInBatches } from '../../../../request/batches.ts';
+import { recordInBatches } from '../../../../background/batches.ts';
 import type { ApiRequest } from '../../../../request/api-request.ts';
 import type { EngineRunner } from '../../../../request/runtime-interfaces.ts';
 import { createNodeRouteFactory, type NodeRoute } from '../../../../request/node-route.ts';
-import { findMountedEngine } from '../../../../request/resolve-mount.ts';
+import { findMountedEngine } from '../../../../request/routing/resolve-mount.ts';
 import { hasRefusedLink } from '../../../../request/services/service-links.ts';
 import { requestDeadlineMs } from '../../../../limits.ts';
 import { failbackEntriesPerRequestMax, failbackRequestBytesMax } from './limits.ts';

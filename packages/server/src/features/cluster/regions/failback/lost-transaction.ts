@@ -10,7 +10,7 @@ import { clusterMounts, getSiblingMounts } from '@lockstep/storage/mounts';
 import { findEngineForMountId } from '../../../../apply/mount-engines.ts';
 import type { FactRecord, Transaction } from '../../../../apply/transaction.ts';
 import type { StateReader } from '../../../../request/runtime-interfaces.ts';
-import { findMountedEngine } from '../../../../request/resolve-mount.ts';
+import { findMountedEngine } from '../../../../request/routing/resolve-mount.ts';
 import { findScope } from '../../../../request/scope.ts';
 import type { RuntimeFeatures } from '../../../../request/runtime-features.ts';
 import { type RecordRules, getBuiltInMountId } from '../../../../request/record-rules.ts';

@@ -20,7 +20,7 @@ import {
   spiffeMount,
 } from '@lockstep/service/names';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { resolvePermissions } from '../../../../request/authenticate.ts';
+import { resolvePermissions } from '../../../../request/authorize/authenticate.ts';
 import { isEntityContained } from '../../../../background/credential-holder.ts';
 import { findServiceAlias } from '../service-entity.ts';
 import { findDenial, openMount, type ServiceContext } from './context.ts';

@@ -17,7 +17,7 @@ import type { Acl } from '@lockstep/policy/acl';
 import { getServiceRoleName } from '@lockstep/service/names';
 import type { CertificateNeed, Need } from '@lockstep/service/needs';
 import { areRequestedCallsAllowed, createExternalCallsPausedError } from '../../../../apply/external-calls.ts';
-import { resolveMount } from '../../../../request/resolve-mount.ts';
+import { resolveMount } from '../../../../request/routing/resolve-mount.ts';
 import type { Visibility } from '../../../access/inventory/reports/visibility.ts';
 import { findDenial, openMount, type ServiceContext } from './context.ts';
 import { fieldNamesLengthMax, namedFieldsMax } from './limits.ts';

@@ -7,15 +7,15 @@ import { type Need, resolveNeeds } from '@lockstep/service/needs';
 import { parseDefinition } from '@lockstep/service/parse-definition';
 import { type FieldRequirement, listFieldRequirements } from '@lockstep/service/required-fields';
 import type { ServiceError } from '@lockstep/service/service-error';
-import type { Runtime } from '../../../../request/runtime.ts';
-import { canonicalizePath } from '../../../../request/pipeline/1-resolve/canonicalize.ts';
+import type { Runtime } from '../../../../request/runtime/runtime.ts';
+import { canonicalizePath } from '../../../../request/routing/canonicalize.ts';
 import { getCallScope, type Scope } from '../../../../request/scope.ts';
 import { NestedRequests } from '../../../../request/nested-requests.ts';
 import { requireService, type StoredService } from '../read-services.ts';
 import type { EnrolledHost } from '@lockstep/reports/service-reports';
 import type { Drift } from '../drift.ts';
 import { fail, type Finding, restoreDerived } from './step.ts';
-import { createMountFinder } from '../../../../request/mount-finder.ts';
+import { createMountFinder } from '../../../../request/routing/mount-finder.ts';
 
 /** The inputs of a check or a status. */
 export interface ServiceContext {

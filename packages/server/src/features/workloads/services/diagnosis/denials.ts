@@ -6,10 +6,14 @@ import type { Consensus } from '@lockstep/core/port';
 import { formatAge } from '@lockstep/service/format-age';
 import { getLoginMount } from '@lockstep/service/places';
 import { memberDiagnosticsTimeoutMs } from '../../../../limits.ts';
-import type { Runtime } from '../../../../request/runtime.ts';
-import { resolveKvPath } from '../../../../request/kv-path.ts';
+import type { Runtime } from '../../../../request/runtime/runtime.ts';
+import { resolveKvPath } from '../../../../request/routing/kv-path.ts';
 import { getTenantId } from '../../../../request/scope.ts';
-import { isRepetition, missingSecretReason, type ServiceDenialHistory } from '../../../../request/service-denials.ts';
+import {
+  isRepetition,
+  missingSecretReason,
+  type ServiceDenialHistory,
+} from '../../../../request/services/service-denials.ts';
 import { formatTime } from '../../../access/inventory/reports/context.ts';
 import type { MemberQueries } from '../../../../background/member-queries.ts';
 import type { ServiceContext } from './context.ts';

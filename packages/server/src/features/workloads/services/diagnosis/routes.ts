@@ -2,7 +2,7 @@
 import { createRouteFactory, type Route } from '@lockstep/contract/engine';
 import { fieldError } from '@lockstep/contract/errors';
 import { listField, textField } from '@lockstep/contract/fields';
-import type { Runtime } from '../../../../request/runtime.ts';
+import type { Runtime } from '../../../../request/runtime/runtime.ts';
 import { getTenantId } from '../../../../request/scope.ts';
 import type { FlushMembers } from '../../../access/inventory/uses/evidence.ts';
 import { TenantQueryQueues } from '../../../../background/query-queue.ts';

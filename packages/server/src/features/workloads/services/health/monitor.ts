@@ -3,7 +3,7 @@ import type { ServiceHealth } from '@lockstep/reports/service-reports';
 import { Gauge, type Registry } from 'prom-client';
 import type { Round } from '../../../../background/leader-tasks.ts';
 import { requestDeadlineMs } from '../../../../limits.ts';
-import type { Runtime } from '../../../../request/runtime.ts';
+import type { Runtime } from '../../../../request/runtime/runtime.ts';
 import { listServiceNames } from '../read-services.ts';
 import { monitorDutyCycle } from './limits.ts';
 import { scanServiceScopes, startScan } from './scan.ts';

@@ -9,7 +9,7 @@ import { servicesPerNamespaceMax } from '@lockstep/service/limits';
 import { getServicePath } from '@lockstep/service/names';
 import { servicePrefix } from '../../../../apply/services/records.ts';
 import { TenantQueryQueues } from '../../../../background/query-queue.ts';
-import type { Runtime } from '../../../../request/runtime.ts';
+import type { Runtime } from '../../../../request/runtime/runtime.ts';
 import { getCallScope, getTenantId, isWithin, type Scope } from '../../../../request/scope.ts';
 import { Visibility } from '../../../access/inventory/reports/visibility.ts';
 import { listServiceNames } from '../read-services.ts';

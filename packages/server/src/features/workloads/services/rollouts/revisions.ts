@@ -11,7 +11,7 @@ import { ServiceError } from '@lockstep/service/service-error';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { type Revision, revisionCodec, type RevisionSecret } from '../../../../apply/services/facts.generated.ts';
 import { kv } from '../../../../engines.ts';
-import { createMountFinder } from '../../../../request/mount-finder.ts';
+import { createMountFinder } from '../../../../request/routing/mount-finder.ts';
 import type { StateReader } from '../../../../request/runtime-interfaces.ts';
 import type { Scope } from '../../../../request/scope.ts';
 import type { StoredService } from '../read-services.ts';

@@ -1,0 +1,26 @@
+import { redact } from '@lockstep/contract/redact';
+import { redactedInputsLengthMax, redactedInputsMax } from '../../telemetry/limits.ts';
+
+/**
+ * Removes a request's values from a plugin's error, which may repeat any of them (CVE-2025-4166).
+ *
+ * @param inputs - Parsed JSON. Its strings and numbers are removed, at any depth.
+ * @returns A fixed text if the request has too many values to search for.
+ */
+export function redactInputs(text: string, inputs: unknown): string {
+  const values = new Set<string>();
+  let length = 0;
+  for (const value of walkValues(inputs)) {
+    values.add(value);
+    length += value.length;
+    if (values.size > redactedInputsMax || length > redactedInputsLengthMax)
+      return 'the reason is withheld, because the request is too large to redact';
+  }
+  return redact(text, [...values]);
+}
+
+function* walkValues(input: unknown): Generator<string> {
+  if (typeof input === 'string' || typeof input === 'number') yield String(input);
+  else if (typeof input === 'object' && input !== null)
+    for (const member of Object.values(input)) yield* walkValues(member);
+}

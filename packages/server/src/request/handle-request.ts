@@ -1,0 +1,66 @@
+import type { RequestTrace } from '../telemetry/tracing/request-trace.ts';
+import type { ApiRequest, ApiResponse } from './api-request.ts';
+import { InFlightRequest, type RequestMeasurements } from './in-flight-request.ts';
+import type { Runtime } from './runtime/runtime.ts';
+import { resolve } from './steps/1-resolve.ts';
+import { limitAndForward } from './steps/2-limit.ts';
+import { admit } from './steps/3-admit.ts';
+import { commit } from './steps/4-commit.ts';
+import { respond } from './steps/5-respond.ts';
+import { respondWithError } from './steps/respond-with-error.ts';
+
+/**
+ * Handles a request that needs the replicated state. This function is the security boundary of every engine's route.
+ *
+ * A step fails by throwing. `respondWithError` then audits the error and returns it, so this function does not reject.
+ * An error is either a *refusal*, after which the client may send a write again, or says that the write may have taken
+ * effect (`outcome-unknown` or `internal`). `WriteProgress` turns a refusal into `outcome-unknown` if it comes too
+ * late.
+ */
+export async function handleRequest(
+  runtime: Runtime,
+  received: ApiRequest,
+  trace?: RequestTrace,
+  measured: RequestMeasurements = {},
+): Promise<ApiResponse> {
+  const inFlight = new InFlightRequest(received, runtime.conflicts, trace, measured);
+  try {
+    for (let attemptNumber = 1; ; attemptNumber++) {
+      const isFirstAttempt = attemptNumber === 1;
+      const startMs = performance.now();
+
+      // 1. Resolve: wait until this node has every acknowledged write, and find the namespace and the route.
+      // Refuses with `sealed` or `no-leader`, or with `not-found` for an unknown namespace.
+      const now = await runtime.confirmRead(inFlight.deadline);
+      const resolved = resolve(runtime, inFlight, now);
+
+      // 2. Limit: charge the rate limit quotas. Refuses with `rate-limited`.
+      // A request that the source Vault of a migration or the main thread must serve ends here.
+      if (isFirstAttempt) {
+        const servedElsewhere = await limitAndForward(runtime, resolved);
+        if (servedElsewhere !== undefined) return servedElsewhere;
+      }
+
+      // 3. Admit: check the token, then its policies, then the route and the fields. Then write the request's audit
+      // line. Refuses with `denied`, `not-found` or `invalid-input`, or with `unavailable` if the line is not written.
+      const admission = admit(runtime, resolved);
+      const admitted = admission instanceof Promise ? await admission : admission;
+      inFlight.noteAdmitted(admitted);
+      if (isFirstAttempt) await resolved.audited.request();
+      trace?.endStep('audit');
+
+      // 4. Commit: run the handler, commit its decision to the log, and run its effects on other systems.
+      // Refuses with the handler's error. Fails with `outcome-unknown` if the log does not confirm the proposal.
+      // If a key that the request read has changed, the decision is dropped, and the next attempt starts at step 1.
+      const attempt = { ...resolved, admitted };
+      const outcome = await commit(runtime, attempt);
+      if (outcome.kind === 'retry') continue;
+
+      // 5. Respond: wrap the reply if the client asked for that, and write the response's audit line.
+      // A failure withholds the reply and revokes its lease. Any other write stays, and so its outcome is unknown.
+      return await respond(runtime, attempt, outcome, startMs);
+    }
+  } catch (error) {
+    return await respondWithError(runtime, inFlight, error);
+  }
+}

@@ -1,0 +1,77 @@
+// The access that an owner can pass on to its services. See "No escalation" in docs/design/services.md.
+import {
+  findGroupByName,
+  resolveDescendantGroups,
+  tooManyGroups,
+  toMetadataMap,
+} from '@lockstep/auth/identity/read-identity';
+import type { Acl } from '@lockstep/policy/acl';
+import { rootPolicyName } from '@lockstep/policy/built-in';
+import type { AclRequestPath } from '@lockstep/policy/policy-path';
+import { findNeedObstacle } from '@lockstep/service/allows-need';
+import { getOwnerRecordPath } from '@lockstep/service/names';
+import type { DelegatedAccess } from '@lockstep/service/needs';
+import type { OwnerRecord } from '../../apply/services/facts.generated.ts';
+import type { PermissionSource } from '../authorize/authenticate.ts';
+import { listDelegatingRecords } from './owner-records.ts';
+import type { MountRouter } from '../runtime-interfaces.ts';
+import { canonicalizeRequestTarget } from '../routing/canonicalize.ts';
+import { resolveMount } from '../routing/resolve-mount.ts';
+import type { Scope } from '../scope.ts';
+
+/** Returns a function that reports whether the group `owner` may pass some access on to its services. */
+export function createOwnerCheck(
+  runtime: MountRouter & PermissionSource,
+  scope: Scope,
+  owner: string,
+): (access: DelegatedAccess) => boolean {
+  const acl = findGroupAcl(runtime, scope, owner, listDelegatingRecords(runtime, scope, owner));
+  return (access) =>
+    typeof acl !== 'string' &&
+    findNeedObstacle(acl, resolveTarget(runtime, scope, access), access.capability) === undefined;
+}
+
+/**
+ * Returns what every member has through a group and its parents, or a clause that says why that is unknown.
+ * A template that depends on the member grants nothing, and its restrictions apply to every path that it could match.
+ *
+ * @param records - If there are any, their policies replace those of the groups.
+ */
+export function findGroupAcl(
+  runtime: PermissionSource,
+  scope: Scope,
+  name: string,
+  records: readonly OwnerRecord[] = [],
+): Acl | string {
+  const state = runtime.state(scope.mounts.identity);
+  const group = findGroupByName(state, name);
+  if (group === undefined) return 'which does not exist';
+  const parents = resolveDescendantGroups(state, [group.id]);
+  if (parents.isTruncated) return `which is in ${tooManyGroups}`;
+  const groups = [group, ...parents.groups];
+  // Whoever may name a group must not obtain the policies of a record that was written for another.
+  const stale = records.find(({ groupId }) => !groups.some(({ id }) => id === groupId));
+  if (stale !== undefined)
+    return `but ${getOwnerRecordPath(stale.name)} belongs to an earlier group of that name; an administrator must delete it and write it again`;
+  const policies = [...new Set((records.length > 0 ? records : groups).flatMap((one) => one.policies))]
+    .filter((one) => one !== rootPolicyName)
+    .sort();
+  return runtime.acls.compile(scope.id, runtime.state(scope.mounts.policy), policies).forIdentity({
+    entity: undefined,
+    groups: groups.map((one) => ({ id: one.id, name: one.name, metadata: toMetadataMap(one.metadata) })),
+    isPartial: true,
+  });
+}
+
+/** Returns a need's path as the ACL sees it in a real request. */
+export function resolveTarget(
+  runtime: MountRouter,
+  scope: Scope,
+  { apiPath: path, capability }: DelegatedAccess,
+): AclRequestPath {
+  const operation = capability === 'update' ? 'write' : capability;
+  const mount = resolveMount(runtime, scope, operation, path);
+  const found = mount?.routes.find(operation, mount.relativePath);
+  if (mount === undefined || found?.kind !== 'found') return { path };
+  return canonicalizeRequestTarget({ operation, path, data: {} }, mount.view.path, found.match);
+}

@@ -1,0 +1,291 @@
+import type { Reply, EncodedDecision } from '@lockstep/contract/engine';
+import { isClientError, LockstepError } from '@lockstep/contract/errors';
+import { withWorkBudget } from '@lockstep/contract/work-budget';
+import { getNetworkPrefix } from '@lockstep/net/bounded-connections';
+import type { AdmittedRequest, Outcome } from '../../admitted-request.ts';
+import type { Attempt } from '../../in-flight-request.ts';
+import {
+  hasIssuedCredentials,
+  buildIssuedCredentialFacts,
+  requireTokensReplaceableOnRetry,
+  buildCredentialRevocationFacts,
+  addCredentialsToReply,
+} from '../../credentials/issued-credentials.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
+import type { LogWriter } from '../../runtime-interfaces.ts';
+import type { IdempotentOutcome } from '../../../apply/idempotency.ts';
+import { createClientDisconnectedError } from '../../../offload/client-disconnected.ts';
+import type { WriteOutcome } from '../../../apply/pending-writes.ts';
+import { chargeIssuanceLimit } from '../../credentials/charge-issuance.ts';
+import { isUnauthenticated } from '../../wrapping/public-wrapping.ts';
+import { replayReply, findIdempotencyRecord, requireNewerAttempt, requireRevocable } from './idempotency.ts';
+import { ConflictError } from '../../conflicts/conflict-error.ts';
+import { runEffects } from './run-effects.ts';
+import {
+  encodeTransaction,
+  type FactRecord,
+  type TransactionExpectation,
+  type FactApplyResult,
+} from '../../../apply/transaction.ts';
+import { requireKeyReplicated } from '../../standby/await-standby.ts';
+import { type TransactionInput, buildTransaction } from './build-transaction.ts';
+import { recordLoginUse } from '../../inventory/request-use.ts';
+import { cheapTransactionBytesMax } from '../../../limits.ts';
+import type { RecordOptions } from '../../replication/replicated-log.ts';
+import { getTenantId, getTurnKey } from '../../scope.ts';
+
+/**
+ * Runs the route's handler, commits its decision with the credentials that it issues, and runs its effects. Returns
+ * `retry` if the attempt changed nothing and the request must be admitted again, for example after a conflict.
+ */
+export async function decideAndCommit(runtime: Runtime, attempt: Attempt): Promise<Outcome> {
+  const { request, admitted, deadline, inFlight } = attempt;
+  const { trace } = inFlight;
+  const { route, call, reads } = admitted;
+  const idempotency = findIdempotencyRecord(runtime, request, admitted);
+  inFlight.firstIdempotencyVersion ??= idempotency?.version;
+  const previous = idempotency?.outcome;
+  const mayReplay = route.onRepeat === 'replay' && !hasIssuedCredentials(previous?.results ?? []);
+  if (previous !== undefined && mayReplay)
+    return { kind: 'completed', reply: await replayReply(runtime, previous, call.now) };
+  if (idempotency?.outcome !== undefined)
+    await requireNewerAttempt(request, idempotency, inFlight.firstIdempotencyVersion);
+  const replaceable = requireTokensReplaceableOnRetry(runtime, previous?.results ?? [], call.now);
+  const decision = await runHandler(runtime, attempt, previous?.results);
+  if ('conflict' in decision) return { kind: 'retry', conflict: decision.conflict };
+  if (decision.login !== undefined) await attempt.chargeRoleQuota(inFlight.login.role ?? '');
+  trace?.endStep('handle');
+  if (idempotency !== undefined) requireRevocable(decision);
+  // A write proposed after the deadline would have an unknown outcome, and no client would be waiting for it.
+  if (performance.now() > deadline)
+    throw new LockstepError('deadline-exceeded', 'the node was too busy to decide this in time; nothing was changed');
+  const expects = [...admitted.expects, ...reads.takeForDecision(call.mount.id, decision)];
+  const results = previous?.results ?? [];
+  const grants = buildIssuedCredentialFacts(runtime, {
+    request,
+    admitted,
+    decision,
+    login: inFlight.login,
+    expects,
+    previous: results,
+  });
+  const charged = chargeIssuanceLimit(runtime, admitted, { decision, grants });
+  const refuse = (error: LockstepError, bookkeeping: readonly FactRecord[]): Promise<Outcome> =>
+    refuseGrant(runtime, attempt, { decision, error, bookkeeping, expects: [...expects, ...grants.expects] });
+  // The issuance limit precedes the MFA check: its error does not depend on the passcode, and so spends none.
+  if (charged.refusal !== undefined) return await refuse(charged.refusal, []);
+  if (grants.refusal !== undefined) return await refuse(grants.refusal, grants.bookkeeping);
+  const { refusal, revision, facts = [], parentFacts = [] } = decision;
+  // Public routes don't count against a token's use limit.
+  const use = runtime.buildTokenUse(route.isPublic ? undefined : admitted.token);
+  const superseded =
+    previous !== undefined && route.onRepeat === 'replay' && refusal === undefined
+      ? buildCredentialRevocationFacts(runtime, admitted.scope, results)
+      : [];
+  const hostChanges = {
+    facts: [...superseded, ...grants.facts, ...use.facts, ...charged.facts],
+    expects: [...expects, ...replaceable, ...grants.expects, ...use.expects, ...charged.expects],
+    hasGrants: grants.facts.length > 0,
+    isRefused: refusal !== undefined,
+    hasCheckedPasscode: grants.hasCheckedPasscode,
+  };
+  const isEmpty = facts.length + parentFacts.length + hostChanges.facts.length === 0;
+  const outcome =
+    isEmpty && !isGuessableLogin(admitted, decision)
+      ? completeWithoutWrite(runtime, admitted, decision, expects)
+      : toOutcome(await recordDecision(runtime, attempt, { decision, idempotency, hostChanges }), decision);
+  trace?.endStep('record');
+  if (outcome.kind === 'over-quota') return await refuse(outcome.error, grants.bookkeeping);
+  if (outcome.kind === 'retry') return outcome;
+  inFlight.retrier.endTurn();
+  runtime.deferredResponses.markCommitted(reads);
+  if (use.facts.length > 0) runtime.chargedRequests.add(request);
+  if (refusal !== undefined) throw refusal;
+  if (grants.login?.issued !== undefined) recordLoginUse(runtime, admitted, decision, grants.login.issued);
+  if (decision.hasKeyFact === true) await requireKeyReplicated(runtime, call.now);
+  const completed = { kind: 'completed', leased: grants.lease, revision } as const;
+  const complete = (reply: Reply): Outcome => ({ ...completed, reply: addCredentialsToReply(reply, grants) });
+  if (decision.effect === undefined) return complete(outcome.reply);
+  const effects = runEffects(runtime, { ...attempt, decision, lease: grants.lease });
+  return await effects.then(complete, (error: unknown) => toEffectRetry(error, isEmpty));
+}
+
+/**
+ * An effect without initial facts continues from the stored state, so a request whose step has a conflict can run
+ * again.
+ */
+function toEffectRetry(error: unknown, isEmpty: boolean): Outcome {
+  const conflict = isEmpty && error instanceof ConflictError ? error.conflict : undefined;
+  if (conflict === undefined || !('key' in conflict)) throw error;
+  return { kind: 'retry', conflict };
+}
+
+/**
+ * Reports whether a lockout protects the login. Such a login goes through the log even if it stores nothing.
+ * Otherwise a right guess would succeed while wrong ones cannot be counted, as on a full disk.
+ */
+function isGuessableLogin({ engine, call }: AdmittedRequest, { login }: EncodedDecision): boolean {
+  return login !== undefined && engine.buildUnlockFact !== undefined && call.mount.lockout?.isOff !== true;
+}
+
+/**
+ * Returns the handler's decision, or a conflict if it refuses a write after a key that it read has changed. A handler
+ * that yields can see a part of another request's changes, and its error would then describe a state that never
+ * existed.
+ */
+async function runHandler(
+  runtime: Runtime,
+  { request, admitted, inFlight: { noteLogin, progress } }: Attempt,
+  supersedes: IdempotentOutcome['results'] | undefined,
+): Promise<EncodedDecision | { readonly conflict: TransactionExpectation }> {
+  const { route, call, reads, fields } = admitted;
+  const key = getTurnKey(admitted.scope, admitted.token?.id);
+  const turns = { key, wait: (): Promise<void> => runtime.scheduler.waitForTurn(key) };
+  const handle = (): ReturnType<typeof route.handle> =>
+    route.handle({ ...call, noteLogin, supersedes }, fields as never);
+  const decide = (): Promise<EncodedDecision> =>
+    runtime.trackReadsAsync(reads, () => withWorkBudget(handle, turns), progress);
+  const kind = isUnauthenticated(admitted) ? 'unauthenticated' : 'authenticated';
+  const signal = route.isPriority ? undefined : request.signal;
+  try {
+    return await runtime.scheduler.run(kind, getNetworkPrefix(request), signal, decide);
+  } catch (error) {
+    // A repeated login would count twice toward the lockout of an external directory.
+    const isWrite = route.operation !== 'read' && route.operation !== 'list' && !route.isPublic;
+    if (!isWrite || progress.hasWritten || !isClientError(error)) throw error;
+    const versions = reads.take<never>([]).filter((expect) => expect.kind === 'unchanged');
+    const conflict = runtime.findUnmetExpectation(versions, call.now);
+    if (conflict === undefined) throw error;
+    return { conflict };
+  }
+}
+
+/** Proposes a decision's transaction, unless its client has disconnected and would never receive the result. */
+async function recordDecision(
+  runtime: LogWriter,
+  { request, admitted, deadline, inFlight: { retrier, progress } }: Attempt,
+  input: Omit<TransactionInput, 'admitted'>,
+): Promise<WriteOutcome> {
+  const { isPriority, allowedWhenDiskFull } = admitted.route;
+  // The facts of a refusal, such as a failed login, must count in any case.
+  if (request.signal.aborted && !isPriority && !input.hostChanges.isRefused) throw createClientDisconnectedError();
+  if (admitted.implied !== undefined) await admitted.implied.audit();
+  // No reservation delays a revocation, a deletion or the count of a failed login.
+  const unreserved = input.decision.ignoresConflicts === undefined ? retrier.expectUnreserved() : [];
+  const transaction = buildTransaction({ ...input, admitted }, unreserved);
+  // A revocation must not wait for a write of each token in its namespace.
+  const tenant = `${isPriority ? 'priority/' : ''}${getTenantId(admitted.scope)}`;
+  const options: RecordOptions =
+    isGuess(admitted, input) || isCheapToApply(input.decision, transaction.length / (request.items?.length ?? 1))
+      ? { allowedWhenDiskFull, skipsProposalWindow: true }
+      : { allowedWhenDiskFull, shareKeys: [tenant, admitted.token?.id ?? ''] };
+  const recorded = await runtime.record(transaction, deadline, options);
+  if (recorded.kind === 'applied') progress.advance(getStageAfterCommit(input.decision));
+  return recorded;
+}
+
+/**
+ * A committed decision is only a part of its request if an effect must follow, or a lease must be delivered. The facts
+ * of a refusal, such as the count of failed logins, are not what the client asked for.
+ */
+function getStageAfterCommit({ refusal, effect, lease }: EncodedDecision): 'partial' | 'applied' {
+  return refusal === undefined && effect === undefined && lease === undefined ? 'applied' : 'partial';
+}
+
+/**
+ * Reports whether the transaction records the check of a password or passcode. If a wrong guess waited, a right one
+ * could overtake its count. If a right one waited, its delay would identify it despite the lockout.
+ */
+function isGuess(admitted: AdmittedRequest, { decision, hostChanges }: Omit<TransactionInput, 'admitted'>): boolean {
+  const { isRefused, hasCheckedPasscode } = hostChanges;
+  return decision.isGuess === true || isRefused || hasCheckedPasscode || isGuessableLogin(admitted, decision);
+}
+
+function isCheapToApply(decision: EncodedDecision, bytesPerItem: number): boolean {
+  const isPlainLogin = decision.login !== undefined && (decision.facts?.length ?? 0) === 0;
+  return (decision.isCheapToApply ?? isPlainLogin) && bytesPerItem <= cheapTransactionBytesMax;
+}
+
+/** A decision that the server refuses after the handler has accepted it. */
+interface RefusedGrant {
+  readonly decision: EncodedDecision;
+  readonly error: LockstepError;
+  /** The server's part of a login's bookkeeping. */
+  readonly bookkeeping: readonly FactRecord[];
+  readonly expects: readonly TransactionExpectation[];
+}
+
+/**
+ * Throws the refusal. A login first commits its bookkeeping, and any other request writes nothing. The error of a login
+ * shows that its password is correct, so its preconditions go through the log even without facts. Otherwise concurrent
+ * guesses would bypass the lockout.
+ */
+async function refuseGrant(
+  runtime: LogWriter,
+  { admitted, deadline }: Attempt,
+  { decision, error, bookkeeping, expects }: RefusedGrant,
+): Promise<Outcome> {
+  if (decision.login === undefined) throw error;
+  const { restoredIndex, route, call } = admitted;
+  // Clients repeat these logins by themselves, later or without the key, and need their credential for that.
+  const isRepeated =
+    error.code === 'rate-limited' || error.subcode === 'clock-step' || error.field === 'idempotency-key';
+  const spent = isRepeated ? [] : (decision.facts ?? []);
+  const facts = [
+    ...spent.map((fact) => ({ mount: call.mount.id, factVersion: call.factVersion, fact })),
+    ...bookkeeping,
+  ];
+  const transaction = encodeTransaction({ expects, facts, idempotency: undefined, restoredIndex, decidedMs: call.now });
+  const options = { allowedWhenDiskFull: route.allowedWhenDiskFull, skipsProposalWindow: true };
+  const recorded = await runtime.record(transaction, deadline, options);
+  const outcome = toOutcome(recorded, decision);
+  if (outcome.kind === 'retry') return outcome;
+  throw error;
+}
+
+/**
+ * Completes a request that writes nothing. Its preconditions are checked here, because it never goes through the Raft
+ * log.
+ */
+function completeWithoutWrite(
+  runtime: Pick<Runtime, 'restoredIndex' | 'findUnmetExpectation'>,
+  admitted: AdmittedRequest,
+  decision: EncodedDecision,
+  expects: readonly TransactionExpectation[],
+): Outcome {
+  if (admitted.restoredIndex !== runtime.restoredIndex) return { kind: 'retry' };
+  const conflict = runtime.findUnmetExpectation(expects, admitted.call.now);
+  if (conflict !== undefined) return { kind: 'retry', conflict };
+  return { kind: 'completed', reply: resolveReply(decision, []) };
+}
+
+function toOutcome(
+  recorded: WriteOutcome,
+  decision: EncodedDecision,
+): Outcome | { readonly kind: 'over-quota'; readonly error: LockstepError } {
+  switch (recorded.kind) {
+    case 'applied':
+      return { kind: 'completed', reply: resolveReply(decision, recorded.results) };
+    case 'conflict':
+      if (recorded.expect.kind === 'quota-exceeded')
+        return { kind: 'over-quota', error: new LockstepError('rate-limited', recorded.expect.message) };
+      return { kind: 'retry', conflict: recorded.expect };
+    case 'not-appended':
+      return { kind: 'retry' };
+    case 'failed':
+      throw new LockstepError('internal', `mount ${recorded.mount} could not apply the change; nothing was changed`, {
+        cause: recorded.cause,
+      });
+    case 'unknown':
+      throw new LockstepError(
+        'outcome-unknown',
+        `the outcome of this write is unknown: ${recorded.reason}; read before writing again, or repeat it with the same idempotency key`,
+      );
+    default:
+      return recorded satisfies never;
+  }
+}
+
+function resolveReply(decision: EncodedDecision, results: readonly FactApplyResult[]): Reply {
+  return typeof decision.reply === 'function' ? decision.reply(results) : decision.reply;
+}
