@@ -14,6 +14,7 @@ import {
   serverFilesThatImportEngines,
   serverFilesThatTestEngineKinds,
   featureGroupImports,
+  requestLayers,
   serverLayers,
   dependenciesAllowedInTests,
   foldersWithTypeCycles,
@@ -235,6 +236,26 @@ describe('the server', () => {
 
   it('has no import of a higher layer', () => {
     expect(formatEdges(internal.filter(({ from, to }) => depthOf(to) < depthOf(from)))).toEqual([]);
+  });
+
+  describe('request/', () => {
+    const folder = `${source}request/`;
+    const getDepth = (path: string): number => requestLayers.indexOf(path.slice(folder.length).split('/')[0] ?? '');
+
+    it('has no file outside its layers', () => {
+      const sources = [...paths].filter((path) => path.startsWith(folder) && !isTestFile(path));
+      expect(sources.filter((path) => getDepth(path) < 0)).toEqual([]);
+    });
+
+    it('has no import of a higher layer', () => {
+      const within = internal.filter(({ from, to }) => from.startsWith(folder) && to.startsWith(folder));
+      expect(formatEdges(within.filter(({ from, to }) => getDepth(to) < getDepth(from)))).toEqual([]);
+    });
+
+    it('keeps its steps private, even from tests', () => {
+      const ofSteps = internalEdges.filter(({ to }) => to.startsWith(`${folder}steps/`));
+      expect(formatEdges(ofSteps.filter(({ from }) => !from.startsWith(folder)))).toEqual([]);
+    });
   });
 
   it('registers the one export of each feature folder', () => {

@@ -223,6 +223,61 @@ export const serverLayers: readonly string[] = [
 ];
 
 /**
+ * The layers of `packages/server/src/request`, from top to bottom. A layer imports only the layers below it, even for
+ * types. No file outside `request` imports `steps`.
+ */
+export const requestLayers: readonly string[] = [
+  // The entry points.
+  'access-edges.ts',
+  'nested-requests.ts',
+  'probe-pipeline.ts',
+  'classify-request.ts',
+  'handle-request.ts',
+  'steps',
+
+  // What the steps and the features do with a `Runtime`.
+  'record-failure.ts',
+  'credentials',
+  'quotas',
+  'runtime',
+
+  // What needs only a part of the `Runtime`.
+  'effect-steps.ts',
+  'login',
+  'services',
+  'inventory',
+  'routing',
+  'authorize',
+  'access-grants',
+  'wrapping',
+  'standby',
+  'runtime-interfaces.ts',
+  'runtime-features.ts',
+  'in-flight-request.ts',
+
+  // The components of a `Runtime` that do not depend on it.
+  'audit',
+  'conflicts',
+  'outbound',
+  'replication',
+  'overload',
+  'caller-acl.ts',
+  'client-held-value-encryptor.ts',
+
+  // The types of requests and responses.
+  'progress.ts',
+  'admitted-request.ts',
+  'node-route.ts',
+  'resolution.ts',
+  'scope.ts',
+  'response-format.ts',
+  'proven-members.ts',
+  'record-rules.ts',
+  'api-request.ts',
+  'subscription.ts',
+];
+
+/**
  * The groups in `features`, with the other groups that each may import. Vault's API must not depend on Lockstep's own.
  */
 export const featureGroupImports: { readonly [group: string]: readonly string[] } = {
