@@ -133,9 +133,9 @@ function injectFaults(runtime: Runtime, faults: Faults): Runtime {
   };
   const begin: Runtime['audit']['begin'] = (...parameters): RequestAuditWriter => ({
     ...runtime.audit.begin(...parameters),
-    ...failAt('request-line', 'request'),
-    ...failAt('response-line', 'response'),
-    ...failAt('error-line', 'refusal'),
+    ...failAt('request-line', 'writeRequest'),
+    ...failAt('response-line', 'writeResponse'),
+    ...failAt('error-line', 'writeError'),
   });
   return override(runtime, {
     ...failAt('confirm-read', 'confirmRead'),

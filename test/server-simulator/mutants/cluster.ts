@@ -138,7 +138,7 @@ export const mutants: readonly MutantRow[] = [
     'denial-not-audited',
     'credentials',
     'unaudited',
-    ['/steps/respond-with-error.ts', 'audited.refusal(response, login)', 'Promise.resolve()'],
+    ['/steps/respond-with-error.ts', 'audited.writeError(response, login)', 'Promise.resolve()'],
   ],
   [
     'request-body-logged',

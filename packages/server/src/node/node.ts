@@ -140,7 +140,7 @@ async function auditRejection(
 ): Promise<RejectedRequest['refusal']> {
   const { audit } = node.runtime;
   return await auditOrFail(node, request, rejection, () =>
-    (audit.getLocalWriter(request) ?? audit.begin(request)).refusal(rejection),
+    (audit.getLocalWriter(request) ?? audit.begin(request)).writeError(rejection),
   );
 }
 
@@ -212,7 +212,7 @@ async function handleNodeRequest(
   let reply = await route.handle(node, values as never, call as never);
   if (route.waitsForStandby === true) reply = await addStandbyWarning(node, reply, deadline);
   const response: ApiResponse = 'kind' in reply ? reply : { kind: 'reply', requestId, reply };
-  await node.runtime.audit.getLocalWriter(request)?.response(toAuditReply(response));
+  await node.runtime.audit.getLocalWriter(request)?.writeResponse(toAuditReply(response));
   return response;
 }
 

@@ -13,9 +13,12 @@ import { respondWithError } from './steps/respond-with-error.ts';
  * Handles a request that needs the replicated state. This function is the security boundary of every engine's route.
  *
  * A step fails by throwing. `respondWithError` then audits the error and returns it, so this function does not reject.
- * An error is either a *refusal*, after which the client may send a write again, or says that the write may have taken
- * effect (`outcome-unknown` or `internal`). `WriteProgress` turns a refusal into `outcome-unknown` if it comes too
- * late.
+ * The client receives one of two kinds of error:
+ * - A *refusal* says that the client may send the write again. The write has changed nothing, or only something that
+ *   the node revokes or continues by itself, such as the lease of a credential that was never delivered.
+ * - An *unknown outcome* (`outcome-unknown` or `internal`) says that the write may have taken effect.
+ *
+ * `WriteProgress` turns a refusal into `outcome-unknown` if the write has already had a lasting effect.
  */
 export async function handleRequest(
   runtime: Runtime,
@@ -41,12 +44,13 @@ export async function handleRequest(
         if (servedElsewhere !== undefined) return servedElsewhere;
       }
 
-      // 3. Admit: check the token, then its policies, then the route and the fields. Then write the request's audit
-      // line. Refuses with `denied`, `not-found` or `invalid-input`, or with `unavailable` if the line is not written.
+      // 3. Admit: check the token, the namespace's lock, the policies, the route and the fields, in that order.
+      // Refuses with `denied`, `namespace-locked`, `not-found` or `invalid-input`.
       const admission = admit(runtime, resolved);
       const admitted = admission instanceof Promise ? await admission : admission;
       inFlight.noteAdmitted(admitted);
-      if (isFirstAttempt) await resolved.audited.request();
+      // No handler runs before the request's audit line is written. Refuses with `unavailable` if that fails.
+      if (isFirstAttempt) await resolved.audited.writeRequest();
       trace?.endStep('audit');
 
       // 4. Commit: run the handler, commit its decision to the log, and run its effects on other systems.
@@ -57,7 +61,8 @@ export async function handleRequest(
       if (outcome.kind === 'retry') continue;
 
       // 5. Respond: wrap the reply if the client asked for that, and write the response's audit line.
-      // A failure withholds the reply and revokes its lease. Any other write stays, and so its outcome is unknown.
+      // A failure withholds the reply, and a write's outcome is then unknown. The exception is a new lease: the node
+      // starts to revoke it and refuses the request, unless the node is sealed and so cannot revoke it.
       return await respond(runtime, attempt, outcome, startMs);
     }
   } catch (error) {

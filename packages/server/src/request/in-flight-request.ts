@@ -87,7 +87,7 @@ export interface RequestMeasurements {
   tokenCheckMs?: number;
 }
 
-/** One attempt at a request, after step 1. The request has a namespace and a route, but its token is not checked. */
+/** One attempt at a request, after step 1. Its namespace and route are looked up, but its token is not checked. */
 export interface ResolvedRequest {
   readonly inFlight: InFlightRequest;
   readonly request: ScopedRequest;

@@ -229,7 +229,7 @@ export class NestedRequests {
         transport: 'autopilot',
         ...origin,
       });
-      await lines.request({ caller: { accessor, displayName, policies, entityId }, mount });
+      await lines.writeRequest({ caller: { accessor, displayName, policies, entityId }, mount });
       await this.runtime.deferredResponses.add({ requestId: origin.requestId, lines, reply: { data: reply } });
     };
     await Promise.all(this.#changes.map(audit));

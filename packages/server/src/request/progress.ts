@@ -5,9 +5,11 @@ import type { ApiRequest } from './api-request.ts';
 /**
  * How far a write has got.
  * - `nothing`: the request has changed nothing.
- * - `partial`: the request has changed something, or may have. The node completes or revokes the change if the request
- *   then fails. Examples are a lease whose credential is not yet delivered, and the first step of an effect.
- * - `applied`: the request has had its whole effect, and the effect stays even if the client receives an error.
+ * - `partial`: the request has changed something, or may have. If the request then fails, the node tries to revoke
+ *   the change, or a repeated request continues it. Examples are a lease whose credential is not yet delivered, and the
+ *   first step of an effect.
+ * - `applied`: the request has had its whole effect, or may have. The effect stays even if the client receives an
+ *   error.
  */
 export type WriteStage = 'nothing' | 'partial' | 'applied';
 
@@ -16,7 +18,7 @@ export type WriteStage = 'nothing' | 'partial' | 'applied';
  *
  * Most error codes, such as `sealed` and `no-leader`, are *refusals*: they tell the client that it may send the write
  * again. The code that throws one does not know what the request has already done. So the steps report each change to
- * `advance`, and every error passes through `classifyError` before the client receives it.
+ * `advance`, and the error of any step passes through `classifyError`.
  *
  * The stage never decreases, even between the attempts of one request.
  */

@@ -24,7 +24,7 @@ export class DeferredResponses {
 
   /** Defers a response line. Outside an attempt, nothing would report the outcome, so the line is written at once. */
   async add(response: DeferredResponse, attempt: ReadSet | undefined = this.#findAttempt()): Promise<void> {
-    if (attempt === undefined) return await response.lines.response(response.reply);
+    if (attempt === undefined) return await response.lines.writeResponse(response.reply);
     const responses = this.#byAttempt.get(attempt) ?? [];
     responses.push({ ...response, isCommitted: false });
     this.#byAttempt.set(attempt, responses);
@@ -51,7 +51,7 @@ export class DeferredResponses {
     const refusal = failed && this.#toRefusal(error, failed.requestId);
     await Promise.all(
       responses.map(({ lines, reply, isCommitted }) =>
-        isCommitted || refusal === undefined ? lines.response(reply) : lines.refusal(refusal),
+        isCommitted || refusal === undefined ? lines.writeResponse(reply) : lines.writeError(refusal),
       ),
     );
   }

@@ -82,9 +82,9 @@ async function sendToParent(
     requestId,
   });
   const caller = { accessor: '', displayName: `mount-${child.mount.accessor}`, policies: [] };
-  await lines.request({ caller, mount: { engine, view } });
+  await lines.writeRequest({ caller, mount: { engine, view } });
   const response = await decide().catch(async (error: unknown) => {
-    await lines.refusal(runtime.toErrorResponse(error, { requestId }));
+    await lines.writeError(runtime.toErrorResponse(error, { requestId }));
     throw error;
   });
   await runtime.deferredResponses.add({ requestId, lines, reply: { data: response.data } });

@@ -25,6 +25,7 @@ export async function commit(runtime: Runtime, attempt: Attempt): Promise<Outcom
 
   if (outcome.kind === 'completed') {
     retrier.endTurn();
+    // A handler that has proposed transactions of its own, such as a revocation by prefix, is complete only now.
     // A write with a lease stays partial, because step 5 revokes the lease if it cannot deliver the credential.
     if (progress.hasWritten && outcome.leased === undefined) progress.advance('applied');
     return outcome;

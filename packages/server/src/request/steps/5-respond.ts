@@ -18,7 +18,7 @@ import { parseWrapTtl } from '../credentials/wrapping-token.ts';
 
 /**
  * Step 5: turns the outcome of a committed request into its response, and audits it. The client receives no reply whose
- * audit line is not written. If this step throws, it first revokes the reply's new lease.
+ * audit line is not written. If this step throws, it starts to revoke the reply's new lease.
  *
  * @param startMs - The start of this attempt, on the `performance.now()` clock.
  */
@@ -41,10 +41,11 @@ export async function respond(
     if (admitted.route.waitsForStandby === true && (unwrapped.http?.status ?? 200) < 400)
       reply = await warnUnlessReplicated(runtime, reply, deadline, request.releaseSlot);
 
-    // Write the request's own response line.
-    await audited.response(reply, describeLogin(runtime, attempt, unwrapped));
+    // Write the request's own response line. If that fails, the client receives `internal`.
+    await audited.writeResponse(reply, describeLogin(runtime, attempt, unwrapped));
 
     // The credentials of a slow request may have been revoked since the commit. The client must not receive them.
+    // This check comes last because the audit can be slow. If it fails, a second response line records the error.
     if (performance.now() - startMs > recheckIssuedCredentialsAfterMs) {
       const leaseId = leased?.id ?? unwrapped.lease?.id;
       if (leaseId !== undefined) await revalidateRequest(runtime, attempt, leaseId);

@@ -23,17 +23,19 @@ export async function respondWithError(
   const failedWrite = { operation: request.operation, isPublic: admitted?.route.isPublic === true };
   const error = progress.classifyError(thrown, failedWrite);
 
-  // A failed request spends a use of a token that has a use limit. If that fails, its error replaces the request's.
+  // An error that blames the request, such as `denied`, spends a use of a token that has a use limit. If the use cannot
+  // be recorded, that failure replaces the error. An unknown outcome spends no use here, and so is never replaced.
   const reported =
     resolved === undefined ? error : await consumeTokenUseOnFailure(runtime, request, describeUse(resolved), error);
   if (admitted !== undefined) recordFailedRequestUse(runtime, admitted, error);
   let response = runtime.toErrorResponse(reported, request);
   const login = admitted && describeLoginFailure(request, admitted, inFlight.login, error);
 
-  // Write the error's audit line, and those of the request's nested requests.
+  // Write the error's response line, and those of the request's nested requests. A request that was denied has no
+  // request line yet, and gets it here. Without a valid token, it gets only a rate-limited response line.
   try {
     const nestedLines = admitted && runtime.deferredResponses.write(admitted.reads, error);
-    await Promise.all([nestedLines, audited.refusal(response, login)]);
+    await Promise.all([nestedLines, audited.writeError(response, login)]);
   } catch (auditError) {
     // Fail closed: the client receives only the audit failure. It must not hide that the outcome is unknown.
     progress.noteErrorCode(response.code);

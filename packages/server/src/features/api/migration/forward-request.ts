@@ -79,7 +79,7 @@ export async function forwardRequest(
     destination.as === 'cluster'
       ? authorizeForwardedRequest(runtime, request, { to: destination, now })
       : { ...destination, principal: undefined, use: undefined };
-  await audited.request({
+  await audited.writeRequest({
     caller: oldCaller,
     mount: { engine: { kind: 'old-vault' }, view: { path: destination.mount?.path ?? '' } },
   });
@@ -100,7 +100,7 @@ export async function forwardRequest(
   if (status < 300 && revocationPaths.test(request.path)) await cleanUpAfterForwardedRevocation(forwarding, request);
   if (destination.mount !== undefined && changesMount(runtime, request, destination) && isJournaled(status, client))
     await recordForwardedWrite(runtime, destination.mount.path, request.path.slice(destination.mount.path.length));
-  await audited.response(reply);
+  await audited.writeResponse(reply);
   return { kind: 'reply', reply, requestId: request.requestId };
 }
 

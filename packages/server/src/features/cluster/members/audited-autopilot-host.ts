@@ -98,7 +98,7 @@ export class AuditedAutopilotHost implements AutopilotHost {
       requestId: this.#options.newId(),
     });
     const caller = { accessor: '', displayName: 'autopilot', policies: [] };
-    await lines.request({ caller });
+    await lines.writeRequest({ caller });
     return lines;
   }
 }
@@ -115,9 +115,9 @@ function toAutopilotRules(settings: AutopilotSettings): AutopilotRules {
 }
 
 async function auditOutcome(lines: RequestAuditWriter, outcome: AutopilotStepOutcome): Promise<void> {
-  if (outcome.kind === 'changed') return await lines.response({ data: { membership_index: outcome.index } });
+  if (outcome.kind === 'changed') return await lines.writeResponse({ data: { membership_index: outcome.index } });
   const isUnknown = outcome.kind === 'unknown';
-  await lines.refusal({
+  await lines.writeError({
     kind: 'error',
     code: isUnknown ? 'outcome-unknown' : 'failed-precondition',
     messages: [isUnknown ? 'the membership change timed out' : outcome.text],

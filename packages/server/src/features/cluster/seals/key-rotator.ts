@@ -51,7 +51,7 @@ export async function auditAutomaticChange(
     requestId: randomUUID(),
   });
   const caller = { accessor: '', displayName: 'autopilot', policies: [] };
-  await lines.request({ caller });
+  await lines.writeRequest({ caller });
   await change();
-  await lines.response({});
+  await lines.writeResponse({});
 }

@@ -30,8 +30,8 @@ import { getUnnormalizedRequestTarget } from '../../routing/canonicalize.ts';
 import { ImpliedRequests } from './implied-requests.ts';
 
 /**
- * Authenticates, authorizes and validates a resolved request. Errors are reported in the order token, policy, route,
- * fields, so a caller learns nothing that its policies do not allow.
+ * Authenticates, authorizes and validates a resolved request. Errors are reported in the order token, namespace lock,
+ * policies, route, fields, so a caller learns nothing that its policies do not allow.
  */
 export function admitRequest(
   runtime: Runtime,
@@ -40,7 +40,9 @@ export function admitRequest(
   { now, deadline, principal }: Omit<Admission, 'reads'>,
 ): AdmittedRequest {
   const reads = new ReadSet();
-  return runtime.trackReads(reads, () => admit(runtime, request, resolution, { now, deadline, principal, reads }));
+  return runtime.trackReads(reads, () =>
+    checkRequest(runtime, request, resolution, { now, deadline, principal, reads }),
+  );
 }
 
 /**
@@ -66,7 +68,7 @@ interface Admission {
   readonly reads: ReadSet;
 }
 
-function admit(
+function checkRequest(
   runtime: Runtime,
   request: ScopedRequest,
   resolution: Resolution,

@@ -82,7 +82,7 @@ export class ImpliedRequests {
         const implied = { ...request, requestId, operation: toOperation(one), path: one.path, data: {}, headerValues };
         audit.copyCaller(request, implied, one.capability === 'create');
         const lines = audit.begin(implied, { mount: resolution.mount });
-        await lines.request();
+        await lines.writeRequest();
         await deferredResponses.add({ requestId, lines, reply: {} }, reads);
       }),
     );
