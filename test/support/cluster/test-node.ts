@@ -2,27 +2,19 @@ import assert from 'node:assert/strict';
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
-import { type AdminRequest, type AdminResponse, HttpClient, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
+import { HttpClient } from '@lockstep/dev-cluster/admin-call';
 import type { DevNodeFiles } from '@lockstep/dev-cluster/cluster-files';
 import { NodeProcess } from '@lockstep/dev-cluster/node-process';
 import type { NodeConfig } from '@lockstep/server/node/config/config';
 import { readConfig } from '@lockstep/server/node/config/read-config';
 import type { RunningNode } from '@lockstep/server/node/running-node';
 import { createLogger } from '@lockstep/server/telemetry/log';
-import { repeatedPolls, type Truthy, waitTimeoutMs, waitUntil } from '../wait.ts';
+import { type JsonFields, type TestCallOptions, TestClient, type TestResponse } from '../test-client.ts';
+import { repeatedPolls, type Truthy, waitUntil } from '../wait.ts';
 import { takeLock } from './machine-lock.ts';
 import { mountSizeLimitedDisk, type SizeLimitedDisk, type Volume } from './small-disk.ts';
 
-export interface JsonFields {
-  readonly [name: string]: unknown;
-}
-
-/** `token` defaults to the root token. */
-export type TestCallOptions = {
-  readonly [Name in 'body' | 'token' | 'headers' | 'localAddress' | 'withinMs' | 'agent']?:
-    | AdminRequest[Name]
-    | undefined;
-};
+export type { JsonFields };
 
 export interface NodeStartOptions {
   /** Path of another build's `main.ts`. */
@@ -70,6 +62,8 @@ export class TestNode implements DevNodeFiles {
   declare readonly caFile: string;
   readonly folder: string;
   readonly process: NodeProcess;
+  /** Calls this node with the root token. */
+  readonly client: TestClient = new TestClient(this);
   /** The exit code or signal of each exit that the test did not cause. */
   readonly exits: (number | string | null)[] = [];
   /** The URLs of modules that the node's process imports first, at every start. */
@@ -86,7 +80,6 @@ export class TestNode implements DevNodeFiles {
   #disk: SizeLimitedDisk | undefined;
   #config: NodeConfig | undefined;
   #inProcess: RunningNode | undefined;
-  /** Keeps the connections to an in-process node open. A new connection costs more than most requests. */
   #agent: HttpClient | undefined;
 
   constructor(cluster: NodeOwner, files: TestNodeFiles, options: TestNodeOptions) {
@@ -114,6 +107,11 @@ export class TestNode implements DevNodeFiles {
 
   get metricsToken(): string {
     return this.#cluster.metricsToken;
+  }
+
+  /** Keeps the connections to an in-process node open. A new connection costs more than most requests. */
+  get agent(): HttpClient | undefined {
+    return this.#agent;
   }
 
   get config(): NodeConfig {
@@ -225,15 +223,9 @@ export class TestNode implements DevNodeFiles {
     this.#advancedMs += ms;
   }
 
-  /** Sends a request and returns the response, whatever its status. Rejects on a connection error. */
-  async call(method: string, path: string, options: TestCallOptions = {}): Promise<AdminResponse> {
-    const given = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
-    const defaults = {
-      withinMs: waitTimeoutMs,
-      ...(this.rootToken !== '' && { token: this.rootToken }),
-      ...(this.#agent && { agent: this.#agent }),
-    };
-    return await sendAdminRequest({ address: this.http, caFile: this.caFile, method, path, ...defaults, ...given });
+  /** Short for `client.call`: returns the response, whatever its status. */
+  async call(method: string, path: string, options?: TestCallOptions): Promise<TestResponse> {
+    return await this.client.call(method, path, options);
   }
 
   /** Sends a request with the root token, and returns the response's data. Throws unless the status is 200 or 204. */
