@@ -67,9 +67,7 @@ async function selectFollower(): Promise<void> {
 }
 
 async function send(method: string, path: string, body?: JsonFields, token?: string): Promise<JsonFields> {
-  const response = await node.call(method, path, { body, token });
-  expect(response.status, `${method} ${path}: ${response.text}`).toBeLessThan(300);
-  return response.body;
+  return await node.client.with({ token }).send(method, path, body);
 }
 
 function canBind(uid: string, password: string): boolean {
@@ -240,13 +238,11 @@ test('renews and revokes what a killed leader issued, and issues more', async ()
 test('serves the state of a restored snapshot, once leases are resumed', async () => {
   const before = await issueAll();
   const token = await logInAsAnn();
-  const url = `${node.http}/v1/sys/storage/raft/snapshot`;
-  const headers = { 'X-Vault-Token': node.rootToken };
-  const snapshot = await (await fetch(url, { headers })).arrayBuffer();
+  const { bytes: snapshot } = await node.call('GET', 'sys/storage/raft/snapshot');
   await send('POST', 'auth/staff/users/ann/password', { password: 'a-later-password' });
   await send('DELETE', 'kubernetes/roles/viewer');
   for (const [mount, uid] of ldapMounts) await send('DELETE', `${mount}/static-role/${uid}`);
-  expect((await fetch(url, { method: 'POST', headers, body: snapshot })).status).toBeLessThan(300);
+  await node.client.write('sys/storage/raft/snapshot', snapshot);
   await selectFollower();
 
   expect((await node.call('GET', 'vault-ldap/creds/temporary')).text).toContain('lockstep lease resume');

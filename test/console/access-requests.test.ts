@@ -1,29 +1,30 @@
 // Two people use temporary access in a real browser. The later tests continue with the pages of the first.
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
-import { Session } from '../integration/namespaces/tenants.fixture.ts';
 import { prepareNamespace, rule } from '../integration/services/team.fixture.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
+import { logInNewUser } from '../support/tenants.fixture.ts';
+import type { TestClient } from '../support/test-client.ts';
 import { type ConsolePage, findChromium, logInWithPassword, openBrowser, openSeparateConsolePage } from './browser.ts';
 
 const executable = findChromium();
 let node: TestNode;
 let browser: Browser;
-let root: Session;
-let ann: ConsolePage & { readonly session: Session };
+let root: TestClient;
+let ann: ConsolePage & { readonly session: TestClient };
 let ben: ConsolePage;
 
 beforeAll(async () => {
   if (executable === undefined) return;
   [node, browser] = await Promise.all([startTestNode(), openBrowser(executable)]);
-  root = new Session(node, node.rootToken);
+  root = node.client;
   await prepareNamespace(root);
   await root.write('flat/shop/orders', { key: 'made-up' });
   await root.write('sys/policies/acl/shop-read', { policy: rule('flat/shop/*', 'read') });
   await root.write('identity/group/name/shop-production', { policies: ['shop-read'] });
   const addMember = async (user: string, group: string) => {
-    const { session, entityId } = await root.logIn(user);
+    const { session, entityId } = await logInNewUser(root, user);
     await root.write(`identity/entity/id/${entityId}`, { name: user });
     await root.write(`identity/group/name/${group}`, { member_entity_ids: [entityId] });
     return { session, ...(await openSeparateConsolePage(browser, node.http)) };

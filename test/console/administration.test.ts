@@ -327,9 +327,7 @@ describe('pages', () => {
     await row(/^OK.*1 of 1 node healthy/);
     await row(/^OK.*No lease is stuck/);
     await row(/^AttentionLast snapshotNo snapshot was ever saved from the current nodes/);
-    await fetch(`${node.http}/v1/sys/storage/raft/snapshot`, {
-      headers: { 'X-Vault-Token': node.rootToken },
-    }).then((response) => response.bytes());
+    await node.call('GET', 'sys/storage/raft/snapshot');
     await follow(page, 'Tools');
     await page.getByRole('heading', { level: 1, name: 'Tools' }).waitFor();
     await follow(page, 'Home');

@@ -2,9 +2,10 @@ import { testClient, startProvider, type TestProvider } from '@lockstep/auth/jwt
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { TestCluster } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
-import { computePasscode, getAt } from '../support/login-mfa.fixture.ts';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { getAt } from '../support/get-at.ts';
+import { computePasscode } from '../support/login-mfa.fixture.ts';
 import {
   chooseUnlistedMethod,
   findChromium,

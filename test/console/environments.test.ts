@@ -1,10 +1,11 @@
 // Compares the keys of environments in a real browser.
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { Session } from '../integration/namespaces/tenants.fixture.ts';
 import { rule } from '../integration/services/team.fixture.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
+import { grantPolicy } from '../support/tenants.fixture.ts';
+import type { TestClient } from '../support/test-client.ts';
 import { findChromium, logIn, openBrowser, openSeparateConsolePage } from './browser.ts';
 import { seedEnvironments } from './seed-services.ts';
 
@@ -12,12 +13,12 @@ const executable = findChromium();
 const value = 'made-up';
 let node: TestNode;
 let browser: Browser;
-let root: Session;
+let root: TestClient;
 
 beforeAll(async () => {
   if (executable === undefined) return;
   [node, browser] = await Promise.all([startTestNode(), openBrowser(executable)]);
-  root = new Session(node, node.rootToken);
+  root = node.client;
   await root.write('sys/mounts/secret', { type: 'kv-v2' });
   await seedEnvironments(node);
 });
@@ -44,7 +45,7 @@ function browserTest(name: string, test: (page: Page, urls: string[]) => Promise
       ),
     );
     await page.evaluate("location.hash = '#/tools'");
-    await logIn(page, (policy === undefined ? root : await root.grant('member', policy)).token);
+    await logIn(page, (policy === undefined ? root : await grantPolicy(root, 'member', policy)).token);
     await test(page, urls);
     const received = (await Promise.all(bodies)).join();
     expect(received).toContain('"subkeys"');
@@ -165,7 +166,7 @@ browserTest('does not take a failure for a missing key, and stops after three', 
 
 browserTest('bounds its requests, and says what it left out', async (page, urls) => {
   const names = Array.from({ length: 70 }, (_, id) => (id < 30 ? `${id}/a` : id));
-  await Promise.all(names.map((name) => root.write(`secret/data/large/${name}`, { data: { key: value } })));
+  await Promise.all(names.map((name) => root.send('POST', `secret/data/large/${name}`, { data: { key: value } })));
   await page.evaluate("location.hash = '#/environments/secret%2Flarge%2F/secret%2Fempty%2F'");
   expect(await readVerdict(page)).toMatch(/^50 of 50 keys on this page.*only 20 folders/s);
   expect(urls.filter((url) => url.includes('/v1/secret/'))).toHaveLength(20 + 1 + 2 * 50);

@@ -5,7 +5,6 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { Client } from '../integration/containment/fleet.fixture.ts';
 import {
   challenge,
   decodeClaims,
@@ -17,13 +16,14 @@ import {
 } from '../integration/oidc-provider/relying-party.fixture.ts';
 import { reservePorts } from '../support/cluster/ports.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
+import { enrollUser, lookUpSelf } from '../support/fleet.fixture.ts';
 import { computePasscode, createMfaUser } from '../support/login-mfa.fixture.ts';
 import { waitUntil } from '../support/wait.ts';
 import { findChromium, logInWithPassword, openBrowser } from './browser.ts';
 
 const executable = findChromium();
 const node = await startTestNode();
-const root = new Client({ node });
+const root = node.client;
 /** Shows the ID token that a proxy forwards. */
 const dashboard = createServer(({ headers }, response) =>
   response.setHeader('content-type', 'text/html').end(`<link rel="icon" href="data:,">${headers.authorization}`),
@@ -39,8 +39,8 @@ beforeAll(async () => {
   if (executable === undefined) return;
   browser = await openBrowser(executable);
   await setUpProvider(root);
-  await Promise.all([root.hire('ann'), root.hire('bob')]);
-  await root.ask('identity/oidc/assignment/ann', { entity_names: 'ann' });
+  await Promise.all([enrollUser(root, 'ann'), enrollUser(root, 'bob')]);
+  await root.write('identity/oidc/assignment/ann', { entity_names: 'ann' });
   app = await RelyingParty.register(root, 'wiki', { redirect_uris: callbackUrl, assignments: 'ann' });
 });
 beforeEach(async ({ skip }) => {
@@ -101,10 +101,10 @@ test('oauth2-proxy completes a login with MFA, and refreshes its tokens', async 
   skip(spawnSync('oauth2-proxy', ['--version']).status !== 0, 'oauth2-proxy is not installed');
   const mia = await createMfaUser((path, body) => node.call('POST', path, { body }).then(({ body }) => body), {
     name: 'mia',
-    accessor: await root.ask('sys/auth/userpass', undefined, 'data.accessor'),
-    methodId: await root.ask('identity/mfa/method/totp', { issuer: 'Acme' }, 'data.method_id'),
+    accessor: await root.read<string>('sys/auth/userpass', 'data.accessor'),
+    methodId: await root.write('identity/mfa/method/totp', { issuer: 'Acme' }, 'data.method_id'),
   });
-  await root.ask('identity/mfa/login-enforcement/mia', {
+  await root.write('identity/mfa/login-enforcement/mia', {
     mfa_method_ids: mia.methodId,
     identity_entity_ids: mia.entityId,
   });
@@ -123,7 +123,7 @@ test('oauth2-proxy completes a login with MFA, and refreshes its tokens', async 
   // Without the console's cookie, only a refresh can return the new name.
   await page.context().clearCookies({ name: '__Host-lockstep-session' });
   for (const name of ['maria', 'marie']) {
-    await root.ask(`identity/entity/id/${mia.entityId}`, { name });
+    await root.write(`identity/entity/id/${mia.entityId}`, { name });
     await expect.poll(async () => (await page.reload().then(readClaims))['name']).toBe(name);
   }
   expect(await readClaims()).not.toHaveProperty('c_hash');
@@ -131,7 +131,7 @@ test('oauth2-proxy completes a login with MFA, and refreshes its tokens', async 
   // A page loads six files with one cookie, so the proxy uses its refresh token six times.
   let cookie = (await page.context().cookies()).map(({ name, value }) => `${name}=${value}`).join('; ');
   for (const name of ['mara', 'mina']) {
-    await root.ask(`identity/entity/id/${mia.entityId}`, { name });
+    await root.write(`identity/entity/id/${mia.entityId}`, { name });
     const headers = { cookie };
     const loadFile = async () => {
       const response = await fetch(`${address}/file`, { headers, redirect: 'manual' });
@@ -250,10 +250,10 @@ test("an application's redirects do not keep an idle session alive", async () =>
 });
 
 test("a tenant's page offers the tenant's namespace for the login", async () => {
-  await root.ask('sys/namespaces/team', {});
-  const admin = root.with({ namespace: 'team/' });
+  await root.write('sys/namespaces/team');
+  const admin = root.with({ pathPrefix: 'team/' });
   await setUpProvider(admin);
-  await admin.hire('tess');
+  await enrollUser(admin, 'tess');
   const client = await RelyingParty.register(admin, 'wiki', { redirect_uris: callbackUrl });
   await openAuthorization(client);
   await page.getByRole('button', { name: 'Use this namespace' }).click();
@@ -262,7 +262,7 @@ test("a tenant's page offers the tenant's namespace for the login", async () => 
 });
 
 test("a form starts an authorization, and a later enforcement ends the session's use", async () => {
-  const user = await root.hire('eve');
+  const user = await enrollUser(root, 'eve');
   const client = await RelyingParty.register(root, 'form', { redirect_uris: callbackUrl });
   const endpoint = (await client.send('.well-known/openid-configuration')).body['authorization_endpoint'];
   const request = { client_id: client.id, redirect_uri: callbackUrl, response_type: 'code', scope: 'openid' };
@@ -273,9 +273,9 @@ test("a form starts an authorization, and a later enforcement ends the session's
   await logInWithPassword(page, 'eve', 'pw');
   expect(await waitForCallback()).toHaveProperty('code');
 
-  await root.ask('identity/mfa/login-enforcement/eve', {
-    mfa_method_ids: await root.ask('identity/mfa/method/totp', { issuer: 'Acme' }, 'data.method_id'),
-    identity_entity_ids: await user.lookUp('entity_id'),
+  await root.write('identity/mfa/login-enforcement/eve', {
+    mfa_method_ids: await root.write('identity/mfa/method/totp', { issuer: 'Acme' }, 'data.method_id'),
+    identity_entity_ids: await lookUpSelf(user, 'entity_id'),
   });
   await openAuthorization(client, { prompt: 'none' });
   expect(await waitForCallback()).toMatchObject({ error: 'login_required' });

@@ -4,10 +4,10 @@ import { readFileSync } from 'node:fs';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type HostMachine, invite, prepareForServices } from '../integration/hosts/enrolled-host.fixture.ts';
-import { Session } from '../integration/namespaces/tenants.fixture.ts';
 import { createShopTenant, rule } from '../integration/services/team.fixture.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { JsonFields, TestNode } from '../support/cluster/test-node.ts';
+import { grantPolicy } from '../support/tenants.fixture.ts';
 import { runWithClusterFile } from './apply-cluster-file.ts';
 import { findChromium, logIn, logInWithPassword, openBrowser, openSeparateConsolePage } from './browser.ts';
 import { owner, seedServices, startHost } from './seed-services.ts';
@@ -81,7 +81,7 @@ async function readChecks(page: Page): Promise<readonly string[]> {
 /** Runs a command as the developer. `drift` computes the same plan as `plan`, and fails if it has a change. */
 async function runAsOwner(command: 'plan' | 'drift', yaml: string): Promise<string> {
   const login = `auth/userpass/login/${owner.username}`;
-  const token = await new Session(node, '').writeFor('auth.client_token', login, { password: owner.password });
+  const token = await node.client.with({ token: '' }).write(login, { password: owner.password }, 'auth.client_token');
   return await runWithClusterFile(node, [command], yaml, { LOCKSTEP_TOKEN: token });
 }
 
@@ -102,7 +102,7 @@ describe('an operator', () => {
     const policy = ['sys/mounts', 'sys/hosts'].map((path) => rule(path, 'read')).join('');
     const denied = rule('sys/services/*', 'read') + rule('sys/service-health', 'deny');
     await page.route('**/v1/sys/hosts?*', (route) => route.fulfill({ status: 500, json: { errors: ['broken'] } }));
-    await logIn(page, (await new Session(node, node.rootToken).grant('partial', policy + denied)).token);
+    await logIn(page, (await grantPolicy(node.client, 'partial', policy + denied)).token);
     expect(await readChecks(page)).toEqual([
       'Not checkedService healthPermission denied',
       'Not checkedHost agentsbroken',
@@ -168,7 +168,7 @@ describe('an operator', () => {
   });
 
   browserTest('sees the one broken service of 38 first, and no result without a check', async (page) => {
-    const { admin } = await createShopTenant(new Session(node, node.rootToken), 'production');
+    const { admin } = await createShopTenant(node.client, 'production');
     for (let id = 1; id < 38; id++) await admin.write(`sys/services/shop-app-${id}`, { owner: 'shop', runs_on: job });
     await admin.write('sys/services/shop-worker', { owner: 'shop', runs_on: job, env: { API: 'flat/shop/typo' } });
     await page.goto(`${node.http}/ui/?namespace=production`);
@@ -341,8 +341,8 @@ browserTest('rolls back a halted rollout, but not over a later write', async (pa
   const put = (data: JsonFields) => write('secret/data/shop/halted', { data });
   await put({ key: 'good' });
   await declare({ KEY: 'secret/shop/halted#key' });
-  const agent = await enrollHost(new Session(node, node.rootToken), 'canary-1', [], 'canary');
-  const send = (body: JsonFields) => agent.writeFor('data.id', `${path}/rollout`, body);
+  const agent = await enrollHost(node.client, 'canary-1', [], 'canary');
+  const send = (body: JsonFields) => agent.write(`${path}/rollout`, body, 'data.id');
   const revision = await send({ revision: '' });
   const halt = async (): Promise<void> => {
     await send({ revision, trial: await send({ revision }), result: 'failed', error: 'the health check failed' });

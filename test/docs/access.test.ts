@@ -7,10 +7,10 @@ import { promisify } from 'node:util';
 import { enableDatabaseEngine, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
-import { Session } from '../integration/namespaces/tenants.fixture.ts';
 import { nextBasePort } from '../support/cluster/ports.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
+import { grantPolicy } from '../support/tenants.fixture.ts';
 import { waitTimeoutMs } from '../support/wait.ts';
 import { setUpShop, type ShopTokens } from './access.fixture.ts';
 import { docCommandEnv, extractShellScript, readGuidePage } from './page-commands.ts';
@@ -49,9 +49,9 @@ async function runGuide(page: string, prelude = ''): Promise<string> {
 /** Like {@link runGuide}, without a root token: `access` and `contain` get only the documented on-call policy. */
 async function runIncidentGuide(page: string, prelude = ''): Promise<string> {
   const guide = readFileSync(join(repositoryRoot, 'docs/reference/containment.md'), 'utf8');
-  const root = new Session(node, node.rootToken);
-  const onCall = await root.grant('on-call', /^```hcl\n(.*?)^```$/ms.exec(guide)?.[1] ?? '');
-  const team = await root.grant('team', 'path "secret/data/*" { capabilities = ["patch"] }');
+  const root = node.client;
+  const onCall = await grantPolicy(root, 'on-call', /^```hcl\n(.*?)^```$/ms.exec(guide)?.[1] ?? '');
+  const team = await grantPolicy(root, 'team', 'path "secret/data/*" { capabilities = ["patch"] }');
   const selectToken = `local -x LOCKSTEP_TOKEN=${team.token}; case $1 in access | contain) LOCKSTEP_TOKEN=${onCall.token};; esac`;
   return await runGuide(page, `lockstep() { ${selectToken}; node "$LOCKSTEP_PROGRAM" "$@"; }\n${prelude}`);
 }

@@ -5,13 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import { promisify } from 'node:util';
-import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { reserveNodePorts } from '../support/cluster/ports.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { ServerProcesses } from '../faults/bootstrap/server-processes.ts';
+import { TestClient } from '../support/test-client.ts';
 import { adaptRestoreCommands, docCommandEnv, extractShellScript } from './page-commands.ts';
 
 // Runs the break-glass and restore procedures on clusters that start from one file and use a transit seal.
@@ -71,11 +71,11 @@ async function createCluster(name: string, resources: string) {
     /** Starts sending health checks to the first node, like a load balancer. Returns a function that stops them. */
     startProbing: () => {
       const address = `https://${nodes[0]?.http?.address}`;
-      const request = { address, caFile: join(folder, 'node-1/identity/ca.pem'), method: 'GET', path: 'sys/health' };
-      const timer = setInterval(
-        () => void sendAdminRequest({ ...request, token: 'unknown' }).catch(() => undefined),
-        50,
+      const client = new TestClient(
+        { http: address, caFile: join(folder, 'node-1/identity/ca.pem') },
+        { token: 'unknown', withinMs: 10_000 },
       );
+      const timer = setInterval(() => void client.call('GET', 'sys/health').catch(() => undefined), 50);
       return () => clearInterval(timer);
     },
     /**

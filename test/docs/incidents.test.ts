@@ -2,14 +2,14 @@
 // test/sequence has the ordinary cases of a stolen host and a departed colleague.
 import type { ContainmentStatus } from '@lockstep/reports/containment-reports';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Session } from '../integration/namespaces/tenants.fixture.ts';
 import { logInOnHost, rule } from '../integration/services/team.fixture.ts';
+import type { TestClient } from '../support/test-client.ts';
 import { listBlocks, omitSamples } from './page-commands.ts';
 import { ServiceSite } from './service-site.fixture.ts';
 
 const secrets = { DB: 'secret/shop/db' };
 let site: ServiceSite;
-let root: Session;
+let root: TestClient;
 let mia: string;
 /**
  * Gives `access` and `contain` the documented on-call policy, and other commands an administrator's. Neither is root.
@@ -17,14 +17,14 @@ let mia: string;
 let selectToken: string;
 
 async function logIn(path: string, body: { readonly [field: string]: unknown } = { password: 'example' }) {
-  return String(await root.as('').writeFor('auth.client_token', `auth/${path}`, body));
+  return String(await root.with({ token: '' }).write(`auth/${path}`, body, 'auth.client_token'));
 }
 
 const readAs = async (token: string, name = 'db'): Promise<number> =>
   (await site.node.call('GET', `secret/data/shop/${name}`, { token })).status;
 
 const readStatus = async (principal: string): Promise<ContainmentStatus> =>
-  (await root.write('sys/containment/status', { principal }))['data'] as ContainmentStatus;
+  (await root.send('POST', 'sys/containment/status', { principal }))['data'] as ContainmentStatus;
 
 /** Runs a host's agent without its earlier state, until the service has all its files. Returns the service's token. */
 async function runAgent(host: string): Promise<string> {
@@ -51,15 +51,14 @@ async function readExport(file: string): Promise<ContainmentStatus> {
 
 beforeAll(async () => {
   site = await ServiceSite.start();
-  root = new Session(site.node, site.node.rootToken);
+  root = site.node.client;
   await root.write('sys/auth/userpass', { type: 'userpass' });
   await root.write('sys/policies/acl/admin', { policy: rule('*', 'create read update patch delete list sudo') });
   await root.write('auth/userpass/users/mia', { password: 'example', token_policies: 'admin' });
   mia = await logIn('userpass/login/mia');
   const [onCallPolicy] = listBlocks(site.readSections('docs/reference/containment.md', /^Give an on-call/));
   await root.write('sys/policies/acl/on-call', { policy: onCallPolicy?.text });
-  const createToken = (policy: string) =>
-    root.writeFor('auth.client_token', 'auth/token/create', { policies: [policy] });
+  const createToken = (policy: string) => root.write('auth/token/create', { policies: [policy] }, 'auth.client_token');
   selectToken = `lockstep() {
     local -x LOCKSTEP_TOKEN=${await createToken('admin')}
     case $1 in access | contain) LOCKSTEP_TOKEN=${await createToken('on-call')};; esac
@@ -71,7 +70,7 @@ beforeAll(async () => {
     mkdir $host && echo 'directory: run' > $host/agent.yaml
     lockstep host invite -group web $host | lockstep agent enroll -config $host/agent.yaml -service shop-orders
   done`);
-  const ann = root.as(await logIn('userpass/login/ann'));
+  const ann = root.with({ token: await logIn('userpass/login/ann') });
   for (const name of ['db', 'bank']) await ann.write(`secret/data/shop/${name}`, { data: { key: 'old' } });
   const files = { 'tls.pem': { from: 'pki/issue/shop', common_name: 'shop.example.com', format: 'pem' } };
   await ann.write('sys/services/shop-orders', { owner: 'shop', runs_on: { hosts: 'web' }, env: secrets, files });
@@ -82,7 +81,7 @@ test.each(['live', 'revoked'])('a %s token is blocked, and its secret and servic
   site.node.advance(2_000);
   const token = await logIn('userpass/login/ann');
   expect(await readAs(token, 'bank')).toBe(200);
-  if (state === 'revoked') await root.as(token).write('auth/token/revoke-self');
+  if (state === 'revoked') await root.with({ token }).write('auth/token/revoke-self');
   await site.run(`echo ${token} > leaked-token`);
   expect(await follow('leaked-token', /^1\./)).toMatch(/secret\/shop\/bank +NOT written since the block/);
   site.node.advance(2_000);
@@ -106,9 +105,15 @@ test('the colleague who created the CA and invited the hosts is offboarded witho
 });
 
 test('the thief of an invitation stays refused after the host is released and removed', async () => {
-  const invitation = await root.writeFor('data.wrapping_token', 'sys/hosts/groups/web/invite', { name: 'web-3' });
-  const { role_id, secret_id } = Object((await root.as(invitation).write('sys/wrapping/unwrap'))['data']);
-  const thief = await logInOnHost(root.as(await logIn('approle/login', { role_id, secret_id })), 'web', 'shop-orders');
+  const invitation = await root.write('sys/hosts/groups/web/invite', { name: 'web-3' }, 'data.wrapping_token');
+  const { role_id, secret_id } = Object(
+    (await root.with({ token: invitation }).send('POST', 'sys/wrapping/unwrap', {}))['data'],
+  );
+  const thief = await logInOnHost(
+    root.with({ token: await logIn('approle/login', { role_id, secret_id }) }),
+    'web',
+    'shop-orders',
+  );
   await thief.send('GET', 'secret/data/shop/db');
   const output = await follow('stolen-host', /^[1-3]\./, (page) =>
     page.replaceAll('web-1', 'web-3').replaceAll('shop/orders', 'shop/db'),

@@ -2,10 +2,10 @@ import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { expect, onTestFinished, test } from 'vitest';
 import { startOpenBaoIfInstalled } from '../support/reference-server.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
+import { TestClient } from '../support/test-client.ts';
 import { startControlPlane } from './control-plane.fixture.ts';
 
 const cli = join(import.meta.dirname, '../../scripts/bundle/cli.cjs');
@@ -59,8 +59,8 @@ test('imported roles accept the same tokens as in OpenBao', async ({ skip }) => 
   const tokens = [secret.token_reviewer_jwt, await plane.createToken('shop', 'web', { audiences: ['vault://issuer'] })];
   const logins = Object.keys(roles).flatMap((role) => tokens.map((jwt) => ({ role, jwt })));
   for (const address of [bao.address, node.http]) {
-    const request = { address, caFile: '', method: 'POST', path: 'auth/kubernetes/login' };
-    const responses = await Promise.all(logins.map((body) => sendAdminRequest({ ...request, body })));
+    const client = new TestClient({ http: address });
+    const responses = await Promise.all(logins.map((body) => client.call('POST', 'auth/kubernetes/login', { body })));
     expect(responses.map(({ status }) => status)).toEqual([200, 200, 403, 200, 200, 200, 403, 403]);
   }
 });

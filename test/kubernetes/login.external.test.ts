@@ -62,17 +62,12 @@ async function bindRole(role: string, user: string): Promise<void> {
   });
 }
 
-async function write(path: string, body: Fields): Promise<void> {
-  const response = await node.call('POST', path, { body });
-  expect(response.status, response.text).toBeLessThan(300);
-}
-
 /** Enables an auth method with one role. */
 async function enableAuth(type: string, config: Fields, role: Fields) {
   const path = `auth/${randomUUID()}`;
-  await write(`sys/${path}`, { type });
-  await write(`${path}/config`, config);
-  await write(`${path}/role/app`, role);
+  await node.client.write(`sys/${path}`, { type });
+  await node.client.write(`${path}/config`, config);
+  await node.client.write(`${path}/role/app`, role);
   return {
     path,
     logIn: (jwt = tokens.web) => node.call('POST', `${path}/login`, { token: '', body: { role: 'app', jwt } }),
@@ -121,11 +116,11 @@ describe.each([false, true])('with verify_locally=%s', (verify_locally) => {
     const { logIn, path } = await enableKubernetes({ verify_locally });
     const jwt = await plane.createToken('shop', 'web', { audiences: ['other', 'vault://shop/issuer'] });
     expect(await renew(getToken(await logIn(jwt)))).toMatchObject(success);
-    await write(`${path}/role/app`, { audience: 'vault://shop/issuer' });
+    await node.client.write(`${path}/role/app`, { audience: 'vault://shop/issuer' });
     expect(await logIn(jwt)).toMatchObject(success);
     expect(await logIn()).toMatchObject(failure(403, 'invalid audience'));
     // Covers the problem described in https://github.com/hashicorp/terraform-provider-vault/pull/1022
-    await write(`${path}/role/app`, { audience: '' });
+    await node.client.write(`${path}/role/app`, { audience: '' });
     expect(await logIn()).toMatchObject(success);
   });
 
@@ -216,7 +211,7 @@ test('accepts a legacy token from a Secret, unless the role has an audience', as
   const pem_keys = [createPublicKey(plane.readFile('service-account.key')).export({ type: 'spki', format: 'pem' })];
   const { logIn, path } = await enableKubernetes({ pem_keys }, { alias_name_source: '' });
   expect((await logIn(jwt)).body).toMatchObject({ auth: { metadata: { service_account_secret_name: 'web-token' } } });
-  await write(`${path}/role/app`, { audience: plane.url });
+  await node.client.write(`${path}/role/app`, { audience: plane.url });
   expect(await logIn(jwt)).toMatchObject(failure(403, 'invalid audience'));
 });
 
@@ -290,7 +285,7 @@ describe('use_annotations_as_alias_metadata', () => {
     const { logIn, path } = await enableKubernetes({ use_annotations_as_alias_metadata }, { token_policies: 'team' });
     const accessor = getString((await node.call('GET', `sys/${path}`)).body, 'data', 'accessor');
     const policy = `path "teams/{{identity.entity.aliases.${accessor}.metadata.team}}" { capabilities = ["read"] }`;
-    await write('sys/policies/acl/team', { policy });
+    await node.client.write('sys/policies/acl/team', { policy });
     const token = getToken(await logIn(await createAccount(randomUUID(), annotations)));
     expect(await renew(token)).toMatchObject(success);
     const { body } = await node.call('POST', 'sys/capabilities', { body: { token, path: 'teams/red' } });

@@ -6,7 +6,7 @@ import type { TestNode } from '../support/cluster/test-node.ts';
 import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
-import { getAt } from '../support/login-mfa.fixture.ts';
+import { getAt } from '../support/get-at.ts';
 
 // One node in `east` is the primary, and three in `west` are the standby. The tests share state and run in order.
 const regions = ['east', 'west', 'west', 'west'];
@@ -33,19 +33,8 @@ const east = cluster.getNode(0);
 const west = cluster.getNode(1);
 const latecomer = cluster.getNode(3);
 
-async function call(
-  node: TestNode,
-  method: string,
-  path: string,
-  body?: { [name: string]: unknown },
-): Promise<unknown> {
-  const response = await node.call(method, path, { body });
-  expect(response.status, response.text).toBeLessThan(300);
-  return response.body;
-}
-
 async function post(node: TestNode, path: string, body: { [name: string]: unknown }, field = ''): Promise<string> {
-  return String(getAt(await call(node, 'POST', path, body), field));
+  return String(getAt(await node.client.send('POST', path, body), field));
 }
 
 interface CliResult {
@@ -90,7 +79,7 @@ async function hasUser(name: string): Promise<boolean> {
 }
 
 async function countMembers(): Promise<number> {
-  return [getAt(await call(west, 'GET', 'sys/cluster/members'), 'data.members')].flat().length;
+  return [getAt(await west.client.send('GET', 'sys/cluster/members'), 'data.members')].flat().length;
 }
 
 beforeAll(async () => {
@@ -152,7 +141,7 @@ test('the primary accepts writes that the standby never receives', async () => {
   Object.assign(old, { revokedUser: revoked.name, renewedUser: (await leaseUser(east, 'long', owner)).name });
   // The standby sees the owner's token expire soon, and misses its second renewal.
   await post(east, 'auth/token/renew', { token: owner, increment: '20s' });
-  for (const node of cluster.nodes.slice(1)) await call(node, 'GET', 'sys/mounts');
+  for (const node of cluster.nodes.slice(1)) await node.client.send('GET', 'sys/mounts');
   await Promise.all(cluster.nodes.slice(1).map((node) => node.process.kill()));
   await post(east, 'auth/token/renew', { token: owner, increment: '1h' });
   old.lostSerial = await post(east, 'pki/issue/web', { common_name: 'b.example' }, 'data.serial_number');
@@ -160,7 +149,7 @@ test('the primary accepts writes that the standby never receives', async () => {
   old.thiefSerial = String(getAt(stolen.body, 'data.serial_number'));
   old.lostUser = (await leaseUser(east, 'long')).name;
   await Promise.all([
-    call(east, 'DELETE', 'sys/auth/userpass'),
+    east.client.send('DELETE', 'sys/auth/userpass'),
     post(east, 'secret/data/lost', { data: { word: 'plugh-xyzzy' } }),
     post(east, 'auth/token/revoke', { token: old.token }),
     post(east, 'auth/approle/role/web/secret-id/destroy', { secret_id: old.secretId }),
@@ -179,7 +168,7 @@ test('the primary accepts writes that the standby never receives', async () => {
 test('refuses a promotion by a minority, or without the confirmation', async () => {
   for (const at of [1, 2]) {
     await cluster.getNode(at).open();
-    await expect.poll(() => call(cluster.getNode(at), 'GET', 'sys/seal-status')).toMatchObject({ sealed: false });
+    await expect.poll(() => cluster.getNode(at).client.send('GET', 'sys/seal-status')).toMatchObject({ sealed: false });
     const expected = at === 1 ? 'a majority of region "west" must be running' : 'needs --yes-primary-is-stopped';
     await expect.poll(async () => (await promote(west, '-format=table')).err).toContain(expected);
   }
@@ -197,7 +186,7 @@ test('promotions on two machines recover one node, and the others join again by 
   expect(await promote(latecomer, '-dry-run')).not.toMatchObject({ err: expect.stringContaining('cannot connect') });
   await expect.poll(() => countMembers()).toBe(3);
   await latecomer.waitUntilReady();
-  expect(getAt(await call(latecomer, 'GET', 'sys/cluster/members'), 'data.recoveries')).toMatchObject([
+  expect(getAt(await latecomer.client.send('GET', 'sys/cluster/members'), 'data.recoveries')).toMatchObject([
     { epoch: 1, promoted_region: 'west', command: 'lockstep region promote' },
   ]);
   expect(readdirSync(join(latecomer.dataDirectory, 'set-aside'))).toEqual([String(latecomer.id)]);
@@ -271,7 +260,7 @@ test('failback lists the lost writes without values, and repeats the revocations
   expect(await lookUp(old.lostContained)).toBe(403);
   expect((await west.call('POST', 'auth/token/lookup', { body: { token: old.token } })).status).toBe(403);
   for (const serial of [old.serial, old.thiefSerial])
-    expect(getAt(await call(west, 'GET', `pki/cert/${serial}`), 'data.revocation_time')).toBeGreaterThan(0);
+    expect(getAt(await west.client.send('GET', `pki/cert/${serial}`), 'data.revocation_time')).toBeGreaterThan(0);
   await post(west, 'pki/revoke', { serial_number: old.lostSerial });
   await expect.poll(() => hasUser(old.revokedUser)).toBe(false);
 });
@@ -279,7 +268,9 @@ test('failback lists the lost writes without values, and repeats the revocations
 test('the old machine joins as a standby, and older leases expire after the resume', async () => {
   await east.open();
   await east.waitUntilReady();
-  expect(await call(east, 'GET', 'sys/health?standbyok=true')).toMatchObject({ replication_dr_mode: 'secondary' });
+  expect(await east.client.send('GET', 'sys/health?standbyok=true')).toMatchObject({
+    replication_dr_mode: 'secondary',
+  });
   expect(east.logged).toContain('data-set-aside');
   await post(east, 'sys/leases/resume', {});
   await expect.poll(() => hasUser(old.renewedUser)).toBe(false);

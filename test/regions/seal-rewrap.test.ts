@@ -18,7 +18,7 @@ let leader: TestNode;
 let learner: TestNode;
 let vault: FakeAzure;
 let copy: FakeAzure;
-let snapshot: Buffer<ArrayBuffer>;
+let snapshot: Buffer;
 const versions: string[] = [];
 
 beforeAll(async () => {
@@ -30,8 +30,7 @@ beforeAll(async () => {
   learner = cluster.getNode(1);
   for (const node of cluster.nodes) configure(node, vault);
   await cluster.start();
-  const headers = { 'X-Vault-Token': cluster.rootToken };
-  snapshot = Buffer.from(await (await fetch(`${leader.http}/v1/sys/storage/raft/snapshot`, { headers })).arrayBuffer());
+  snapshot = (await leader.call('GET', 'sys/storage/raft/snapshot')).bytes;
 });
 afterAll(async () => {
   await cluster?.close();
@@ -143,8 +142,8 @@ test('does not rewrap while the nodes use different keys', async ({ onTestFinish
 
 test('an earlier snapshot names its key version, and is rewrapped after a forced restore', async () => {
   expect((await inspectSnapshotStream(Readable.from([snapshot]))).sealKeys).toEqual([`azure: unseal/${versions[0]}`]);
-  const request = { method: 'POST', headers: { 'X-Vault-Token': cluster.rootToken }, body: snapshot };
-  const restore = async (path: string) => (await fetch(`${leader.http}/v1/sys/storage/raft/${path}`, request)).ok;
+  const restore = async (path: string) =>
+    (await leader.client.status('POST', `sys/storage/raft/${path}`, { body: snapshot })) < 300;
   expect([await restore('snapshot-force'), await restore('snapshot')]).toEqual([false, true]);
   for (const { denied } of [vault, copy]) denied.clear();
   await learner.waitUntilServing();

@@ -36,8 +36,8 @@ beforeAll(async () => {
   generate('auth', 'badge');
   cpSync(join(repositoryRoot, 'scripts/setup.mjs'), join(copy, 'scripts/setup.mjs'));
   node = await (await importFromCopy<typeof testCluster>('test/support/cluster/test-cluster.ts')).startTestNode();
-  await write('sys/mounts/greeting', { type: 'greeting' });
-  await write('sys/auth/badge', { type: 'badge' });
+  await node.client.write('sys/mounts/greeting', { type: 'greeting' });
+  await node.client.write('sys/auth/badge', { type: 'badge' });
 });
 afterAll(async () => {
   await node?.close();
@@ -77,15 +77,9 @@ function importFromCopy<Module>(path: string): Promise<Module> {
   return import(join(copy, path));
 }
 
-async function write(path: string, body: { readonly [name: string]: unknown } = {}): Promise<{ data?: object }> {
-  const response = await node.call('POST', path, { body });
-  expect(response.status, JSON.stringify(response.body)).toBeLessThan(300);
-  return response.body;
-}
-
 async function createRole(role: string): Promise<{ readonly [name: string]: unknown }> {
-  await write(`auth/badge/role/${role}`);
-  return { role, ...(await write(`auth/badge/role/${role}/api-key`)).data };
+  await node.client.write(`auth/badge/role/${role}`);
+  return { role, ...(await node.client.write(`auth/badge/role/${role}/api-key`)) };
 }
 
 const logIn = async (body: { readonly [name: string]: unknown }): Promise<number> =>
@@ -177,7 +171,7 @@ it.each([
 });
 
 it('never logs a secret field in plain text', async () => {
-  await write('greeting/items/a', { text: 918273645546 });
+  await node.client.write('greeting/items/a', { text: 918273645546 });
   for (const [path, secret, other] of [
     ['sys/mounts/greeting/tune', 'text', 'name'],
     ['sys/auth/badge/tune', 'api_key', 'role'],
@@ -185,9 +179,9 @@ it('never logs a secret field in plain text', async () => {
     for (const setting of ['audit_non_hmac_request_keys', 'audit_non_hmac_response_keys']) {
       const { body } = await node.call('POST', path, { body: { [setting]: [other, secret] } });
       expect(body['errors']).toEqual([expect.stringContaining(`must not include "${secret}"`)]);
-      await write(path, { [setting]: [other] });
+      await node.client.write(path, { [setting]: [other] });
     }
-  await write('greeting/items/a', { text: 'canary' });
+  await node.client.write('greeting/items/a', { text: 'canary' });
   expect((await node.call('GET', 'greeting/items/a')).body).toHaveProperty('data.text', 'canary');
   const login = await createRole('audited');
   expect(await logIn(login)).toBe(200);
@@ -199,15 +193,20 @@ it('never logs a secret field in plain text', async () => {
 it("applies a role's rate limit quota to its logins", async () => {
   const limited = await createRole('limited');
   const other = await createRole('other');
-  await write('sys/quotas/rate-limit/badge', { path: 'auth/badge/', role: 'limited', rate: 1, interval: '1h' });
+  await node.client.write('sys/quotas/rate-limit/badge', {
+    path: 'auth/badge/',
+    role: 'limited',
+    rate: 1,
+    interval: '1h',
+  });
   expect([await logIn(limited), await logIn(limited), await logIn(other)]).toEqual([200, 429, 200]);
 });
 
 it('locks a role out until an operator unlocks it', async () => {
   const login = await createRole('locked');
-  await write('sys/auth/badge/tune', { user_lockout_config: { lockout_threshold: '1' } });
+  await node.client.write('sys/auth/badge/tune', { user_lockout_config: { lockout_threshold: '1' } });
   expect([await logIn({ ...login, api_key: 'wrong' }), await logIn(login)]).toEqual([400, 400]);
   const { body } = await node.call('GET', 'sys/auth/badge');
-  await write(`sys/locked-users/${String(Object(body['data']).accessor)}/unlock/locked`);
+  await node.client.write(`sys/locked-users/${String(Object(body['data']).accessor)}/unlock/locked`);
   expect(await logIn(login)).toBe(200);
 });

@@ -1,8 +1,9 @@
 import { createHmac } from 'node:crypto';
-import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
+import { getAt } from './get-at.ts';
+import type { JsonFields } from './test-client.ts';
 
 /** Sends a write with a root token, and returns the response body. */
-export type WriteAsRoot = (path: string, body: { readonly [name: string]: unknown }) => Promise<AdminResponse['body']>;
+export type WriteAsRoot = (path: string, body: { readonly [name: string]: unknown }) => Promise<JsonFields>;
 
 /** A userpass user with the password `pw`, enrolled in a TOTP method. */
 export interface MfaUser {
@@ -11,11 +12,6 @@ export interface MfaUser {
   readonly methodId: string;
   /** The `otpauth://` URL of the user's secret. */
   readonly url: string;
-}
-
-/** Returns the value at a dotted path of a response body. */
-export function getAt(body: unknown, path: string): unknown {
-  return path.split('.').reduce<unknown>((value, name) => (value as { [name: string]: unknown } | null)?.[name], body);
 }
 
 /** Creates a user, an entity and a TOTP secret on Lockstep or OpenBao. Creates no enforcement. */

@@ -4,9 +4,9 @@ import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writ
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { certificate, privateKey } from '@lockstep/auth/signed-token/tls-server.fixture';
-import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { reserveNodePorts } from './cluster/ports.ts';
 import { registerExitCleanup } from './exit-cleanup.ts';
+import { type JsonFields, TestClient } from './test-client.ts';
 import { pollUntil } from './wait.ts';
 
 type Fields = { readonly [name: string]: unknown };
@@ -37,7 +37,7 @@ export interface ReferenceServer {
   readonly auditFile: string;
   readonly rootToken: string;
   /** Sends a request to the first node, and throws on an error status. */
-  readonly call: (method: string, path: string, body?: Fields, token?: string) => Promise<AdminResponse['body']>;
+  readonly call: (method: string, path: string, body?: Fields, token?: string) => Promise<JsonFields>;
   /** Kills the nodes and deletes their data. Can be called again. */
   readonly close: () => Promise<void>;
 }
@@ -190,10 +190,6 @@ async function initialize(
 }
 
 function connect(address: string, caFile: string, defaultToken: string): ReferenceServer['call'] {
-  return async (method, path, body, token = defaultToken) => {
-    const request = { address, caFile, method, path, token, withinMs: timeoutMs, ...(body && { body }) };
-    const response = await sendAdminRequest(request);
-    if (response.status > 299) throw new Error(`${method} ${path}: ${response.status} ${response.text}`);
-    return response.body;
-  };
+  const client = new TestClient({ http: address, caFile }, { token: defaultToken, withinMs: timeoutMs });
+  return (method, path, body, token) => client.with({ token }).send(method, path, body);
 }

@@ -15,7 +15,7 @@ import { waitTimeoutMs } from './wait.ts';
  * const root = node.client;
  * await root.write('secret/data/a', { data: { b: 'c' } });
  * expect(await root.read('secret/data/a', 'data.data.b')).toBe('c');
- * const user = await root.obtainToken('auth/token/create', { policies: ['default'] });
+ * const user = await root.createToken({ policies: ['default'] });
  * expect(await user.status('GET', 'secret/data/a')).toBe(403);
  */
 export class TestClient {
@@ -58,11 +58,13 @@ export class TestClient {
   /** Returns the whole body of a successful response. */
   async send(method: string, path: string, body?: RequestBody): Promise<JsonFields> {
     const response = await this.call(method, path, { body });
-    if (response.status >= 300) throw new Error(`${method} ${this.pathPrefix}${path}: ${response.status} ${response.text}`);
-    return response.body;
+    if (response.status < 300) return response.body;
+    throw new Error(`${method} ${this.namespace}${this.pathPrefix}${path}: ${response.status} ${response.text}`);
   }
 
-  /** Sends a GET. Returns the value at a dotted `field` of the body, or undefined if there is none. `T` is not checked. */
+  /**
+   * Sends a GET. Returns the value at a dotted `field` of the body, or undefined if there is none. `T` is not checked.
+   */
   async read<T = unknown>(path: string, field = 'data'): Promise<T> {
     return getAt(await this.send('GET', path), field) as T;
   }
@@ -80,13 +82,18 @@ export class TestClient {
   }
 
   /**
-   * Logs in or creates a token, and returns a client that has the new token, this client's node and namespace, and no
-   * other options. A request to a path that contains `login` is sent without a token.
+   * Logs in or creates a token, and returns a client with the new token. That client keeps only this one's node,
+   * `namespace` and `pathPrefix`. A request to a path that contains `login` is sent without a token.
    */
   async obtainToken(path: string, body: JsonFields = {}): Promise<TestClient> {
     const sender = path.includes('login') ? this.with({ token: '' }) : this;
     const token = await sender.write(path, body, 'auth.client_token');
     return new TestClient(this.node, { token, namespace: this.namespace, pathPrefix: this.pathPrefix });
+  }
+
+  /** Creates a child token, and returns a client like that of `obtainToken`. */
+  async createToken(body: JsonFields = {}): Promise<TestClient> {
+    return await this.obtainToken('auth/token/create', body);
   }
 }
 

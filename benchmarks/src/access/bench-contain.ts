@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { UsageError } from '@lockstep/test/support/benchmark-args';
 import { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import type { JsonFields, TestNode } from '@lockstep/test/support/cluster/test-node';
-import { getAt } from '@lockstep/test/support/login-mfa.fixture';
+import { getAt } from '@lockstep/test/support/get-at';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { startPostgresql } from '@lockstep/test/support/migration/engine-scenarios.fixture';
 import { pause, pollUntil, waitUntil } from '@lockstep/test/support/wait';

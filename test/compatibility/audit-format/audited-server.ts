@@ -5,7 +5,7 @@ import { request } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { isObject } from '@lockstep/contract/fields';
 import type { NodeCertificate } from '@lockstep/dev-cluster/node-certificates';
-import { getAt } from '../../support/login-mfa.fixture.ts';
+import { getAt } from '../../support/get-at.ts';
 import type { Fields } from '../differential/scenario.ts';
 
 export interface AuditedServerOptions {

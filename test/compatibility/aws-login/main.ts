@@ -2,7 +2,6 @@
 // the results. Then imports Vault's mount. moto verifies the signatures. OpenBao has no built-in AWS method.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { findMotoServerCommand } from '@lockstep/seal/aws-kms/moto.fixture';
 import { isolateNetwork } from '../../../scripts/isolate-network.ts';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
@@ -15,6 +14,7 @@ import {
 } from '../../support/aws-accounts.fixture.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { startReferenceServer } from '../../support/reference-server.ts';
+import { TestClient } from '../../support/test-client.ts';
 import {
   clientInstallDirectory,
   installClient,
@@ -44,7 +44,7 @@ const vault: Server = { address: reference.address, token: reference.rootToken }
 const lockstep: Server = { address: node.http, token: node.rootToken };
 
 const send = (server: Server, method: string, path: string, body?: { readonly [name: string]: unknown }) =>
-  sendAdminRequest({ ...server, caFile: '', method, path, ...(body === undefined ? {} : { body }) });
+  new TestClient({ http: server.address }).call(method, path, { token: server.token, body });
 
 async function configure(server: Server, mount: string): Promise<void> {
   const bind = (arn: string) => ({ bound_iam_principal_arn: arn, token_policies: 'web', token_ttl: '1h' });

@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
+import { TestClient } from '../../support/test-client.ts';
 
 /** Pause between rounds, which leaves CPU time for the import. */
 const pauseMs = 100;
@@ -61,8 +61,8 @@ export class MigrationClient {
   async #request(method: string, path: string, body?: Fields): Promise<Fields | undefined> {
     const address = this.#addresses[this.requests++ % this.#addresses.length] ?? '';
     const startedMs = performance.now();
-    const request = { address, caFile: '', method, path, token: this.#token, withinMs: responseTimeoutMs };
-    const response = await sendAdminRequest({ ...request, ...(body && { body }) }).catch((error: unknown) => ({
+    const client = new TestClient({ http: address }, { token: this.#token, withinMs: responseTimeoutMs });
+    const response = await client.call(method, path, { body }).catch((error: unknown) => ({
       status: 599,
       text: String(error),
       body: {},

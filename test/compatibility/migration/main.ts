@@ -5,7 +5,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { sendAdminRequest, HttpClient } from '@lockstep/dev-cluster/admin-call';
+import { HttpClient } from '@lockstep/dev-cluster/admin-call';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import { type ReferenceServer, startReferenceServer } from '../../support/reference-server.ts';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
@@ -56,17 +56,10 @@ async function fill({ call }: ReferenceServer): Promise<void> {
  * requests to OpenBao.
  */
 async function compare(source: ReferenceServer, cluster: TestCluster): Promise<void> {
-  const { http: address } = await cluster.waitForLeader();
-  const read = {
-    address,
-    caFile: '',
-    method: 'GET',
-    token: cluster.rootToken,
-    agent: new HttpClient(),
-    withinMs: 60_000,
-  };
+  const leader = await cluster.waitForLeader();
+  const root = leader.client.with({ agent: new HttpClient() });
   const assertSame = async (path: string, ...fields: readonly string[]): Promise<void> => {
-    const [theirs, { body: ours }] = await Promise.all([source.call('GET', path), sendAdminRequest({ ...read, path })]);
+    const [theirs, { body: ours }] = await Promise.all([source.call('GET', path), root.call('GET', path)]);
     for (const names of fields.map((field) => ['data', ...field.split('.')]))
       assert.deepEqual(getJsonField(ours, ...names), getJsonField(theirs, ...names) ?? assert.fail(path), path);
   };

@@ -12,12 +12,12 @@ import { parseArgs } from 'node:util';
 import { type FakeApiServer, startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-database/test-servers/postgresql.fixture';
-import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { reserveNodePorts } from '../../support/cluster/ports.ts';
 import { parseDocument } from 'yaml';
 import { getJsonField } from '../../compatibility/migration/client.ts';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
 import { recordFigure } from '../../support/figures.ts';
+import { TestClient } from '../../support/test-client.ts';
 import { ServerProcesses } from './server-processes.ts';
 
 const { values } = parseArgs({ options: { kills: { type: 'boolean', default: false } } });
@@ -194,14 +194,6 @@ async function call(
   path: string,
   body?: { readonly [name: string]: unknown },
 ): Promise<unknown> {
-  const response = await sendAdminRequest({
-    address,
-    caFile,
-    token,
-    path,
-    method: body ? 'POST' : 'GET',
-    ...(body && { body }),
-  });
-  assert(response.status < 300, `${path}: ${response.status} ${response.text}`);
-  return response.body;
+  const client = new TestClient({ http: address, caFile }, { token, withinMs: 10_000 });
+  return await client.send(body ? 'POST' : 'GET', path, body);
 }

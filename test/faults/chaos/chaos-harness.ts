@@ -1,9 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync, statSync } from 'node:fs';
-import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import type { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields, TestNode } from '../../support/cluster/test-node.ts';
 import { fetchNodeMetrics } from '../../support/node-metrics.ts';
+import type { TestResponse } from '../../support/test-client.ts';
 import { type FaultFile, writeFaultFile } from './fault-file.ts';
 import { nodeRestartDelayMs } from './limits.ts';
 import type { PeerNetwork } from '../../support/cluster/peer-network.ts';
@@ -157,7 +157,7 @@ export async function tryCall(
   method: string,
   path: string,
   body?: JsonFields,
-): Promise<AdminResponse | undefined> {
+): Promise<TestResponse | undefined> {
   return await node.call(method, path, { body, withinMs: 10_000 }).catch(() => undefined);
 }
 

@@ -1,5 +1,5 @@
-import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import type { TestResponse } from '../../support/test-client.ts';
 import { type ChaosHarness, tryCall } from './chaos-harness.ts';
 import type { Fault, InjectedFault } from './fault.ts';
 import { pollUntil, pause, pickRandom } from '../../support/wait.ts';
@@ -109,6 +109,6 @@ async function requestChange(
   through: TestNode,
   action: 'transfer' | 'demote' | 'promote',
   body: { readonly node?: string },
-): Promise<AdminResponse | undefined> {
+): Promise<TestResponse | undefined> {
   return await tryCall(through, 'POST', `sys/cluster/${action}`, body);
 }

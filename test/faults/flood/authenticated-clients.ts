@@ -1,4 +1,4 @@
-import { sendAdminRequest, HttpClient } from '@lockstep/dev-cluster/admin-call';
+import { HttpClient } from '@lockstep/dev-cluster/admin-call';
 import type { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 
@@ -30,20 +30,16 @@ export async function runAuthenticatedClients(
   signal: AbortSignal,
 ): Promise<readonly ClientStats[]> {
   return await Promise.all(
-    connectionModes.flatMap((mode) => cluster.nodes.map((node) => runClient(cluster, { node, mode }, signal))),
+    connectionModes.flatMap((mode) => cluster.nodes.map((node) => runClient({ node, mode }, signal))),
   );
 }
 
-async function runClient(
-  cluster: TestCluster,
-  client: Pick<ClientStats, 'node' | 'mode'>,
-  signal: AbortSignal,
-): Promise<ClientStats> {
+async function runClient(client: Pick<ClientStats, 'node' | 'mode'>, signal: AbortSignal): Promise<ClientStats> {
   const stats: ClientStats = { ...client, succeeded: 0, refused: 0, longestMs: 0, reasons: [] };
   const agent = client.mode === 'keeps its connection' ? { agent: new HttpClient() } : {};
   for (let turn = 0; !signal.aborted; turn += 1) {
     const startedMs = performance.now();
-    const failure = await tryWriteAndRead(cluster, client, { turn, ...agent });
+    const failure = await tryWriteAndRead(client, { turn, ...agent });
     stats.longestMs = Math.max(stats.longestMs, performance.now() - startedMs);
     if (failure === undefined) stats.succeeded += 1;
     else {
@@ -57,17 +53,15 @@ async function runClient(
 }
 
 async function tryWriteAndRead(
-  cluster: TestCluster,
   { node, mode }: Pick<ClientStats, 'node' | 'mode'>,
   { turn, ...agent }: { readonly turn: number; readonly agent?: HttpClient },
 ): Promise<string | undefined> {
-  const { caFile, rootToken: token } = cluster;
   const path = `secret/data/${node.name}-${connectionModes.indexOf(mode)}`;
-  const call = { ...source, ...agent, address: node.http, caFile, path, token };
+  const client = node.client.with({ ...source, ...agent, withinMs: 10_000 });
   try {
-    const written = await sendAdminRequest({ ...call, method: 'POST', body: { data: { turn } } });
+    const written = await client.call('POST', path, { body: { data: { turn } } });
     if (written.status !== 200) return `write returned ${written.status}: ${written.text}`;
-    const read = await sendAdminRequest({ ...call, method: 'GET' });
+    const read = await client.call('GET', path);
     if (read.status !== 200) return `read returned ${read.status}: ${read.text}`;
     return read.text.includes(`"turn":${turn}`) ? undefined : 'read did not return the written value';
   } catch (error) {

@@ -1,7 +1,8 @@
 import { isObject } from '@lockstep/contract/fields';
-import { type AdminResponse, sendAdminRequest, HttpClient } from '@lockstep/dev-cluster/admin-call';
+import { HttpClient } from '@lockstep/dev-cluster/admin-call';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import type { TestResponse } from '../../support/test-client.ts';
 import { FuzzGenerator } from './fuzz-generator.ts';
 import { generateLargeRequest, engineMountRequests } from './routes.ts';
 import { readInternalErrors, type FuzzOptions, type FuzzOutcome } from './run-fuzz.ts';
@@ -52,10 +53,8 @@ class MeasuringClient implements ScenarioClient {
     this.#readLongestStallMs = watchStalls(node);
   }
 
-  async send(method: string, path: string, body?: JsonBody, token = this.#rootToken): Promise<AdminResponse> {
-    const target = { address: this.#node.http, caFile: '', agent: this.#agent, withinMs: 60_000 };
-    const headers = method === 'PATCH' ? { 'Content-Type': 'application/merge-patch+json' } : {};
-    const response = await sendAdminRequest({ ...target, method, path, token, headers, ...(body && { body }) });
+  async send(method: string, path: string, body?: JsonBody, token = this.#rootToken): Promise<TestResponse> {
+    const response = await this.#node.call(method, path, { token, body, agent: this.#agent, withinMs: 60_000 });
     const stallMs = await this.#readLongestStallMs();
     this.sent++;
     if (stallMs > this.longest.stallMs) this.longest = { stallMs, path };

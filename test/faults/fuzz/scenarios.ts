@@ -1,7 +1,7 @@
 // Requests that respect every size limit but still use a lot of CPU. Usually the cost is the product of two input
 // sizes.
 import { generateKeyPairSync, sign } from 'node:crypto';
-import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
+import type { TestResponse } from '../../support/test-client.ts';
 import { buildDsaPrivateKey, buildPgpDsaKey, buildRsaKeyPair } from './large-keys.ts';
 
 export type JsonBody = { readonly [name: string]: unknown };
@@ -9,7 +9,7 @@ export type JsonBody = { readonly [name: string]: unknown };
 /** HTTP client for the fuzz scenarios. Requests use the root token by default. */
 export interface ScenarioClient {
   /** Sends a request that the node may refuse. */
-  send(method: string, path: string, body?: JsonBody, token?: string): Promise<AdminResponse>;
+  send(method: string, path: string, body?: JsonBody, token?: string): Promise<TestResponse>;
   /** Sends a request that must succeed, and returns the response's `auth` or `data`. */
   write(path: string, body: JsonBody, token?: string): Promise<JsonBody>;
 }

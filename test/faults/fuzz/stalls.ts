@@ -1,7 +1,6 @@
 import { createReadStream, statSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { batchBytesMax, batchItemsMax } from '@lockstep/server/listeners/limits';
-import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import type { JsonFields, TestNode } from '../../support/cluster/test-node.ts';
 
 /**
@@ -52,13 +51,12 @@ export async function sendFullBatch(node: TestNode, request: BatchedRequest): Pr
     body: JSON.stringify(body),
   }));
   while (Buffer.byteLength(JSON.stringify({ requests })) > batchBytesMax) requests.pop();
-  const target = {
-    address: node.http,
-    caFile: node.caFile,
-    withinMs: 120_000,
+  const { status, text } = await node.call('POST', 'sys/batch', {
+    token: '',
     headers: { 'Content-Type': 'application/json' },
-  };
-  const { status, text } = await sendAdminRequest({ ...target, method: 'POST', path: 'sys/batch', body: { requests } });
+    body: { requests },
+    withinMs: 120_000,
+  });
   if (status !== 200) throw new Error(`a batch of ${method} ${path} returned ${status}: ${text}`);
   return [...text.matchAll(/^\{"index":\d+,"status":(\d+)/gm)].map(([, code]) => Number(code));
 }

@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
-import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { replaceConstant } from '../../support/server-archive.ts';
+import { TestClient } from '../../support/test-client.ts';
 import { waitUntil } from '../../support/wait.ts';
 import { type AcknowledgedWrite, type WriteTarget, WriteWorkload } from '../upgrade/write-load.ts';
 import type { Machine } from './machine.ts';
@@ -126,8 +126,8 @@ function toTarget(
   { caFile, token }: Pick<Run, 'caFile' | 'token'>,
   { address }: Pick<Machine, 'address'>,
 ): WriteTarget {
-  const call: WriteTarget['call'] = (method, path, options) =>
-    sendAdminRequest({ address, caFile, token, method, path, ...(options?.body && { body: options.body }) });
+  const client = new TestClient({ http: address, caFile }, { token, withinMs: 10_000 });
+  const call: WriteTarget['call'] = (method, path, options) => client.call(method, path, { body: options?.body });
   return { name: address, isRunning: true, call };
 }
 

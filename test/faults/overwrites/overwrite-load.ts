@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
-import { type AdminResponse, HttpClient } from '@lockstep/dev-cluster/admin-call';
+import { HttpClient } from '@lockstep/dev-cluster/admin-call';
 import type { JsonFields, TestNode } from '../../support/cluster/test-node.ts';
 import { createSeededRandom } from '../../support/random.ts';
+import type { TestResponse } from '../../support/test-client.ts';
 import { pickRandom } from '../../support/wait.ts';
 
 /** Together the rounds write 190 MB, so that a store also compacts its deeper levels while the backups are open. */
@@ -106,7 +107,7 @@ export class OverwriteLoad {
   }
 
   /** Posts `body`, or deletes `path` if there is none. Returns undefined if the outcome is unknown. */
-  async #send(node: TestNode, path: string, body: JsonFields | undefined): Promise<AdminResponse | undefined> {
+  async #send(node: TestNode, path: string, body: JsonFields | undefined): Promise<TestResponse | undefined> {
     const method = body === undefined ? 'DELETE' : 'POST';
     const response = await node.call(method, path, { body, agent: this.#agent }).catch(() => undefined);
     if (response === undefined || response.status >= 500 || response.status === 429) {

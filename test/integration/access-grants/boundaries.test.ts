@@ -3,11 +3,11 @@ import { recordInBatches } from '@lockstep/server/background/batches';
 import { clusterMounts } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import { Client, createCsr, setUpFleet } from '../containment/fleet.fixture.ts';
+import { createCsr, hasValidToken, privateKeyPem, setUpFleet } from '../../support/fleet.fixture.ts';
 import { allow, createTeam, decide, type Team } from './team.fixture.ts';
 
 const node = await startTestNode({ hasTls: true });
-const root = new Client({ node });
+const root = node.client;
 
 beforeAll(() => setUpFleet(root));
 afterAll(() => node.close());
@@ -16,38 +16,38 @@ test("logins under later CAs do not drop the link to an earlier CA's access gran
   const { mia, grant } = await createTeam(root, 'pki/*');
   const id = await grant();
   let deep = root;
-  for (let depth = 0; depth < 10; depth++) deep = await deep.obtain('auth/token/create', { policies: ['all'] });
+  for (let depth = 0; depth < 10; depth++) deep = await deep.createToken({ policies: ['all'] });
   let client = root;
   for (const [mount, signer] of Object.entries({ first: mia, second: deep, third: root })) {
-    await root.ask(`sys/mounts/${mount}`, { type: 'pki' });
-    const csr = await root.ask(
+    await root.write(`sys/mounts/${mount}`, { type: 'pki' });
+    const csr = await root.write(
       `${mount}/intermediate/generate/internal`,
       { common_name: mount, key_type: 'ec' },
       'data.csr',
     );
-    const certificate = await signer.ask(
+    const certificate = await signer.write(
       'pki/root/sign-intermediate',
       { csr, common_name: mount, ttl: '1h' },
       'data.certificate',
     );
-    await root.ask(`${mount}/intermediate/set-signed`, { certificate });
-    await root.ask(`${mount}/roles/web`, { allow_any_name: true, key_type: 'ec' });
-    const leaf = await client.ask(`${mount}/sign/web`, { csr: createCsr('a.example') }, 'data.certificate');
-    client = await root.with({ cert: `${leaf}\n${certificate}` }).obtain('auth/cert/login');
+    await root.write(`${mount}/intermediate/set-signed`, { certificate });
+    await root.write(`${mount}/roles/web`, { allow_any_name: true, key_type: 'ec' });
+    const leaf = await client.write(`${mount}/sign/web`, { csr: createCsr('a.example') }, 'data.certificate');
+    client = await root.with({ cert: `${leaf}\n${certificate}`, key: privateKeyPem }).obtainToken('auth/cert/login');
   }
-  expect(await client.works()).toBe(true);
+  expect(await hasValidToken(client)).toBe(true);
   await decide(mia, id, 'end');
-  expect(await client.works()).toBe(false);
+  expect(await hasValidToken(client)).toBe(false);
 });
 
 test("a child namespace cannot take the room for its sibling's emergencies", async () => {
   const createNamespace = (parent: string, name: string): Promise<string> =>
-    root.ask(`${parent}sys/namespaces/${name}`, {}, 'data.id');
+    root.write(`${parent}sys/namespaces/${name}`, {}, 'data.id');
   const createChild = async (name: string): Promise<Team> => {
     await createNamespace('shop/', name);
-    const admin = root.with({ namespace: `shop/${name}/` });
-    await admin.ask('sys/auth/approle', { type: 'approle' });
-    await admin.ask('sys/mounts/secret', { type: 'kv-v2' });
+    const admin = root.with({ pathPrefix: `shop/${name}/` });
+    await admin.write('sys/auth/approle', { type: 'approle' });
+    await admin.write('sys/mounts/secret', { type: 'kv-v2' });
     return await createTeam(admin);
   };
   const tenant = await createNamespace('', 'shop');
@@ -70,22 +70,22 @@ test("a child namespace cannot take the room for its sibling's emergencies", asy
 
 test("an access grant does not let a member skip a rollout's slots", async () => {
   const { name, mia, grant } = await createTeam(root, 'sys/services/skipped');
-  await root.ask('sys/policy/rollouts', allow('sys/services/+/rollout'));
-  await root.ask(`identity/group/name/${name}-mia`, { policies: ['rollouts'] });
-  await root.ask('sys/services/skipped', { owner: `${name}-mia`, runs_on: { hosts: 'web' } });
+  await root.write('sys/policy/rollouts', allow('sys/services/+/rollout'));
+  await root.write(`identity/group/name/${name}-mia`, { policies: ['rollouts'] });
+  await root.write('sys/services/skipped', { owner: `${name}-mia`, runs_on: { hosts: 'web' } });
   await grant();
-  expect((await mia.send('sys/services/skipped/rollout')).status).toBe(200);
-  expect((await mia.send('sys/services/skipped/rollout', { now: true })).status).toBe(403);
+  expect(await mia.status('GET', 'sys/services/skipped/rollout')).toBe(200);
+  expect(await mia.status('POST', 'sys/services/skipped/rollout', { body: { now: true } })).toBe(403);
 });
 
 test('no wrapping token outlasts the access grant that allowed its read of sys/history', async () => {
   const { mia, grant } = await createTeam(root, 'sys/policies/acl/all');
   const path = 'sys/history?path=sys/policies/acl/all';
-  expect((await mia.send(path)).status).toBe(403);
+  expect(await mia.status('GET', path)).toBe(403);
   const id = await grant();
-  await mia.ask(path);
-  const { text } = await mia.with({ headers: { 'X-Vault-Wrap-TTL': '24h' } }).send(path);
+  await mia.read(path);
+  const { text } = await mia.with({ headers: { 'X-Vault-Wrap-TTL': '24h' } }).call('GET', path);
   const token = JSON.parse(text).wrap_info?.token ?? 'not-issued';
   await decide(mia, id, 'end');
-  expect((await root.send('sys/wrapping/unwrap', { token })).status).toBe(400);
+  expect(await root.status('POST', 'sys/wrapping/unwrap', { body: { token } })).toBe(400);
 });

@@ -2,14 +2,14 @@ import { registeredEngines } from '@lockstep/server/apply/mount-engines';
 import { findUnlinkedKind } from '@lockstep/server/request/authorize/standing-access';
 import { afterAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import { Client, setUpFleet } from '../containment/fleet.fixture.ts';
+import { setUpFleet } from '../../support/fleet.fixture.ts';
 import { createTeam } from './team.fixture.ts';
 
 const node = await startTestNode({ hasTls: true });
 afterAll(() => node.close());
-const root = new Client({ node });
+const root = node.client;
 await setUpFleet(root);
-for (const type of ['aws', 'ssh']) await root.ask(`sys/mounts/${type}`, { type });
+for (const type of ['aws', 'ssh']) await root.write(`sys/mounts/${type}`, { type });
 
 /**
  * The routes of the credentials that docs/reference/security.md lists.
@@ -58,7 +58,8 @@ test('each route that issues a credential issues a listed kind, or needs standin
   await grant();
   expect(listed.filter((pattern) => !issuingRoutes.some(({ path }) => pattern.test(path)))).toEqual([]);
   for (const { path, operation } of issuingRoutes) {
-    const { status } = await mia.send(path.replaceAll(/:\w+\*?/g, 'a'), operation === 'write' ? {} : undefined);
+    const target = path.replaceAll(/:\w+\*?/g, 'a');
+    const status = await (operation === 'write' ? mia.status('POST', target, { body: {} }) : mia.status('GET', target));
     expect.soft(status !== 403, `${operation} ${path}`).toBe(listed.some((pattern) => pattern.test(path)));
   }
 });

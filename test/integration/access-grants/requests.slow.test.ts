@@ -2,15 +2,17 @@ import type { PathReport, PrincipalReport, UnusedReport } from '@lockstep/report
 import type { AccessRequestList } from '@lockstep/reports/access-requests';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import { hasValidToken, issueSecretId, lookUpSelf, setUpFleet } from '../../support/fleet.fixture.ts';
 import { computePasscode } from '../../support/login-mfa.fixture.ts';
 import { subscribeToEvents } from '../../support/subscriber.fixture.ts';
-import { Client, listPaths, setUpFleet } from '../containment/fleet.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
+import { containPrincipal, listPaths, startContainment } from '../containment/containment.fixture.ts';
 import { allow, createTeam, decide, requestsPath, type Team } from './team.fixture.ts';
 
 const node = await startTestNode();
-const root = new Client({ node });
-const list = (client: Client): Promise<AccessRequestList> => client.ask(`${requestsPath}?list=true`);
-const findGroupId = (name: string): Promise<string> => root.ask(`identity/group/name/${name}`, undefined, 'data.id');
+const root = node.client;
+const list = (client: TestClient): Promise<AccessRequestList> => client.read(`${requestsPath}?list=true`);
+const findGroupId = (name: string): Promise<string> => root.read<string>(`identity/group/name/${name}`, 'data.id');
 
 beforeAll(() => setUpFleet(root));
 afterAll(() => node.close());
@@ -25,12 +27,14 @@ test('access lasts from the approval for its TTL, and each step is an event', as
   expect(await canRead()).toBe(false);
   expect((await list(lee)).requests).toMatchObject([{ id, state: 'pending', can_approve: true }]);
   await decide(lee, id, 'approve');
-  await root.ask(`identity/entity/name/${name}-mia`, { metadata: { desk: '4' } });
+  await root.write(`identity/entity/name/${name}-mia`, { metadata: { desk: '4' } });
   expect(await canRead()).toBe(true);
-  expect(await mia.ask('sys/capabilities-self', { path: `secret/data/${name}` }, 'data.capabilities')).toContain(
+  expect(await mia.write('sys/capabilities-self', { path: `secret/data/${name}` }, 'data.capabilities')).toContain(
     'read',
   );
-  expect(JSON.stringify(await root.ask(`identity/group/name/${name}`))).not.toContain(await mia.lookUp('entity_id'));
+  expect(JSON.stringify(await root.read(`identity/group/name/${name}`))).not.toContain(
+    await lookUpSelf(mia, 'entity_id'),
+  );
   await expect(decide(lee, id, 'approve')).rejects.toThrow('needs no decision');
   node.advance(300_000);
   expect(await canRead()).toBe(false);
@@ -41,7 +45,7 @@ test('access lasts from the approval for its TTL, and each step is an event', as
 
 test('an approver can shorten the access, but not extend it', async () => {
   const { lee, request, canRead, writeRule } = await createTeam(root);
-  const approve = (id: string, ttl: unknown) => lee.ask(`${requestsPath}/${id}/approve`, { ttl });
+  const approve = (id: string, ttl: unknown) => lee.write(`${requestsPath}/${id}/approve`, { ttl });
   const id = await request();
   for (const ttl of ['6m', 0, '', null]) await expect(approve(id, ttl)).rejects.toThrow('ttl must');
   await writeRule({ max_ttl: '1m' });
@@ -64,9 +68,9 @@ test('the requester sees why a request was denied or ended', async () => {
     [pastEmergency, 'deny'],
     [await grant(), 'end'],
   ]) {
-    await expect(lee.ask(`${requestsPath}/${id}/${action}`, { reason: 'a\nb' })).rejects.toThrow('one line');
-    await lee.ask(`${requestsPath}/${id}/${action}`, { reason });
-    expect(await mia.ask(`${requestsPath}/${id}`, undefined, 'data.end_reason')).toContain(`it: ${reason}`);
+    await expect(lee.write(`${requestsPath}/${id}/${action}`, { reason: 'a\nb' })).rejects.toThrow('one line');
+    await lee.write(`${requestsPath}/${id}/${action}`, { reason });
+    expect(await mia.read(`${requestsPath}/${id}`, 'data.end_reason')).toContain(`it: ${reason}`);
   }
 });
 
@@ -77,7 +81,7 @@ test('rejects invalid rules and requests', async () => {
   for (const change of [{ ttl: '2h' }, { ttl: 0 }, { reason: ' ' }, { reason: 'a\nb' }])
     await expect(request(change)).rejects.toThrow(Object.keys(change).join());
   for (const client of [lee, root, root.with({ token: '' })])
-    expect((await client.send(requestsPath, { group: name, reason: 'a' })).status).toBe(403);
+    expect(await client.status('POST', requestsPath, { body: { group: name, reason: 'a' } })).toBe(403);
   await writeRule({ emergency: [] });
   await expect(request({ emergency: true })).rejects.toThrow('no access rule');
   await writeRule({ auth_mount: 'userpass' });
@@ -109,25 +113,25 @@ test("a new request replaces the oldest of an entity's 100, but spares emergenci
 
 test('nobody approves her own request, also not through a derived token or a temporary membership', async () => {
   const { name, mia, lee, request, writeRule } = await createTeam(root);
-  await root.ask('sys/policy/enroll', allow('auth/approle/role/*'));
-  for (const who of ['mia', 'lee']) await root.ask(`identity/entity/name/${name}-${who}`, { policies: 'enroll' });
+  await root.write('sys/policy/enroll', allow('auth/approle/role/*'));
+  for (const who of ['mia', 'lee']) await root.write(`identity/entity/name/${name}-${who}`, { policies: 'enroll' });
   const other = await createTeam(root);
   await other.grant();
   await writeRule({ approvers: [`${name}-mia`, `${name}-lee`, other.name] });
   const id = await request();
-  const forgedLee = await mia.obtain('auth/approle/login', await mia.issueSecretId(`${name}-lee`));
+  const forgedLee = await mia.obtainToken('auth/approle/login', await issueSecretId(mia, `${name}-lee`));
   for (const client of [mia, forgedLee]) await expect(decide(client, id, 'approve')).rejects.toThrow('your own');
   await expect(decide(other.mia, id, 'approve')).rejects.toThrow('does not exist');
   await expect(decide(root, id, 'approve')).rejects.toThrow('not an approver');
-  const forgedMia = await lee.obtain('auth/approle/login', await lee.issueSecretId(`${name}-mia`));
-  const forgedId = await forgedMia.ask(requestsPath, { group: name, reason: 'a' }, 'data.id');
+  const forgedMia = await lee.obtainToken('auth/approle/login', await issueSecretId(lee, `${name}-mia`));
+  const forgedId = await forgedMia.write(requestsPath, { group: name, reason: 'a' }, 'data.id');
   await expect(decide(lee, forgedId, 'approve')).rejects.toThrow('your own');
   await decide(lee, id, 'approve');
 });
 
 test('an emergency applies at once, and is a condition until an approver reviews it', async () => {
   const { mia, lee, request, canRead } = await createTeam(root);
-  const readConditions = (): Promise<unknown> => root.ask('sys/mount-conditions', undefined, 'data.conditions');
+  const readConditions = (): Promise<unknown> => root.read('sys/mount-conditions', 'data.conditions');
   const first = await request({ emergency: true });
   const second = await request({ emergency: true });
   await decide(mia, first, 'end');
@@ -142,65 +146,65 @@ test('an emergency applies at once, and is a condition until an approver reviews
 const endings: { readonly [cause: string]: (team: Team, id: string) => Promise<unknown> } = {
   'the requester ends it': ({ mia }, id) => decide(mia, id, 'end'),
   'the approver ends it': ({ lee }, id) => decide(lee, id, 'end'),
-  'the approver is contained': async ({ lee }) => root.block(await lee.lookUp('entity_id')),
-  'the requester is contained': async ({ mia }) => root.block(await mia.lookUp('entity_id')),
+  'the approver is contained': async ({ lee }) => startContainment(root, await lookUpSelf(lee, 'entity_id')),
+  'the requester is contained': async ({ mia }) => startContainment(root, await lookUpSelf(mia, 'entity_id')),
   'the rule is deleted and written again': ({ name, writeRule }) =>
-    root.ask(`sys/access-rules/${name}`, 'DELETE').then(() => writeRule()),
+    root.send('DELETE', `sys/access-rules/${name}`).then(() => writeRule()),
   'her group leaves the rule and returns': ({ writeRule }) => writeRule({ requesters: [] }).then(() => writeRule()),
   'she leaves her group and returns': async ({ name, mia }) => {
-    for (const ids of [[], [await mia.lookUp('entity_id')]])
-      await root.ask(`identity/group/name/${name}-mia`, { member_entity_ids: ids });
+    for (const ids of [[], [await lookUpSelf(mia, 'entity_id')]])
+      await root.write(`identity/group/name/${name}-mia`, { member_entity_ids: ids });
   },
   'an entity is merged into hers': async ({ mia }) =>
-    root.ask('identity/entity/merge', {
-      to_entity_id: await mia.lookUp('entity_id'),
-      from_entity_ids: [await root.ask('identity/entity', {}, 'data.id')],
+    root.write('identity/entity/merge', {
+      to_entity_id: await lookUpSelf(mia, 'entity_id'),
+      from_entity_ids: [await root.write('identity/entity', {}, 'data.id')],
     }),
   'she is disabled and enabled': async ({ name }) => {
-    for (const disabled of [true, false]) await root.ask(`identity/entity/name/${name}-mia`, { disabled });
+    for (const disabled of [true, false]) await root.write(`identity/entity/name/${name}-mia`, { disabled });
   },
 };
 
 test.each(Object.entries(endings))('access and its tokens end at once if %s', async (_cause, end) => {
   const team = await createTeam(root, 'auth/token/create-orphan');
   const id = await team.grant();
-  const orphan = await team.mia.obtain('auth/token/create-orphan');
+  const orphan = await team.mia.obtainToken('auth/token/create-orphan');
   await team.writeRule({ max_ttl: '2h' });
-  expect([await team.canRead(), await orphan.works()]).toEqual([true, true]);
+  expect([await team.canRead(), await hasValidToken(orphan)]).toEqual([true, true]);
   await end(team, id);
-  expect([await team.canRead(), await orphan.works()]).toEqual([false, false]);
-  expect(await root.ask(`${requestsPath}/${id}`, undefined, 'data.state')).toBe('ended');
+  expect([await team.canRead(), await hasValidToken(orphan)]).toEqual([false, false]);
+  expect(await root.read(`${requestsPath}/${id}`, 'data.state')).toBe('ended');
 });
 
 test('parent groups, child namespaces and templates pass on the access and its end', async () => {
   const { name, mia, grant } = await createTeam(root);
-  const child = root.with({ namespace: 'child/' });
-  await root.ask('sys/namespaces/child', {});
+  const child = root.with({ pathPrefix: 'child/' });
+  await root.write('sys/namespaces/child');
   for (const client of [root, child]) {
-    await client.ask('sys/policy/orphans', allow('auth/token/create-orphan'));
-    await client.ask('identity/group/name/parent', {
+    await client.write('sys/policy/orphans', allow('auth/token/create-orphan'));
+    await client.write('identity/group/name/parent', {
       policies: 'orphans',
       member_group_ids: [await findGroupId(name)],
     });
   }
-  await root.ask(`auth/token/roles/${name}`, {});
-  await root.ask(
+  await root.write(`auth/token/roles/${name}`);
+  await root.write(
     'sys/policy/own',
     allow('auth/token/create', `auth/token/create/{{identity.groups.names.${name}.name}}`),
   );
-  await root.ask(`identity/entity/name/${name}-mia`, { policies: 'own' });
+  await root.write(`identity/entity/name/${name}-mia`, { policies: 'own' });
   const id = await grant();
   const tokens = [
-    await mia.obtain('auth/token/create-orphan'),
-    await mia.with({ namespace: 'child/' }).obtain('auth/token/create-orphan', { policies: 'default' }),
-    await mia.obtain(`auth/token/create/${name}`),
-    await mia.obtain('auth/token/create'),
+    await mia.obtainToken('auth/token/create-orphan'),
+    await mia.with({ pathPrefix: 'child/' }).obtainToken('auth/token/create-orphan', { policies: 'default' }),
+    await mia.obtainToken(`auth/token/create/${name}`),
+    await mia.createToken(),
   ];
-  const tryAll = (): Promise<boolean[]> => Promise.all(tokens.map((token) => token.works()));
+  const tryAll = (): Promise<boolean[]> => Promise.all(tokens.map((token) => hasValidToken(token)));
   expect(await tryAll()).not.toContain(false);
   await decide(mia, id, 'end');
   expect(await tryAll()).toEqual([false, false, false, true]);
-  expect((await mia.send(`auth/token/create/${name}`, {})).status).toBe(403);
+  expect(await mia.status('POST', `auth/token/create/${name}`, { body: {} })).toBe(403);
 });
 
 test('the expiry ends a subscription, and invalidates an earlier read', async () => {
@@ -208,38 +212,38 @@ test('the expiry ends a subscription, and invalidates an earlier read', async ()
   await grant();
   const path = `secret/data/${name}`;
   const events = await subscribeToEvents(node, '*', mia.token);
-  await root.ask(path, { data: { key: '2' } });
+  await root.write(path, { data: { key: '2' } });
   await events.next();
-  const holders = [{ token: mia.token, reads: { [path]: (await mia.send(path)).headers.etag ?? '' } }];
-  expect(await mia.ask('sys/revalidate', { holders })).toMatchObject({ holders: [{ changed: [] }] });
+  const holders = [
+    { token: mia.token, reads: { [path]: (await mia.call('GET', path)).headers['etag']?.toString() ?? '' } },
+  ];
+  expect(await mia.write('sys/revalidate', { holders })).toMatchObject({ holders: [{ changed: [] }] });
   node.advance(300_000);
-  expect(await mia.ask('sys/revalidate', { holders })).toMatchObject({ holders: [{ changed: [path] }] });
-  await root.ask(path, { data: { key: '3' } });
+  expect(await mia.write('sys/revalidate', { holders })).toMatchObject({ holders: [{ changed: [path] }] });
+  await root.write(path, { data: { key: '3' } });
   await expect(events.next()).rejects.toThrow('ended');
 });
 
 test('a service write ignores the membership, the sudo and the needs of an access grant', async () => {
   const { name, mia, grant } = await createTeam(root, 'sys/services/*', 'auth/token/create');
   const service = { owner: name, runs_on: { hosts: 'web' }, env: { KEY: `secret/${name}#key` } };
-  const write = (client: Client, owner: string): Promise<unknown> =>
-    client.ask(`sys/services/${name}`, { ...service, owner });
+  const write = (client: TestClient, owner: string): Promise<unknown> =>
+    client.write(`sys/services/${name}`, { ...service, owner });
   await grant();
   await expect(write(mia, name)).rejects.toThrow('permission denied');
-  await root.ask('sys/policy/deploy', { policy: 'path "sys/services/*" { capabilities = ["create"] }' });
-  await root.ask(`identity/group/name/${name}-mia`, { policies: 'deploy' });
+  await root.write('sys/policy/deploy', { policy: 'path "sys/services/*" { capabilities = ["create"] }' });
+  await root.write(`identity/group/name/${name}-mia`, { policies: 'deploy' });
   await expect(write(mia, name)).rejects.toThrow('not a member');
-  await root.ask('sys/policy/deploy', allow('sys/services/*'));
+  await root.write('sys/policy/deploy', allow('sys/services/*'));
   await expect(write(mia, name)).rejects.toThrow('your token does not have');
-  await expect(write(await mia.obtain('auth/token/create', { policies: 'all' }), name)).rejects.toThrow(
-    'temporary access',
-  );
+  await expect(write(await mia.createToken({ policies: 'all' }), name)).rejects.toThrow('temporary access');
   await write(root, name);
 });
 
 test("a request needs the MFA that is enforced on the group's members", async () => {
   const { name, request } = await createTeam(root);
-  const method = await root.ask('identity/mfa/method/totp', { issuer: 'shop' }, 'data.method_id');
-  await root.ask('identity/mfa/login-enforcement/production', {
+  const method = await root.write('identity/mfa/method/totp', { issuer: 'shop' }, 'data.method_id');
+  await root.write('identity/mfa/login-enforcement/production', {
     mfa_method_ids: [method],
     identity_group_ids: [await findGroupId(name)],
   });
@@ -248,69 +252,71 @@ test("a request needs the MFA that is enforced on the group's members", async ()
 
 test('MFA on an auth mount hinders no other mount, and MFA on the group applies to each token', async () => {
   const { name, mia, request, writeRule, canRead } = await createTeam(root);
-  await root.ask(`sys/auth/${name}`, { type: 'userpass' });
-  const accessor = await root.ask(`sys/auth/${name}`, undefined, 'data.accessor');
-  const method_id = await root.ask('identity/mfa/method/totp', { issuer: 'shop' }, 'data.method_id');
+  await root.write(`sys/auth/${name}`, { type: 'userpass' });
+  const accessor = await root.read<string>(`sys/auth/${name}`, 'data.accessor');
+  const method_id = await root.write('identity/mfa/method/totp', { issuer: 'shop' }, 'data.method_id');
   const path = `identity/mfa/login-enforcement/${name}`;
   const enforcement = { mfa_method_ids: [method_id], auth_method_accessors: [accessor] };
-  await root.ask(path, enforcement);
-  onTestFinished(() => root.ask<void>(path, 'DELETE'));
+  await root.write(path, enforcement);
+  onTestFinished(async () => {
+    await root.send('DELETE', path);
+  });
   await request();
 
-  await root.ask(path, { ...enforcement, identity_group_ids: [await findGroupId(name)] });
+  await root.write(path, { ...enforcement, identity_group_ids: [await findGroupId(name)] });
   await writeRule({ auth_mount: name });
-  const entity_id = await mia.lookUp('entity_id');
-  await root.ask(`auth/${name}/users/mia`, { password: 'pw' });
-  await root.ask('identity/entity-alias', { name: 'mia', canonical_id: entity_id, mount_accessor: accessor });
-  const url = await root.ask('identity/mfa/method/totp/admin-generate', { method_id, entity_id }, 'data.url');
+  const entity_id = await lookUpSelf(mia, 'entity_id');
+  await root.write(`auth/${name}/users/mia`, { password: 'pw' });
+  await root.write('identity/entity-alias', { name: 'mia', canonical_id: entity_id, mount_accessor: accessor });
+  const url = await root.write('identity/mfa/method/totp/admin-generate', { method_id, entity_id }, 'data.url');
   const passcode = computePasscode(url, await node.runtime.confirmRead(performance.now() + 10_000));
   const verified = await mia
     .with({ headers: { 'X-Vault-MFA': `${method_id}:${passcode}` } })
-    .obtain(`auth/${name}/login/mia`, { password: 'pw' });
-  await verified.ask(requestsPath, { group: name, reason: 'a', emergency: true });
-  await verified.ask(`secret/data/${name}`);
+    .obtainToken(`auth/${name}/login/mia`, { password: 'pw' });
+  await verified.write(requestsPath, { group: name, reason: 'a', emergency: true });
+  await verified.read(`secret/data/${name}`);
   expect(await canRead()).toBe(false);
-  expect(await mia.ask('sys/capabilities-self', { path: `secret/data/${name}` }, 'data.capabilities')).toEqual([
+  expect(await mia.write('sys/capabilities-self', { path: `secret/data/${name}` }, 'data.capabilities')).toEqual([
     'deny',
   ]);
 });
 
 test('a credential ends with an access grant that lifted the denial of an equivalent path', async () => {
   const { name, mia, grant } = await createTeam(root, 'auth/approle/role/jobs/secret-id');
-  await root.ask('sys/policy/roles', {
+  await root.write('sys/policy/roles', {
     policy: `path "auth/approle/*" { capabilities = ["update"] }
       path "auth/approle/role/+/secret-id" { capabilities = ["deny"] }`,
   });
-  await root.ask(`identity/entity/name/${name}-mia`, { policies: 'roles' });
+  await root.write(`identity/entity/name/${name}-mia`, { policies: 'roles' });
   const secret_id = crypto.randomUUID();
-  const register = (): Promise<unknown> => mia.ask('auth/approle/role/jobs/custom-secret-id', { secret_id });
+  const register = (): Promise<unknown> => mia.write('auth/approle/role/jobs/custom-secret-id', { secret_id });
   await expect(register()).rejects.toThrow('permission denied');
   const id = await grant();
   await register();
-  const login = await mia.obtain('auth/approle/login', { role_id: 'jobs-id', secret_id });
+  const login = await mia.obtainToken('auth/approle/login', { role_id: 'jobs-id', secret_id });
   await decide(mia, id, 'end');
-  expect(await login.works()).toBe(false);
+  expect(await hasValidToken(login)).toBe(false);
 });
 
 test("an access grant does not keep a service's owner from skipping the slots of a rollout", async () => {
   const { name, mia, grant } = await createTeam(root, 'sys/services/*');
-  await root.ask(`sys/policy/${name}-own`, allow('sys/services/*', 'secret/*'));
-  await root.ask(`identity/group/name/${name}-mia`, { policies: `${name}-own` });
-  await mia.ask(`sys/services/${name}`, {
+  await root.write(`sys/policy/${name}-own`, allow('sys/services/*', 'secret/*'));
+  await root.write(`identity/group/name/${name}-mia`, { policies: `${name}-own` });
+  await mia.write(`sys/services/${name}`, {
     owner: `${name}-mia`,
     runs_on: { hosts: 'web' },
     env: { KEY: `secret/${name}#key` },
   });
   await grant();
-  expect((await mia.send(`sys/services/${name}/rollout`, { now: true })).status).toBe(200);
+  expect(await mia.status('POST', `sys/services/${name}/rollout`, { body: { now: true } })).toBe(200);
 });
 
 describe('reports', () => {
   test('show who could obtain an access grant, and who has one', async () => {
     const { name, grant } = await createTeam(root);
-    const readPath = (): Promise<PathReport> => root.ask(`sys/access/path?path=secret/${name}`);
+    const readPath = (): Promise<PathReport> => root.read(`sys/access/path?path=secret/${name}`);
     const readMia = (): Promise<PrincipalReport> =>
-      root.ask('sys/access/principal', { name: `${name}-mia`, kind: 'entity' });
+      root.write('sys/access/principal', { name: `${name}-mia`, kind: 'entity' });
     const isMia = ({ principal }: Pick<PrincipalReport, 'principal'>): boolean =>
       principal.kind === 'entity' && principal.name === `${name}-mia`;
     const step = { action: 'take emergency access to', to: { name } };
@@ -330,12 +336,12 @@ describe('reports', () => {
   test('do not advise removing what a rule needs', async () => {
     const { name } = await createTeam(root);
     const countUnused = async (): Promise<number> => {
-      const { policy, secret } = (await root.ask<UnusedReport>('sys/access/unused')).unused;
+      const { policy, secret } = (await root.read<UnusedReport>('sys/access/unused')).unused;
       return [...policy.items, ...secret.items].filter(({ path }) => path.endsWith(name)).length;
     };
     expect(await countUnused()).toBe(0);
-    await expect(root.ask(`sys/access/tighten?policy=${name}`)).rejects.toThrow('access rule');
-    await root.ask(`sys/access-rules/${name}`, 'DELETE');
+    await expect(root.read(`sys/access/tighten?policy=${name}`)).rejects.toThrow('access rule');
+    await root.send('DELETE', `sys/access-rules/${name}`);
     expect(await countUnused()).toBe(2);
   });
 
@@ -345,7 +351,7 @@ describe('reports', () => {
     await canRead();
     await decide(mia, id, 'end');
     const changes = [{ operation: 'delete', path: `sys/policies/acl/${name}` }];
-    expect(await root.ask('sys/access/impact', { changes }, 'data.impacted.items')).toMatchObject([
+    expect(await root.write('sys/access/impact', { changes }, 'data.impacted.items')).toMatchObject([
       { path: `secret/data/${name}`, outcome: 'denied' },
     ]);
   });
@@ -356,7 +362,7 @@ describe('reports', () => {
     await canRead();
     await decide(mia, id, 'end');
     const [requester, approver] = await Promise.all(
-      [mia, lee].map(async (one) => root.contain(await one.lookUp('entity_id'))),
+      [mia, lee].map(async (one) => containPrincipal(root, await lookUpSelf(one, 'entity_id'))),
     );
     expect(requester && listPaths(requester.replace)).toContain(`secret/data/${name}`);
     expect(JSON.stringify(approver)).toContain(`${id}/approve`);
@@ -365,7 +371,7 @@ describe('reports', () => {
   test('a containment lists a denial that has closed the review of an emergency', async () => {
     const { lee, request } = await createTeam(root);
     const { id } = await decide(lee, await request({ emergency: true }), 'deny');
-    expect(listPaths((await root.contain(await lee.lookUp('entity_id'))).review)).toContain(
+    expect(listPaths((await containPrincipal(root, await lookUpSelf(lee, 'entity_id'))).review)).toContain(
       `${requestsPath}/${id}/deny`,
     );
   });

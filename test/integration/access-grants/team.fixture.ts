@@ -1,6 +1,7 @@
 import type { ReportedAccessRequest } from '@lockstep/reports/access-requests';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
-import type { Client } from '../containment/fleet.fixture.ts';
+import { enrollAppRole, lookUpSelf } from '../../support/fleet.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 
 export const requestsPath = 'sys/access-requests';
 
@@ -12,8 +13,8 @@ export function allow(...paths: readonly string[]): JsonFields {
   return { policy: JSON.stringify({ path: Object.fromEntries(paths.map((path) => [path, rule])) }) };
 }
 
-export const decide = (client: Client, id: string, action: string): Promise<ReportedAccessRequest> =>
-  client.ask(`${requestsPath}/${id}/${action}`, {});
+export const decide = (client: TestClient, id: string, action: string): Promise<ReportedAccessRequest> =>
+  client.write(`${requestsPath}/${id}/${action}`);
 
 export interface Team {
   /**
@@ -22,9 +23,9 @@ export interface Team {
    */
   readonly name: string;
   /** The requester, who is also on call. */
-  readonly mia: Client;
+  readonly mia: TestClient;
   /** The approver. */
-  readonly lee: Client;
+  readonly lee: TestClient;
   readonly writeRule: (changes?: JsonFields) => Promise<unknown>;
   readonly request: (fields?: JsonFields) => Promise<string>;
   /** Requests and approves. */
@@ -33,23 +34,23 @@ export interface Team {
 }
 
 /** Needs the mounts of `setUpFleet`. The granted policy allows the team's secret and `paths`. */
-export async function createTeam(root: Client, ...paths: readonly string[]): Promise<Team> {
+export async function createTeam(root: TestClient, ...paths: readonly string[]): Promise<Team> {
   const name = `t${crypto.randomUUID().slice(0, 8)}`;
-  const enroll = async (person: string): Promise<Client> => {
-    const client = await root.enroll(person, 'default');
-    await root.ask(`identity/group/name/${person}`, { member_entity_ids: [await client.lookUp('entity_id')] });
+  const enroll = async (person: string): Promise<TestClient> => {
+    const client = await enrollAppRole(root, person, 'default');
+    await root.write(`identity/group/name/${person}`, { member_entity_ids: [await lookUpSelf(client, 'entity_id')] });
     return client;
   };
   const mia = await enroll(`${name}-mia`);
   const lee = await enroll(`${name}-lee`);
-  await root.ask(`secret/data/${name}`, { data: { key: 'value' } });
-  await root.ask(`sys/policy/${name}`, allow(`secret/data/${name}`, ...paths));
-  await root.ask(`identity/group/name/${name}`, { policies: [name] });
+  await root.write(`secret/data/${name}`, { data: { key: 'value' } });
+  await root.write(`sys/policy/${name}`, allow(`secret/data/${name}`, ...paths));
+  await root.write(`identity/group/name/${name}`, { policies: [name] });
   const rule = { requesters: `${name}-mia`, emergency: `${name}-mia`, approvers: `${name}-lee`, auth_mount: 'approle' };
-  const writeRule: Team['writeRule'] = (changes) => root.ask(`sys/access-rules/${name}`, { ...rule, ...changes });
+  const writeRule: Team['writeRule'] = (changes) => root.write(`sys/access-rules/${name}`, { ...rule, ...changes });
   await writeRule();
   const request: Team['request'] = (fields) =>
-    mia.ask(requestsPath, { group: name, reason: 'repair', ttl: '5m', ...fields }, 'data.id');
+    mia.write(requestsPath, { group: name, reason: 'repair', ttl: '5m', ...fields }, 'data.id');
   return {
     name,
     mia,
@@ -57,6 +58,6 @@ export async function createTeam(root: Client, ...paths: readonly string[]): Pro
     writeRule,
     request,
     grant: async (fields) => (await decide(lee, await request(fields), 'approve')).id,
-    canRead: async () => (await mia.send(`secret/data/${name}`)).status === 200,
+    canRead: async () => (await mia.status('GET', `secret/data/${name}`)) === 200,
   };
 }

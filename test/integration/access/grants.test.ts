@@ -9,15 +9,16 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { mountEveryEngine } from '../../support/mount-types.fixture.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
 import { resolveMount } from '@lockstep/server/request/routing/resolve-mount';
+import { createKvTenant, grantPolicy } from '../../support/tenants.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 
 let node: TestNode;
-let root: Session;
+let root: TestClient;
 let runtime: Runtime;
 beforeAll(async () => {
   node = await startTestNode();
-  root = new Session(node, node.rootToken);
+  root = node.client;
   await mountEveryEngine(node);
   runtime = node.runtime;
 });
@@ -43,12 +44,14 @@ const objects = {
   'auth/userpass/users/a': { token_policies, password: 'correct horse' },
 };
 
-async function writeForWarnings(session: Session, path: string, fields: { [name: string]: unknown }): Promise<string> {
-  const request = { method: 'POST', headers: { 'x-vault-token': session.token }, body: JSON.stringify(fields) };
-  const response = await fetch(`${node.http}/v1/${session.namespace}${path}`, request);
-  const text = (await response.text()) || '{}';
-  expect(response.ok, text).toBe(true);
-  return [response.status, JSON.parse(text).warnings, response.headers.get('x-lockstep-warning')]
+async function writeForWarnings(
+  session: TestClient,
+  path: string,
+  fields: { [name: string]: unknown },
+): Promise<string> {
+  const response = await session.call('POST', path, { body: fields });
+  expect(response.status, response.text).toBeLessThan(300);
+  return [response.status, response.body['warnings'], response.headers['x-lockstep-warning']]
     .flat()
     .filter(Boolean)
     .join(' ');
@@ -85,7 +88,11 @@ test('warns of unknown policies in every auth method, and lists its grants', asy
 test('keeps status 204, and reveals only the absence of policies that the caller may see', async () => {
   const path = 'auth/approle/role/b';
   const write = async (rules: string): Promise<string> => {
-    const session = await root.grant('writer', `path "auth/*" { capabilities = ["create", "update"] }\n${rules}`);
+    const session = await grantPolicy(
+      root,
+      'writer',
+      `path "auth/*" { capabilities = ["create", "update"] }\n${rules}`,
+    );
     return await writeForWarnings(session, path, { token_policies: 'web-a,db-a,writer' });
   };
   const readWeb = 'path "sys/policies/acl/web-*" { capabilities = ["read"] }\n';
@@ -93,7 +100,7 @@ test('keeps status 204, and reveals only the absence of policies that the caller
   expect(await write(`${readWeb}path "sys/policy/*" { capabilities = ["deny"] }`)).toBe('204');
   expect(await write(readWeb)).toContain(`204 unknown policy: ${path} names "web-a";`);
   expect(await write('path "sys/policies/acl" { capabilities = ["list"] }')).toContain('names "web-a", "db-a";');
-  const tenant = await root.createTenant('shop');
+  const tenant = await createKvTenant(root, 'shop');
   expect(await writeForWarnings(tenant, 'identity/entity', { policies: 'admin,writer' })).toContain('names "writer";');
   expect(await writeForWarnings(root, 'auth/token/create', { policies: ['x'] })).toBe('200 Policy "x" does not exist');
 });

@@ -9,7 +9,8 @@ import { mountableEngines } from '@lockstep/server/apply/mount-engines';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
+import { createKvTenant } from '../../support/tenants.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 import { enrollHost, readCheck, report as sendReport } from '../services/diagnosis.fixture.ts';
 import {
   createTeam,
@@ -29,15 +30,15 @@ const definition = {
   files: { tls: { from: 'pki/issue/web', format: 'pem', common_name: 'orders.example.com' } },
 };
 let node: TestNode;
-let root: Session;
-let admin: Session;
-let owner: Session;
+let root: TestClient;
+let admin: TestClient;
+let owner: TestClient;
 let groups = 0;
 
 beforeAll(async () => {
   node = await startTestNode({ hasTls: true });
-  root = new Session(node, node.rootToken);
-  admin = await root.createTenant('shop');
+  root = node.client;
+  admin = await createKvTenant(root, 'shop');
   await prepareNamespace(admin);
   for (const path of [secret, 'flat/shop/idle']) await admin.write(path, { data: { key: 'a' } });
   const needs = rule('secret/data/shop/*', 'read') + rule('flat/shop/*', 'read') + rule('pki/issue/web', 'update');
@@ -54,13 +55,13 @@ beforeAll(async () => {
   await admin.write('sys/auth/cert', { type: 'cert' });
   await admin.write('auth/cert/certs/app', {
     ...reader,
-    certificate: await admin.read('data.certificate', 'pki/cert/ca'),
+    certificate: await admin.read('pki/cert/ca', 'data.certificate'),
   });
 });
 afterAll(() => node.close());
 
-const reportPath = async (session: Session, path = secret): Promise<PathReport> =>
-  (await session.read('data', `sys/access/path?path=${path}&limit=1000`)) as PathReport;
+const reportPath = async (session: TestClient, path = secret): Promise<PathReport> =>
+  (await session.read(`sys/access/path?path=${path}&limit=1000`)) as PathReport;
 
 /** A question mark follows a step with a condition. */
 function formatStep({ action, to, conditions }: AccessStep): string {
@@ -77,11 +78,11 @@ function findStep({ indirect, administrators }: PathReport, name: string): strin
 }
 
 async function listObtainable(name: string, kind = 'group'): Promise<readonly string[]> {
-  const { data } = await admin.write('sys/access/principal', { name, kind });
+  const { data } = await admin.send('POST', 'sys/access/principal', { name, kind });
   return (data as PrincipalReport).can_become.items.map(formatStep);
 }
 
-async function createGroup(session: Session, policy: string): Promise<string> {
+async function createGroup(session: TestClient, policy: string): Promise<string> {
   const name = `group-${++groups}`;
   await session.write(`sys/policies/acl/${name}`, { policy });
   await session.write(`identity/group/name/${name}`, { policies: name });
@@ -131,7 +132,7 @@ describe('who can', () => {
     await expect((await root.createToken({ policies: name })).write('auth/token/create/root')).rejects.toThrow(
       'root tokens',
     );
-    expect(JSON.stringify(await reportPath(root.in('shop')))).not.toContain(`"${name}"`);
+    expect(JSON.stringify(await reportPath(root.with({ namespace: 'shop' })))).not.toContain(`"${name}"`);
   });
 
   test.each([
@@ -142,7 +143,7 @@ describe('who can', () => {
     ['sys/forwarding/mounts/*', 'configure a migration'],
   ])('counts %s as administration', async (path, expected) => {
     const name = await createGroup(root, rule(path, 'update sudo'));
-    expect(findStep(await reportPath(root.in('shop')), name)).toBe(expected);
+    expect(findStep(await reportPath(root.with({ namespace: 'shop' })), name)).toBe(expected);
   });
 
   test('follows a templated rule for the entity that it fits', async () => {
@@ -199,7 +200,7 @@ describe('who can', () => {
 
   test("shows an ancestor's group only to that ancestor", async () => {
     const name = await createGroup(root, rule('shop/sys/hosts/*', 'update'));
-    const all = await reportPath(root.in('shop'));
+    const all = await reportPath(root.with({ namespace: 'shop' }));
     const own = await reportPath(admin);
     expect(findStep(all, name)).toBe('add a host that runs shop-orders');
     expect(JSON.stringify(own)).not.toMatch(/"namespace":"(other\/)?"/);
@@ -221,25 +222,25 @@ describe('who can', () => {
 describe('an entity that has not logged in', () => {
   const jwtRole = { role_type: 'jwt', user_claim: 'sub', bound_audiences: 'a' };
 
-  async function createTenant(method: string): Promise<Session> {
-    const tenant = await root.createTenant(`tenant-${++groups}`);
+  async function createTenant(method: string): Promise<TestClient> {
+    const tenant = await createKvTenant(root, `tenant-${++groups}`);
     await tenant.write('sys/policies/acl/reader', { policy: rule('kv/secret', 'read') });
     await tenant.write(`sys/auth/${method}`, { type: method });
     return tenant;
   }
 
   const password = 'long-password';
-  const readAccessor = async (tenant: Session, method: string): Promise<string> =>
-    String(await tenant.read('data.accessor', `sys/auth/${method}`));
+  const readAccessor = async (tenant: TestClient, method: string): Promise<string> =>
+    String(await tenant.read(`sys/auth/${method}`, 'data.accessor'));
 
-  async function addAlias(tenant: Session, method: string, name: string): Promise<void> {
-    const canonical_id = await tenant.read('data.id', 'identity/entity/name/early');
+  async function addAlias(tenant: TestClient, method: string, name: string): Promise<void> {
+    const canonical_id = await tenant.read('identity/entity/name/early', 'data.id');
     const mount_accessor = await readAccessor(tenant, method);
     await tenant.write('identity/entity-alias', { name, canonical_id, mount_accessor });
   }
 
   /** The policy `own` has the rule. The token role `secret` allows reading the secret. */
-  async function createTemplateTenant(method: string, path: string): Promise<Session> {
+  async function createTemplateTenant(method: string, path: string): Promise<TestClient> {
     const tenant = await createTenant(method);
     const policy = rule(
       path.replace('ALIAS', `identity.entity.aliases.${await readAccessor(tenant, method)}`),
@@ -254,15 +255,15 @@ describe('an entity that has not logged in', () => {
     return tenant;
   }
 
-  async function readSecret(session: Session, folder: string): Promise<void> {
+  async function readSecret(session: TestClient, folder: string): Promise<void> {
     await (folder === 'kv'
       ? session
-      : session.as(await session.writeFor('auth.client_token', `${folder}/secret`))
+      : session.with({ token: await session.write(`${folder}/secret`, {}, 'auth.client_token') })
     ).send('GET', 'kv/secret');
   }
 
   /** Returns the conditions of the entity's own access, or else its step. */
-  async function findAccess(tenant: Session): Promise<string | undefined> {
+  async function findAccess(tenant: TestClient): Promise<string | undefined> {
     const report = await reportPath(tenant, 'kv/secret');
     const own = report.can.items.find(({ principal }) => principal.name === 'early');
     return own?.conditions.join() ?? findStep(report, 'early');
@@ -286,7 +287,7 @@ describe('an entity that has not logged in', () => {
     await tenant.write('identity/group-alias', {
       name: 'staff',
       mount_accessor: await readAccessor(tenant, 'jwt'),
-      canonical_id: await tenant.writeFor('data.id', 'identity/group', group),
+      canonical_id: await tenant.write('identity/group', group, 'data.id'),
     });
     await tenant.write('identity/entity/name/early', { policies: 'own' });
     await addAlias(tenant, 'jwt', 'job');
@@ -304,7 +305,7 @@ describe('an entity that has not logged in', () => {
     await tenant.write('identity/entity/name/early', { metadata: { team: 'secret' } });
     const before = await findAccess(tenant);
     await readSecret(
-      tenant.as(await tenant.writeFor('auth.client_token', 'auth/userpass/login/ann', { password })),
+      tenant.with({ token: await tenant.write('auth/userpass/login/ann', { password }, 'auth.client_token') }),
       folder,
     );
     expect(before).toBe(folder === 'kv' ? 'login' : 'create a token with secret');
@@ -343,7 +344,7 @@ test('outdated omits a removed host', async () => {
 test('outdated lists a host that has read the current version, while it reports an earlier one', async () => {
   const host = await enrollHost(admin, 'web-4', []);
   const writeVersion = async (): Promise<string> => {
-    const { version, created_time } = Object((await admin.write(secret, { data: { key: 'c' } }))['data']);
+    const { version, created_time } = Object((await admin.send('POST', secret, { data: { key: 'c' } }))['data']);
     return `${version}:${Date.parse(created_time)}:secret/shop/orders`;
   };
   const earlier = await writeVersion();
@@ -360,7 +361,7 @@ test('outdated lists a host that has read the current version, while it reports 
 });
 
 test('unused omits what a service, its owner and its hosts depend on', async () => {
-  const { unused } = (await admin.read('data', 'sys/access/unused')) as UnusedReport;
+  const { unused } = (await admin.read('sys/access/unused')) as UnusedReport;
   const names = Object.values(unused).flatMap(({ items }) => items.map(({ name }) => name));
   expect(names).toContain('kv/secret');
   expect(names.filter((name) => /^(flat\/shop\/idle|web|shop|host-invited)$/.test(name))).toEqual([]);
@@ -369,7 +370,7 @@ test('unused omits what a service, its owner and its hosts depend on', async () 
 
 test("tighten keeps a service's needs in its owner's policy, and refuses a derived policy", async () => {
   await reportPath(owner);
-  const policy = await admin.read('data.policy', 'sys/access/tighten?policy=shop');
+  const policy = await admin.read('sys/access/tighten?policy=shop', 'data.policy');
   expect(policy).not.toContain('flat/shop/*');
   await admin.write('sys/policies/acl/shop', { policy });
   await owner.write('sys/services/shop-orders', definition);
@@ -378,7 +379,7 @@ test("tighten keeps a service's needs in its owner's policy, and refuses a deriv
 
 describe('an impact report', () => {
   const listImpacted = async (path: string, fields: object) => {
-    const { data } = await admin.write('sys/access/impact', { changes: [{ operation: 'write', path, fields }] });
+    const { data } = await admin.send('POST', 'sys/access/impact', { changes: [{ operation: 'write', path, fields }] });
     return (data as ImpactReport).impacted.items;
   };
 

@@ -5,30 +5,41 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields, TestNode } from '../../support/cluster/test-node.ts';
 import { subscribeToEvents } from '../../support/subscriber.fixture.ts';
-import { NamespaceClient, rule } from './reports.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
+import {
+  addWorkload,
+  createChildNamespace,
+  obtainSession,
+  reportImpact,
+  reportPath,
+  reportTighten,
+  rule,
+  writePolicy,
+} from './reports.fixture.ts';
 
 const agent = new HttpClient();
 let node: TestNode;
-let root: NamespaceClient;
+let root: TestClient;
 beforeAll(async () => {
   node = await startTestNode();
-  root = new NamespaceClient(node, { agent });
+  root = node.client.with({ agent });
 });
 afterAll(async () => {
   agent.destroy();
   await node.close();
 });
 
-async function createTenant(name: string): Promise<NamespaceClient> {
-  const api = await root.createChild(name, 'key');
-  await api.writePolicy('key', rule('kv/data/key', 'read'));
-  await api.writePolicy('spawn', rule('auth/token/create*', 'update'));
+async function createTenant(name: string): Promise<TestClient> {
+  const api = await createChildNamespace(root, name, 'key');
+  await writePolicy(api, 'key', rule('kv/data/key', 'read'));
+  await writePolicy(api, 'spawn', rule('auth/token/create*', 'update'));
   return api;
 }
 
 /** Evaluates a write, or a deletion if there are no fields. */
-async function listImpact(api: NamespaceClient, path: string, fields?: JsonFields): Promise<readonly string[]> {
-  const { impacted, unevaluated } = await api.reportImpact(
+async function listImpact(api: TestClient, path: string, fields?: JsonFields): Promise<readonly string[]> {
+  const { impacted, unevaluated } = await reportImpact(
+    api,
     fields === undefined ? { operation: 'delete', path } : { operation: 'write', path, fields },
   );
   const uses = impacted.items.map((use) => `${use.outcome} ${use.caller.name} ${use.display_path}`);
@@ -37,20 +48,20 @@ async function listImpact(api: NamespaceClient, path: string, fields?: JsonField
 
 test('destroying an old version concerns only the readers without a later one', async () => {
   const api = await createTenant('versions');
-  const fast = await api.addWorkload('fast', 'key');
-  const slow = await api.addWorkload('slow', 'key');
+  const fast = await addWorkload(api, 'fast', 'key');
+  const slow = await addWorkload(api, 'slow', 'key');
   for (const reader of [fast, slow]) await reader.api.read('kv/data/key');
   await api.write('kv/data/key', { data: { key: 'new' } });
   await fast.api.read('kv/data/key');
   expect(await listImpact(api, 'kv/destroy/key', { versions: [1] })).toEqual(['may-be-denied slow kv/key']);
   expect(await listImpact(api, 'kv/destroy/key', { versions: [1, 2] })).toHaveLength(2);
-  expect((await api.reportPath('kv/key')).notes.join()).toContain('share a login');
+  expect((await reportPath(api, 'kv/key')).notes.join()).toContain('share a login');
 });
 
 test("an orphan token may be denied when its creator's role loses a policy", async () => {
   const api = await createTenant('orphans');
-  const broker = await api.addWorkload('broker', 'spawn', 'key');
-  await (await broker.api.obtainToken('auth/token/create-orphan', { policies: ['key'] })).api.read('kv/data/key');
+  const broker = await addWorkload(api, 'broker', 'spawn', 'key');
+  await (await obtainSession(broker.api, 'auth/token/create-orphan', { policies: ['key'] })).api.read('kv/data/key');
   expect(await listImpact(api, 'auth/approle/role/broker', { policies: 'spawn' })).toEqual([
     'may-be-denied token kv/key',
   ]);
@@ -60,10 +71,10 @@ test("a token role's tokens depend on the role", async () => {
   const api = await createTenant('token-roles');
   const path = 'auth/token/roles/job';
   await api.write(path, { allowed_policies: ['key'] });
-  await (await api.obtainToken('auth/token/create/job', {})).api.read('kv/data/key');
+  await (await obtainSession(api, 'auth/token/create/job', {})).api.read('kv/data/key');
   expect(await listImpact(api, path)).toEqual(['denied-at-next-login job kv/key']);
   expect(await listImpact(api, path, { allowed_policies: ['spawn'] })).toEqual(['may-be-denied job kv/key']);
-  expect((await api.reportPath('kv/key')).can.items.map(({ principal }) => principal.path)).toContain(path);
+  expect((await reportPath(api, 'kv/key')).can.items.map(({ principal }) => principal.path)).toContain(path);
 });
 
 test('a policy from a JWT claim is conditional for the role, and counts for its caller', async () => {
@@ -83,8 +94,8 @@ test('a policy from a JWT claim is conditional for the role, and counts for its 
     .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
     .join('.');
   const jwt = `${text}.${sign(null, Buffer.from(text), privateKey).toString('base64url')}`;
-  await (await api.obtainToken('auth/jwt/login', { role: 'ci', jwt })).api.read('kv/data/key');
-  expect((await api.reportPath('kv/key')).can.items.map(({ conditions }) => conditions.join())).toEqual([
+  await (await obtainSession(api, 'auth/jwt/login', { role: 'ci', jwt })).api.read('kv/data/key');
+  expect((await reportPath(api, 'kv/key')).can.items.map(({ conditions }) => conditions.join())).toEqual([
     'template',
     'login',
     '',
@@ -96,15 +107,15 @@ test('a policy from a JWT claim is conditional for the role, and counts for its 
 test('a subscriber without events depends on the rules for its events', async () => {
   const subscribe = rule('sys/events/subscribe/*', 'read');
   const events = 'path "kv/*" { capabilities = ["list", "subscribe"] subscribe_event_types = ["*"] }\n';
-  await root.writePolicy('watch', subscribe, events);
+  await writePolicy(root, 'watch', subscribe, events);
   const subscriber = await subscribeToEvents(
     node,
     'kv*',
-    (await root.obtainToken('auth/token/create', { policies: ['watch'] })).token,
+    (await obtainSession(root, 'auth/token/create', { policies: ['watch'] })).token,
   );
   onTestFinished(() => subscriber.close());
   const change = (policy: string) => listImpact(root, 'sys/policies/acl/watch', { policy });
-  expect(await change((await root.tighten('watch')).policy)).toEqual([]);
+  expect(await change((await reportTighten(root, 'watch')).policy)).toEqual([]);
   expect(await change(subscribe + events + rule('other/*', 'read'))).toEqual([]);
   // A more specific rule without `subscribe` ends the events of its paths.
   for (const policy of [subscribe, subscribe + events + rule('kv/data/key', 'read')])
@@ -130,19 +141,19 @@ test('refuses small changes that would fill the memory with copies of a large re
     path,
     fields: { policies: [`p${at}`] },
   }));
-  expect((await root.call('POST', 'sys/access/impact', { changes })).status).toBe(413);
+  expect((await root.call('POST', 'sys/access/impact', { body: { changes } })).status).toBe(413);
 });
 
 test('refuses a page that nested groups make too large', async () => {
-  const api = await root.createChild('nested');
-  await api.writePolicy('wide', ...Array.from({ length: 40 }, (_, at) => rule(`kv/${at}`, 'read')));
-  const { id: name } = await api.write('identity/group/name/inner');
+  const api = await createChildNamespace(root, 'nested');
+  await writePolicy(api, 'wide', ...Array.from({ length: 40 }, (_, at) => rule(`kv/${at}`, 'read')));
+  const { id: name } = await api.write<{ readonly id: string }>('identity/group/name/inner');
   for (let depth = 0, id = name; depth < 30; depth++)
-    ({ id } = await api.write('identity/group', {
+    ({ id } = await api.write<{ readonly id: string }>('identity/group', {
       name: `${depth}`.padEnd(500, 'g'),
       member_group_ids: [id],
       policies: depth < 5 ? [] : ['wide'],
     }));
-  expect((await api.call('POST', 'sys/access/principal', { name, limit: 1_000 })).status).toBe(413);
-  expect((await api.call('POST', 'sys/access/principal', { name, limit: 10 })).status).toBe(200);
+  expect((await api.call('POST', 'sys/access/principal', { body: { name, limit: 1_000 } })).status).toBe(413);
+  expect((await api.call('POST', 'sys/access/principal', { body: { name, limit: 10 } })).status).toBe(200);
 });

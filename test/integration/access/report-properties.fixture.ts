@@ -4,9 +4,18 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { createSeededRandom } from '../../support/random.ts';
+import type { TestClient } from '../../support/test-client.ts';
 import { pickRandom } from '../../support/wait.ts';
-import { NamespaceClient, rule, type Session } from './reports.fixture.ts';
 import { HttpClient } from '@lockstep/dev-cluster/admin-call';
+import {
+  addWorkload,
+  createChildNamespace,
+  logInWorkload,
+  reportImpact,
+  reportPath,
+  rule,
+  type Session,
+} from './reports.fixture.ts';
 
 const workloads = ['ann', 'bob', 'cy'];
 const policies = ['p0', 'p1', 'p2', 'p3'];
@@ -39,7 +48,7 @@ const probes = [
 ];
 
 interface World {
-  readonly api: NamespaceClient;
+  readonly api: TestClient;
   readonly random: () => number;
   readonly entityIds: readonly string[];
   /** Each group may contain the earlier ones. The last belongs to the child namespace. */
@@ -61,7 +70,7 @@ export function defineReportProperties(counts: Record<'whoCan' | 'impact' | 'tig
     await node.close();
   });
   const listSeeds = (first: number, length: number): number[] => Array.from({ length }, (_, at) => first + at);
-  const create = (seed: number): Promise<World> => createWorld(new NamespaceClient(node, { agent }), seed);
+  const create = (seed: number): Promise<World> => createWorld(node.client.with({ agent }), seed);
   test.each(listSeeds(1_000, counts.whoCan))('who-can agrees with real requests (seed %i)', async (seed) => {
     await checkWhoCan(await create(seed));
   });
@@ -76,13 +85,13 @@ export function defineReportProperties(counts: Record<'whoCan' | 'impact' | 'tig
   );
 }
 
-async function createWorld(root: NamespaceClient, seed: number): Promise<World> {
-  const api = await root.createChild(`world-${seed}`, ...secrets);
-  await api.createChild('sub', 'a/x');
+async function createWorld(root: TestClient, seed: number): Promise<World> {
+  const api = await createChildNamespace(root, `world-${seed}`, ...secrets);
+  await createChildNamespace(api, 'sub', 'a/x');
   const random = createSeededRandom(seed);
   const sessions = new Map<string, Session>();
   for (const name of workloads) {
-    const session = await api.addWorkload(name, ...pickSome(policies, random));
+    const session = await addWorkload(api, name, ...pickSome(policies, random));
     await api.write(`identity/entity/id/${session.entityId}`, { name });
     sessions.set(name, session);
   }
@@ -94,9 +103,9 @@ async function createWorld(root: NamespaceClient, seed: number): Promise<World> 
     groupIds: [],
   };
   const paths = ['', 'sub/'].flatMap((prefix) => policies.map((name) => `${prefix}sys/policies/acl/${name}`));
-  await Promise.all(paths.map((path) => api.write(path, generatePolicy(world))));
+  await Promise.all(paths.map((path) => api.write<{ readonly id: string }>(path, generatePolicy(world))));
   for (const [at, path] of groupPaths.entries())
-    world.groupIds.push((await api.write(path, generateGroup(world, at))).id);
+    world.groupIds.push((await api.write<{ readonly id: string }>(path, generateGroup(world, at))).id);
   return world;
 }
 
@@ -122,7 +131,7 @@ async function replay({ sessions }: World, requests: readonly string[]): Promise
       const [name = '', capability, path = ''] = request.split(' ');
       const api = sessions.get(name)?.api;
       const response = await (capability === 'update'
-        ? api?.call('POST', path, { versions: [1] })
+        ? api?.call('POST', path, { body: { versions: [1] } })
         : api?.call('GET', capability === 'list' ? `${path}?list=true` : path));
       // A list is empty after its secrets are deleted.
       return response !== undefined && (response.status < 300 || (capability === 'list' && response.status === 404));
@@ -137,7 +146,7 @@ async function checkWhoCan(world: World): Promise<void> {
   const allowed = await replay(world, allRequests);
   for (const probe of probes.filter((one) => !one.startsWith('list'))) {
     const [capability = '', path = ''] = probe.split(' ');
-    const { items } = (await world.api.reportPath(path)).can;
+    const { items } = (await reportPath(world.api, path)).can;
     for (const name of workloads) {
       // The row of a login follows that of its entity, and replaces it.
       const row = items.findLast(({ principal }) => principal.kind === 'entity' && principal.name === name);
@@ -186,8 +195,10 @@ async function checkImpact(world: World): Promise<void> {
   let allowed = await replay(world, allRequests);
   for (let applied = 0; applied < 10; ) {
     const change = await generateChange(world);
-    const { impacted, unevaluated } = await api.reportImpact(change);
-    const { status } = await api.call(change.operation === 'write' ? 'POST' : 'DELETE', change.path, change.fields);
+    const { impacted, unevaluated } = await reportImpact(api, change);
+    const { status } = await api.call(change.operation === 'write' ? 'POST' : 'DELETE', change.path, {
+      body: change.fields,
+    });
     if (status >= 300) continue;
     applied++;
     const listPredicted = (...outcomes: string[]): readonly string[] =>
@@ -196,7 +207,7 @@ async function checkImpact(world: World): Promise<void> {
         .filter(({ caller }) => caller.entity?.path.endsWith(sessions.get(caller.role?.name ?? '')?.entityId ?? '-'))
         .map(
           ({ caller, capability, namespace, path }) =>
-            `${caller.role?.name} ${capability} ${namespace.slice(api.path.length)}${path}`,
+            `${caller.role?.name} ${capability} ${namespace.slice(api.pathPrefix.length)}${path}`,
         );
     const now = listPredicted('denied');
     const later = listPredicted('denied', 'denied-at-next-login');
@@ -204,8 +215,8 @@ async function checkImpact(world: World): Promise<void> {
     await Promise.all(
       workloads.map(async (name) => {
         // Revoked tokens leave no earlier policies in effect, so the report must be exact.
-        await api.call('POST', 'auth/token/revoke', { token: sessions.get(name)?.token });
-        await api.logIn(name).then(
+        await api.call('POST', 'auth/token/revoke', { body: { token: sessions.get(name)?.token } });
+        await logInWorkload(api, name).then(
           (session) => sessions.set(name, session),
           () => sessions.delete(name),
         );

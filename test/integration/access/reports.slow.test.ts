@@ -9,22 +9,34 @@ import type {
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { NamespaceClient, rule, type Session } from './reports.fixture.ts';
 import { HttpClient } from '@lockstep/dev-cluster/admin-call';
+import type { TestClient } from '../../support/test-client.ts';
+import {
+  addWorkload,
+  createChildNamespace,
+  logInWorkload,
+  obtainSession,
+  reportImpact,
+  reportPath,
+  reportTighten,
+  rule,
+  type Session,
+  writePolicy,
+} from './reports.fixture.ts';
 
 let node: TestNode;
 const agent = new HttpClient();
-let root: NamespaceClient;
-let shop: NamespaceClient;
+let root: TestClient;
+let shop: TestClient;
 let orders: Session;
 let alice: Session;
 
 beforeAll(async () => {
   node = await startTestNode();
-  root = new NamespaceClient(node, { agent });
-  shop = await root.createChild('shop', 'prod/stripe', 'prod/old', 'home/alice');
-  await shop.writePolicy('prod', rule('kv/data/prod/*', 'read', 'delete'), rule('ssh/issue/*', 'update'));
-  await shop.writePolicy('home', rule('kv/data/home/{{identity.entity.name}}', 'read'));
+  root = node.client.with({ agent });
+  shop = await createChildNamespace(root, 'shop', 'prod/stripe', 'prod/old', 'home/alice');
+  await writePolicy(shop, 'prod', rule('kv/data/prod/*', 'read', 'delete'), rule('ssh/issue/*', 'update'));
+  await writePolicy(shop, 'home', rule('kv/data/home/{{identity.entity.name}}', 'read'));
   await shop.write('sys/mounts/ssh', { type: 'ssh' });
   await shop.write('ssh/config/ca', { generate_signing_key: true, key_type: 'ed25519' });
   for (const name of ['used', 'idle'])
@@ -34,12 +46,14 @@ beforeAll(async () => {
       default_user: 'app',
       allowed_users: 'app',
     });
-  orders = await shop.addWorkload('orders', 'prod');
+  orders = await addWorkload(shop, 'orders', 'prod');
   await shop.write('sys/auth/userpass', { type: 'userpass' });
   await shop.write('auth/userpass/users/alice', { password: 'correct horse', token_policies: ['home'] });
-  alice = await shop.obtainToken('auth/userpass/login/alice', { password: 'correct horse' });
+  alice = await obtainSession(shop, 'auth/userpass/login/alice', { password: 'correct horse' });
   await shop.write(`identity/entity/id/${alice.entityId}`, { name: 'alice' });
-  const { id } = await shop.write('identity/group/name/oncall', { member_entity_ids: [alice.entityId] });
+  const { id } = await shop.write<{ readonly id: string }>('identity/group/name/oncall', {
+    member_entity_ids: [alice.entityId],
+  });
   await shop.write('identity/group/name/sre', { member_group_ids: [id], policies: ['prod'] });
   for (const { api } of [orders, alice]) await api.read('kv/data/prod/stripe');
   await orders.api.write('ssh/issue/used', { key_type: 'ed25519' });
@@ -65,7 +79,7 @@ describe('path', () => {
   test.each(['shop/kv/prod/stripe', 'shop/kv/data/prod/stripe'])(
     'reports who can read %s, and who did',
     async (path) => {
-      const report = await root.reportPath(path);
+      const report = await reportPath(root, path);
       expect(report).toMatchObject({
         namespace: 'shop/',
         path: 'kv/data/prod/stripe',
@@ -93,25 +107,25 @@ describe('path', () => {
   );
 
   test('a template is conditional for a role, and exact for an entity', async () => {
-    expect(listWhoCan(await shop.reportPath('kv/home/alice'))).toEqual([
+    expect(listWhoCan(await reportPath(shop, 'kv/home/alice'))).toEqual([
       'entity alice login',
       'role alice template',
       'token root',
     ]);
-    expect(listWhoCan(await shop.reportPath('kv/home/bob'))).toEqual(['role alice template', 'token root']);
+    expect(listWhoCan(await reportPath(shop, 'kv/home/bob'))).toEqual(['role alice template', 'token root']);
   });
 
   test('distinguishes a folder, a missing object and a mistyped mount from an unused path', async () => {
-    const folder = await shop.reportPath('kv/prod');
+    const folder = await reportPath(shop, 'kv/prod');
     expect(folder).toMatchObject({ target: 'folder', path: 'kv/data/prod/', can: { total: 6 }, did: { total: 4 } });
-    expect(await shop.reportPath('kv/prod/strpie')).toMatchObject({ target: 'missing-secret' });
-    expect((await shop.reportPath('ssh/issue/usde')).notes.join()).toContain('ssh/roles/usde does not exist');
+    expect(await reportPath(shop, 'kv/prod/strpie')).toMatchObject({ target: 'missing-secret' });
+    expect((await reportPath(shop, 'ssh/issue/usde')).notes.join()).toContain('ssh/roles/usde does not exist');
     for (const path of ['vk/prod/stripe', 'ssh/isue/used'])
       expect((await shop.call('GET', `sys/access/path?path=${path}`)).status).toBe(404);
   });
 
   test('names a workload by its SPIFFE ID and its host', async () => {
-    const api = await root.createChild('hosts', 'key');
+    const api = await createChildNamespace(root, 'hosts', 'key');
     await api.write('sys/mounts/spiffe', { type: 'spiffe' });
     await api.write('spiffe/config', { trust_domain: 'example.org', jwt_signing_algorithm: 'ES256' });
     await api.write('spiffe/role/web', { template: '{"sub": "spiffe://example.org/web"}' });
@@ -123,45 +137,51 @@ describe('path', () => {
       audience: 'lockstep',
     });
     await api.write('auth/spiffe/role/web', { workload_id_patterns: ['web'], token_policies: ['all'] });
-    await api.writePolicy('all', rule('*', 'read', 'update'));
-    const host = await api.addWorkload('web-1', 'all');
+    await writePolicy(api, 'all', rule('*', 'read', 'update'));
+    const host = await addWorkload(api, 'web-1', 'all');
     const { token } = await host.api.write<{ token: string }>('spiffe/role/web/mintjwt', { audience: 'lockstep' });
-    const login = new NamespaceClient(node, { token: '', headers: { authorization: `Bearer ${token}` } }, api.path);
-    await api.withToken((await login.obtainToken('auth/spiffe/login', { role: 'web' })).token).read('kv/data/key');
+    const login = node.client.with({
+      token: '',
+      headers: { authorization: `Bearer ${token}` },
+      pathPrefix: api.pathPrefix,
+    });
+    await api
+      .with({ token: (await obtainSession(login, 'auth/spiffe/login', { role: 'web' })).token })
+      .read('kv/data/key');
     const caller = { name: 'spiffe://example.org/web', role: { name: 'web' }, hosts: [{ login_name: 'web-1' }] };
-    expect((await api.reportPath('kv/key')).did.items[0]).toMatchObject({ caller });
+    expect((await reportPath(api, 'kv/key')).did.items[0]).toMatchObject({ caller });
     expect(await lookUp(caller.name, api)).toMatchObject({ matched_by: 'SPIFFE ID', holds: { total: 1 } });
   });
 
   test('marks external groups and constraints as conditions', async () => {
-    const api = await root.createChild('conditions', 'key');
-    await api.writePolicy('wrapped', 'path "kv/*" { capabilities = ["read"] max_wrapping_ttl = 60 }');
+    const api = await createChildNamespace(root, 'conditions', 'key');
+    await writePolicy(api, 'wrapped', 'path "kv/*" { capabilities = ["read"] max_wrapping_ttl = 60 }');
     await api.write('identity/group/name/staff', { type: 'external', policies: ['wrapped'] });
-    expect(listWhoCan(await api.reportPath('kv/key'))).toEqual([
+    expect(listWhoCan(await reportPath(api, 'kv/key'))).toEqual([
       'group staff external-group constraints',
       'token root',
     ]);
   });
 
   test('returns the rest of a list in pages', async () => {
-    const { items } = (await shop.reportPath('kv/prod/stripe')).can;
-    expect((await shop.reportPath('kv/prod/stripe&offset=2&limit=3')).can).toEqual({
+    const { items } = (await reportPath(shop, 'kv/prod/stripe')).can;
+    expect((await reportPath(shop, 'kv/prod/stripe&offset=2&limit=3')).can).toEqual({
       items: items.slice(2, 5),
       total: 6,
     });
   });
 
   test('lists the readers of an older version, and the tokens that keep a policy that their role has lost', async () => {
-    const api = await root.createChild('rotation', 'key');
-    await api.writePolicy('key', rule('kv/data/key', 'read'));
-    const fast = await api.addWorkload('fast', 'key');
-    const slow = await api.addWorkload('slow', 'key');
+    const api = await createChildNamespace(root, 'rotation', 'key');
+    await writePolicy(api, 'key', rule('kv/data/key', 'read'));
+    const fast = await addWorkload(api, 'fast', 'key');
+    const slow = await addWorkload(api, 'slow', 'key');
     for (const reader of [fast, slow]) await reader.api.read('kv/data/key');
     await api.write('kv/data/key', { data: { key: 'new' } });
     await api.write('auth/approle/role/fast', { token_policies: ['key', 'other'] });
-    await (await api.logIn('fast')).api.read('kv/data/key');
+    await (await logInWorkload(api, 'fast')).api.read('kv/data/key');
     await api.write('auth/approle/role/slow', { token_policies: [] });
-    const report = await api.reportPath('kv/key');
+    const report = await reportPath(api, 'kv/key');
     expect(report.current_version).toMatchObject({
       version: 2,
       not_read_by: { items: [{ caller: { name: 'slow' } }] },
@@ -234,12 +254,13 @@ describe('impact', () => {
       ['0 denied-at-next-login alice kv/prod/stripe'],
     ],
   ])('evaluates %j', async (change, expected) => {
-    const report = await shop.reportImpact(change);
+    const report = await reportImpact(shop, change);
     expect([listImpacted(report), report.unevaluated]).toEqual([expected, []]);
   });
 
   test('evaluates changes together, names the responsible one, and changes nothing', async () => {
-    const report = await shop.reportImpact(
+    const report = await reportImpact(
+      shop,
       write('sys/auth/new', { type: 'userpass' }),
       write('auth/new/users/bob', { password: null }),
       write('identity/entity/name/bob', { aliases: { new: 'bob' } }),
@@ -256,14 +277,14 @@ describe('impact', () => {
   });
 
   test('reports the callers of each key that a route declares, in its path or its body', async () => {
-    const api = await root.createChild('keys');
+    const api = await createChildNamespace(root, 'keys');
     await api.write('sys/mounts/transit', { type: 'transit' });
     for (const [name, type] of Object.entries({ wrap: 'rsa-2048', b: 'aes256-gcm96', c: 'ecdsa-p256' }))
       await api.write(`transit/keys/${name}`, { type, exportable: true, allow_plaintext_backup: true });
-    await api.writePolicy('keys', rule('transit/*', 'read', 'update'));
-    const app = (await api.addWorkload('app', 'keys')).api;
+    await writePolicy(api, 'keys', rule('transit/*', 'read', 'update'));
+    const app = (await addWorkload(api, 'app', 'keys')).api;
     const check = async (name: string): Promise<unknown> =>
-      listImpacted(await api.reportImpact(remove(`transit/keys/${name}`)));
+      listImpacted(await reportImpact(api, remove(`transit/keys/${name}`)));
     await app.read('transit/byok-export/wrap/b');
     for (const name of ['wrap', 'b'])
       expect.soft(await check(name)).toEqual(['0 denied app transit/byok-export/wrap/b']);
@@ -275,7 +296,7 @@ describe('impact', () => {
   });
 
   test('reports the callers in a deleted namespace', async () => {
-    expect(listImpacted(await root.reportImpact(remove('sys/namespaces/shop')))).toEqual(
+    expect(listImpacted(await reportImpact(root, remove('sys/namespaces/shop')))).toEqual(
       expect.arrayContaining(ofReaders('denied')),
     );
   });
@@ -284,10 +305,10 @@ describe('impact', () => {
     ['auth/userpass/users/alice', 'token_bound_cidrs'],
     ['ssh/roles/used', 'allowed_users'],
   ])('names a mistyped field of %s, and still evaluates the others', async (path, field) => {
-    const mistyped = await shop.reportImpact(write(path, { tll: '1h' }));
+    const mistyped = await reportImpact(shop, write(path, { tll: '1h' }));
     expect(listImpacted(mistyped)).toEqual([]);
     expect(mistyped.unevaluated).toEqual([{ change: 0, reason: 'there is no field "tll"' }]);
-    expect((await shop.reportImpact(write(path, { tll: '1h', [field]: '127.0.0.2' }))).caller_count).toBe(1);
+    expect((await reportImpact(shop, write(path, { tll: '1h', [field]: '127.0.0.2' }))).caller_count).toBe(1);
   });
 
   test('never presents a change that it cannot evaluate as harmless', async () => {
@@ -297,24 +318,24 @@ describe('impact', () => {
       remove('vk/x'),
       write('sys/remount', {}),
     ];
-    expect((await shop.reportImpact(...changes)).unevaluated.map(({ change }) => change)).toEqual([0, 1, 2, 3]);
+    expect((await reportImpact(shop, ...changes)).unevaluated.map(({ change }) => change)).toEqual([0, 1, 2, 3]);
   });
 
   test("a child token may be denied when its parent's role loses a policy", async () => {
-    const api = await root.createChild('child-token', 'state');
-    await api.writePolicy('spawn', rule('auth/token/create', 'update'));
-    await api.writePolicy('state', rule('kv/data/state', 'read'));
-    const parent = await api.addWorkload('terraform', 'spawn', 'state');
-    await (await parent.api.obtainToken('auth/token/create', {})).api.read('kv/data/state');
-    const report = await api.reportImpact(write('auth/approle/role/terraform', { policies: 'spawn' }));
+    const api = await createChildNamespace(root, 'child-token', 'state');
+    await writePolicy(api, 'spawn', rule('auth/token/create', 'update'));
+    await writePolicy(api, 'state', rule('kv/data/state', 'read'));
+    const parent = await addWorkload(api, 'terraform', 'spawn', 'state');
+    await (await obtainSession(parent.api, 'auth/token/create', {})).api.read('kv/data/state');
+    const report = await reportImpact(api, write('auth/approle/role/terraform', { policies: 'spawn' }));
     expect(listImpacted(report)).toEqual(['0 may-be-denied terraform kv/state']);
   });
 
   test('a merged path may be denied', async () => {
-    const api = await root.createChild('merged');
-    await (await api.addWorkload('job')).api.write('cubbyhole/note', { a: 'b' });
+    const api = await createChildNamespace(root, 'merged');
+    await (await addWorkload(api, 'job')).api.write('cubbyhole/note', { a: 'b' });
     const change = (policy: string): Promise<ImpactReport> =>
-      api.reportImpact(write('sys/policies/acl/default', { policy }));
+      reportImpact(api, write('sys/policies/acl/default', { policy }));
     const kept = rule('cubbyhole/*', 'create', 'update');
     expect(listImpacted(await change(kept))).toEqual([]);
     expect(listImpacted(await change(kept + rule('cubbyhole/n*', 'deny')))).toEqual([
@@ -327,7 +348,7 @@ describe('tighten', () => {
   const compact = (policy: string): string => policy.replaceAll(/\s/g, '');
 
   test('keeps only the used paths and capabilities', async () => {
-    const report = await shop.tighten('prod');
+    const report = await reportTighten(shop, 'prod');
     expect(compact(report.policy)).toBe(
       compact(rule('kv/data/prod/stripe', 'read') + rule('ssh/issue/used', 'update')),
     );
@@ -335,26 +356,26 @@ describe('tighten', () => {
   });
 
   test('refuses a period that is longer than the record', async () => {
-    await expect(shop.tighten('prod&since=90d')).rejects.toThrow(/400.*longer than the record/);
+    await expect(reportTighten(shop, 'prod&since=90d')).rejects.toThrow(/400.*longer than the record/);
   });
 
   test('widens nothing for a role that has never logged in, and lets a creator update', async () => {
-    const api = await root.createChild('tighten', 'a/x');
+    const api = await createChildNamespace(root, 'tighten', 'a/x');
     const kept = [rule('kv/data/a/*', 'read'), rule('kv/data/new/*', 'create', 'update'), rule('kv/data/root', 'deny')];
-    await api.writePolicy('app', ...kept, rule('kv/data/b/x', 'read'), rule('kv/data/c', 'read'));
-    await api.writePolicy('other', rule('kv/data/a/x*', 'deny'), rule('kv/data/b/*', 'delete'));
+    await writePolicy(api, 'app', ...kept, rule('kv/data/b/x', 'read'), rule('kv/data/c', 'read'));
+    await writePolicy(api, 'other', rule('kv/data/a/x*', 'deny'), rule('kv/data/b/*', 'delete'));
     await api.write('auth/approle/role/idle', { token_policies: ['app', 'other'] });
-    const app = await api.addWorkload('app', 'app');
+    const app = await addWorkload(api, 'app', 'app');
     await app.api.read('kv/data/a/x');
     await app.api.write('kv/data/new/one', { data: { a: 'b' } });
-    expect(compact((await api.tighten('app')).policy)).toBe(compact(kept.join('') + rule('kv/data/b/x')));
+    expect(compact((await reportTighten(api, 'app')).policy)).toBe(compact(kept.join('') + rule('kv/data/b/x')));
   });
 });
 
 describe('visibility', () => {
-  const createViewer = async (name: string, ...rules: string[]): Promise<NamespaceClient> => {
-    await shop.writePolicy(name, ...rules);
-    return (await shop.obtainToken('auth/token/create', { policies: [name], ttl: '1h' })).api;
+  const createViewer = async (name: string, ...rules: string[]): Promise<TestClient> => {
+    await writePolicy(shop, name, ...rules);
+    return (await obtainSession(shop, 'auth/token/create', { policies: [name], ttl: '1h' })).api;
   };
 
   test('the impact of a move does not reveal whether a hidden folder exists', async () => {
@@ -365,7 +386,7 @@ describe('visibility', () => {
     );
     const fields = { to: 'other', recursive: true };
     const move = (name: string) => ({ operation: 'write', path: `kv/move/${name}`, fields }) as const;
-    const { unevaluated } = await viewer.reportImpact(move('prod'), move('missing'), move('own'));
+    const { unevaluated } = await reportImpact(viewer, move('prod'), move('missing'), move('own'));
     expect(unevaluated).toEqual([0, 1].map((change) => ({ change, reason: 'permission denied' })));
   });
 
@@ -373,9 +394,10 @@ describe('visibility', () => {
     const readable = ['kv/data/prod/stripe', 'identity/entity/name/alice'].map((path) => rule(path, 'read'));
     const viewer = await createViewer('limited', rule('sys/access/*', 'read', 'update'), ...readable);
     const reports = [
-      await viewer.reportPath('kv/prod/stripe'),
+      await reportPath(viewer, 'kv/prod/stripe'),
       await lookUp('alice', viewer),
-      await viewer.reportImpact(
+      await reportImpact(
+        viewer,
         remove('kv/data/prod/stripe'),
         remove('sys/policies/acl/prod'),
         remove('sys/policies/acl/none'),
@@ -390,23 +412,23 @@ describe('visibility', () => {
     ]);
     expect(JSON.stringify(reports)).not.toMatch(/orders|oncall|"sre"|"prod"|home|"root"/);
     const ask = async (name: string): Promise<string> =>
-      (await viewer.call('POST', 'sys/access/lookup', { name })).text;
+      (await viewer.call('POST', 'sys/access/lookup', { body: { name } })).text;
     for (const hidden of ['sre', 'orders', 'home', 'ssh', alice.accessor])
       expect(await ask(hidden)).toBe(await ask('nobody'));
     for (const hidden of ['kv/prod/old', 'kv/prod', 'auth/approle/role/orders'])
       expect(await ask(hidden)).toBe(await ask('no/mount'));
-    await expect(viewer.tighten('prod')).rejects.toThrow('403');
+    await expect(reportTighten(viewer, 'prod')).rejects.toThrow('403');
   });
 
   test('a tenant with sudo learns no name of an ancestor', async () => {
     const viewer = await createViewer('admin', rule('*', 'read', 'update', 'sudo'));
-    const { id } = await root.write('identity/entity/name/outsider');
+    const { id } = await root.write<{ readonly id: string }>('identity/entity/name/outsider');
     await shop.write('identity/group/name/guests', { member_entity_ids: [id], policies: ['prod'] });
-    expect(listWhoCan(await shop.reportPath('kv/prod/stripe'))).toContain('entity outsider');
+    expect(listWhoCan(await reportPath(shop, 'kv/prod/stripe'))).toContain('entity outsider');
     const reports = [
-      await viewer.reportPath('kv/prod/stripe'),
+      await reportPath(viewer, 'kv/prod/stripe'),
       await lookUp('guests', viewer),
-      await viewer.reportImpact(remove('sys/mounts/kv')),
+      await reportImpact(viewer, remove('sys/mounts/kv')),
     ];
     expect(reports).toMatchObject([
       { is_restricted: true, did: { total: 2 } },
@@ -414,38 +436,38 @@ describe('visibility', () => {
       { caller_count: 2 },
     ]);
     expect(JSON.stringify(reports)).not.toMatch(/outsider|"root"|"namespace":""/);
-    const probe = await viewer.reportImpact(write('identity/group/name/guests', { members: ['../outsider'] }));
+    const probe = await reportImpact(viewer, write('identity/group/name/guests', { members: ['../outsider'] }));
     expect(probe.unevaluated).toEqual([{ change: 0, reason: 'invalid entity ID "../outsider"' }]);
   });
 });
 
 test('the uses of a KV mount follow its upgrade to version 2', async () => {
-  const api = await root.createChild('upgraded');
+  const api = await createChildNamespace(root, 'upgraded');
   await api.write('sys/mounts/old', { type: 'kv' });
   for (const name of ['key', 'data/idle', 'idle']) await api.write(`old/${name}`, { key: 'value' });
-  await api.writePolicy('old', rule('old/*', 'read'));
-  const app = (await api.addWorkload('app', 'old')).api;
+  await writePolicy(api, 'old', rule('old/*', 'read'));
+  const app = (await addWorkload(api, 'app', 'old')).api;
   for (const name of ['key', 'data/idle']) await app.read(`old/${name}`);
   await api.write('sys/mounts/old/tune', { options: { version: '2' } });
   const { unused } = await api.read<UnusedReport>('sys/access/unused?kind=secret');
   expect.soft(unused.secret.items.map(({ path }) => path)).toEqual(['old/data/idle']);
-  const impact = await api.reportImpact({ operation: 'delete', path: 'old/metadata/key' });
+  const impact = await reportImpact(api, { operation: 'delete', path: 'old/metadata/key' });
   expect.soft(impact.impacted.items).toMatchObject([{ path: 'old/data/key' }]);
   // The root token has written both secrets.
-  const countUses = async (name: string): Promise<number> => (await api.reportPath(`old/data/${name}`)).did.total;
+  const countUses = async (name: string): Promise<number> => (await reportPath(api, `old/data/${name}`)).did.total;
   expect([await countUses('key'), await countUses('idle')]).toEqual([2, 1]);
 });
 
 test('a read of its subkeys uses a secret', async () => {
-  const api = await root.createChild('subkeys');
+  const api = await createChildNamespace(root, 'subkeys');
   await api.write('kv/data/form', { data: { field: 'value' } });
   await api.read('kv/subkeys/form');
-  const { impacted } = await api.reportImpact({ operation: 'delete', path: 'kv/metadata/form' });
+  const { impacted } = await reportImpact(api, { operation: 'delete', path: 'kv/metadata/form' });
   expect(impacted.items).toMatchObject([{ path: 'kv/subkeys/form' }]);
 });
 
 test('a young record does not show that an imported secret is unused', async () => {
-  const api = await root.createChild('imported');
+  const api = await createChildNamespace(root, 'imported');
   const time = '2020-01-01T00:00:00Z';
   await api.write('kv/import/old', { created_time: time, updated_time: time, versions: {} });
   const { unused } = await api.read<UnusedReport>('sys/access/unused');
@@ -454,10 +476,11 @@ test('a young record does not show that an imported secret is unused', async () 
 
 // These tests move the clock, so they come last.
 test('unused separates what was not used from what was not recorded', async () => {
-  await shop.writePolicy('guard', rule('kv/data/root', 'deny'));
+  await writePolicy(shop, 'guard', rule('kv/data/root', 'deny'));
   await shop.write('auth/approle/role/idle', { token_policies: ['guard', 'ordres'] });
   await shop.write('auth/approle/role/cron', { role_id: 'cron', token_type: 'batch' });
-  const issue = (): Promise<Record<string, string>> => shop.write('auth/approle/role/cron/secret-id');
+  const issue = (): Promise<Record<string, string>> =>
+    shop.write<{ readonly id: string }>('auth/approle/role/cron/secret-id');
   const used = await issue();
   const spare = await issue();
   await shop.write('identity/entity/name/departed');
@@ -498,9 +521,9 @@ test('unused separates what was not used from what was not recorded', async () =
 });
 
 test('unused defaults to 90 days, or to a shorter record in which only recent objects are new', async () => {
-  const api = await root.createChild('default-period', 'never', 'once');
-  await api.writePolicy('once', rule('kv/data/once', 'read'));
-  await (await api.addWorkload('job', 'once')).api.read('kv/data/once');
+  const api = await createChildNamespace(root, 'default-period', 'never', 'once');
+  await writePolicy(api, 'once', rule('kv/data/once', 'read'));
+  await (await addWorkload(api, 'job', 'once')).api.read('kv/data/once');
   const list = async (query = ''): Promise<readonly string[]> => {
     const { unused } = await api.read<UnusedReport>(`sys/access/unused?kind=secret${query}`);
     return unused.secret.items.map(({ name, status }) => `${name} ${status}`);

@@ -4,7 +4,6 @@ import type { TestNode } from '../../support/cluster/test-node.ts';
 import { loginAdvisories } from './login-advisories.fixture.ts';
 import { oidcProviderAdvisories } from './oidc-provider-advisories.fixture.ts';
 import { pkiAdvisories } from './pki-advisories.fixture.ts';
-import { createAdvisoryTestClient } from './advisory-target.fixture.ts';
 import { policyAdvisories } from './policy-advisories.fixture.ts';
 import { jwtAdvisories } from './jwt-advisories.fixture.ts';
 import { tokenAdvisories } from './token-advisories.fixture.ts';
@@ -18,9 +17,9 @@ let cluster: TestCluster;
 beforeAll(async () => {
   // Use plain HTTP to avoid thousands of TLS handshakes. No test case depends on TLS.
   cluster = await TestCluster.start({ nodes: 3, hasKv: true });
-  const { requestOk: must } = createAdvisoryTestClient(cluster, await cluster.waitForLeader());
-  for (const type of ['approle', 'userpass']) await must('POST', `sys/auth/${type}`, { type });
-  await must('POST', 'sys/mounts/ssh', { type: 'ssh' });
+  const root = (await cluster.waitForLeader()).client;
+  for (const type of ['approle', 'userpass']) await root.write(`sys/auth/${type}`, { type });
+  await root.write('sys/mounts/ssh', { type: 'ssh' });
 });
 
 afterAll(() => cluster.close());
@@ -57,6 +56,7 @@ describe.each([
   });
   for (const { name, isExclusive, run, expected } of advisories)
     test(name, { concurrent: isExclusive !== true }, async () => {
-      expect(await run(createAdvisoryTestClient(cluster, await findNode()))).toEqual(expected);
+      const node = await findNode();
+      expect(await run(node.client, cluster)).toEqual(expected);
     });
 });

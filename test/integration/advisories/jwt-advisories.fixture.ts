@@ -1,5 +1,6 @@
 import { createHmac, generateKeyPairSync, sign } from 'node:crypto';
-import type { AdvisoryTestCase, AdvisoryTestClient } from './advisory-target.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
+import { type AdvisoryTestCase, generateUniqueName } from './advisory-case.fixture.ts';
 
 const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
 const pem = publicKey.export({ type: 'spki', format: 'pem' }).toString();
@@ -18,12 +19,12 @@ const validJwt = signJwt({}, claims);
 const [goodHeader = '', goodClaims = '', goodSignature = ''] = validJwt.split('.');
 const hs256SigningInput = `${encodeSegment({ alg: 'HS256' })}.${goodClaims}`;
 
-async function mountJwtAuth(target: AdvisoryTestClient, role: object): Promise<(jwt: string) => Promise<number>> {
-  const mount = target.uniqueName('signed');
-  await target.requestOk('POST', `sys/auth/${mount}`, { type: 'jwt' });
-  await target.requestOk('POST', `auth/${mount}/config`, { jwt_validation_pubkeys: pem });
+async function mountJwtAuth(target: TestClient, role: object): Promise<(jwt: string) => Promise<number>> {
+  const mount = generateUniqueName('signed');
+  await target.write(`sys/auth/${mount}`, { type: 'jwt' });
+  await target.write(`auth/${mount}/config`, { jwt_validation_pubkeys: pem });
   const defaults = { role_type: 'jwt', user_claim: 'sub', bound_subject: 'ann' };
-  await target.requestOk('POST', `auth/${mount}/role/web`, { ...defaults, ...role });
+  await target.write(`auth/${mount}/role/web`, { ...defaults, ...role });
   return async (jwt) => await target.status('POST', `auth/${mount}/login`, { token: '', body: { role: 'web', jwt } });
 }
 

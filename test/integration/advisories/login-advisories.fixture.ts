@@ -1,6 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { defaultLockout } from '@lockstep/contract/lockout';
-import type { AdvisoryTestCase, AdvisoryTestClient } from './advisory-target.fixture.ts';
+import type { JsonFields, TestClient } from '../../support/test-client.ts';
+import { type AdvisoryTestCase, generateUniqueName } from './advisory-case.fixture.ts';
 import { getStringField } from './string-field.fixture.ts';
 
 interface RoleLogin {
@@ -9,22 +10,19 @@ interface RoleLogin {
   readonly secret_id: string;
 }
 
-async function createRole(
-  target: AdvisoryTestClient,
-  secretId: { readonly [name: string]: unknown } = {},
-): Promise<RoleLogin> {
-  const name = target.uniqueName('Role');
-  await target.requestOk('POST', `auth/approle/role/${name}`, { role_id: name });
-  const issued = await target.requestOk('POST', `auth/approle/role/${name}/secret-id`, secretId);
+async function createRole(target: TestClient, secretId: { readonly [name: string]: unknown } = {}): Promise<RoleLogin> {
+  const name = generateUniqueName('Role');
+  await target.write(`auth/approle/role/${name}`, { role_id: name });
+  const issued = await target.write(`auth/approle/role/${name}/secret-id`, secretId);
   return { role_id: name, secret_id: getStringField(issued, 'secret_id') };
 }
 
-async function logIn(target: AdvisoryTestClient, body: RoleLogin, localAddress = '127.0.0.1'): Promise<number> {
+async function logIn(target: TestClient, body: RoleLogin, localAddress = '127.0.0.1'): Promise<number> {
   return await target.status('POST', 'auth/approle/login', { token: '', body, localAddress });
 }
 
-async function listAccessors(target: AdvisoryTestClient): Promise<ReadonlySet<unknown>> {
-  const { keys } = await target.requestOk('LIST', 'auth/token/accessors');
+async function listAccessors(target: TestClient): Promise<ReadonlySet<unknown>> {
+  const { keys } = await target.read<JsonFields>('auth/token/accessors?list=true');
   return new Set(Array.isArray(keys) ? keys : []);
 }
 
@@ -65,13 +63,9 @@ const roleAdvisories: readonly AdvisoryTestCase[] = [
       const mine = await createRole(target);
       const other = await createRole(target);
       const { secret_id } = other;
-      const { secret_id_accessor } = await target.requestOk(
-        'POST',
-        `auth/approle/role/${other.role_id}/secret-id/lookup`,
-        {
-          secret_id,
-        },
-      );
+      const { secret_id_accessor } = await target.write(`auth/approle/role/${other.role_id}/secret-id/lookup`, {
+        secret_id,
+      });
       const body = { secret_id_accessor };
       const path = `auth/approle/role/${mine.role_id}/secret-id-accessor/destroy`;
       return [(await target.status('POST', path, { body })) >= 400, await logIn(target, other)];
@@ -98,10 +92,10 @@ interface FailedLogin {
   readonly ms: number;
 }
 
-async function timeFailedLogin(target: AdvisoryTestClient, user: string): Promise<FailedLogin> {
+async function timeFailedLogin(target: TestClient, user: string): Promise<FailedLogin> {
   const startMs = performance.now();
   const request = { token: '', body: { password: 'wrong' } };
-  const { status, body } = await target.request('POST', `auth/userpass/login/${user}`, request);
+  const { status, body } = await target.call('POST', `auth/userpass/login/${user}`, request);
   return { response: JSON.stringify([status, body['errors']]), ms: performance.now() - startMs };
 }
 
@@ -123,11 +117,11 @@ const passwordAdvisories: readonly AdvisoryTestCase[] = [
   {
     name: 'returns the same error for known and unknown users (CVE-2025-6011)',
     run: async (target) => {
-      const name = target.uniqueName('ann');
-      await target.requestOk('POST', `auth/userpass/users/${name}`, { password: 'right' });
+      const name = generateUniqueName('ann');
+      await target.write(`auth/userpass/users/${name}`, { password: 'right' });
       const responses = await Promise.all(
-        [name, target.uniqueName('nobody')].map((user) =>
-          target.request('POST', `auth/userpass/login/${user}`, { token: '', body: { password: 'wrong' } }),
+        [name, generateUniqueName('nobody')].map((user) =>
+          target.call('POST', `auth/userpass/login/${user}`, { token: '', body: { password: 'wrong' } }),
         ),
       );
       const [known, unknown] = responses.map(({ status, body }) => JSON.stringify([status, body['errors']]));
@@ -139,10 +133,9 @@ const passwordAdvisories: readonly AdvisoryTestCase[] = [
     name: 'rejects known, unknown and locked-out users with the same response and latency (CVE-2025-6011, CVE-2025-54999)',
     isExclusive: true,
     run: async (target) => {
-      const users = Array.from({ length: userCount }, () => target.uniqueName('ann'));
-      const locked = target.uniqueName('locked');
-      for (const name of [...users, locked])
-        await target.requestOk('POST', `auth/userpass/users/${name}`, { password: 'right' });
+      const users = Array.from({ length: userCount }, () => generateUniqueName('ann'));
+      const locked = generateUniqueName('locked');
+      for (const name of [...users, locked]) await target.write(`auth/userpass/users/${name}`, { password: 'right' });
       for (let attempts = 0; attempts < defaultLockout.threshold; attempts++) await timeFailedLogin(target, locked);
       const known: FailedLogin[] = [];
       const unknown: FailedLogin[] = [];
@@ -151,7 +144,7 @@ const passwordAdvisories: readonly AdvisoryTestCase[] = [
       for (let attempts = 1; attempts < defaultLockout.threshold; attempts++)
         for (const name of users) {
           known.push(await timeFailedLogin(target, name));
-          unknown.push(await timeFailedLogin(target, target.uniqueName('nobody')));
+          unknown.push(await timeFailedLogin(target, generateUniqueName('nobody')));
           lockedOut.push(await timeFailedLogin(target, locked));
         }
       const kinds = [known, unknown, lockedOut];
@@ -167,8 +160,8 @@ const passwordAdvisories: readonly AdvisoryTestCase[] = [
   {
     name: 'counts failed logins across case variants of a username (CVE-2025-6004)',
     run: async (target) => {
-      const name = target.uniqueName('bob');
-      await target.requestOk('POST', `auth/userpass/users/${name}`, { password: 'right' });
+      const name = generateUniqueName('bob');
+      await target.write(`auth/userpass/users/${name}`, { password: 'right' });
       const tryLogin = async (user: string, password: string): Promise<number> =>
         await target.status('POST', `auth/userpass/login/${user}`, { token: '', body: { password } });
       const variants = [name, name.toUpperCase(), `B${name.slice(1)}`, name, name.toUpperCase()];

@@ -1,22 +1,25 @@
-import type { AdvisoryTestCase, AdvisoryTestClient } from './advisory-target.fixture.ts';
+import type { JsonFields, TestClient } from '../../support/test-client.ts';
+import { type AdvisoryTestCase, generateUniqueName } from './advisory-case.fixture.ts';
 
 type Body = { readonly [name: string]: unknown };
 const provider = 'identity/oidc/provider/default';
 const redirectUri = 'https://app.example/callback';
 
 /** Creates a client that admits only the parent of a new user's group. */
-async function setUp(target: AdvisoryTestClient) {
-  const name = target.uniqueName('app');
-  await target.requestOk('POST', `auth/userpass/users/${name}`, { password: 'pw' });
-  const login = await target.requestOk('POST', `auth/userpass/login/${name}`, { password: 'pw' }, '');
-  const child = await target.requestOk('POST', 'identity/group', { member_entity_ids: [login['entity_id']] });
-  const parent = await target.requestOk('POST', 'identity/group', { member_group_ids: [child['id']] });
-  await target.requestOk('POST', `identity/oidc/assignment/${name}`, { group_ids: [parent['id']] });
-  await target.requestOk('POST', `identity/oidc/client/${name}`, { assignments: name, redirect_uris: redirectUri });
-  const { client_id, client_secret } = await target.requestOk('GET', `identity/oidc/client/${name}`);
+async function setUp(target: TestClient) {
+  const name = generateUniqueName('app');
+  await target.write(`auth/userpass/users/${name}`, { password: 'pw' });
+  const login = await target
+    .with({ token: '' })
+    .write<JsonFields>(`auth/userpass/login/${name}`, { password: 'pw' }, 'auth');
+  const child = await target.write('identity/group', { member_entity_ids: [login['entity_id']] });
+  const parent = await target.write('identity/group', { member_group_ids: [child['id']] });
+  await target.write(`identity/oidc/assignment/${name}`, { group_ids: [parent['id']] });
+  await target.write(`identity/oidc/client/${name}`, { assignments: name, redirect_uris: redirectUri });
+  const { client_id, client_secret } = await target.read<JsonFields>(`identity/oidc/client/${name}`);
   const common = { client_id, redirect_uri: redirectUri };
   const post = async (path: string, token: string, body: Body): Promise<Body> =>
-    (await target.request('POST', `${provider}/${path}`, { token, body: { ...common, ...body } })).body;
+    (await target.call('POST', `${provider}/${path}`, { token, body: { ...common, ...body } })).body;
   return {
     name,
     authorize: (body: Body = {}) =>
@@ -53,7 +56,7 @@ export const oidcProviderAdvisories: readonly AdvisoryTestCase[] = [
     run: async (target) => {
       const { authorize, redeem } = await setUp(target);
       const tokens = await redeem((await authorize())['code']);
-      const { text } = await target.request('GET', 'identity/oidc/client?list=true');
+      const { text } = await target.call('GET', 'identity/oidc/client?list=true');
       const status = await target.status('GET', 'auth/token/lookup-self', { token: String(tokens['id_token']) });
       return [status === 400 || status === 403, text.includes('client_id'), text.includes('secret')];
     },

@@ -1,17 +1,18 @@
 import { buildCsrPem, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
-import type { AdvisoryTestCase, AdvisoryTestClient } from './advisory-target.fixture.ts';
+import type { JsonFields, TestClient } from '../../support/test-client.ts';
+import { type AdvisoryTestCase, generateUniqueName } from './advisory-case.fixture.ts';
 import { getStringField } from './string-field.fixture.ts';
 
 /** Mounts a PKI engine with a root CA and a role for subdomains of example.com. Returns the mount path. */
-async function mountPki(target: AdvisoryTestClient, role: { readonly [name: string]: unknown } = {}): Promise<string> {
-  const mount = target.uniqueName('pki');
-  await target.requestOk('POST', `sys/mounts/${mount}`, { type: 'pki' });
-  await target.requestOk('POST', `${mount}/root/generate/internal`, {
+async function mountPki(target: TestClient, role: { readonly [name: string]: unknown } = {}): Promise<string> {
+  const mount = generateUniqueName('pki');
+  await target.write(`sys/mounts/${mount}`, { type: 'pki' });
+  await target.write(`${mount}/root/generate/internal`, {
     common_name: 'Root',
     key_type: 'ec',
     issuer_name: 'ca',
   });
-  await target.requestOk('POST', `${mount}/roles/web`, {
+  await target.write(`${mount}/roles/web`, {
     allowed_domains: 'example.com',
     allow_subdomains: true,
     key_type: 'ec',
@@ -43,13 +44,10 @@ export const pkiAdvisories: readonly AdvisoryTestCase[] = [
     name: 'denies issuer changes to a read-only token (CVE-2023-0665)',
     run: async (target) => {
       const mount = await mountPki(target);
-      await target.requestOk('POST', `sys/policies/acl/${mount}`, {
+      await target.write(`sys/policies/acl/${mount}`, {
         policy: `path "${mount}/issuer/*" { capabilities = ["read"] }`,
       });
-      const token = getStringField(
-        await target.requestOk('POST', 'auth/token/create', { policies: [mount] }),
-        'client_token',
-      );
+      const token = await target.write('auth/token/create', { policies: [mount] }, 'auth.client_token');
       const change = { token, body: { usage: 'read-only' } };
       const attempts = [
         target.status('GET', `${mount}/issuer/ca`, { token }),
@@ -68,19 +66,19 @@ export const pkiAdvisories: readonly AdvisoryTestCase[] = [
       const mount = await mountPki(target);
       const serials = await Promise.all(
         Array.from({ length: 20 }, async (_, index) => {
-          const issued = await target.requestOk('POST', `${mount}/issue/web`, { common_name: `h${index}.example.com` });
+          const issued = await target.write(`${mount}/issue/web`, { common_name: `h${index}.example.com` });
           const serial = getStringField(issued, 'serial_number');
-          await target.requestOk('POST', `${mount}/revoke`, { serial_number: serial });
+          await target.write(`${mount}/revoke`, { serial_number: serial });
           return serial;
         }),
       );
-      await target.requestOk('GET', `${mount}/crl/rotate`);
-      await target.requestOk('POST', `${mount}/tidy`, {
+      await target.read(`${mount}/crl/rotate`);
+      await target.write(`${mount}/tidy`, {
         tidy_revoked_certs: true,
         tidy_cert_store: true,
         safety_buffer: '1s',
       });
-      const pem = getStringField(await target.requestOk('GET', `${mount}/cert/crl`), 'certificate');
+      const pem = getStringField(await target.read<JsonFields>(`${mount}/cert/crl`), 'certificate');
       const list = Buffer.from(pem.replaceAll(/-----.*-----/g, ''), 'base64');
       return [serials.filter((serial) => !list.includes(Buffer.from(serial.replaceAll(':', ''), 'hex')))];
     },
@@ -124,7 +122,7 @@ export const pkiAdvisories: readonly AdvisoryTestCase[] = [
         headers: mergePatch,
         body: { max_ttl: '2h' },
       });
-      const role = await target.requestOk('GET', `${mount}/roles/web`);
+      const role = await target.read<JsonFields>(`${mount}/roles/web`);
       return [patched, role['max_ttl'], role['allowed_domains'], role['allowed_ip_sans_cidr'], role['require_cn']];
     },
     expected: [200, 7200, ['example.com'], ['10.0.0.0/8'], false],

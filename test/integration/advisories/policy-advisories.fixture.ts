@@ -1,15 +1,18 @@
+import type { JsonFields, TestClient } from '../../support/test-client.ts';
 import { getStringField } from './string-field.fixture.ts';
-import type { AdvisoryTestCase, AdvisoryTestClient } from './advisory-target.fixture.ts';
+import { type AdvisoryTestCase, generateUniqueName } from './advisory-case.fixture.ts';
 
 /** Creates a user with the policy and logs in. Returns the token and entity ID. */
 async function createUserAndLogIn(
-  target: AdvisoryTestClient,
+  target: TestClient,
   policy: string,
 ): Promise<{ readonly token: string; readonly entity: string }> {
-  const name = target.uniqueName('person');
-  await target.requestOk('POST', `sys/policies/acl/${name}`, { policy });
-  await target.requestOk('POST', `auth/userpass/users/${name}`, { password: 'a word', token_policies: name });
-  const auth = await target.requestOk('POST', `auth/userpass/login/${name}`, { password: 'a word' }, '');
+  const name = generateUniqueName('person');
+  await target.write(`sys/policies/acl/${name}`, { policy });
+  await target.write(`auth/userpass/users/${name}`, { password: 'a word', token_policies: name });
+  const auth = await target
+    .with({ token: '' })
+    .write<JsonFields>(`auth/userpass/login/${name}`, { password: 'a word' }, 'auth');
   return { token: getStringField(auth, 'client_token'), entity: getStringField(auth, 'entity_id') };
 }
 
@@ -39,7 +42,7 @@ export const policyAdvisories: readonly AdvisoryTestCase[] = [
   {
     name: 'rejects variants of the root policy name on entities and groups (CVE-2024-9180, CVE-2025-5999)',
     run: async (target) => {
-      const name = target.uniqueName('climber');
+      const name = generateUniqueName('climber');
       const { token, entity } = await createUserAndLogIn(target, 'path "secret/data/mine" { capabilities = ["read"] }');
       const statuses = await Promise.all(
         rootVariants.flatMap((root) => [
@@ -64,7 +67,7 @@ export const policyAdvisories: readonly AdvisoryTestCase[] = [
       const { token, entity } = await createUserAndLogIn(target, policy);
       const statuses: number[] = [];
       for (const team of ['blue', '*', '+', 'a/b', '']) {
-        await target.requestOk('POST', `identity/entity/id/${entity}`, { metadata: { team } });
+        await target.write(`identity/entity/id/${entity}`, { metadata: { team } });
         statuses.push(await target.status('GET', `secret/data/${team === 'a/b' ? team : 'blue'}`, { token }));
       }
       return statuses;
@@ -77,7 +80,7 @@ export const policyAdvisories: readonly AdvisoryTestCase[] = [
       await Promise.all(
         ['identity.entity.__proto__', 'identity.entity.password', 'identity.entity.name'].map((variable, index) => {
           const policy = `path "secret/data/{{${variable}}}" { capabilities = ["read"] }`;
-          return target.status('POST', `sys/policies/acl/${target.uniqueName(`template-${index}`)}`, {
+          return target.status('POST', `sys/policies/acl/${generateUniqueName(`template-${index}`)}`, {
             body: { policy },
           });
         }),

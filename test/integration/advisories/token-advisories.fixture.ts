@@ -1,21 +1,19 @@
 import { tokenBytesMax } from '@lockstep/server/listeners/limits';
+import type { TestClient } from '../../support/test-client.ts';
 import { getStringField } from './string-field.fixture.ts';
-import type { AdvisoryTestCase, AdvisoryTestClient } from './advisory-target.fixture.ts';
+import { type AdvisoryTestCase, generateUniqueName } from './advisory-case.fixture.ts';
 
 const otp = { key_type: 'otp', default_user: 'web', cidr_list: '127.0.0.0/8' };
 
-async function createToken(target: AdvisoryTestClient, policy: string, fields: object = {}): Promise<string> {
-  const name = target.uniqueName('policy');
-  await target.requestOk('POST', `sys/policies/acl/${name}`, { policy });
-  return getStringField(
-    await target.requestOk('POST', 'auth/token/create', { policies: [name], ttl: '1h', ...fields }),
-    'client_token',
-  );
+async function createToken(target: TestClient, policy: string, fields: object = {}): Promise<string> {
+  const name = generateUniqueName('policy');
+  await target.write(`sys/policies/acl/${name}`, { policy });
+  return await target.write('auth/token/create', { policies: [name], ttl: '1h', ...fields }, 'auth.client_token');
 }
 
-async function createWrappingToken(target: AdvisoryTestClient, ttl: string): Promise<string> {
+async function createWrappingToken(target: TestClient, ttl: string): Promise<string> {
   const headers = { 'X-Vault-Wrap-TTL': ttl };
-  const { body } = await target.request('POST', 'sys/wrapping/wrap', { headers, body: { held: 'back' } });
+  const { body } = await target.call('POST', 'sys/wrapping/wrap', { headers, body: { held: 'back' } });
   return getStringField(body['wrap_info'] ?? {}, 'token');
 }
 
@@ -24,16 +22,15 @@ export const tokenAdvisories: readonly AdvisoryTestCase[] = [
   {
     name: 'restricts a child token to the bound CIDRs of its parent (Vault 1.0.2)',
     run: async (target) => {
-      const role = target.uniqueName('bound');
+      const role = generateUniqueName('bound');
       const bound = { token_bound_cidrs: '127.0.0.1/32', bind_secret_id: false, secret_id_bound_cidrs: '127.0.0.0/8' };
       const policy = 'path "auth/token/create" { capabilities = ["update"] }';
-      await target.requestOk('POST', `sys/policies/acl/${role}`, { policy });
-      await target.requestOk('POST', `auth/approle/role/${role}`, { ...bound, role_id: role, token_policies: role });
-      const parent = getStringField(
-        await target.requestOk('POST', 'auth/approle/login', { role_id: role }, ''),
-        'client_token',
-      );
-      const token = getStringField(await target.requestOk('POST', 'auth/token/create', {}, parent), 'client_token');
+      await target.write(`sys/policies/acl/${role}`, { policy });
+      await target.write(`auth/approle/role/${role}`, { ...bound, role_id: role, token_policies: role });
+      const parent = await target
+        .with({ token: '' })
+        .write('auth/approle/login', { role_id: role }, 'auth.client_token');
+      const token = await target.with({ token: parent }).write('auth/token/create', {}, 'auth.client_token');
       const from = async (localAddress: string): Promise<number> =>
         await target.status('GET', 'auth/token/lookup-self', { token, localAddress });
       return [await from('127.0.0.1'), await from('127.0.0.2')];
@@ -43,10 +40,10 @@ export const tokenAdvisories: readonly AdvisoryTestCase[] = [
   {
     name: 'caps a lease at the TTL of its batch token (CVE-2020-25816)',
     run: async (target) => {
-      await target.requestOk('POST', 'ssh/roles/otp', otp);
+      await target.write('ssh/roles/otp', otp);
       const policy = 'path "ssh/creds/otp" { capabilities = ["update"] }';
       const token = await createToken(target, policy, { type: 'batch', ttl: '60s' });
-      const { status, body } = await target.request('POST', 'ssh/creds/otp', { token, body: { ip: '127.0.0.1' } });
+      const { status, body } = await target.call('POST', 'ssh/creds/otp', { token, body: { ip: '127.0.0.1' } });
       return [status, Number(body['lease_duration']) <= 60];
     },
     expected: [200, true],
@@ -54,8 +51,8 @@ export const tokenAdvisories: readonly AdvisoryTestCase[] = [
   {
     name: 'enforces policy on lease revocation, including legacy paths (CVE-2026-45808)',
     run: async (target) => {
-      await target.requestOk('POST', 'ssh/roles/otp', otp);
-      const { body } = await target.request('POST', 'ssh/creds/otp', { body: { ip: '127.0.0.1' } });
+      await target.write('ssh/roles/otp', otp);
+      const { body } = await target.call('POST', 'ssh/creds/otp', { body: { ip: '127.0.0.1' } });
       const lease_id = getStringField(body, 'lease_id');
       const token = await createToken(target, 'path "sys/leases/revoke/database/*" { capabilities = ["update"] }');
       const statuses = [
@@ -74,7 +71,7 @@ export const tokenAdvisories: readonly AdvisoryTestCase[] = [
   {
     name: 'rejects accessors, wrapping tokens and malformed tokens as credentials (B11, B64)',
     run: async (target) => {
-      const accessor = getStringField(await target.requestOk('POST', 'auth/token/create', { ttl: '1m' }), 'accessor');
+      const accessor = await target.write('auth/token/create', { ttl: '1m' }, 'auth.accessor');
       const tokens = [
         accessor,
         await createWrappingToken(target, '60s'),
@@ -94,7 +91,7 @@ export const tokenAdvisories: readonly AdvisoryTestCase[] = [
         await target.status('POST', 'sys/wrapping/unwrap', { body: { token: candidate } });
       const nearMatches = [` ${token}`, `${token}\n`, token.toLowerCase(), `${token}=`];
       const refused = await Promise.all(nearMatches.map(unwrap));
-      const other = getStringField(await target.requestOk('POST', 'auth/token/create', { ttl: '1m' }), 'client_token');
+      const other = await target.write('auth/token/create', { ttl: '1m' }, 'auth.client_token');
       return [...refused, await unwrap(other), await unwrap(token), await unwrap(token)];
     },
     expected: [400, 400, 400, 400, 400, 200, 400],
@@ -104,7 +101,7 @@ export const tokenAdvisories: readonly AdvisoryTestCase[] = [
     run: async (target) => {
       const usedToken = await createWrappingToken(target, '60s');
       const unwrap = async (token: string, body: object = {}): Promise<readonly unknown[]> => {
-        const response = await target.request('POST', 'sys/wrapping/unwrap', { token, body: { ...body } });
+        const response = await target.call('POST', 'sys/wrapping/unwrap', { token, body: { ...body } });
         return [response.status, ...(Array.isArray(response.body['errors']) ? response.body['errors'] : [])];
       };
       const [first] = await unwrap(usedToken);

@@ -2,7 +2,7 @@ import type { ServerResponse } from 'node:http';
 import { isObject } from '@lockstep/contract/fields';
 import { readBody, certificate, listenTls, sendJson } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { issuerRequestTimeoutMs } from '@lockstep/auth/signed-token/limits';
-import type { AdvisoryTestCase } from './advisory-target.fixture.ts';
+import { type AdvisoryTestCase, generateUniqueName } from './advisory-case.fixture.ts';
 
 type Responder = (response: ServerResponse) => void;
 
@@ -57,12 +57,12 @@ export const tokenReviewAdvisories: readonly AdvisoryTestCase[] = [
         findResponder(JSON.parse(await readBody(request)))(response),
       );
       try {
-        const mount = target.uniqueName('pods');
-        await target.requestOk('POST', `sys/auth/${mount}`, { type: 'kubernetes' });
+        const mount = generateUniqueName('pods');
+        await target.write(`sys/auth/${mount}`, { type: 'kubernetes' });
         const config = { kubernetes_host: server.url, kubernetes_ca_cert: certificate, token_reviewer_jwt: 'reviewer' };
-        await target.requestOk('POST', `auth/${mount}/config`, config);
+        await target.write(`auth/${mount}/config`, config);
         const bound = { bound_service_account_names: 'web', bound_service_account_namespaces: 'shop' };
-        await target.requestOk('POST', `auth/${mount}/role/web`, { ...bound, audience: 'lockstep' });
+        await target.write(`auth/${mount}/role/web`, { ...bound, audience: 'lockstep' });
         return await Promise.all(
           Object.keys(reviews).map(async (caseName) => {
             const request = {

@@ -7,7 +7,7 @@ import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
 import { waitUntil } from '../../support/wait.ts';
-import { Client } from '../containment/fleet.fixture.ts';
+import { containPrincipal } from '../containment/containment.fixture.ts';
 import { findHost, type HostMachine, prepareForServices } from '../hosts/enrolled-host.fixture.ts';
 import type { SecretsCluster } from './secrets-cluster.fixture.ts';
 import {
@@ -330,8 +330,8 @@ it.for([
     await using machines = await startHosts(name, 2, { services: { [name]: settings } });
     const [stolen] = machines;
     await stolen?.agent?.stop();
-    const operator = new Client({ node });
-    await operator.contain(`${name}-0`);
+    const operator = node.client;
+    await containPrincipal(operator, `${name}-0`);
     const read = async () => ({
       version: (await node.data('GET', `sys/access/path?path=secret/shop/${name}`))['current_version'],
     });

@@ -1,20 +1,21 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
+import { createKvTenant, grantPolicy, logInNewUser } from '../../support/tenants.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 
 type Match = { readonly [name: string]: string };
 
 let node: TestNode;
-let root: Session;
+let root: TestClient;
 beforeAll(async () => {
   node = await startTestNode();
-  root = new Session(node, node.rootToken);
+  root = node.client;
 });
 afterAll(() => node.close());
 
-async function search(session: Session, query: string): Promise<readonly Match[]> {
-  return (await session.read('data.requests', `sys/audit-query?limit=200&${query}`)) as readonly Match[];
+async function search(session: TestClient, query: string): Promise<readonly Match[]> {
+  return (await session.read(`sys/audit-query?limit=200&${query}`, 'data.requests')) as readonly Match[];
 }
 
 describe('filters', () => {
@@ -24,11 +25,11 @@ describe('filters', () => {
   test("find a user's logins and requests", async () => {
     await root.write('sys/auth/staff-eu', { type: 'userpass' });
     await root.write('auth/staff-eu/users/kim-lee', { password: 'pw' });
-    const anonymous = root.as('');
-    await anonymous.call('POST', 'auth/staff-eu/login/kim-lee', { password: 'wrong' });
-    const kim = root.as(
-      await anonymous.writeFor('auth.client_token', 'auth/staff-eu/login/kim-lee', { password: 'pw' }),
-    );
+    const anonymous = root.with({ token: '' });
+    await anonymous.call('POST', 'auth/staff-eu/login/kim-lee', { body: { password: 'wrong' } });
+    const kim = root.with({
+      token: await anonymous.write('auth/staff-eu/login/kim-lee', { password: 'pw' }, 'auth.client_token'),
+    });
     await kim.write('cubbyhole/a', { a: 'b' });
     const { request_id: id } = await kim.send('LIST', 'cubbyhole');
     await kim.call('GET', 'cubbyhole/none');
@@ -54,11 +55,11 @@ describe('filters', () => {
     await root.write('sys/auth/approle', { type: 'approle' });
     await root.write('auth/approle/role/web', { role_id: 'id' });
     const metadata = JSON.stringify(claimed);
-    const secretId = await root.writeFor('data.secret_id', 'auth/approle/role/web/secret-id', { metadata });
+    const secretId = await root.write('auth/approle/role/web/secret-id', { metadata }, 'data.secret_id');
     const token = await root
-      .as('')
-      .writeFor('auth.client_token', 'auth/approle/login', { role_id: 'id', secret_id: secretId });
-    for (const session of [root.as(token), await root.createToken({ meta: claimed })])
+      .with({ token: '' })
+      .write('auth/approle/login', { role_id: 'id', secret_id: secretId }, 'auth.client_token');
+    for (const session of [root.with({ token }), await root.createToken({ meta: claimed })])
       await session.send('GET', 'auth/token/lookup-self');
     expect(await summarize('role=web')).toEqual([
       'update auth/approle/login succeeded',
@@ -78,10 +79,12 @@ describe('filters', () => {
     await root.write('auth/spiffe/config', { ...domain, profile: 'local', mount: 'spiffe', audience: 'a' });
     await root.write('auth/spiffe/role/nginx', { workload_id_patterns: 'nginx', token_policies: 'any' });
     for (const name of ['web-1', 'web-2']) {
-      const { session, entityId } = await root.logIn(name, ['any']);
+      const { session, entityId } = await logInNewUser(root, name, ['any']);
       await root.write(`identity/entity/id/${entityId}`, { name });
-      const jwt = await session.writeFor('data.token', 'spiffe/role/nginx/mintjwt', { audience: 'a' });
-      const workload = root.as(await root.as('').writeFor('auth.client_token', 'auth/spiffe/login', { jwt }));
+      const jwt = await session.write('spiffe/role/nginx/mintjwt', { audience: 'a' }, 'data.token');
+      const workload = root.with({
+        token: await root.with({ token: '' }).write('auth/spiffe/login', { jwt }, 'auth.client_token'),
+      });
       await (await workload.createToken({})).send('GET', 'auth/token/lookup-self');
     }
     await (await root.createToken({ no_parent: true, meta: { spiffe_id } })).send('GET', 'auth/token/lookup-self');
@@ -96,20 +99,20 @@ describe('filters', () => {
 });
 
 describe("a namespace's administrator", () => {
-  let admin: Session;
-  const listNamespaces = async (session: Session, query: string): Promise<readonly unknown[]> =>
+  let admin: TestClient;
+  const listNamespaces = async (session: TestClient, query: string): Promise<readonly unknown[]> =>
     [...new Set((await search(session, query)).map(({ namespace = '' }) => namespace))].sort();
 
   beforeAll(async () => {
-    admin = await root.createTenant('a');
-    await admin.createTenant('child');
-    await root.createTenant('ab');
+    admin = await createKvTenant(root, 'a');
+    await createKvTenant(admin, 'child');
+    await createKvTenant(root, 'ab');
   });
 
   test('finds the requests in the namespace and its descendants', async () => {
     expect(await listNamespaces(admin, 'path=kv/secret')).toEqual(['a/', 'a/child/']);
     expect(await listNamespaces(admin, 'namespace=child')).toEqual(['a/child/']);
-    expect(await listNamespaces(admin.in('a/child'), '')).toEqual(['a/child/']);
+    expect(await listNamespaces(admin.with({ namespace: 'a/child' }), '')).toEqual(['a/child/']);
     expect(await listNamespaces(root, 'path=kv/secret')).toEqual(['a/', 'a/child/', 'ab/']);
   });
 
@@ -123,46 +126,47 @@ describe("a namespace's administrator", () => {
       expect(await search(admin, `namespace=${namespace}`), namespace).toEqual([]);
     const [foreign] = await search(root, 'namespace=ab');
     expect(await search(admin, `request_id=${foreign?.['request_id']}`)).toEqual([]);
-    const cursor = await root.read('data.next', 'sys/audit-query?limit=1');
+    const cursor = await root.read('sys/audit-query?limit=1', 'data.next');
     expect(await listNamespaces(admin, `after=${String(cursor)}`)).toEqual(['a/', 'a/child/']);
-    for (const namespace of ['', 'ab']) expect(await admin.in(namespace).status('GET', 'sys/audit-query')).toBe(403);
+    for (const namespace of ['', 'ab'])
+      expect(await admin.with({ namespace }).status('GET', 'sys/audit-query')).toBe(403);
   });
 
   test('needs sudo', async () => {
-    const reader = await admin.grant('reader', 'path "*" { capabilities = ["read"] }');
+    const reader = await grantPolicy(admin, 'reader', 'path "*" { capabilities = ["read"] }');
     expect(await reader.status('GET', 'sys/audit-query')).toBe(403);
   });
 
   test('does not find an earlier namespace with the same path, which its parent still finds', async () => {
-    await (await admin.createTenant('again')).createTenant('deep');
+    await createKvTenant(await createKvTenant(admin, 'again'), 'deep');
     for (const [parent, name] of [
       ['a/again', 'deep'],
       ['a', 'again'],
     ] as const) {
-      await admin.in(parent).send('DELETE', `sys/namespaces/${name}`);
-      await expect.poll(() => admin.in(parent).status('GET', `sys/namespaces/${name}`)).toBe(404);
+      await admin.with({ namespace: parent }).send('DELETE', `sys/namespaces/${name}`);
+      await expect.poll(() => admin.with({ namespace: parent }).status('GET', `sys/namespaces/${name}`)).toBe(404);
     }
     await admin.write('sys/namespaces/again');
-    expect(await search(admin.in('a/again'), '')).toEqual([]);
+    expect(await search(admin.with({ namespace: 'a/again' }), '')).toEqual([]);
     expect(await listNamespaces(admin, 'namespace=again&path=kv/secret')).toEqual(['a/again/', 'a/again/deep/']);
   });
 
   test('cannot read or probe the HMAC of a chosen text', async () => {
-    const hmac = await root.writeFor('data.hash', 'sys/audit-hash/file', { input: 'guess' });
+    const hmac = await root.write('sys/audit-hash/file', { input: 'guess' }, 'data.hash');
     await admin.call('GET', 'auth/token/lookup/guess');
     // The path of an unauthenticated request is truncated in the middle of the HMAC, and followed by another.
-    await admin.as('').call('GET', `${'x'.repeat(190)}/auth/token/lookup/guess`);
+    await admin.with({ token: '' }).call('GET', `${'x'.repeat(190)}/auth/token/lookup/guess`);
     const probe = `path=auth/token/lookup/${hmac.slice(0, 13)}*`;
     expect([await search(root, probe), await search(admin, probe)]).toMatchObject([[{ namespace: 'a/' }], []]);
     const all = await search(admin, '');
     expect(all.filter(({ path }) => path?.includes('lookup/hmac-sha256:…'))).toHaveLength(2);
     expect(JSON.stringify(all)).not.toMatch(/hmac-sha256:[\da-f]/);
     expect(await admin.status('GET', `sys/audit-query?accessor=${hmac}`)).toBe(400);
-    expect(await admin.status('POST', 'sys/audit-hash/file', { input: 'guess' })).toBe(400);
+    expect(await admin.status('POST', 'sys/audit-hash/file', { body: { input: 'guess' } })).toBe(400);
   });
 
   test('can filter by a plain accessor, but sees none', async () => {
-    const accessor = String(await admin.read('data.accessor', 'auth/token/lookup-self'));
+    const accessor = String(await admin.read('auth/token/lookup-self', 'data.accessor'));
     expect(await search(admin, `accessor=${accessor}&path=auth/token/lookup-self`)).toMatchObject([{ accessor: '' }]);
   });
 

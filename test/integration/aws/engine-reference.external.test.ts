@@ -1,11 +1,11 @@
 // Sends the same requests to Vault and to a node, and compares their responses and their calls to moto.
 import { findMotoServerCommand } from '@lockstep/seal/aws-kms/moto.fixture';
-import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { expect, onTestFinished, test } from 'vitest';
 import { accountArn, type AwsProxy, formatPolicy, startAwsProxy } from '../../support/aws-proxy.fixture.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
 import { startReferenceServer } from '../../support/reference-server.ts';
+import { TestClient } from '../../support/test-client.ts';
 
 const policyArn = `${accountArn}:policy/read`;
 const roleArn = `${accountArn}:role/web`;
@@ -128,18 +128,12 @@ async function runSteps(aws: AwsProxy, name: string, address: string, token: str
   const seen = new Set<string>();
   const isRepeatedRemoval = (call: AwsProxy['calls'][number]): boolean =>
     /^(Delete|Detach|Remove)/.test(call['Action'] ?? '') && seen.size === seen.add(JSON.stringify(call)).size;
+  const client = new TestClient({ http: address }, { token });
   for (const [line, fields] of listSteps(await aws.createRootConfig(name))) {
     const [method = '', path = ''] = line.split(' ');
     aws.calls.length = 0;
     const body = path.startsWith('sys/leases') ? { ...fields, lease_id: leaseId } : (fields ?? {});
-    const response = await sendAdminRequest({
-      address,
-      caFile: '',
-      method,
-      path,
-      token,
-      ...(method === 'POST' ? { body } : {}),
-    });
+    const response = await client.call(method, path, method === 'POST' ? { body } : {});
     const { data, lease_id: id, lease_duration, renewable } = response.body;
     if (typeof id === 'string' && id !== '') leaseId = id;
     const changes = aws.calls

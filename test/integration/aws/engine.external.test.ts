@@ -11,7 +11,7 @@ import {
 } from '../../support/aws-proxy.fixture.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields, TestNode } from '../../support/cluster/test-node.ts';
-import { Client } from '../containment/fleet.fixture.ts';
+import { containPrincipal, rotateAccounts, waitForScan } from '../containment/containment.fixture.ts';
 import { createToken } from '../plugins/scripted-mounts.fixture.ts';
 
 const motoCommand = findMotoServerCommand();
@@ -220,12 +220,12 @@ test.each([
   ['federated', { credential_type: 'federation_token', policy_document: formatPolicy() }],
   ['legacy', { policy: formatPolicy() }],
 ])('a containment lists the federation token of a %s role for 36 hours', async (name, role) => {
-  const root = new Client({ node });
+  const root = node.client;
   await write(`aws/roles/${name}`, role);
   expect((await node.call('GET', `aws/sts/${name}?ttl=36h`, { token: await logIn(name) })).status).toBe(200);
-  await root.contain(name, { reason: 'stolen' });
+  await containPrincipal(root, name, { reason: 'stolen' });
   const valid_until = expect.toSatisfy((time: string) => Date.parse(time) > Date.now() + 35 * 60 * minuteMs);
-  expect(await root.waitForScan(name)).toMatchObject({
+  expect(await waitForScan(root, name)).toMatchObject({
     valid_elsewhere: { items: [{ kind: 'aws-session', path: `aws/sts/${name}`, valid_until }] },
   });
 });
@@ -253,15 +253,15 @@ test.each(['denied_parameters', 'allowed_parameters'])(
 );
 
 test('a containment deletes IAM users, lists sessions, and rotates static keys', async () => {
-  const root = new Client({ node });
+  const root = node.client;
   await aws.iam.createUser({ UserName: 'backup' });
   await write('aws/static-roles/backup', { username: 'backup', rotation_period: '24h' });
   const token = await logIn('thief');
   const user = await issue('aws/creds/user', token);
   await issue('aws/sts/web', token);
   const stolen = await issue('aws/static-creds/backup', token);
-  await root.contain('thief', { reason: 'stolen' });
-  expect(await root.waitForScan('thief')).toMatchObject({
+  await containPrincipal(root, 'thief', { reason: 'stolen' });
+  expect(await waitForScan(root, 'thief')).toMatchObject({
     valid_elsewhere: { items: [{ kind: 'aws-session', path: 'aws/sts/web' }] },
     replace: { items: expect.arrayContaining([expect.objectContaining({ kind: 'static-account' })]) },
   });
@@ -272,7 +272,7 @@ test('a containment deletes IAM users, lists sessions, and rotates static keys',
     .poll(async () => (await issue('aws/static-creds/backup')).data['access_key'])
     .not.toBe(stolen.data['access_key']);
   expect(await aws.identify(stolen.data)).toBeDefined();
-  await root.rotateAccounts('thief');
+  await rotateAccounts(root, 'thief');
   expect([await aws.identify(stolen.data), await aws.listKeyIds('backup')]).toEqual([undefined, [expect.any(String)]]);
 });
 
@@ -288,7 +288,7 @@ test("a tenant can use neither the node's credentials nor its addresses", async 
 });
 
 test('after a restore and `lease resume`, users whose leases were lost are deleted, and no others', async () => {
-  const root = new Client({ node });
+  const root = node.client;
   await write('sys/mounts/other', { type: 'aws' });
   await write('other/config/root', rootConfig);
   const longName = 'a-role-with-a-name-that-fills-the-whole-template';
@@ -299,9 +299,9 @@ test('after a restore and `lease resume`, users whose leases were lost are delet
   onTestFinished(async () => {
     await aws.iam.deleteUser({ UserName });
   });
-  const { bytes } = await root.send('sys/storage/raft/snapshot');
+  const { bytes } = await root.call('GET', 'sys/storage/raft/snapshot');
   const lost = await issue(`aws/creds/${longName}`);
-  await root.ask('sys/storage/raft/snapshot', bytes);
+  await root.write('sys/storage/raft/snapshot', bytes);
   node.advance(11 * minuteMs);
   expect((await node.call('GET', 'aws/creds/user')).text).toContain('lease resume');
   expect(await aws.identify(lost.data)).toBeDefined();

@@ -1,6 +1,5 @@
 // The first rule of "Joining the cluster" in SECURITY.md.
 import { X509Certificate } from 'node:crypto';
-import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { readInvite } from '@lockstep/engine-system/cluster-state';
 import { systemFacts } from '@lockstep/engine-system/facts.generated';
 import { decodeJoinToken, deriveJoinKey, encodeJoinToken } from '@lockstep/server/features/cluster/members/join-token';
@@ -8,6 +7,7 @@ import { clusterMounts } from '@lockstep/storage/mounts';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { buildAdmitRequest, generateJoiningNode, type JoiningNode } from '../../support/joining-node.fixture.ts';
+import type { TestResponse } from '../../support/test-client.ts';
 
 const node = await startTestNode({ hasTls: true });
 const invitePolicy = 'path "sys/cluster/invite" { capabilities = ["update", "sudo"] }';
@@ -44,7 +44,7 @@ async function invite(token: string, body: { readonly [name: string]: string } =
 
 const generateNode = (): Promise<JoiningNode> => generateJoiningNode(++lastId);
 
-function admit(joinToken: string, joining: JoiningNode): Promise<AdminResponse> {
+function admit(joinToken: string, joining: JoiningNode): Promise<TestResponse> {
   return node.call('POST', 'sys/cluster/admit', { token: '', body: buildAdmitRequest(joinToken, joining) });
 }
 
@@ -53,7 +53,7 @@ async function listLearners(): Promise<readonly string[]> {
   return members.filter((member) => member.endsWith(' learner')).map((member) => member.replace(' learner', ''));
 }
 
-function expectDenied({ status, text }: AdminResponse, reason: string): void {
+function expectDenied({ status, text }: TestResponse, reason: string): void {
   expect([status, text]).toEqual([403, expect.stringContaining(reason)]);
 }
 

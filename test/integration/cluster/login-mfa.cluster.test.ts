@@ -1,7 +1,8 @@
 import { afterAll, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { computePasscode, createMfaUser, getAt, type WriteAsRoot } from '../../support/login-mfa.fixture.ts';
+import { getAt } from '../../support/get-at.ts';
+import { computePasscode, createMfaUser, type WriteAsRoot } from '../../support/login-mfa.fixture.ts';
 
 const cluster = await TestCluster.create({ nodes: 0 });
 afterAll(() => cluster.close());

@@ -3,9 +3,10 @@
 import { readFileSync } from 'node:fs';
 import { withProofFile } from '@lockstep/server/features/cluster/seals/break-glass';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { computePasscode, createMfaUser, getAt, type MfaUser } from '../../support/login-mfa.fixture.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import { getAt } from '../../support/get-at.ts';
+import { computePasscode, createMfaUser, type MfaUser } from '../../support/login-mfa.fixture.ts';
 import { waitUntil } from '../../support/wait.ts';
 import { subscribeToEvents, type TestSubscriber } from '../../support/subscriber.fixture.ts';
 import { startWebhookReceiver } from '../events/receiver.fixture.ts';
@@ -22,9 +23,7 @@ let isRewound = false;
 let advancedMs = 0;
 
 async function write(path: string, fields: object = {}, target = node) {
-  const { status, text, body } = await target.call('PUT', path, { body: { ...fields } });
-  expect(status, text).toBeLessThan(300);
-  return body;
+  return await target.client.send('PUT', path, { ...fields });
 }
 
 const read = async (path: string, field: string, target = node) =>

@@ -8,18 +8,20 @@ import {
   type TestProvider,
 } from '@lockstep/auth/jwt/provider.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
-import { type AdminRequest, type AdminResponse, HttpClient, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
+import { HttpClient } from '@lockstep/dev-cluster/admin-call';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { acmeMountUrl, exportJwk, generateAccountKey, signJws } from '@lockstep/engine-pki/acme/acme-client.fixture';
 import { getServiceDefinition, loadProtos } from '@lockstep/server/listeners/grpc/protos';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { computePasscode, getAt } from '../../support/login-mfa.fixture.ts';
+import { getAt } from '../../support/get-at.ts';
+import { computePasscode } from '../../support/login-mfa.fixture.ts';
+import type { TestCallOptions, TestResponse } from '../../support/test-client.ts';
 import { joinWithInvitation } from '../recovery/single-use.fixture.ts';
 
 // Races every pair of requests that can spend a single-use credential, at two different nodes of three.
 type Body = { readonly [name: string]: unknown };
-type Options = Pick<AdminRequest, 'token' | 'body' | 'headers'>;
+type Options = Pick<TestCallOptions, 'token' | 'body' | 'headers'>;
 /** Tries to spend a credential at a node, and returns whether it was accepted. `side` tells the two requests apart. */
 type Spend<Credential> = (node: TestNode, credential: Credential, side: 0 | 1) => Promise<boolean>;
 
@@ -40,16 +42,8 @@ let methodId: string;
 let mfaAccessor: string;
 let nameCount = 0;
 
-const send = (node: TestNode, method: string, path: string, options: Options = {}): Promise<AdminResponse> =>
-  sendAdminRequest({
-    address: node.http,
-    caFile: cluster.caFile,
-    method,
-    path,
-    agent,
-    withinMs: 60_000,
-    ...options,
-  });
+const send = (node: TestNode, method: string, path: string, options: Options = {}): Promise<TestResponse> =>
+  node.call(method, path, { token: '', agent, ...options });
 
 /** Sends a write as root, and returns the text at a dotted path of its response. */
 async function write(path: string, body: Body = {}, field = '', headers = {}): Promise<string> {
@@ -324,6 +318,5 @@ raceEveryPair(
 
 raceEveryPair('a join invitation', () => write('sys/cluster/invite', {}, 'data.token'), {
   admission: async (node, invitation) =>
-    (await joinWithInvitation({ address: node.http, caFile: cluster.caFile }, invitation, 100 + ++nameCount)).status ===
-    200,
+    (await joinWithInvitation(node.client.with({ token: '' }), invitation, 100 + ++nameCount)).status === 200,
 });

@@ -12,9 +12,9 @@ import { clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { buildCsrPem } from '@lockstep/x509/csr.fixture';
 import { tryRecordInBatches } from '@lockstep/server/background/batches';
 import { afterAll, expect, test } from 'vitest';
+import { keyPair } from '../../support/fleet.fixture.ts';
 import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
 import { waitTimeoutMs } from '../../support/wait.ts';
-import { keyPair } from './fleet.fixture.ts';
 import { createStuckAccount } from './stuck-account.fixture.ts';
 
 const { node, ask, close } = await openRestoreTestNode();

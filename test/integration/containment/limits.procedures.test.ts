@@ -7,10 +7,10 @@ import { derivePrincipal } from '@lockstep/contract/provenance';
 import { getStore, toFactRecord } from '@lockstep/server/features/access/containment/store';
 import { expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import { getAt } from '../../support/get-at.ts';
 import { openRestoreTestNode } from '../../support/restoring-node.fixture.ts';
+import { adminPolicy } from '../../support/tenants.fixture.ts';
 import { waitTimeoutMs } from '../../support/wait.ts';
-import { getAt } from '../../support/login-mfa.fixture.ts';
-import { adminPolicy, Session } from '../namespaces/tenants.fixture.ts';
 import { createShopTenant, createTeam, job, manageServices } from '../services/team.fixture.ts';
 
 test('reserves half of the blocks for the root namespace, and a restore carries all of them', async () => {
@@ -63,10 +63,10 @@ test('reserves half of the blocks for the root namespace, and a restore carries 
 test('a team that creates and deletes services leaves room for other teams and for hosts', async () => {
   const node = await startTestNode();
   onTestFinished(() => node.close());
-  const root = new Session(node, node.rootToken);
+  const root = node.client;
   const { admin, team } = await createShopTenant(root, 'shop');
   const { runtime } = node;
-  const tenant = String(await root.read('data.id', 'sys/namespaces/shop'));
+  const tenant = String(await root.read('sys/namespaces/shop', 'data.id'));
   const other = await createTeam(admin, 'other', manageServices);
   for (const name of ['old', 'kept']) await team.write(`sys/services/shop-${name}`, { owner: 'shop', runs_on: job });
   await team.send('DELETE', 'sys/services/shop-old');
@@ -79,6 +79,6 @@ test('a team that creates and deletes services leaves room for other teams and f
   await expect(team.write('sys/services/shop-orders', { owner: 'shop', runs_on: job })).rejects.toThrow('too many');
   await other.write('sys/services/shop-other', { owner: 'other', runs_on: job });
   await team.send('DELETE', 'sys/services/shop-kept');
-  await root.in('shop').write('sys/services/shop-orders', { owner: 'shop', runs_on: job });
+  await root.with({ namespace: 'shop' }).write('sys/services/shop-orders', { owner: 'shop', runs_on: job });
   await admin.write('sys/hosts/groups/web/invite', { name: 'web-1' });
 });

@@ -18,11 +18,11 @@ import { getStore, toFactRecord } from '@lockstep/server/features/access/contain
 import { withProofFile } from '@lockstep/server/features/cluster/seals/break-glass';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
-import { getAt } from '../../support/login-mfa.fixture.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { getAt } from '../../support/get-at.ts';
 import { stabilizeTime } from '../../support/stable-time.fixture.ts';
 import { waitTimeoutMs } from '../../support/wait.ts';
 import { findHost, HostMachine, prepareForServices, requireToken } from '../hosts/enrolled-host.fixture.ts';
-import { Client } from './fleet.fixture.ts';
 
 const dayMs = 86_400_000;
 const snapshotPath = 'sys/storage/raft/snapshot';
@@ -36,11 +36,11 @@ async function startSite() {
   await cluster.open();
   await cluster.initialize();
   const node = cluster.first;
-  const root = new Client({ node });
-  await unseal(root);
+  const root = node.client;
+  await unseal(node);
   await prepareForServices(node);
   const { runtime } = node;
-  const place = (hosts: string) => root.ask('sys/services/orders', { owner: 'shop', runs_on: { hosts } });
+  const place = (hosts: string) => root.write('sys/services/orders', { owner: 'shop', runs_on: { hosts } });
   await place('web');
   const host = await HostMachine.enroll(node, 'web-1');
   const logIn = (jwt: string) =>
@@ -56,25 +56,25 @@ async function startSite() {
     ];
   };
   const save = async () => {
-    const { bytes } = await root.send(snapshotPath);
+    const { bytes } = await root.call('GET', snapshotPath);
     return async (): Promise<readonly string[]> => {
-      const { status, text } = await root.send(snapshotPath, bytes);
+      const { status, text } = await root.call('POST', snapshotPath, { body: bytes });
       expect(status, text).toBe(200);
       return JSON.parse(text).warnings ?? [];
     };
   };
   const revoke = {
-    'removed host': () => root.ask('sys/hosts/groups/web/remove', { name: 'web-1' }),
+    'removed host': () => root.write('sys/hosts/groups/web/remove', { name: 'web-1' }),
     'deleted service': () => node.data('DELETE', 'sys/services/orders'),
     'moved service': () => place('other'),
   };
   return { node, root, runtime, host, place, obtain, save, revoke };
 }
 
-async function unseal(root: Client): Promise<void> {
-  const { node } = root.options;
-  await root.ask('sys/unseal', { key: getAt(node.initResponse, 'keys.0') });
-  await node.until('the unseal', async () => (await root.send('sys/mounts')).status === 200);
+async function unseal(node: TestNode): Promise<void> {
+  const root = node.client;
+  await root.write('sys/unseal', { key: getAt(node.initResponse, 'keys.0') });
+  await node.until('the unseal', async () => (await root.status('GET', 'sys/mounts')) === 200);
 }
 
 describe.each(['removed host', 'deleted service', 'moved service'] as const)('the credentials of a %s', (kind) => {
@@ -100,18 +100,20 @@ test('a restore that brings back a namespace keeps its containments, which count
   const countBlocks = (): number => readContainmentCounter(runtime.state(clusterMounts.token), 'blocks/*');
   const body = { password: 'correct horse' };
   const logIn = () => node.call('POST', 'team/auth/userpass/login/alice', { token: '', body });
-  await root.ask('sys/namespaces/team', {});
-  await root.ask('team/sys/auth/userpass', { type: 'userpass' });
-  await root.ask('team/auth/userpass/users/alice', body);
+  await root.write('sys/namespaces/team');
+  await root.write('team/sys/auth/userpass', { type: 'userpass' });
+  await root.write('team/auth/userpass/users/alice', body);
   const principal = JSON.parse((await logIn()).text).auth.entity_id;
   const restore = await save();
-  await root.ask('team/sys/containment/contain', { principal });
+  await root.write('team/sys/containment/contain', { principal });
   await node.data('DELETE', 'sys/namespaces/team');
   await expect.poll(() => readContainmentCounter(runtime.state(clusterMounts.token), 'retirements/*')).toBe(1);
   expect(countBlocks()).toBe(3);
   await restore();
   expect((await logIn()).status).toBe(403);
-  await expect.poll(async () => (await root.send('team/sys/containment/status', { principal })).status).toBe(200);
+  await expect
+    .poll(async () => await root.status('POST', 'team/sys/containment/status', { body: { principal } }))
+    .toBe(200);
   await new RetirementScanner(runtime).run(new AbortController().signal);
   expect(countBlocks()).toBe(3);
 });
@@ -125,7 +127,7 @@ test.each(['removed host', 'deleted service'] as const)('a rewind revives no SVI
   await expect.poll(() => runtime.confirmRead(performance.now() + waitTimeoutMs)).toBeGreaterThan(Date.now() + dayMs);
   for (const _ of ['revocation', 'expiry']) await new RetirementScanner(runtime).run(new AbortController().signal);
   node.clockErrorMs = -40 * dayMs;
-  await withProofFile(node.config.dataDirectory, (key) => root.ask('sys/time/rewind', { key }));
+  await withProofFile(node.config.dataDirectory, (key) => root.write('sys/time/rewind', { key }));
   // The SPIFFE mount returns to the key that signed the SVID.
   await expect.poll(async () => (await use())[0]).toBeOneOf([200, 403]);
   expect(await use()).toEqual([403, 403]);
@@ -174,16 +176,16 @@ describe('a restore with more retirements than its log entry can list', () => {
   test("needs force if they follow the snapshot, and one tenant does not displace another's", async () => {
     const { node, root, runtime, obtain, revoke } = await startSite();
     const use = await obtain();
-    const { bytes } = await root.send(snapshotPath);
+    const { bytes } = await root.call('GET', snapshotPath);
     await fill(runtime, { tenant: 'other', retiredMs: await runtime.confirmRead(performance.now() + waitTimeoutMs) });
     await revoke['deleted service']();
-    const refusal = await root.send(snapshotPath, bytes);
+    const refusal = await root.call('POST', snapshotPath, { body: bytes });
     expect([refusal.status, refusal.text]).toEqual([400, expect.stringMatching(/of the removals .* --force/)]);
     expect(runtime.restoredIndex).toBe(0);
     // This restore seals the node. As after a crash, the leader then writes nothing back from its memory.
-    const { text } = await root.send(`${snapshotPath}-force`, bytes);
-    await node.until('the seal', () => root.ask<boolean>('sys/seal-status', undefined, 'sealed'));
-    await unseal(root);
+    const { text } = await root.call('POST', `${snapshotPath}-force`, { body: bytes });
+    await node.until('the seal', () => root.read<boolean>('sys/seal-status', 'sealed'));
+    await unseal(node);
     const lost = principals.filter((one) => !findRetirement(getStore(runtime), one));
     expect(text).toContain(`no room for ${lost.length} removals`);
     expect(await use()).toEqual([403, 403]);
@@ -237,27 +239,29 @@ test('a restore is refused if an interruption could lose archived containments t
       await runtime.recordFacts({ facts: facts.map((fact) => toFactRecord(runtime, fact)), expects: [] });
     }
   };
-  const { bytes: old } = await root.send(snapshotPath);
+  const { bytes: old } = await root.call('GET', snapshotPath);
   await archive('abc');
-  const { bytes: recent } = await root.send(snapshotPath);
+  const { bytes: recent } = await root.call('GET', snapshotPath);
   await archive('def');
-  const refusal = await root.send(snapshotPath, old);
+  const refusal = await root.call('POST', snapshotPath, { body: old });
   expect([refusal.status, refusal.text]).toEqual([400, expect.stringContaining('1 of the containments')]);
   expect(runtime.restoredIndex).toBe(0);
-  await root.ask(snapshotPath, recent);
+  await root.write(snapshotPath, recent);
   const { containments } = decodeCarried(runtime.carriedContainments ?? expect.unreachable());
   expect(containments.map(({ key }) => key)).toEqual(expect.arrayContaining(['root/d', 'root/e', 'root/f']));
-  expect((await root.send(`${snapshotPath}-force`, old)).text).toContain('no room for 1 old containments');
+  expect((await root.call('POST', `${snapshotPath}-force`, { body: old })).text).toContain(
+    'no room for 1 old containments',
+  );
 });
 
 test('the SVID of a service that a restore has lost does not log in to its successor on other hosts', async () => {
   const { node, root, host, save } = await startSite();
   const restore = await save();
-  await root.ask('sys/services/lost', { owner: 'shop', runs_on: { hosts: 'web' } });
+  await root.write('sys/services/lost', { owner: 'shop', runs_on: { hosts: 'web' } });
   const mint = { token: await host.logIn(), body: { audience: 'lockstep', workload: { name: 'lost' } } };
   const jwt = JSON.parse((await node.call('POST', 'spiffe/role/hosts-web/mintjwt', mint)).text).data.token;
   await restore();
-  await root.ask('sys/services/lost', { owner: 'shop', runs_on: { hosts: 'other' } });
+  await root.write('sys/services/lost', { owner: 'shop', runs_on: { hosts: 'other' } });
   const login = await node.call('POST', 'auth/spiffe/login', { token: '', body: { role: 'service-lost', jwt } });
   expect(login.status).toBe(403);
 });

@@ -11,7 +11,8 @@ import {
 } from '@lockstep/engine-pki/acme/acme-client.fixture';
 import { buildCsrDer, generateTestKeyPair } from '@lockstep/x509/csr.fixture';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
-import { computePasscode, getAt } from '../../support/login-mfa.fixture.ts';
+import { getAt } from '../../support/get-at.ts';
+import { computePasscode } from '../../support/login-mfa.fixture.ts';
 import { waitUntil } from '../../support/wait.ts';
 import { exchange, RefusedError, send, type Site, type SiteRequest } from './thief-site.fixture.ts';
 

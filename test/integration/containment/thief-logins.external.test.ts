@@ -5,7 +5,9 @@ import { redirectUri } from '@lockstep/auth/jwt/provider.fixture';
 import { afterAll, beforeAll, describe, expect, test, onTestFinished } from 'vitest';
 import { homeAccount } from '../../support/aws-accounts.fixture.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
-import { Client } from './fleet.fixture.ts';
+import { hasValidToken, lookUpSelf } from '../../support/fleet.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
+import { containPrincipal, readContainmentStatus } from './containment.fixture.ts';
 import { isAccepted } from './thief.fixture.ts';
 import { beginMfaLogin, beginOidcLogin, type PendingLogin } from './thief-flows.fixture.ts';
 import {
@@ -20,12 +22,12 @@ import { people, send, type Site, startSite, writeAll } from './thief-site.fixtu
 
 const resources = new AsyncDisposableStack();
 let site: Site;
-let root: Client;
+let root: TestClient;
 let mountCount = 0;
 
 beforeAll(async () => {
   site = await startSite(resources, { isInProcess: true });
-  root = new Client({ node: site.node });
+  root = site.node.client;
   createLdapUser(site, 'kim ross', 'uid: kross', 'mail: kim@example.com');
 });
 afterAll(() => resources.disposeAsync());
@@ -33,10 +35,10 @@ afterAll(() => resources.disposeAsync());
 /** Returns the path of a new auth mount. */
 async function mount(type: string, objects: { readonly [path: string]: JsonFields }): Promise<string> {
   const path = `auth/${type}-${++mountCount}/`;
-  await root.ask(`sys/${path.slice(0, -1)}`, { type });
+  await root.write(`sys/${path.slice(0, -1)}`, { type });
   // The tests share their credentials, which an earlier test's mount must no longer accept.
   onTestFinished(async () => {
-    await root.ask(`sys/${path.slice(0, -1)}`, 'DELETE');
+    await root.send('DELETE', `sys/${path.slice(0, -1)}`);
   });
   await writeAll(site.node, path, objects);
   return path;
@@ -63,15 +65,15 @@ async function expectContained({ known, others, survivors, restrict }: Theft): P
   const entityId = String((await known())['entity_id']);
   await logIn();
   expect(tokens.length).toBeGreaterThan(0);
-  const { containment } = await root.contain(entityId);
+  const { containment } = await containPrincipal(root, entityId);
   expect(await isAccepted(known())).toBe(false);
   await logIn();
-  await root.ask(`identity/entity/id/${entityId}`, 'DELETE');
+  await root.send('DELETE', `identity/entity/id/${entityId}`);
   await logIn();
   const observe = async (): Promise<object> => {
     const working = new Set<string>();
-    for (const [name, token] of tokens) if (await root.with({ token }).works()) working.add(name);
-    const { gaps, review } = await root.readStatus(containment.id);
+    for (const [name, token] of tokens) if (await hasValidToken(root.with({ token }))) working.add(name);
+    const { gaps, review } = await readContainmentStatus(root, containment.id);
     return { survivors: [...working], gaps, entities: review.total };
   };
   const expected = { survivors, gaps: [], entities: survivors.length };
@@ -116,7 +118,7 @@ describe('LDAP', () => {
       known: logInAs('kim ross'),
       others: Object.fromEntries(names.map((name) => [name, logInAs(name)])),
       survivors,
-      restrict: () => root.ask(`${path}config`, { username_as_alias: false }),
+      restrict: () => root.write(`${path}config`, { username_as_alias: false }),
     });
   });
 });
@@ -165,22 +167,22 @@ test.for<[alias: string, arnOfOtherRole: string, survivors: readonly string[]]>(
     others: { session: logInAs('i-2', 'build'), role: logInAs('i-1', 'other') },
     survivors,
     restrict: async () => {
-      await root.ask(`${path}role/other`, 'DELETE');
-      await root.ask(`${path}config/identity`, { iam_alias: 'role_id' });
+      await root.send('DELETE', `${path}role/other`);
+      await root.write(`${path}config/identity`, { iam_alias: 'role_id' });
     },
   });
 });
 
 test('an OIDC role of the mount with another user_claim', async () => {
   const createLogin = async (user_claim: string): Promise<PendingLogin> => {
-    await root.ask(`auth/oidc/role/${user_claim}`, { user_claim, allowed_redirect_uris: redirectUri });
+    await root.write(`auth/oidc/role/${user_claim}`, { user_claim, allowed_redirect_uris: redirectUri });
     return async () => await (await beginOidcLogin(site, user_claim))();
   };
   await expectContained({
     known: await createLogin('sub'),
     others: { email: await createLogin('email') },
     survivors: ['email'],
-    restrict: () => root.ask('auth/oidc/role/email', 'DELETE'),
+    restrict: () => root.send('DELETE', 'auth/oidc/role/email'),
   });
 });
 
@@ -188,7 +190,7 @@ test('a Kubernetes role of the mount with another alias_name_source', async () =
   site.kubernetes.accounts.create('shop/pod');
   const jwt = await site.kubernetes.accounts.token('shop/pod');
   const bound = { bound_service_account_names: 'pod', bound_service_account_namespaces: 'shop' };
-  await root.ask('auth/kubernetes/role/uid', bound);
+  await root.write('auth/kubernetes/role/uid', bound);
   const logInAt =
     (role: string): PendingLogin =>
     () =>
@@ -197,7 +199,7 @@ test('a Kubernetes role of the mount with another alias_name_source', async () =
     known: logInAt('hosts'),
     others: { uid: logInAt('uid') },
     survivors: ['uid'],
-    restrict: () => root.ask('auth/kubernetes/role/uid', 'DELETE'),
+    restrict: () => root.send('DELETE', 'auth/kubernetes/role/uid'),
   });
 });
 
@@ -205,27 +207,27 @@ test('a Kubernetes role with another alias that was deleted before the containme
   site.kubernetes.accounts.create('shop/job');
   const jwt = await site.kubernetes.accounts.token('shop/job');
   const bound = { bound_service_account_names: 'job', bound_service_account_namespaces: 'shop' };
-  await root.ask('auth/kubernetes/role/deleted', bound);
-  const known = await root.obtain('auth/kubernetes/login', { role: 'hosts', jwt });
-  const other = await root.obtain('auth/kubernetes/login', { role: 'deleted', jwt });
-  const entityId = await other.lookUp('entity_id');
-  await root.ask('auth/kubernetes/role/deleted', 'DELETE');
-  const { review } = await root.contain(await known.lookUp('entity_id'));
+  await root.write('auth/kubernetes/role/deleted', bound);
+  const known = await root.obtainToken('auth/kubernetes/login', { role: 'hosts', jwt });
+  const other = await root.obtainToken('auth/kubernetes/login', { role: 'deleted', jwt });
+  const entityId = await lookUpSelf(other, 'entity_id');
+  await root.send('DELETE', 'auth/kubernetes/role/deleted');
+  const { review } = await containPrincipal(root, await lookUpSelf(known, 'entity_id'));
   expect(review.items).toMatchObject([{ kind: 'entity', path: `identity/entity/id/${entityId}` }]);
-  await root.contain(entityId);
-  expect(await other.works()).toBe(false);
+  await containPrincipal(root, entityId);
+  expect(await hasValidToken(other)).toBe(false);
 });
 
 test('a login that was authenticated before the containment yields no token after the release', async () => {
   const host = await enrollHost(site, 'web-1');
-  const entity_id = await root.ask('identity/entity/name/web-1', undefined, 'data.id');
+  const entity_id = await root.read<string>('identity/entity/name/web-1', 'data.id');
   const secret = { method_id: host.methodId, entity_id };
-  const url = await root.ask('identity/mfa/method/totp/admin-generate', secret, 'data.url');
+  const url = await root.write('identity/mfa/method/totp/admin-generate', secret, 'data.url');
   const mfa = await beginMfaLogin(site, { path: 'auth/mfa/login/web-1', body: { password } }, url);
   // In the other modes, the last request reaches the provider, which can refuse it.
   const oidc = await beginOidcLogin(site, 'web-1-direct');
-  const principal = (await root.contain('web-1')).containment.id;
+  const principal = (await containPrincipal(root, 'web-1')).containment.id;
   await replaceLogins(site, host);
-  await root.ask('sys/containment/release', { principal });
+  await root.write('sys/containment/release', { principal });
   expect({ mfa: await isAccepted(mfa()), oidc: await isAccepted(oidc()) }).toEqual({ mfa: false, oidc: false });
 });

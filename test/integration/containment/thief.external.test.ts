@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
-import { getAt } from '../../support/login-mfa.fixture.ts';
+import { getAt } from '../../support/get-at.ts';
 import { waitUntil } from '../../support/wait.ts';
 import { startWebhookReceiver, type WebhookReceiver } from '../events/receiver.fixture.ts';
 import { type Credential, isAccepted, Thief } from './thief.fixture.ts';

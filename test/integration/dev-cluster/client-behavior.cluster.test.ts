@@ -10,7 +10,7 @@ let cluster: TestCluster;
 
 beforeAll(async () => {
   cluster = await TestCluster.start({ nodes: 3, hasTls: true, hasKv: true });
-  await requestOk('POST', 'sys/mounts/pki', { type: 'pki' });
+  await anyNode().client.send('POST', 'sys/mounts/pki', { type: 'pki' });
 });
 
 afterAll(() => cluster.close());
@@ -20,21 +20,6 @@ function anyNode(): TestNode {
 }
 
 type Body = { readonly [name: string]: unknown };
-
-async function requestAs(
-  token: string,
-  method: string,
-  path: string,
-  body?: Body,
-): Promise<{ status: number; body: Body }> {
-  return await anyNode().call(method, path, { token, body });
-}
-
-async function requestOk(method: string, path: string, body?: Body): Promise<Body> {
-  const response = await requestAs(cluster.rootToken, method, path, body);
-  if (response.status > 204) throw new Error(`${method} ${path}: ${response.status} ${JSON.stringify(response.body)}`);
-  return response.body;
-}
 
 /** Sends a POST request with an idempotency key. */
 function postIdempotent(key: string, path: string, body: Body): Promise<{ status: number; body: string }> {
@@ -52,33 +37,33 @@ function postIdempotent(key: string, path: string, body: Body): Promise<{ status
 }
 
 async function createToken(name: string, policy: string, fields: Body = {}): Promise<string> {
-  await requestOk('PUT', `sys/policies/acl/${name}`, { policy });
-  const { auth } = await requestOk('POST', 'auth/token/create', { policies: [name], ...fields });
+  await anyNode().client.send('PUT', `sys/policies/acl/${name}`, { policy });
+  const { auth } = await anyNode().client.send('POST', 'auth/token/create', { policies: [name], ...fields });
   return isObject(auth) ? String(auth['client_token']) : expect.unreachable();
 }
 
 describe('a token', () => {
   test('is returned by lookup-self and renew-self, so that a login can store it', async () => {
     const token = await createToken('looker', 'path "x" { capabilities = ["read"] }');
-    const found = await requestAs(token, 'GET', 'auth/token/lookup-self');
+    const found = await anyNode().call('GET', 'auth/token/lookup-self', { token });
     expect(found.body['data']).toMatchObject({ id: token });
-    const renewed = await requestAs(token, 'POST', 'auth/token/renew-self', {});
+    const renewed = await anyNode().call('POST', 'auth/token/renew-self', { token, body: {} });
     expect(renewed.body['auth']).toMatchObject({ client_token: token });
   });
 
   test('sees only the mounts on which its policies grant access', async () => {
     const token = await createToken('reader', 'path "secret/data/web/*" { capabilities = ["read"] }');
-    const mount = await requestAs(token, 'GET', 'sys/internal/ui/mounts/secret/web/config');
+    const mount = await anyNode().call('GET', 'sys/internal/ui/mounts/secret/web/config', { token });
     expect([mount.status, mount.body['data']]).toMatchObject([
       200,
       { path: 'secret/', type: 'kv', options: { version: '2' } },
     ]);
-    expect((await requestAs(token, 'GET', 'sys/internal/ui/mounts/pki/issue')).status).toBe(403);
-    const all = await requestAs(token, 'GET', 'sys/internal/ui/mounts');
+    expect((await anyNode().call('GET', 'sys/internal/ui/mounts/pki/issue', { token })).status).toBe(403);
+    const all = await anyNode().call('GET', 'sys/internal/ui/mounts', { token });
     // The default policy grants paths in cubbyhole/, identity/ and sys/, as OpenBao's does.
     const { secret } = all.body['data'] as { secret: object };
     expect(Object.keys(secret)).toEqual(['cubbyhole/', 'identity/', 'sys/', 'secret/']);
-    expect((await requestAs('', 'GET', 'sys/internal/ui/mounts/secret/web')).status).toBe(403);
+    expect((await anyNode().call('GET', 'sys/internal/ui/mounts/secret/web', { token: '' })).status).toBe(403);
   });
 });
 
@@ -103,20 +88,25 @@ describe('a retry with the same idempotency key', () => {
   });
 
   test('is unsupported for no_store roles, because the first certificate could not be revoked', async () => {
-    await requestOk('POST', 'pki/roles/fleeting', { allow_any_name: true, key_type: 'ec', no_store: true, ttl: '5m' });
+    await anyNode().client.send('POST', 'pki/roles/fleeting', {
+      allow_any_name: true,
+      key_type: 'ec',
+      no_store: true,
+      ttl: '5m',
+    });
     const refused = await postIdempotent('leaf-1', 'pki/issue/fleeting', { common_name: 'a.example.com' });
     expect([refused.status, refused.body]).toEqual([400, expect.stringContaining('leave the key out')]);
   });
 });
 
 test('sweeps expired tokens and the data of disabled mounts', async () => {
-  await requestOk('POST', 'sys/mounts/brief', { type: 'kv', options: { version: '2' } });
-  for (const name of ['a', 'b', 'c']) await requestOk('POST', `brief/data/${name}`, { data: { name } });
-  await requestOk('DELETE', 'sys/mounts/brief');
-  const { auth } = await requestOk('POST', 'auth/token/create', { ttl: '1s', policies: ['default'] });
+  await anyNode().client.send('POST', 'sys/mounts/brief', { type: 'kv', options: { version: '2' } });
+  for (const name of ['a', 'b', 'c']) await anyNode().client.send('POST', `brief/data/${name}`, { data: { name } });
+  await anyNode().client.send('DELETE', 'sys/mounts/brief');
+  const { auth } = await anyNode().client.send('POST', 'auth/token/create', { ttl: '1s', policies: ['default'] });
   const accessor = isObject(auth) ? auth['accessor'] : undefined;
   const isSwept = async (): Promise<boolean> => {
-    const { data } = await requestOk('LIST', 'auth/token/accessors');
+    const { data } = await anyNode().client.send('LIST', 'auth/token/accessors');
     const swept = await Promise.all(cluster.nodes.map(async (node) => await countSweptKeys(node)));
     const isGone = isObject(data) && Array.isArray(data['keys']) && !data['keys'].includes(accessor);
     // Expect at least four deleted storage keys: one for each of the three secrets and one for the token.
@@ -124,8 +114,8 @@ test('sweeps expired tokens and the data of disabled mounts', async () => {
   };
   await expect.poll(isSwept, { interval: 250 }).toBe(true);
   // A new mount at the same path starts empty.
-  await requestOk('POST', 'sys/mounts/brief', { type: 'kv', options: { version: '2' } });
-  expect((await requestAs(cluster.rootToken, 'GET', 'brief/data/a')).status).toBe(404);
+  await anyNode().client.send('POST', 'sys/mounts/brief', { type: 'kv', options: { version: '2' } });
+  expect((await anyNode().call('GET', 'brief/data/a', { token: cluster.rootToken })).status).toBe(404);
 });
 
 async function countSweptKeys(node: TestNode): Promise<number> {

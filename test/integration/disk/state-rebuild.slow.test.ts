@@ -47,11 +47,9 @@ async function expectNewestValue(): Promise<void> {
   await node.until('the end of the rebuild', () => !existsSync(inData('state', 'rebuilding')));
 }
 
-async function restoreOwnSnapshot({ http, rootToken }: TestNode = node): Promise<void> {
-  const url = `${http}/v1/sys/storage/raft/snapshot`;
-  const headers = { 'X-Vault-Token': rootToken };
-  const body = await (await fetch(url, { headers })).bytes();
-  expect((await fetch(url, { method: 'POST', headers, body })).ok).toBe(true);
+async function restoreOwnSnapshot({ client }: TestNode = node): Promise<void> {
+  const { bytes } = await client.call('GET', 'sys/storage/raft/snapshot');
+  await client.send('POST', 'sys/storage/raft/snapshot', bytes);
 }
 
 test.each([

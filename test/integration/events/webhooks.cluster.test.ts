@@ -24,8 +24,7 @@ afterEach(async () => {
 afterAll(() => node.close());
 
 async function write(path: string, body: object, token = node.rootToken): Promise<void> {
-  const { status, text } = await node.call('PUT', path, { body: { ...body }, token });
-  if (status >= 300) throw new Error(`${status} ${text}`);
+  await node.client.with({ token }).send('PUT', path, { ...body });
 }
 
 async function put(...paths: readonly string[]): Promise<void> {
@@ -150,12 +149,10 @@ test("a webhook has its last writer's current policies, also after that token is
 test('a restore ends subscriptions, and pauses webhooks until an operator resumes', async () => {
   await using receiver = await startWebhookReceiver();
   await write(`${hooks}/a`, receiver.fields);
-  const url = `${node.http}/v1/sys/storage/raft/snapshot`;
-  const headers = { 'X-Vault-Token': node.rootToken };
-  const body = await (await fetch(url, { headers })).arrayBuffer();
+  const { bytes: snapshot } = await node.call('GET', 'sys/storage/raft/snapshot');
   const listener = await subscribeToEvents(node, '*');
   await write('sys/policies/acl/lost', { policy: manage });
-  expect((await fetch(url, { method: 'POST', headers, body })).ok).toBe(true);
+  await node.client.write('sys/storage/raft/snapshot', snapshot);
   await put('1');
   expect(await listener.ended()).toMatch(/^1008 .*no longer stored/);
   // Give the leader 3 s to check its webhooks. An event subscription serves as the timer: it ends when its token

@@ -6,9 +6,10 @@ import { createSoftHsm, hasSoftHsm } from '@lockstep/pkcs11/softhsm.fixture';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import { enrollAppRole } from '../../support/fleet.fixture.ts';
 import { readPlaintextFromDisk } from '../../support/plaintext-on-disk.fixture.ts';
+import { containPrincipal } from '../containment/containment.fixture.ts';
 import { createHierarchy, grantKey, listConditions, readRootCrl } from './hierarchy.fixture.ts';
-import { Client } from '../containment/fleet.fixture.ts';
 
 const leaf = { common_name: 'a.example.com', ttl: '1h' };
 const role = { allow_any_name: true, key_type: 'ec', max_ttl: '1h' };
@@ -73,11 +74,9 @@ describe('a root in an HSM', () => {
     await revokeNewLeaf(node, 'moved');
     await expect.poll(async () => (await readRootCrl(node, 'moved')).entries).toHaveLength(1);
 
-    const request = { headers: { 'X-Vault-Token': node.rootToken } };
-    const url = `${node.http}/v1/sys/storage/raft/snapshot`;
-    const snapshot = await (await fetch(url, request)).arrayBuffer();
+    const { bytes: snapshot } = await node.call('GET', 'sys/storage/raft/snapshot');
     await node.data('DELETE', 'sys/mounts/moved');
-    expect((await fetch(url, { ...request, method: 'POST', body: snapshot })).ok).toBe(true);
+    await node.client.write('sys/storage/raft/snapshot', snapshot);
     await expect.poll(async () => (await readRootCrl(node, 'moved')).entries).toHaveLength(1);
     await revokeNewLeaf(node, 'moved');
     await expect.poll(async () => (await readRootCrl(node, 'moved')).entries).toHaveLength(2);
@@ -87,20 +86,20 @@ describe('a root in an HSM', () => {
     using hsm = await createSoftHsm();
     await using cluster = await TestCluster.start({ isInProcess: true, settings: hsm.nodeConfig });
     const node = cluster.first;
-    const root = new Client({ node });
+    const root = node.client;
     await createHierarchy(node, hsm);
-    await root.ask('ca/roles/web', role);
-    await root.ask('sys/auth/approle', { type: 'approle' });
-    await root.ask('sys/policy/web', { policy: 'path "ca/issue/web" { capabilities = ["update"] }' });
-    await (await root.enroll('thief', 'web')).ask('ca/issue/web', leaf);
+    await root.write('ca/roles/web', role);
+    await root.write('sys/auth/approle', { type: 'approle' });
+    await root.write('sys/policy/web', { policy: 'path "ca/issue/web" { capabilities = ["update"] }' });
+    await (await enrollAppRole(root, 'thief', 'web')).write('ca/issue/web', leaf);
     await expect.poll(() => readRootCrl(node)).toBeDefined();
     hsm.setFault('hang');
-    expect.soft((await root.contain('thief')).revoked.certificates).toBe(1);
+    expect.soft((await containPrincipal(root, 'thief')).revoked.certificates).toBe(1);
     hsm.setFault(undefined);
     await expect.poll(async () => (await readRootCrl(node)).entries).toHaveLength(1);
 
     const { signature } = await readRootCrl(node);
-    await root.ask('sys/storage/raft/snapshot', (await root.send('sys/storage/raft/snapshot')).bytes);
+    await root.write('sys/storage/raft/snapshot', (await root.call('GET', 'sys/storage/raft/snapshot')).bytes);
     await expect.poll(async () => (await readRootCrl(node)).signature).not.toEqual(signature);
   });
 

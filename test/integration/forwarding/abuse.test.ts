@@ -136,8 +136,8 @@ test('a redirect is not passed to a client, which would send its token there', a
 
 test('a page from the source Vault runs no script in the origin of the console', async () => {
   respond = (response) => response.writeHead(200, { 'content-type': 'text/html' }).end('<script></script>');
-  const { headers } = await fetch(`${node.http}/v1/secret/a`);
-  expect(headers.get('content-security-policy')).toContain('sandbox');
+  const { headers } = await node.call('GET', 'secret/a', { token: '' });
+  expect(headers['content-security-policy']).toContain('sandbox');
 });
 
 test.each(['root', 'Root', ' root'])('the policy %j of an old token grants nothing', async (name) => {

@@ -2,25 +2,25 @@ import type { DeliveredService, DeliveryResponse, RequestedService } from '@lock
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { requireStringField } from '../../support/require-string-field.ts';
+import type { JsonFields, TestClient } from '../../support/test-client.ts';
 import { waitUntil } from '../../support/wait.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
 import { rule } from '../services/team.fixture.ts';
 import { findHost, HostMachine, prepareForServices } from './enrolled-host.fixture.ts';
 
 const node = await startTestNode();
 afterAll(() => node.close());
-const root = new Session(node, node.rootToken);
+const root = node.client;
 await prepareForServices(node);
 const path = 'sys/hosts/self/deliver';
 const denied = { error: { code: 'denied' } };
 
-const getData = async (session: Session, method: string, target: string, body?: Parameters<Session['write']>[1]) =>
+const getData = async (session: TestClient, method: string, target: string, body?: JsonFields) =>
   JSON.parse(JSON.stringify(await session.send(method, target, body))).data;
 const listTags = ({ definition, secrets }: DeliveredService): string =>
   [definition, ...secrets].map((one) => one?.etag).join(' ');
 const findEntity = async (host: string): Promise<string> => (await findHost(node, host))?.entity_id ?? '';
-const enroll = async (group: string, name: string): Promise<Session> =>
-  root.as(await (await HostMachine.enrollIn(node, group, name)).logIn());
+const enroll = async (group: string, name: string): Promise<TestClient> =>
+  root.with({ token: await (await HostMachine.enrollIn(node, group, name)).logIn() });
 
 async function declare(name: string, group: string, value = `value of ${name}`, keys = ['a', 'b']): Promise<void> {
   for (const key of keys) await root.write(`secret/data/shop/${name}/${key}`, { data: { value } });
@@ -41,13 +41,13 @@ async function createSite(name: string) {
   ).toEqual([{ value: `value of ${name}` }, { value: `value of ${name}` }]);
   const alias = {
     alias_name: `spiffe://example.org/service/${name}`,
-    alias_mount_accessor: await root.read('data.accessor', 'sys/auth/spiffe'),
+    alias_mount_accessor: await root.read('sys/auth/spiffe', 'data.accessor'),
   };
-  const entity = await root.writeFor('data.id', 'identity/lookup/entity', alias);
+  const entity = await root.write('identity/lookup/entity', alias, 'data.id');
   return { name, host, deliver, entity, held: listTags(first) };
 }
 
-async function writeUntilEnd(target: string, body: Parameters<Session['write']>[1]): Promise<void> {
+async function writeUntilEnd(target: string, body: JsonFields): Promise<void> {
   await root.write(target, body);
   onTestFinished(async () => {
     await root.send('DELETE', target);
@@ -62,7 +62,7 @@ async function deny(entity: string, target: string): Promise<void> {
 describe('refuses a service, like its mint or login,', () => {
   type Site = Awaited<ReturnType<typeof createSite>>;
   const enforceMfa = async ({ entity }: Site): Promise<void> => {
-    const method = await root.writeFor('data.method_id', 'identity/mfa/method/totp', { issuer: 'shop' });
+    const method = await root.write('identity/mfa/method/totp', { issuer: 'shop' }, 'data.method_id');
     await writeUntilEnd('identity/mfa/login-enforcement/shop', {
       mfa_method_ids: [method],
       identity_entity_ids: [entity],
@@ -70,11 +70,11 @@ describe('refuses a service, like its mint or login,', () => {
   };
 
   test.each<[string, (site: Site) => Promise<unknown>]>([
-    ['disabled-entity', ({ entity }) => root.write(`identity/entity/id/${entity}`, { disabled: true })],
-    ['contained-entity', ({ entity }) => root.write('sys/containment/contain', { principal: entity })],
+    ['disabled-entity', ({ entity }) => root.send('POST', `identity/entity/id/${entity}`, { disabled: true })],
+    ['contained-entity', ({ entity }) => root.send('POST', 'sys/containment/contain', { principal: entity })],
     [
       'contained-id',
-      ({ name }) => root.write('sys/containment/contain', { principal: `spiffe://example.org/service/${name}` }),
+      ({ name }) => root.send('POST', 'sys/containment/contain', { principal: `spiffe://example.org/service/${name}` }),
     ],
     ['denied-mint', async ({ name }) => deny(await findEntity(name), `spiffe/role/hosts-${name}/mintjwt`)],
     [
@@ -121,7 +121,8 @@ test('sends secrets while the disk is full, and fails only the parts that must b
     node.freeBytes = freeMiB * 2 ** 20;
     await waitUntil(async () => (await node.call('GET', 'sys/health')).body['disk'] === level);
     await waitUntil(
-      async () => ((await root.status('POST', 'secret/data/probe', { data: {} })) === 507) !== (level === 'ok'),
+      async () =>
+        ((await root.status('POST', 'secret/data/probe', { body: { data: {} } })) === 507) !== (level === 'ok'),
     );
   };
   onTestFinished(() => setDisk(2 ** 20, 'ok'));
@@ -141,14 +142,18 @@ test('serves only an enrolled host, and only the services of its group', async (
   const { host, deliver } = await createSite('placed');
   expect(await deliver({}, await enroll('elsewhere', 'elsewhere'))).toEqual({ absent: true });
   for (const name of ['unknown', '../No_Name']) expect(await deliver({ name })).toEqual({ absent: true });
-  const service = root.as(requireStringField((await deliver({ token: 'always' })).auth ?? {}, 'client_token'));
+  const service = root.with({
+    token: requireStringField((await deliver({ token: 'always' })).auth ?? {}, 'client_token'),
+  });
   const services = [{ name: 'placed' }];
-  for (const other of [root, service]) expect(await other.status('POST', path, { services })).toBe(404);
-  expect(await host.status('POST', path, { services: [...services, ...services] })).toBe(400);
-  expect((await host.call('POST', path, { services }, { 'x-vault-wrap-ttl': '1m' })).status).toBe(400);
-  expect(await service.status('POST', 'auth/token/renew-self', {})).toBe(200);
+  for (const other of [root, service]) expect(await other.status('POST', path, { body: { services } })).toBe(404);
+  expect(await host.status('POST', path, { body: { services: [...services, ...services] } })).toBe(400);
+  expect((await host.call('POST', path, { body: { services }, headers: { 'x-vault-wrap-ttl': '1m' } })).status).toBe(
+    400,
+  );
+  expect(await service.status('POST', 'auth/token/renew-self', { body: {} })).toBe(200);
   await root.write('sys/hosts/groups/placed/remove', { name: 'placed' });
-  expect(await host.status('POST', path, { services })).toBe(403);
+  expect(await host.status('POST', path, { body: { services } })).toBe(403);
   expect(await service.status('GET', 'secret/data/shop/placed/a')).toBe(403);
 });
 
@@ -161,7 +166,7 @@ test('sends only what has changed, and fails only the secret that is denied or d
   expect((await deliver({ held })).secrets).toMatchObject([denied, { version: 2 }]);
   await root.send('DELETE', 'secret/data/shop/changes/b');
   expect((await deliver({ held })).secrets).toMatchObject([denied, { error: { code: 'not-found' } }]);
-  expect(JSON.stringify(await root.read('data', 'sys/services/changes/status'))).toContain('policy does not allow');
+  expect(JSON.stringify(await root.read('sys/services/changes/status'))).toContain('policy does not allow');
 });
 
 test("accepts no other host's tags, and lists what a contained host has received", async () => {
@@ -192,7 +197,9 @@ test('charges rate limit quotas for what it sends, and lease count quotas for to
     secrets: [{ version: 1 }, { version: 1 }],
   });
   await writeUntilEnd('sys/quotas/rate-limit/deliveries', { path, rate: 1, interval: '1h' });
-  expect([await host.status('POST', path, {}), await host.status('POST', path, {})]).toEqual([200, 429]);
+  expect([await host.status('POST', path, { body: {} }), await host.status('POST', path, { body: {} })]).toEqual([
+    200, 429,
+  ]);
 });
 
 test('sends the versions that a rollout assigns', async () => {
@@ -254,7 +261,7 @@ test('audits ten services and a report in one pair of lines, in which a search f
 
 test('defers the services whose audit entries would not fit a datagram', async () => {
   const keys = Array.from({ length: 42 }, (_, index) => `shop/${index}`.padEnd(235, 'x'));
-  await Promise.all(keys.map((key) => root.write(`secret/data/${key}`, { data: { value: 'v' } })));
+  await Promise.all(keys.map((key) => root.send('POST', `secret/data/${key}`, { data: { value: 'v' } })));
   const env = Object.fromEntries(keys.map((key, index) => [`K${index}`, `secret/${key}#value`]));
   const services = [1, 2, 3].map((index) => ({ name: `long-${index}` }));
   for (const { name } of services)

@@ -5,9 +5,9 @@ import { readAgentConfig } from '@lockstep/agent/config/agent-config';
 import { type Agent, startAgent } from '@lockstep/agent/daemon/agent';
 import { buildLoginFields } from '@lockstep/agent/login/login-methods';
 import type { EnrolledHost } from '@lockstep/reports/service-reports';
-import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
+import type { TestResponse } from '../../support/test-client.ts';
 
 const machinesFolder = createTemporaryFolder('lockstep-hosts-').path;
 chmodSync(machinesFolder, 0o755);
@@ -83,7 +83,7 @@ export class HostMachine implements AsyncDisposable {
   }
 
   /** Logs in with the machine's files, as whoever has read them could. */
-  async tryLogIn(): Promise<AdminResponse> {
+  async tryLogIn(): Promise<TestResponse> {
     const { login, namespace = '' } = readAgentConfig(this.configFile);
     const headers = { 'X-Vault-Namespace': namespace };
     return await this.#node.call('POST', 'auth/approle/login', {
@@ -118,7 +118,7 @@ export class HostMachine implements AsyncDisposable {
   }
 }
 
-export function requireToken({ status, text }: AdminResponse): string {
+export function requireToken({ status, text }: TestResponse): string {
   assert.equal(status, 200, text);
   return JSON.parse(text).auth.client_token;
 }

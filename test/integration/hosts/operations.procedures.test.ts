@@ -1,26 +1,27 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import { Client } from '../containment/fleet.fixture.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import { containPrincipal } from '../containment/containment.fixture.ts';
 import { findHost, HostMachine, invite, prepareForServices } from './enrolled-host.fixture.ts';
 
-async function startPreparedNode(): Promise<Client> {
+async function startPreparedNode(): Promise<TestNode> {
   const node = await startTestNode();
   onTestFinished(() => node.close());
   await prepareForServices(node);
-  return new Client({ node });
+  return node;
 }
 
 test('a restore keeps a removal and a containment, and revives no invitation', async () => {
-  const root = await startPreparedNode();
-  const { node } = root.options;
+  const node = await startPreparedNode();
+  const root = node.client;
   const removed = await HostMachine.enroll(node, 'removed');
   const stolen = await HostMachine.enroll(node, 'stolen');
   const token = await invite(node, 'web', 'pending');
-  const { bytes } = await root.send('sys/storage/raft/snapshot');
+  const { bytes } = await root.call('GET', 'sys/storage/raft/snapshot');
   expect((await node.call('POST', 'sys/wrapping/unwrap', { token })).status).toBe(200);
-  await root.ask('sys/hosts/groups/web/remove', { name: 'removed' });
-  await root.contain('stolen');
-  await root.ask('sys/storage/raft/snapshot', bytes);
+  await root.write('sys/hosts/groups/web/remove', { name: 'removed' });
+  await containPrincipal(root, 'stolen');
+  await root.write('sys/storage/raft/snapshot', bytes);
   expect((await removed.tryLogIn()).status).not.toBe(200);
   expect((await stolen.tryLogIn()).status).not.toBe(200);
   expect(await findHost(node, 'stolen')).toMatchObject({ state: 'contained' });
@@ -30,7 +31,7 @@ test('a restore keeps a removal and a containment, and revives no invitation', a
 });
 
 test('a host whose auth method was disabled is listed as revoked, and can enroll again', async () => {
-  const { node } = (await startPreparedNode()).options;
+  const node = await startPreparedNode();
   await HostMachine.enroll(node, 'web-1');
   await node.data('DELETE', 'sys/auth/approle');
   await node.data('POST', 'sys/auth/approle', { type: 'approle' });
@@ -40,7 +41,7 @@ test('a host whose auth method was disabled is listed as revoked, and can enroll
 });
 
 test('a namespace with hosts and invitations can be deleted', async () => {
-  const { node } = (await startPreparedNode()).options;
+  const node = await startPreparedNode();
   await node.data('POST', 'sys/namespaces/team', {});
   await prepareForServices(node, 'team/');
   for (const name of ['kept', 'removed']) await node.data('POST', 'team/sys/hosts/groups/web/invite', { name });

@@ -14,7 +14,8 @@ import { createLogger } from '@lockstep/server/telemetry/log';
 import { Metrics } from '@lockstep/server/telemetry/metrics/metrics';
 import { clusterMounts, internalMountId, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { computePasscode, getAt } from '../../support/login-mfa.fixture.ts';
+import { getAt } from '../../support/get-at.ts';
+import { computePasscode } from '../../support/login-mfa.fixture.ts';
 import {
   openRecordReplayNode,
   type RecordReplayNode,

@@ -1,7 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { Client } from '../containment/fleet.fixture.ts';
 import { FakeExternalSystem, getExternalSystemPlugin } from './interrupted/external-system.fixture.ts';
 
 const external = new FakeExternalSystem();
@@ -52,8 +51,8 @@ test('deletes the lease of a hung database before the deadline, with a warning',
 
 test('calls no database after a restore, but revokes a one-time password', async () => {
   const { username } = await node.data('GET', 'database/creds/healthy');
-  const operator = new Client({ node });
-  await operator.ask('sys/storage/raft/snapshot', (await operator.send('sys/storage/raft/snapshot')).bytes);
+  const operator = node.client;
+  await operator.write('sys/storage/raft/snapshot', (await operator.call('GET', 'sys/storage/raft/snapshot')).bytes);
   const { body } = await node.call('POST', 'sys/leases/revoke-force/database');
   expect([body['warnings'], await countLeases()]).toEqual([oneUnrevoked, 0]);
   expect(external.accounts).toContain(username);

@@ -3,7 +3,8 @@ import { tokenReviewLimits } from '@lockstep/auth/kubernetes/limits';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import type { TestCallOptions, TestNode } from '../../support/cluster/test-node.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import type { TestCallOptions } from '../../support/test-client.ts';
 import { waitTimeoutMs, waitUntil } from '../../support/wait.ts';
 
 // Tests that an auth method issues and renews login tokens, and that disabling it revokes them.

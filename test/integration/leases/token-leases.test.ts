@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import type { TestCallOptions, TestNode } from '../../support/cluster/test-node.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import type { TestCallOptions } from '../../support/test-client.ts';
 import { waitUntil } from '../../support/wait.ts';
 
 // Tokens can be listed and revoked by their issuing path, like other leases.

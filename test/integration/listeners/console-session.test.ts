@@ -2,28 +2,24 @@ import { once } from 'node:events';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { buildConsoleHeaders, startConsoleSession } from '../../support/console-session.fixture.ts';
-import { getAt } from '../../support/login-mfa.fixture.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import { getAt } from '../../support/get-at.ts';
 
 type Body = { readonly [name: string]: unknown };
 type Headers = { readonly [name: string]: string };
 const minuteMs = 60_000;
 let node: TestNode;
 
-async function write(path: string, body: Body = {}): Promise<Body> {
-  const response = await node.call('POST', path, { body });
-  expect(response.status, response.text).toBeLessThan(300);
-  return response.body;
-}
-
 beforeAll(async () => {
   node = await startTestNode();
-  await write('sys/namespaces/shop');
+  await node.client.write('sys/namespaces/shop');
   for (const prefix of ['', 'shop/']) {
-    await write(`${prefix}sys/policies/acl/all`, { policy: 'path "*" { capabilities = ["read", "update", "sudo"] }' });
-    await write(`${prefix}sys/auth/userpass`, { type: 'userpass' });
-    await write(`${prefix}auth/userpass/users/ada`, { password: 'pw', token_policies: 'all' });
+    await node.client.write(`${prefix}sys/policies/acl/all`, {
+      policy: 'path "*" { capabilities = ["read", "update", "sudo"] }',
+    });
+    await node.client.write(`${prefix}sys/auth/userpass`, { type: 'userpass' });
+    await node.client.write(`${prefix}auth/userpass/users/ada`, { password: 'pw', token_policies: 'all' });
   }
 });
 afterAll(() => node.close());
@@ -45,7 +41,7 @@ const logIn = (headers = buildConsoleHeaders('login'), prefix = '') =>
 
 async function startSession(settings: Body = {}) {
   const token = String(
-    getAt(await write('auth/token/create', { policies: ['all'], ...settings }), 'auth.client_token'),
+    getAt(await node.client.send('POST', 'auth/token/create', { policies: ['all'], ...settings }), 'auth.client_token'),
   );
   return { token, cookie: await startConsoleSession(node.http, token) };
 }
@@ -81,7 +77,9 @@ test('allows no CORS preflight', async () => {
 });
 
 test('opens no WebSocket with a cookie', async () => {
-  await write('sys/policies/acl/events', { policy: 'path "sys/events/subscribe/*" { capabilities = ["read"] }' });
+  await node.client.write('sys/policies/acl/events', {
+    policy: 'path "sys/events/subscribe/*" { capabilities = ["read"] }',
+  });
   const { token, cookie } = await startSession({ policies: ['events'] });
   const subscribe = async (headers: Headers): Promise<void> => {
     const socket = new WebSocket(`${node.http}/v1/sys/events/subscribe/*?json=true`, { headers });
@@ -157,7 +155,9 @@ test.each<[string, Body]>([
 test('logout ends every copy of the cookie, even if a policy now denies revoke-self', async () => {
   const { token, cookie } = await startSession({ policies: ['later'] });
   const extended = (await sendWithCookie('POST sys/console/session', cookie)).cookie;
-  await write('sys/policies/acl/later', { policy: 'path "auth/token/revoke-self" { capabilities = ["deny"] }' });
+  await node.client.write('sys/policies/acl/later', {
+    policy: 'path "auth/token/revoke-self" { capabilities = ["deny"] }',
+  });
   await send('DELETE sys/console/session', { ...buildConsoleHeaders('session'), 'X-Vault-Token': token });
   expect([await probe(cookie), await probe(extended)]).toEqual([200, 200]);
   for (const _ of ['first', 'repeated']) {
@@ -171,16 +171,16 @@ test('logout ends every copy of the cookie, even if a policy now denies revoke-s
 test('logout revokes a token that cannot authenticate at that moment', async () => {
   const { cookie, json } = await logIn();
   const entity = `identity/entity/id/${String(getAt(json, 'auth.entity_id'))}`;
-  await write(entity, { disabled: true });
+  await node.client.write(entity, { disabled: true });
   expect((await sendWithCookie('DELETE sys/console/session', cookie)).status).toBe(204);
-  await write(entity, { disabled: false });
+  await node.client.write(entity, { disabled: false });
   expect(await probe(cookie)).toBe(403);
 });
 
 test('revocation ends the cookie, even if a new token gets the same ID', async () => {
   const { cookie } = await startSession({ id: 'chosen' });
   expect(await probe(cookie)).toBe(200);
-  await write('auth/token/revoke', { token: 'chosen' });
+  await node.client.write('auth/token/revoke', { token: 'chosen' });
   expect(await probe(cookie)).toBe(403);
   await expect
     .poll(async () => (await node.call('POST', 'auth/token/create', { body: { id: 'chosen' } })).status)
@@ -193,28 +193,26 @@ test("keeps a tenant's cookie in its namespace, and logs out while that is locke
   expect((await sendWithCookie('GET shop/sys/mounts', cookie)).status).toBe(200);
   expect((await sendWithCookie('GET sys/mounts', cookie)).status).toBe(403);
   expect((await sendWithCookie('POST sys/console/session', cookie)).cookie).not.toBe('');
-  await write('sys/namespaces/api-lock/lock/shop');
+  await node.client.write('sys/namespaces/api-lock/lock/shop');
   expect((await sendWithCookie('DELETE sys/console/session', cookie)).status).toBe(204);
-  await write('sys/namespaces/api-lock/unlock/shop');
+  await node.client.write('sys/namespaces/api-lock/unlock/shop');
   expect(await probe(cookie)).toBe(403);
 });
 
 test('accepts a cookie after a key rotation and a restart', async () => {
   const { cookie } = await startSession();
-  await write('sys/rotate');
+  await node.client.write('sys/rotate');
   await node.stop();
   await node.start();
   expect(await probe(cookie)).toBe(200);
 });
 
 test('after a restore, accepts a cookie only if its token is in the snapshot', async () => {
-  const url = `${node.http}/v1/sys/storage/raft/snapshot`;
-  const headers = { 'X-Vault-Token': node.rootToken };
   const before = await startSession();
-  const body = await (await fetch(url, { headers })).arrayBuffer();
+  const { bytes: snapshot } = await node.call('GET', 'sys/storage/raft/snapshot');
   const after = await startSession({ id: 'lost' });
-  expect((await fetch(url, { method: 'POST', headers, body })).ok).toBe(true);
-  await write('auth/token/create', { id: 'lost' });
+  await node.client.write('sys/storage/raft/snapshot', snapshot);
+  await node.client.write('auth/token/create', { id: 'lost' });
   expect([await probe(before.cookie), await probe(after.cookie)]).toEqual([200, 403]);
   expect(await probe((await logIn()).cookie)).toBe(200);
 });
@@ -222,11 +220,11 @@ test('after a restore, accepts a cookie only if its token is in the snapshot', a
 test('a cookie expires after 30 minutes unless it is extended', async () => {
   const { cookie } = await startSession();
   node.advance(29 * minuteMs);
-  await write('sys/policies/acl/tick', { policy: '# first' });
+  await node.client.write('sys/policies/acl/tick', { policy: '# first' });
   const extended = (await sendWithCookie('POST sys/console/session', cookie)).cookie;
   expect(await probe(cookie)).toBe(200);
   node.advance(2 * minuteMs);
-  await write('sys/policies/acl/tick', { policy: '# second' });
+  await node.client.write('sys/policies/acl/tick', { policy: '# second' });
   expect([await probe(cookie), await probe(extended)]).toEqual([403, 200]);
   expect((await sendWithCookie('POST sys/console/session', cookie)).status).toBe(403);
 });

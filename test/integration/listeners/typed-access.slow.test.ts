@@ -10,7 +10,7 @@ import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { loadProtos, getServiceDefinition } from '@lockstep/server/listeners/grpc/protos';
 import { nextBasePort } from '../../support/cluster/ports.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
+import { createKvTenant } from '../../support/tenants.fixture.ts';
 import { job, logInAsJob, prepareNamespace } from '../services/team.fixture.ts';
 
 // Tests the login, token, lease and database RPCs against a running node.
@@ -37,7 +37,9 @@ beforeAll(async () => {
     startDevPostgresql(nextBasePort(1)),
   ]);
   defaultClient = open();
-  await write('sys/policies/acl/web', { policy: 'path "database/creds/reader" { capabilities = ["read"] }' });
+  await node.client.write('sys/policies/acl/web', {
+    policy: 'path "database/creds/reader" { capabilities = ["read"] }',
+  });
 });
 afterAll(async () => {
   for (const client of opened) client.close();
@@ -64,12 +66,6 @@ interface Message {
 interface Auth {
   readonly client_token: string;
   readonly accessor: string;
-}
-
-async function write(path: string, body: Message): Promise<Message> {
-  const response = await node.call('POST', path, { body });
-  expect([path, response.status, response.text]).toEqual([path, expect.toSatisfy((code) => code < 300), response.text]);
-  return response.body['data'] as Message;
 }
 
 /** Calls an RPC with the root token by default. An empty `token` sends none. */
@@ -120,9 +116,9 @@ const denied = { code: status.PERMISSION_DENIED, details: expect.any(String) };
 describe('logins', () => {
   test('AppRole login works on default and custom mounts, and an idempotent retry revokes the first token', async () => {
     for (const mount of ['approle', 'ci/builds']) {
-      await write(`sys/auth/${mount}`, { type: 'approle' });
-      await write(`auth/${mount}/role/web`, { role_id: 'web', token_policies: 'web', token_ttl: '1h' });
-      await write(`auth/${mount}/role/web/custom-secret-id`, { secret_id: 'known-to-one', num_uses: 2 });
+      await node.client.write(`sys/auth/${mount}`, { type: 'approle' });
+      await node.client.write(`auth/${mount}/role/web`, { role_id: 'web', token_policies: 'web', token_ttl: '1h' });
+      await node.client.write(`auth/${mount}/role/web/custom-secret-id`, { secret_id: 'known-to-one', num_uses: 2 });
       const message = { role_id: 'web', secret_id: 'known-to-one', ...(mount === 'approle' ? {} : { mount }) };
       expect(await logIn('AppRoleLogin', message)).toMatchObject({
         policies: ['default', 'web'],
@@ -146,12 +142,12 @@ describe('logins', () => {
   test('Kubernetes login accepts a service account token', async () => {
     const api = await startApiServer(() => Date.now());
     try {
-      await write('sys/auth/kubernetes', { type: 'kubernetes' });
+      await node.client.write('sys/auth/kubernetes', { type: 'kubernetes' });
       const reviewer = await api.accounts.token('kube-system/reviewer');
       const config = { kubernetes_host: api.url, kubernetes_ca_cert: certificate, token_reviewer_jwt: reviewer };
-      await write('auth/kubernetes/config', config);
+      await node.client.write('auth/kubernetes/config', config);
       const bound = { bound_service_account_names: 'web', bound_service_account_namespaces: 'shop' };
-      await write('auth/kubernetes/role/web', { ...bound, token_policies: 'web' });
+      await node.client.write('auth/kubernetes/role/web', { ...bound, token_policies: 'web' });
       const message = { role: 'web', jwt: await api.accounts.token('shop/web') };
       expect(await logIn('KubernetesLogin', message)).toMatchObject({ policies: ['default', 'web'] });
       const other = { role: 'web', jwt: await api.accounts.token('shop/db') };
@@ -164,10 +160,10 @@ describe('logins', () => {
   test('JWT login accepts a token signed by the issuer', async () => {
     const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const pem = publicKey.export({ type: 'spki', format: 'pem' }).toString();
-    await write('sys/auth/jwt', { type: 'jwt' });
-    await write('auth/jwt/config', { jwt_validation_pubkeys: pem, bound_issuer: 'https://ci.example' });
+    await node.client.write('sys/auth/jwt', { type: 'jwt' });
+    await node.client.write('auth/jwt/config', { jwt_validation_pubkeys: pem, bound_issuer: 'https://ci.example' });
     const role = { role_type: 'jwt', user_claim: 'sub', bound_audiences: 'lockstep', token_policies: 'web' };
-    await write('auth/jwt/role/web', role);
+    await node.client.write('auth/jwt/role/web', role);
     const seconds = Math.floor(Date.now() / 1000);
     const claims = { iss: 'https://ci.example', aud: 'lockstep', sub: 'a', iat: seconds, exp: seconds + 600 };
     const encodedParts = [{ alg: 'ES256' }, claims].map((part) =>
@@ -184,8 +180,8 @@ describe('logins', () => {
   });
 
   test('userpass login returns the same error for an unknown user and a wrong password', async () => {
-    await write('sys/auth/userpass', { type: 'userpass' });
-    await write('auth/userpass/users/ada', { password: 'right', token_policies: 'web' });
+    await node.client.write('sys/auth/userpass', { type: 'userpass' });
+    await node.client.write('auth/userpass/users/ada', { password: 'right', token_policies: 'web' });
     expect(await logIn('UserpassLogin', { username: 'ada', password: 'right' })).toMatchObject({
       metadata: { username: 'ada' },
     });
@@ -195,13 +191,13 @@ describe('logins', () => {
   });
 
   test("certificate login uses the connection's client certificate", async () => {
-    await write('sys/mounts/pki', { type: 'pki' });
-    await write('pki/root/generate/internal', { common_name: 'clients', key_type: 'ec', ttl: '24h' });
-    await write('pki/roles/client', { allow_any_name: true, key_type: 'ec', client_flag: true });
-    const own = await write('pki/issue/client', { common_name: 'web.example.com' });
-    await write('sys/auth/cert', { type: 'cert' });
+    await node.client.write('sys/mounts/pki', { type: 'pki' });
+    await node.client.write('pki/root/generate/internal', { common_name: 'clients', key_type: 'ec', ttl: '24h' });
+    await node.client.write('pki/roles/client', { allow_any_name: true, key_type: 'ec', client_flag: true });
+    const own = await node.client.write('pki/issue/client', { common_name: 'web.example.com' });
+    await node.client.write('sys/auth/cert', { type: 'cert' });
     const trusted = { certificate: own['issuing_ca'], allowed_common_names: '*.example.com', token_policies: 'web' };
-    await write('auth/cert/certs/web', trusted);
+    await node.client.write('auth/cert/certs/web', trusted);
     const mtlsClient = open({ certificate: String(own['certificate']), private_key: String(own['private_key']) });
     expect(await logIn('CertificateLogin', {}, mtlsClient)).toMatchObject({ policies: ['default', 'web'] });
     expect(await callForError(`${login}/CertificateLogin`, {}, { token: '' })).toEqual({
@@ -232,7 +228,7 @@ describe('tokens', () => {
 
   test('are revoked with their parent, except by RevokeOrphan', async () => {
     const policy = 'path "auth/token/create" { capabilities = ["update"] }';
-    await write('sys/policies/acl/issuer', { policy });
+    await node.client.write('sys/policies/acl/issuer', { policy });
     for (const method of ['Revoke', 'RevokeOrphan']) {
       const parent = await create({ policies: ['issuer'] });
       const child = await create({ policies: ['default'] }, { token: parent.client_token });
@@ -264,15 +260,19 @@ describe('tokens', () => {
 
 test('issues database credentials and manages their leases', async (context) => {
   if (!('port' in postgresql)) return context.skip(postgresql.missing);
-  await write('sys/mounts/database', { type: 'database' });
-  await write('database/config/shop', {
+  await node.client.write('sys/mounts/database', { type: 'database' });
+  await node.client.write('database/config/shop', {
     plugin_name: 'postgresql-database-plugin',
     connection_url: `postgresql://{{username}}:{{password}}@127.0.0.1:${postgresql.port}/postgres`,
     ...postgresql.login,
     allowed_roles: '*',
   });
   const statements = [`CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}' VALID UNTIL '{{expiration}}'`];
-  await write('database/roles/reader', { db_name: 'shop', creation_statements: statements, default_ttl: '1h' });
+  await node.client.write('database/roles/reader', {
+    db_name: 'shop',
+    creation_statements: statements,
+    default_ttl: '1h',
+  });
   const { client_token: token } = (await call(`${tokens}/Create`, { policies: ['web'] }))['auth'] as Auth;
   const get = async (): Promise<Message> => await call(`${databases}/GetCredentials`, { role: 'reader' }, { token });
 
@@ -310,7 +310,7 @@ test('issues database credentials and manages their leases', async (context) => 
   for (const { lease_duration } of [shortLease, renewed]) expect(Number(lease_duration)).toBeLessThanOrEqual(60);
 
   const { username } = await get();
-  await write('database/static-roles/app', {
+  await node.client.write('database/static-roles/app', {
     db_name: 'shop',
     username,
     rotation_period: '1h',
@@ -343,7 +343,7 @@ test('contains and releases a token', async () => {
 
 test('checks a service, and reports its denials', async () => {
   const service = 'lockstep.sys.v1.ServicesService';
-  const admin = await new Session(node, node.rootToken).createTenant('shop');
+  const admin = await createKvTenant(node.client, 'shop');
   await prepareNamespace(admin);
   await admin.write('identity/group/name/shop', { policies: ['admin'] });
   await admin.write('sys/services/orders', { owner: 'shop', runs_on: job, env: { KEY: 'secret/orders#key' } });

@@ -6,39 +6,42 @@ import { getNamespaceMounts } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { Session } from './tenants.fixture.ts';
+import { createKvTenant, logInNewUser } from '../../support/tenants.fixture.ts';
+import type { TestClient, TestResponse } from '../../support/test-client.ts';
 
 let node: TestNode;
 let runtime: Runtime;
-let root: Session;
-let team: Session;
-let dev: Session;
+let root: TestClient;
+let team: TestClient;
+let dev: TestClient;
 let methodId: string;
 
 beforeAll(async () => {
   node = await startTestNode();
   runtime = node.runtime;
-  root = new Session(node, node.rootToken);
-  team = await root.createTenant('team');
-  dev = await team.createTenant('dev');
+  root = node.client;
+  team = await createKvTenant(root, 'team');
+  dev = await createKvTenant(team, 'dev');
   for (const session of [root, team]) await session.write('sys/auth/userpass', { type: 'userpass' });
-  methodId = await team.writeFor('data.method_id', 'identity/mfa/method/totp', { issuer: 'Team' });
+  methodId = await team.write('identity/mfa/method/totp', { issuer: 'Team' }, 'data.method_id');
 });
 afterAll(() => node.close());
 
-const createGroup = (owner: Session, body = {}): Promise<string> => owner.writeFor('data.id', 'identity/group', body);
+const createGroup = (owner: TestClient, body = {}): Promise<string> => owner.write('identity/group', body, 'data.id');
 const rule = (path: string, capability: string): string => `path "${path}" { capabilities = ["${capability}"] }\n`;
 
 describe("a tenant's MFA enforcement on a group", () => {
-  const enforce = (groupId: string): ReturnType<Session['call']> =>
+  const enforce = (groupId: string): Promise<TestResponse> =>
     team.call('POST', `identity/mfa/login-enforcement/${groupId}`, {
-      mfa_method_ids: [methodId],
-      identity_group_ids: [groupId],
+      body: {
+        mfa_method_ids: [methodId],
+        identity_group_ids: [groupId],
+      },
     });
 
   /** Stores an enforcement without validation, as a concurrent request can. */
   async function storeEnforcement(groupId: string): Promise<void> {
-    const mount = getNamespaceMounts(NamespaceId(String(await root.read('data.id', 'sys/namespaces/team')))).identity;
+    const mount = getNamespaceMounts(NamespaceId(String(await root.read('sys/namespaces/team', 'data.id')))).identity;
     const targets = { mountAccessors: [], mountTypes: [], entityIds: [], groupIds: [groupId] };
     const enforcement = { id: groupId, name: groupId, methodIds: [methodId], ...targets };
     const fact = identityFacts.encode({ type: 'mfaEnforcementStored', ...enforcement });
@@ -55,8 +58,8 @@ describe("a tenant's MFA enforcement on a group", () => {
     const inner = await createGroup(team);
     const outer = await createGroup(team);
     const steps = {
-      member: () => team.call('POST', `identity/group/id/${inner}`, { member_group_ids: [staff] }),
-      subgroup: () => team.call('POST', `identity/group/id/${outer}`, { member_group_ids: [inner] }),
+      member: () => team.call('POST', `identity/group/id/${inner}`, { body: { member_group_ids: [staff] } }),
+      subgroup: () => team.call('POST', `identity/group/id/${outer}`, { body: { member_group_ids: [inner] } }),
       enforcement: () => enforce(outer),
     };
     for (const step of order.slice(0, 2)) expect((await steps[step]()).status).toBe(204);
@@ -64,7 +67,10 @@ describe("a tenant's MFA enforcement on a group", () => {
   });
 
   test("accepts the namespace's own members", async () => {
-    const ids = [await team.writeFor('data.id', 'identity/entity'), await team.writeFor('data.id', 'identity/entity')];
+    const ids = [
+      await team.write('identity/entity', {}, 'data.id'),
+      await team.write('identity/entity', {}, 'data.id'),
+    ];
     const group = await createGroup(team, { member_entity_ids: ids.slice(1) });
     expect((await enforce(group)).status).toBe(204);
     await team.write(`identity/group/id/${group}`, { member_entity_ids: ids });
@@ -73,21 +79,22 @@ describe("a tenant's MFA enforcement on a group", () => {
   test("gives an ancestor's existing member no access there or below, and changes nothing above", async () => {
     await root.write('sys/policies/acl/own', { policy: rule('sys/mounts', 'read') + rule('team/kv/own*', 'read') });
     await team.write('sys/policies/acl/limits', { policy: rule('kv/own-denied', 'deny') });
-    const { session, entityId } = await root.logIn('ann', ['own']);
+    const { session, entityId } = await logInNewUser(root, 'ann', ['own']);
     const inner = await createGroup(team, { member_entity_ids: [entityId], policies: ['admin'] });
     const outer = await createGroup(team, { member_group_ids: [inner], policies: ['admin', 'limits'] });
     await createGroup(dev, { member_group_ids: [outer], policies: ['admin'] });
     const paths = ['team/kv/secret', 'team/dev/kv/secret', 'team/kv/own-denied', 'team/kv/own', 'sys/mounts'];
-    const check = (caller: Session): Promise<number[]> => Promise.all(paths.map((path) => caller.status('GET', path)));
+    const check = (caller: TestClient): Promise<number[]> =>
+      Promise.all(paths.map((path) => caller.status('GET', path)));
     expect(await check(session)).toEqual([200, 200, 403, 404, 200]);
 
     await storeEnforcement(outer);
-    for (const caller of [session, (await root.logIn('ann', ['own'])).session])
+    for (const caller of [session, (await logInNewUser(root, 'ann', ['own'])).session])
       expect(await check(caller)).toEqual([403, 403, 403, 404, 200]);
     const query = { token: session.token, paths: ['team/kv/secret'] };
-    expect(await root.writeFor('data.capabilities', 'sys/capabilities', query)).toBe('deny');
+    expect(await root.write('sys/capabilities', query, 'data.capabilities')).toEqual(['deny']);
     const denialId = /explain ([\w-]+)/.exec((await session.call('GET', 'team/kv/secret')).text)?.[1];
-    expect((await root.write('sys/policies/explain', { id: denialId }))['data']).toMatchObject({
+    expect((await root.send('POST', 'sys/policies/explain', { id: denialId }))['data']).toMatchObject({
       allowed_now: false,
       reason: expect.stringContaining('MFA'),
     });
@@ -100,15 +107,15 @@ describe("a tenant's MFA enforcement on a group", () => {
 
 describe("a tenant's identity templates", () => {
   /** Two entities with the same name, metadata, alias name and group name. */
-  let local: Session;
-  let foreign: Session;
+  let local: TestClient;
+  let foreign: TestClient;
   let foreignId: string;
 
   beforeAll(async () => {
-    const inside = await team.logIn('bob');
-    const above = await root.logIn('bob');
+    const inside = await logInNewUser(team, 'bob');
+    const above = await logInNewUser(root, 'bob');
     local = inside.session;
-    foreign = above.session.in('team/');
+    foreign = above.session.with({ namespace: 'team/' });
     foreignId = above.entityId;
     for (const [owner, { entityId }] of [
       [team, inside],
@@ -122,7 +129,7 @@ describe("a tenant's identity templates", () => {
   });
 
   test("in a policy do not take an ancestor's entity for the tenant's entity of the same name", async () => {
-    const accessors = await Promise.all([team, root].map((owner) => owner.read('data.accessor', 'sys/auth/userpass')));
+    const accessors = await Promise.all([team, root].map((owner) => owner.read('sys/auth/userpass', 'data.accessor')));
     const attributes = [
       'entity.id',
       'entity.name',
@@ -134,7 +141,8 @@ describe("a tenant's identity templates", () => {
     const policy = attributes.map((attribute) => rule(`kv/{{identity.${attribute}}}`, 'read')).join('');
     await team.write('sys/policies/acl/templated', { policy });
     const paths = ['kv/bob', 'kv/sales', 'kv/ops', 'identity/entity/name/bob', 'kv/users', `kv/${foreignId}`];
-    const check = (caller: Session): Promise<number[]> => Promise.all(paths.map((path) => caller.status('GET', path)));
+    const check = (caller: TestClient): Promise<number[]> =>
+      Promise.all(paths.map((path) => caller.status('GET', path)));
     expect(await check(local)).toEqual([404, 404, 404, 200, 404, 403]);
     expect(await check(foreign)).toEqual([403, 403, 403, 403, 404, 404]);
   });
@@ -160,9 +168,9 @@ describe("a tenant's identity templates", () => {
     await team.write(`ssh-${name}/config/ca`, { key_type: 'ed25519' });
     const users = { allowed_users: template, allowed_users_template: true, allow_user_certificates: true };
     await team.write(`ssh-${name}/roles/own`, { ...users, key_type: 'ca' });
-    const issue = async (caller: Session): Promise<number[]> => [
-      await caller.status('POST', `pki-${name}/issue/own`, { common_name: name }),
-      await caller.status('POST', `ssh-${name}/issue/own`, { valid_principals: name, key_type: 'ed25519' }),
+    const issue = async (caller: TestClient): Promise<number[]> => [
+      await caller.status('POST', `pki-${name}/issue/own`, { body: { common_name: name } }),
+      await caller.status('POST', `ssh-${name}/issue/own`, { body: { valid_principals: name, key_type: 'ed25519' } }),
     ];
     expect(await issue(local)).toEqual([200, 200]);
     expect(await issue(foreign)).toEqual([400, 400]);

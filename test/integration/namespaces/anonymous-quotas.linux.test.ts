@@ -2,47 +2,51 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { exportJwk, generateAccountKey, signJws } from '@lockstep/engine-pki/acme/acme-client.fixture';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { getAt } from '../../support/login-mfa.fixture.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { Session } from './tenants.fixture.ts';
+import { getAt } from '../../support/get-at.ts';
+import { createKvTenant, logInNewUser } from '../../support/tenants.fixture.ts';
+import type { TestClient, TestResponse } from '../../support/test-client.ts';
 
 let node: TestNode;
-let root: Session;
+let root: TestClient;
 let tenantCount = 0;
 beforeAll(async () => {
   node = await startTestNode();
-  root = new Session(node, node.rootToken);
+  root = node.client;
 });
 afterAll(() => node.close());
 
-const createTenant = (): Promise<Session> => root.createTenant(`team-${++tenantCount}`);
-const setQuota = (tenant: Session, quota: { readonly [name: string]: number }) =>
-  root.write(`sys/quotas/namespace/${tenant.namespace}`, quota);
+const createTenant = (): Promise<TestClient> => createKvTenant(root, `team-${++tenantCount}`);
+const setQuota = (tenant: TestClient, quota: { readonly [name: string]: number }) =>
+  root.send('POST', `sys/quotas/namespace/${tenant.namespace}`, quota);
 
 /** Sends 16 concurrent requests, and expects the rate quota to refuse some of them. */
-async function flood(send: (index: number) => ReturnType<Session['call']>): Promise<void> {
+async function flood(send: (index: number) => Promise<TestResponse>): Promise<void> {
   expect(await Promise.all(Array.from({ length: 16 }, (_, index) => send(index)))).toContainEqual(
     expect.objectContaining({ status: 429, text: expect.stringContaining('max_requests_per_second') }),
   );
 }
 
-const outsiders: { readonly [name: string]: (tenant: Session) => Promise<string> | string } = {
+const outsiders: { readonly [name: string]: (tenant: TestClient) => Promise<string> | string } = {
   'no token': () => '',
   'an invalid token': () => 'not-a-token',
   "another tenant's token": async () => (await createTenant()).token,
   "an ancestor's token without access": async () => (await root.createToken({ policies: ['default'] })).token,
   'a wrapping token': async (tenant) => {
-    const { body } = await tenant.call('POST', 'sys/wrapping/wrap', { a: 1 }, { 'x-vault-wrap-ttl': '1m' });
+    const { body } = await tenant.call('POST', 'sys/wrapping/wrap', {
+      body: { a: 1 },
+      headers: { 'x-vault-wrap-ttl': '1m' },
+    });
     return String(getAt(body, 'wrap_info.token'));
   },
   'a token that is bound to another address': async (tenant) => {
     await tenant.write('auth/token/roles/bound', { token_bound_cidrs: '127.0.0.9/32' });
-    return await tenant.writeFor('auth.client_token', 'auth/token/create/bound');
+    return await tenant.write('auth/token/create/bound', {}, 'auth.client_token');
   },
   'the token of a disabled entity': async (tenant) => {
     await tenant.write('sys/auth/userpass', { type: 'userpass' });
-    const { session, entityId } = await tenant.logIn('ann');
+    const { session, entityId } = await logInNewUser(tenant, 'ann');
     await tenant.write(`identity/entity/id/${entityId}`, { disabled: true });
     return session.token;
   },
@@ -50,7 +54,7 @@ const outsiders: { readonly [name: string]: (tenant: Session) => Promise<string>
 
 it.each(Object.entries(outsiders))("serves a tenant's clients during a flood with %s", async (_, createToken) => {
   const tenant = await createTenant();
-  const outsider = tenant.as(await createToken(tenant));
+  const outsider = tenant.with({ token: await createToken(tenant) });
   await setQuota(tenant, { max_requests_per_second: 1 });
   // An engine's route, which a request worker may run, a public route, and a node-local route.
   const paths = ['kv/secret', 'sys/internal/ui/mounts', 'sys/login-failures'];
@@ -61,16 +65,16 @@ it.each(Object.entries(outsiders))("serves a tenant's clients during a flood wit
 it("counts a tenant's requests to a node-local route as authenticated", async () => {
   const tenant = await createTenant();
   await setQuota(tenant, { max_requests_per_second: 1 });
-  await flood(() => tenant.as('').call('GET', 'sys/login-failures'));
+  await flood(() => tenant.with({ token: '' }).call('GET', 'sys/login-failures'));
   expect(await tenant.status('GET', 'sys/login-failures')).toBe(200);
   await flood(() => tenant.call('GET', 'sys/login-failures'));
 });
 
 it('serves logins from other addresses during a flood of failed logins in a child namespace', async () => {
   const tenant = await createTenant();
-  const child = await tenant.createTenant('dev');
+  const child = await createKvTenant(tenant, 'dev');
   await child.write('sys/auth/userpass', { type: 'userpass' });
-  await child.logIn('ann');
+  await logInNewUser(child, 'ann');
   await setQuota(tenant, { max_requests_per_second: 1 });
   const logIn = (user: string, localAddress: string) =>
     node.call('POST', `${child.namespace}auth/userpass/login/${user}`, {
@@ -94,16 +98,16 @@ it("lets an ancestor revoke the token of a client that uses up the tenant's rate
   const tenant = await createTenant();
   await setQuota(tenant, { max_requests_per_second: 1 });
   await flood(() => tenant.call('GET', 'kv/secret'));
-  expect((await root.call('POST', 'auth/token/revoke', { token: tenant.token })).status).toBe(204);
+  expect((await root.call('POST', 'auth/token/revoke', { body: { token: tenant.token } })).status).toBe(204);
 });
 
-const readUsage = (tenant: Session, name: string): Promise<unknown> =>
-  tenant.read(`data.usage.${name}`, 'sys/quotas/usage');
+const readUsage = (tenant: TestClient, name: string): Promise<unknown> =>
+  tenant.read('sys/quotas/usage', `data.usage.${name}`);
 
 const secret = { value: 'x'.repeat(800) };
 
 /** Sets a storage quota that leaves room for one `secret`. */
-async function limitStorage(tenant: Session): Promise<number> {
+async function limitStorage(tenant: TestClient): Promise<number> {
   const limit = Number(await readUsage(tenant, 'storage_bytes')) + 1_000;
   await setQuota(tenant, { max_storage_bytes: limit });
   return limit;
@@ -126,10 +130,12 @@ it("stores a tenant's secrets after failed LDAP logins with arbitrary names", as
   await tenant.write('auth/ldap/config', { url: `ldap://${address}`, userdn: 'dc=test' });
   await limitStorage(tenant);
   for (let index = 0; index < 10; index++) {
-    const { text } = await tenant.as('').call('POST', `auth/ldap/login/nobody-${index}`, { password: 'guess' });
+    const { text } = await tenant
+      .with({ token: '' })
+      .call('POST', `auth/ldap/login/nobody-${index}`, { body: { password: 'guess' } });
     expect(text).toContain('invalid username or password');
   }
-  expect(await tenant.status('POST', 'kv/new', secret)).toBe(204);
+  expect(await tenant.status('POST', 'kv/new', { body: secret })).toBe(204);
   expect(await readUsage(tenant, 'unauthenticated_storage_bytes')).toBeGreaterThan(200);
 });
 
@@ -142,18 +148,18 @@ it("bounds ACME accounts apart from a tenant's other storage", async () => {
   await tenant.write('pki/config/acme', { enabled: true });
   const limit = await limitStorage(tenant);
   const register = async (): Promise<number> => {
-    const { headers } = await fetch(`${node.http}/v1/${tenant.namespace}pki/acme/new-nonce`);
+    const { headers } = await tenant.call('GET', 'pki/acme/new-nonce', { token: '' });
     const key = generateAccountKey();
-    const nonce = headers.get('replay-nonce');
+    const nonce = headers['replay-nonce'];
     const url = `${mountUrl}/acme/new-account`;
     const body = signJws({ alg: 'ES256', nonce, url, jwk: exportJwk(key) }, {}, key);
-    return await tenant.as('').status('POST', 'pki/acme/new-account', body);
+    return await tenant.with({ token: '' }).status('POST', 'pki/acme/new-account', { body });
   };
   const statuses: number[] = [];
   while (statuses.length < 30 && !statuses.includes(429)) statuses.push(await register());
   expect(new Set(statuses)).toEqual(new Set([201, 429]));
-  expect(await tenant.status('POST', 'kv/new', secret)).toBe(204);
-  expect(await tenant.status('POST', 'kv/second', secret)).toBe(429);
+  expect(await tenant.status('POST', 'kv/new', { body: secret })).toBe(204);
+  expect(await tenant.status('POST', 'kv/second', { body: secret })).toBe(429);
   expect(await readUsage(tenant, 'unauthenticated_storage_bytes')).toBeLessThanOrEqual(limit);
   await tenant.send('DELETE', 'sys/mounts/pki');
   await expect.poll(() => readUsage(tenant, 'unauthenticated_storage_bytes')).toBeUndefined();

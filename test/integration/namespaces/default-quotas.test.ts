@@ -1,25 +1,26 @@
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { Session } from './tenants.fixture.ts';
+import { createKvTenant } from '../../support/tenants.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 
 const path = 'sys/quotas/namespace-defaults';
 let node: TestNode;
-let root: Session;
+let root: TestClient;
 beforeAll(async () => {
   node = await startTestNode();
-  root = new Session(node, node.rootToken);
+  root = node.client;
 });
 afterEach(() => root.call('DELETE', path));
 afterAll(() => node.close());
 
-const readQuota = (namespace: string): Promise<unknown> => root.read('data', `sys/quotas/namespace/${namespace}`);
+const readQuota = (namespace: string): Promise<unknown> => root.read(`sys/quotas/namespace/${namespace}`);
 
 it('gives new namespaces the defaults, and leaves existing ones unchanged', async () => {
   await root.write('sys/namespaces/old');
   await root.write(path, { max_mounts: 1, max_tokens: 7 });
-  const tenant = await root.createTenant('new');
-  expect((await tenant.call('POST', 'sys/mounts/more', { type: 'kv' })).text).toContain('max_mounts (1)');
+  const tenant = await createKvTenant(root, 'new');
+  expect((await tenant.call('POST', 'sys/mounts/more', { body: { type: 'kv' } })).text).toContain('max_mounts (1)');
   await root.write(path, { max_mounts: 2 });
   for (const name of ['old', 'new']) await root.write(`sys/namespaces/${name}`);
   await root.send('DELETE', path);
@@ -32,7 +33,7 @@ it('gives new namespaces the defaults, and leaves existing ones unchanged', asyn
 });
 
 it('gives a nested namespace only the defaults for which no ancestor has a limit', async () => {
-  const tenant = await root.createTenant('outer');
+  const tenant = await createKvTenant(root, 'outer');
   await tenant.write('sys/namespaces/middle');
   await root.write('sys/quotas/namespace/outer', { max_tokens: 100 });
   await root.write(path, { max_tokens: 7, max_requests_per_second: 500 });
@@ -41,13 +42,13 @@ it('gives a nested namespace only the defaults for which no ancestor has a limit
 });
 
 it('lets no tenant read or change the defaults', async () => {
-  const tenant = await root.createTenant('tenant');
+  const tenant = await createKvTenant(root, 'tenant');
   await root.write(path, { max_mounts: 3 });
   for (const method of ['GET', 'POST', 'DELETE']) {
     expect(await tenant.status(method, path)).toBe(400);
-    expect(await tenant.in('').status(method, path)).toBe(403);
+    expect(await tenant.with({ namespace: '' }).status(method, path)).toBe(403);
   }
-  expect(await root.read('data.max_mounts', path)).toBe(3);
+  expect(await root.read(path, 'data.max_mounts')).toBe(3);
 });
 
 it('keeps omitted fields, and rejects empty and invalid ones', async () => {
@@ -55,8 +56,8 @@ it('keeps omitted fields, and rejects empty and invalid ones', async () => {
   await root.write(path, { max_mounts: 3, max_leases: 4 });
   for (const body of [{}, { max_leases: 0 }]) await root.write(path, body);
   for (const max_tokens of [-1, 1.5, 'many', [], null, ''])
-    expect(await root.status('POST', path, { max_mounts: 9, max_tokens })).toBe(400);
-  expect(await root.read('data', path)).toEqual({
+    expect(await root.status('POST', path, { body: { max_mounts: 9, max_tokens } })).toBe(400);
+  expect(await root.read(path)).toEqual({
     max_requests_per_second: 0,
     max_leases: 0,
     max_tokens: 0,

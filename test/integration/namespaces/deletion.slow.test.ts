@@ -15,7 +15,7 @@ import { encodeFactVersionUpgrade } from '@lockstep/engine-system/fact-version';
 import { listDueJobs } from '@lockstep/storage/schedule-index';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
 import { sweepExpiredRecords } from '@lockstep/server/features/api/cleanup/sweep';
-import { getAt } from '../../support/login-mfa.fixture.ts';
+import { getAt } from '../../support/get-at.ts';
 import { playRecording } from '../../support/play-recording.fixture.ts';
 import {
   openRecordReplayNode,

@@ -11,25 +11,26 @@ import { listMountedEngines } from '@lockstep/server/request/routing/resolve-mou
 import { readScope } from '@lockstep/server/request/scope';
 import { clusterMounts, getNamespaceMounts } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { getAt } from '../../support/login-mfa.fixture.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import { getAt } from '../../support/get-at.ts';
+import { allCapabilities, createKvTenant, logInNewUser } from '../../support/tenants.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 import { waitUntil } from '../../support/wait.ts';
-import { allCapabilities, Session } from './tenants.fixture.ts';
 
 let node: TestNode;
 let runtime: Runtime;
-let root: Session;
+let root: TestClient;
 /** The administrator of `team/`, and the root token with that namespace's header. */
-let team: Session;
-let rootInTeam: Session;
+let team: TestClient;
+let rootInTeam: TestClient;
 
 beforeAll(async () => {
   node = await startTestNode();
   runtime = node.runtime;
-  root = new Session(node, node.rootToken);
-  team = await root.createTenant('team');
-  rootInTeam = root.in('team/');
+  root = node.client;
+  team = await createKvTenant(root, 'team');
+  rootInTeam = root.with({ namespace: 'team/' });
   await root.write('sys/auth/userpass', { type: 'userpass' });
   await team.write('sys/auth/approle', { type: 'approle' });
   for (const type of ['ssh', 'pki']) await team.write(`sys/mounts/${type}`, { type });
@@ -38,15 +39,15 @@ beforeAll(async () => {
 });
 afterAll(() => node.close());
 
-const getTokenId = ({ token }: Session): string =>
+const getTokenId = ({ token }: TestClient): string =>
   deriveTokenId(readSalt(runtime.state(clusterMounts.token)), Secret.fromText(token));
-const readRecord = (session: Session) => readTokenRecord(runtime.state(clusterMounts.token), getTokenId(session));
-const issueLease = (session: Session): Promise<string> =>
-  session.writeFor('lease_id', 'ssh/creds/otp', { ip: '127.0.0.1' });
+const readRecord = (session: TestClient) => readTokenRecord(runtime.state(clusterMounts.token), getTokenId(session));
+const issueLease = (session: TestClient): Promise<string> =>
+  session.write('ssh/creds/otp', { ip: '127.0.0.1' }, 'lease_id');
 const hasLease = (id: string): boolean =>
   readLease(runtime.state(getNamespaceMounts(parseLeaseIdSuffix(id)!).lease), id) !== undefined;
 
-function getLeaseId(session: Session): string {
+function getLeaseId(session: TestClient): string {
   const { path, id, namespace } = readRecord(session)!;
   return `${path}/${id}${namespace === '' ? '' : `.${namespace}`}`;
 }
@@ -59,29 +60,31 @@ async function lock(path: string): Promise<void> {
 }
 
 /** Creates a token that is the only one under its lease prefix. */
-async function createRoleToken(creator: Session, role: string, body = {}): Promise<Session> {
+async function createRoleToken(creator: TestClient, role: string, body = {}): Promise<TestClient> {
   await creator.write(`auth/token/roles/${role}`, { allowed_policies: ['admin'] });
-  return creator.as(await creator.writeFor('auth.client_token', `auth/token/create/${role}`, { ttl: '1h', ...body }));
+  return creator.with({
+    token: await creator.write(`auth/token/create/${role}`, { ttl: '1h', ...body }, 'auth.client_token'),
+  });
 }
 
 /** Each way to revoke a token. `inside` has the header of the token's namespace, which only some routes need. */
-const revocations: readonly (readonly [string, (target: Session, inside: Session) => Promise<unknown>])[] = [
-  ['revoke', ({ token }) => root.write('auth/token/revoke', { token })],
-  ['revoke-orphan', ({ token }) => root.write('auth/token/revoke-orphan', { token })],
+const revocations: readonly (readonly [string, (target: TestClient, inside: TestClient) => Promise<unknown>])[] = [
+  ['revoke', ({ token }) => root.send('POST', 'auth/token/revoke', { token })],
+  ['revoke-orphan', ({ token }) => root.send('POST', 'auth/token/revoke-orphan', { token })],
   [
     'revoke-accessor',
-    (target, inside) => inside.write('auth/token/revoke-accessor', { accessor: readRecord(target)?.accessor }),
+    (target, inside) => inside.send('POST', 'auth/token/revoke-accessor', { accessor: readRecord(target)?.accessor }),
   ],
-  ['lease', (target) => root.write('sys/leases/revoke', { lease_id: getLeaseId(target) })],
-  ['lease-as-prefix', (target) => root.write(`sys/leases/revoke-prefix/${getLeaseId(target)}`)],
-  ['prefix', (target, inside) => inside.write(`sys/leases/revoke-prefix/${readRecord(target)?.path}`)],
-  ['force', (target, inside) => inside.write(`sys/leases/revoke-force/${readRecord(target)?.path}`)],
+  ['lease', (target) => root.send('POST', 'sys/leases/revoke', { lease_id: getLeaseId(target) })],
+  ['lease-as-prefix', (target) => root.send('POST', `sys/leases/revoke-prefix/${getLeaseId(target)}`, {})],
+  ['prefix', (target, inside) => inside.send('POST', `sys/leases/revoke-prefix/${readRecord(target)?.path}`, {})],
+  ['force', (target, inside) => inside.send('POST', `sys/leases/revoke-force/${readRecord(target)?.path}`, {})],
 ];
 
 describe.each(revocations)('%s finds a token', (name, revoke) => {
   test("whose creator's entity is disabled", async () => {
-    const { session, entityId } = await root.logIn(name, ['operator']);
-    const target = await createRoleToken(session.in('team/'), name);
+    const { session, entityId } = await logInNewUser(root, name, ['operator']);
+    const target = await createRoleToken(session.with({ namespace: 'team/' }), name);
     await root.write(`identity/entity/id/${entityId}`, { disabled: true });
     await revoke(target, rootInTeam);
     await root.write(`identity/entity/id/${entityId}`, { disabled: false });
@@ -89,10 +92,10 @@ describe.each(revocations)('%s finds a token', (name, revoke) => {
   });
 
   test.each(['', 'team/'])('whose uses are spent, in namespace "%s"', async (namespace) => {
-    const target = await createRoleToken(root.in(namespace), name, { num_uses: 1 });
+    const target = await createRoleToken(root.with({ namespace }), name, { num_uses: 1 });
     await target.send('GET', 'auth/token/lookup-self');
     // The sweeper also deletes such a token, but only when its scan of all tokens reaches it.
-    if (readRecord(target) !== undefined) await revoke(target, root.in(namespace));
+    if (readRecord(target) !== undefined) await revoke(target, root.with({ namespace }));
     expect(readRecord(target)).toBeUndefined();
   });
 
@@ -110,37 +113,38 @@ describe('in a locked namespace', () => {
   test('an ancestor finds and revokes leases, secret IDs and certificates', async () => {
     const leaseId = await issueLease(team);
     await team.write('auth/approle/role/web');
-    const secret_id_accessor = await team.writeFor('data.secret_id_accessor', 'auth/approle/role/web/secret-id');
+    const secret_id_accessor = await team.write('auth/approle/role/web/secret-id', {}, 'data.secret_id_accessor');
     await team.write('pki/root/generate/internal', { common_name: 'CA', key_type: 'ec' });
     await team.write('pki/roles/web', { allow_any_name: true, key_type: 'ec', ttl: '1h' });
-    const serial_number = await team.writeFor('data.serial_number', 'pki/issue/web', { common_name: 'a.example' });
+    const serial_number = await team.write('pki/issue/web', { common_name: 'a.example' }, 'data.serial_number');
     await lock('team');
     const accessor = readRecord(team)?.accessor;
-    expect(await rootInTeam.read('data.keys', 'auth/token/accessors?list=true')).toContain(accessor);
-    expect(await rootInTeam.writeFor('data.accessor', 'auth/token/lookup-accessor', { accessor })).toBe(accessor);
-    expect(await rootInTeam.read('data.keys', 'sys/leases/lookup/ssh?list=true')).toEqual(['creds/']);
-    expect(await root.writeFor('data.id', 'sys/leases/lookup', { lease_id: leaseId })).toBe(leaseId);
+    expect(await rootInTeam.read('auth/token/accessors?list=true', 'data.keys')).toContain(accessor);
+    expect(await rootInTeam.write('auth/token/lookup-accessor', { accessor }, 'data.accessor')).toBe(accessor);
+    expect(await rootInTeam.read('sys/leases/lookup/ssh?list=true', 'data.keys')).toEqual(['creds/']);
+    expect(await root.write('sys/leases/lookup', { lease_id: leaseId }, 'data.id')).toBe(leaseId);
     await rootInTeam.write('sys/leases/revoke-prefix/ssh');
     expect(hasLease(leaseId)).toBe(false);
     await rootInTeam.write('auth/approle/role/web/secret-id-accessor/destroy', { secret_id_accessor });
     expect(await rootInTeam.status('LIST', 'auth/approle/role/web/secret-id')).toBe(404);
-    expect(await rootInTeam.writeFor('data.state', 'pki/revoke', { serial_number })).toBe('revoked');
+    expect(await rootInTeam.write('pki/revoke', { serial_number }, 'data.state')).toBe('revoked');
   });
 
   test('no other route opens, and none but the unlock opens to its own tokens', async () => {
-    const scope = readScope(runtime, NamespaceId(String(await root.read('data.id', 'sys/namespaces/team'))));
+    const scope = readScope(runtime, NamespaceId(String(await root.read('sys/namespaces/team', 'data.id'))));
     const methods = { read: 'GET', list: 'LIST', scan: 'SCAN', write: 'POST', patch: 'PATCH', delete: 'DELETE' };
     const requests = listMountedEngines(runtime, scope).flatMap(({ path, engine }) =>
       engine.routes.map((route) => [methods[route.operation], path + route.path.replace(/:\w+\*?/g, 'x')] as const),
     );
-    const listOpen = async (session: Session): Promise<readonly string[]> => {
+    const listOpen = async (session: TestClient): Promise<readonly string[]> => {
       // A request about the caller's own token runs in that token's namespace.
       const tried = requests.filter(([, path]) => session === team || !/-self$|^auth\/token\/renew$/.test(path));
       const open: string[] = [];
       const pending = tried.values();
       const sendPending = async (): Promise<void> => {
         for (const [method, path] of pending)
-          if ((await session.status(method, path, method === 'PATCH' ? {} : undefined)) !== 503) open.push(path);
+          if ((await session.status(method, path, { body: method === 'PATCH' ? {} : undefined })) !== 503)
+            open.push(path);
       };
       await Promise.all(Array.from({ length: 8 }, sendPending));
       return open;
@@ -154,14 +158,14 @@ describe('in a locked namespace', () => {
   });
 
   test('its own policies neither allow nor deny a revocation', async () => {
-    const operator = await root.logIn('olga', ['operator']);
-    const intruder = await root.logIn('ivan');
+    const operator = await logInNewUser(root, 'olga', ['operator']);
+    const intruder = await logInNewUser(root, 'ivan');
     await team.write('sys/policies/acl/blocked', { policy: 'path "*" { capabilities = ["deny"] }' });
     await team.write('identity/group', { member_entity_ids: [operator.entityId], policies: ['blocked'] });
     await team.write('identity/group', { member_entity_ids: [intruder.entityId], policies: ['admin'] });
     const target = await team.createToken({});
     await lock('team');
-    expect(await intruder.session.status('POST', 'auth/token/revoke', { token: target.token })).toBe(403);
+    expect(await intruder.session.status('POST', 'auth/token/revoke', { body: { token: target.token } })).toBe(403);
     expect(await intruder.session.status('LIST', 'team/auth/token/accessors')).toBe(403);
     await operator.session.write('auth/token/revoke', { token: target.token });
     expect(readRecord(target)).toBeUndefined();
@@ -170,10 +174,10 @@ describe('in a locked namespace', () => {
 
 describe('a lock from above', () => {
   test('stops a tenant from deleting the namespace or its parent', async () => {
-    const middle = await team.createTenant('middle');
+    const middle = await createKvTenant(team, 'middle');
     await middle.write('sys/namespaces/inner');
     await lock('team/middle/inner');
-    for (const session of [middle, team.in('team/middle')]) {
+    for (const session of [middle, team.with({ namespace: 'team/middle' })]) {
       const { status, text } = await session.call('DELETE', 'sys/namespaces/inner');
       expect([status, text]).toEqual([400, expect.stringContaining('locked by an administrator of an ancestor')]);
       expect(await session.status('DELETE', 'sys/namespaces/inner?force=true')).toBe(400);
@@ -181,12 +185,12 @@ describe('a lock from above', () => {
         expect(await session.status('POST', `sys/namespaces/api-lock/${action}/inner`)).toBe(400);
     }
     expect(await team.status('DELETE', 'sys/namespaces/middle')).toBe(400);
-    expect(await middle.read('data', 'sys/namespaces/inner')).toMatchObject({ locked: true, tainted: false });
+    expect(await middle.read('sys/namespaces/inner')).toMatchObject({ locked: true, tainted: false });
     await root.send('DELETE', 'team/middle/sys/namespaces/inner');
   });
 
   test('stops a tenant from forcing a deletion that the ancestor started', async () => {
-    const stuck = await team.createTenant('stuck');
+    const stuck = await createKvTenant(team, 'stuck');
     // A disabled mount is kept for a while, so the deletion is still in progress below.
     await stuck.write('sys/mounts/db', { type: 'database' });
     await lock('team/stuck');

@@ -3,7 +3,6 @@ import { afterAll, expect, test, vi } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { waitUntil } from '../../support/wait.ts';
-import { Session } from './tenants.fixture.ts';
 
 /** `npm run bench -- namespaces` measures 10,000. Any read per namespace already shows with this many. */
 const namespaceCount = 100;
@@ -45,7 +44,7 @@ async function listIdleReads(): Promise<readonly string[]> {
 
 test('start, election and idle time read as many keys with many namespaces as with one', async () => {
   node = await startTestNode();
-  const root = new Session(node, node.rootToken);
+  const root = node.client;
   const create = async (name: string): Promise<void> => {
     await root.write(`sys/namespaces/${name}`);
     await root.write(`${name}/sys/mounts/kv`, { type: 'kv-v2' });

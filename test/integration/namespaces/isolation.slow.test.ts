@@ -18,11 +18,12 @@ import { listMountedEngines } from '@lockstep/server/request/routing/resolve-mou
 import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { readScope, rootScope } from '@lockstep/server/request/scope';
 import { readTokenRecord } from '@lockstep/auth/token/lookup';
-import { getAt } from '../../support/login-mfa.fixture.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import { getAt } from '../../support/get-at.ts';
+import { createKvTenant, logInNewUser } from '../../support/tenants.fixture.ts';
+import type { TestClient, TestResponse } from '../../support/test-client.ts';
 import { waitUntil } from '../../support/wait.ts';
 import { startGrpcTestNode } from '../listeners/grpc-node.fixture.ts';
-import { Session } from './tenants.fixture.ts';
 
 /** Ids of one namespace's objects, by the kind of request field that takes them. */
 type Ids = { readonly [kind in 'accessor' | 'lease' | 'token' | 'id' | 'name']: readonly string[] };
@@ -37,8 +38,8 @@ const methods = { read: 'GET', list: 'GET', scan: 'GET', write: 'POST', patch: '
 
 let node: TestNode;
 let runtime: Runtime;
-let root: Session;
-let attacker: Session;
+let root: TestClient;
+let attacker: TestClient;
 let victims: readonly Ids[];
 let victimId: NamespaceId;
 let endpoints: readonly Endpoint[];
@@ -47,18 +48,18 @@ let tenantEndpoints: readonly Endpoint[];
 beforeAll(async () => {
   node = await startGrpcTestNode();
   runtime = node.runtime;
-  root = new Session(node, node.rootToken);
-  attacker = await root.createTenant('a');
+  root = node.client;
+  attacker = await createKvTenant(root, 'a');
   for (const { class: engineClass, kind } of registeredEngines) {
     const [path, type] = kind === 'kv' ? ['secret', 'kv-v2'] : [kind, kind];
     await attacker.write(`sys/${engineClass === 'auth' ? 'auth' : 'mounts'}/${path}`, { type });
   }
-  const victim = await root.createTenant('b');
+  const victim = await createKvTenant(root, 'b');
   for (const type of ['userpass', 'approle']) await victim.write(`sys/auth/${type}`, { type });
   await victim.write('sys/mounts/ssh', { type: 'ssh' });
-  victimId = NamespaceId(String(await root.read('data.id', 'sys/namespaces/b')));
+  victimId = NamespaceId(String(await root.read('sys/namespaces/b', 'data.id')));
   victims = [await populate(victim), await populate(root)];
-  const attackerId = NamespaceId(String(await root.read('data.id', 'sys/namespaces/a')));
+  const attackerId = NamespaceId(String(await root.read('sys/namespaces/a', 'data.id')));
   const toEndpoints = (
     mounts: readonly { path: string; engine: { routes: readonly DocumentedRoute[] } }[],
   ): Endpoint[] => mounts.flatMap(({ path, engine }) => engine.routes.map((route) => ({ mount: path, route })));
@@ -70,31 +71,31 @@ beforeAll(async () => {
 });
 afterAll(() => node.close());
 
-async function populate(owner: Session): Promise<Ids> {
+async function populate(owner: TestClient): Promise<Ids> {
   const metadata = { canary };
-  const { session: user, entityId } = await owner.logIn(canary);
-  const { auth } = await owner.write('auth/token/create', { ttl: '1h', meta: metadata, policies: ['default'] });
+  const { session: user, entityId } = await logInNewUser(owner, canary);
+  const { auth } = await owner.send('POST', 'auth/token/create', { ttl: '1h', meta: metadata, policies: ['default'] });
   const token = String(getAt(auth, 'client_token'));
   const accessor = String(getAt(auth, 'accessor'));
-  const tokenLeases = await owner.read('data.keys', 'sys/leases/lookup/auth/token/create?list=true');
+  const tokenLeases = await owner.read('sys/leases/lookup/auth/token/create?list=true', 'data.keys');
   await owner.write('ssh/roles/otp', { key_type: 'otp', default_user: canary, cidr_list: '127.0.0.0/8' });
   await owner.write('auth/approle/role/x', {});
-  const secretId = await owner.write('auth/approle/role/x/secret-id', { metadata: JSON.stringify(metadata) });
+  const secretId = await owner.send('POST', 'auth/approle/role/x/secret-id', { metadata: JSON.stringify(metadata) });
   const denial = await user.call('GET', canary);
   const isRoot = owner.namespace === '';
   const identity = [
     entityId,
-    await owner.writeFor('data.id', 'identity/group', { metadata }),
-    String(await owner.read('data.aliases.0.id', `identity/entity/id/${entityId}`)),
+    await owner.write('identity/group', { metadata }, 'data.id'),
+    String(await owner.read(`identity/entity/id/${entityId}`, 'data.aliases.0.id')),
   ];
   return {
     accessor: [
       accessor,
-      String(await owner.read('data.accessor', 'sys/auth/userpass')),
+      String(await owner.read('sys/auth/userpass', 'data.accessor')),
       String(getAt(secretId, 'data.secret_id_accessor')),
     ],
     lease: [
-      await owner.writeFor('lease_id', 'ssh/creds/otp', { ip: '127.0.0.1' }),
+      await owner.write('ssh/creds/otp', { ip: '127.0.0.1' }, 'lease_id'),
       `auth/token/create/${String(getAt(tokenLeases, '0'))}`,
     ],
     token: [
@@ -156,10 +157,10 @@ async function compare(
 }
 
 function callRoute(
-  session: Session,
+  session: TestClient,
   { mount, route }: Endpoint,
   values: ReadonlyMap<string, string>,
-): ReturnType<Session['call']> {
+): Promise<TestResponse> {
   const path = mount + route.path.replaceAll(/:(\w+)\*?/g, (_match, name: string) => values.get(name) ?? 'x');
   const fields = [...values].filter(([name]) => !listPathFields(route).includes(name));
   if (route.operation === 'write' || route.operation === 'patch') {
@@ -169,7 +170,7 @@ function callRoute(
     // A host's name is unique across groups, so each group gets a host of its own.
     const value = values.get('group') ?? 'x';
     const filler = [...required.map(([name]) => [name, value]), ...('paths' in route.fields ? [['paths', 'x']] : [])];
-    return session.call(methods[route.operation], path, Object.fromEntries([...filler, ...fields]));
+    return session.call(methods[route.operation], path, { body: Object.fromEntries([...filler, ...fields]) });
   }
   const query = new URLSearchParams(fields);
   if (route.operation === 'list' || route.operation === 'scan') query.set(route.operation, 'true');
@@ -301,7 +302,7 @@ test('a tenant is denied every built-in route in a sibling and in the root names
     // Without a token in the body, these routes act on the caller's token, in its own namespace.
     if (route.isPublic || route.path.startsWith('internal/help/') || ownTokenPaths.test(mount + route.path)) continue;
     for (const namespace of ['b', '']) {
-      const { status, body } = await callRoute(attacker.in(namespace), endpoint, new Map());
+      const { status, body } = await callRoute(attacker.with({ namespace }), endpoint, new Map());
       const isRefused = status === 403 || String(body['errors']) === 'operation only available in root namespace';
       expect
         .soft(isRefused, `${namespace} ${describeEndpoint(endpoint)}: ${status} ${JSON.stringify(body)}`)
@@ -347,7 +348,7 @@ test('routes that expose or change the cluster are refused in a namespace, even 
   for (const endpoint of rootOnly) {
     const byPrefix = { ...endpoint, mount: `a/${endpoint.mount}` };
     for (const response of [
-      await callRoute(root.in('a'), endpoint, new Map()),
+      await callRoute(root.with({ namespace: 'a' }), endpoint, new Map()),
       await callRoute(root, byPrefix, new Map()),
     ])
       expect

@@ -1,52 +1,53 @@
 // The expected outcomes are those of OpenBao 2.7, except where a comment says otherwise.
-import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { computePasscode, createMfaUser, getAt, type MfaUser } from '../../support/login-mfa.fixture.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-
-type Fields = { readonly [name: string]: unknown };
+import { getAt } from '../../support/get-at.ts';
+import { computePasscode, createMfaUser, type MfaUser } from '../../support/login-mfa.fixture.ts';
+import type { TestResponse } from '../../support/test-client.ts';
 
 let node: TestNode;
 let rootMethod: string;
 let teamMethod: string;
 
-async function write(path: string, body: Fields): Promise<AdminResponse['body']> {
-  const response = await node.call('POST', path, { body });
-  expect(response.status, `${path}: ${response.text}`).toBeLessThan(300);
-  return response.body;
-}
-
 async function createMethod(namespace: string, name: string): Promise<string> {
-  const body = await write(`${namespace}identity/mfa/method/totp`, { issuer: 'Acme', method_name: name });
+  const body = await node.client.send('POST', `${namespace}identity/mfa/method/totp`, {
+    issuer: 'Acme',
+    method_name: name,
+  });
   return String(getAt(body, 'data.method_id'));
 }
 
 async function createUser(namespace: string, name: string, methodId: string): Promise<MfaUser> {
   const accessor = String(getAt((await node.call('GET', `${namespace}sys/auth`)).body, 'data.userpass/.accessor'));
-  return await createMfaUser((path, body) => write(namespace + path, body), { name, accessor, methodId });
+  return await createMfaUser((path, body) => node.client.send('POST', namespace + path, body), {
+    name,
+    accessor,
+    methodId,
+  });
 }
 
 async function enforce(namespace: string, methodId: string): Promise<void> {
   const path = `${namespace}identity/mfa/login-enforcement/people`;
-  await write(path, { mfa_method_ids: [methodId], auth_method_types: ['userpass'] });
+  await node.client.write(path, { mfa_method_ids: [methodId], auth_method_types: ['userpass'] });
   onTestFinished(async () => {
     await node.call('DELETE', path);
   });
 }
 
-function logIn(namespace: string, { name }: MfaUser, ...passcodes: readonly string[]): Promise<AdminResponse> {
+function logIn(namespace: string, { name }: MfaUser, ...passcodes: readonly string[]): Promise<TestResponse> {
   const headers = { 'x-vault-mfa': passcodes.join(',') };
   return node.call('POST', `${namespace}auth/userpass/login/${name}`, { token: '', body: { password: 'pw' }, headers });
 }
 
-const hasToken = ({ body }: AdminResponse): boolean => Boolean(getAt(body, 'auth.client_token'));
+const hasToken = ({ body }: TestResponse): boolean => Boolean(getAt(body, 'auth.client_token'));
 
 beforeAll(async () => {
   node = await startTestNode();
-  for (const path of ['sys/namespaces/team', 'team/sys/namespaces/web', 'sys/namespaces/other']) await write(path, {});
+  for (const path of ['sys/namespaces/team', 'team/sys/namespaces/web', 'sys/namespaces/other'])
+    await node.client.write(path, {});
   for (const namespace of ['', 'team/', 'team/web/', 'other/'])
-    await write(`${namespace}sys/auth/userpass`, { type: 'userpass' });
+    await node.client.write(`${namespace}sys/auth/userpass`, { type: 'userpass' });
   rootMethod = await createMethod('', 'app');
   teamMethod = await createMethod('team/', 'app');
 });
@@ -57,7 +58,7 @@ test("an ancestor's enforcement applies below it, and the login is validated onl
   await enforce('', rootMethod);
   const requestId = getAt((await logIn('team/web/', user)).body, 'auth.mfa_requirement.mfa_request_id');
   const body = { mfa_request_id: requestId, mfa_payload: { app: [computePasscode(user.url)] } };
-  const validate = (namespace: string): Promise<AdminResponse> =>
+  const validate = (namespace: string): Promise<TestResponse> =>
     node.call('POST', 'sys/mfa/validate', { token: '', body, headers: { 'x-vault-namespace': namespace } });
   for (const namespace of ['root', 'team', 'other']) expect(hasToken(await validate(namespace))).toBe(false);
   const token = String(getAt((await validate('team/web')).body, 'auth.client_token'));
@@ -77,7 +78,7 @@ test("a namespace cannot replace or change an ancestor's enforcement or method",
   await enforce('', rootMethod);
   await enforce('team/', teamMethod);
   const user = await createUser('team/', 'cy', teamMethod);
-  const generated = await write('team/identity/mfa/method/totp/admin-generate', {
+  const generated = await node.client.send('POST', 'team/identity/mfa/method/totp/admin-generate', {
     method_id: rootMethod,
     entity_id: user.entityId,
   });
@@ -122,9 +123,9 @@ test('logins are denied after an ancestor deletes the method of their enforcemen
 test('wrong codes count toward the lockout in a namespace that has reached its storage quota', async () => {
   const user = await createUser('team/', 'eve', rootMethod);
   await enforce('', rootMethod);
-  await write('sys/quotas/namespace/team', { max_storage_bytes: 1 });
+  await node.client.write('sys/quotas/namespace/team', { max_storage_bytes: 1 });
   onTestFinished(async () => {
-    await write('sys/quotas/namespace/team', { max_storage_bytes: 0 });
+    await node.client.send('POST', 'sys/quotas/namespace/team', { max_storage_bytes: 0 });
   });
   for (let count = 0; count < 5; count++) expect((await logIn('team/', user, 'app:wrong!')).status).toBe(403);
   expect((await logIn('team/', user, `app:${computePasscode(user.url)}`)).text).toContain('maximum TOTP validation');

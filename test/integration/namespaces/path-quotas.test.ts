@@ -3,14 +3,15 @@ import { randomUUID } from 'node:crypto';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { Session } from './tenants.fixture.ts';
+import { createKvTenant } from '../../support/tenants.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 
 let node: TestNode;
-let root: Session;
+let root: TestClient;
 beforeAll(async () => {
   node = await startTestNode();
-  root = new Session(node, node.rootToken);
-  await (await root.createTenant('q')).createTenant('dev');
+  root = node.client;
+  await createKvTenant(await createKvTenant(root, 'q'), 'dev');
   await root.write('sys/mounts/kv', { type: 'kv' });
   await root.write('kv/secret', { owner: 'root' });
 });
@@ -28,14 +29,14 @@ it.each([
     await root.send('DELETE', quota);
   });
   await root.write(quota, { ...fields, rate: 1, interval: '1h' });
-  expect(await root.read('data', quota)).toMatchObject({ ...fields, path: stored });
+  expect(await root.read(quota)).toMatchObject({ ...fields, path: stored });
   for (const mount of [...others, ...covered.slice(0, 1)])
     expect(await root.status('GET', `${mount}/secret`)).toBe(200);
   for (const mount of covered) expect(await root.status('GET', `${mount}/secret`)).toBe(429);
 });
 
 it('refuses a quota on a mount that the namespace does not have', async () => {
-  const { text } = await root.call('POST', 'sys/quotas/rate-limit/none', { path: 'q/none/', rate: 1 });
+  const { text } = await root.call('POST', 'sys/quotas/rate-limit/none', { body: { path: 'q/none/', rate: 1 } });
   expect(text).toContain(String.raw`invalid mount path \"none/\"`);
 });
 
@@ -52,6 +53,6 @@ it('a lease count quota covers a mount of a namespace, or all its mounts', async
   await root.write('sys/quotas/lease-count/namespace', { path: 'q', max_leases: 2 });
   const statuses = [];
   for (const mount of ['q/a', 'q/a', 'q/b', 'q/b', 'a', 'a', 'a'])
-    statuses.push(await root.status('POST', `${mount}/creds/r`, { ip: '127.0.0.1' }));
+    statuses.push(await root.status('POST', `${mount}/creds/r`, { body: { ip: '127.0.0.1' } }));
   expect(statuses).toEqual([200, 429, 200, 429, 200, 200, 200]);
 });

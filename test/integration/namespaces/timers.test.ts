@@ -11,8 +11,9 @@ import { type DueJob, jobRetryStorageKey, listDueJobs } from '@lockstep/storage/
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import { createKvTenant } from '../../support/tenants.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 import { shortWaitTimeoutMs } from '../../support/wait.ts';
-import { Session } from './tenants.fixture.ts';
 
 const domain = createTestTrustDomain('other.org');
 const { key, pem } = signTestSvid('URI:spiffe://other.org/server', domain.root);
@@ -23,7 +24,7 @@ const endpoint = createServer({ key, cert: pem }, ({ url }, response) => {
 });
 let node: TestNode;
 let runtime: Runtime;
-let root: Session;
+let root: TestClient;
 let address: string;
 
 beforeAll(async () => {
@@ -31,7 +32,7 @@ beforeAll(async () => {
   address = `127.0.0.1:${Object(endpoint.address()).port}`;
   node = await startTestNode();
   runtime = node.runtime;
-  root = new Session(node, node.rootToken);
+  root = node.client;
 });
 afterAll(async () => {
   await node.close();
@@ -45,8 +46,8 @@ const shortLived = {
   bundle_refresh_hint: 1,
 };
 
-async function createTenant(name: string): Promise<Session> {
-  const tenant = await root.createTenant(name);
+async function createTenant(name: string): Promise<TestClient> {
+  const tenant = await createKvTenant(root, name);
   await root.write(`sys/config/namespace-access/${name}`, { allowed_addresses: address });
   await tenant.write('sys/mounts/spiffe', { type: 'spiffe' });
   return tenant;
@@ -60,7 +61,7 @@ const createSource = (path: string) => ({
   bundle: domain.bundle + ' '.repeat(120_000),
 });
 
-async function findJob(tenant: Session, timer: string): Promise<DueJob> {
+async function findJob(tenant: TestClient, timer: string): Promise<DueJob> {
   const jobs = await listDueJobs(runtime.state(internalMountId), { nowMs: Infinity, from: '', limit: 100 });
   return (
     jobs.find(
@@ -82,7 +83,7 @@ test('a fetch or a check of the parent that finds no change does not rewrite the
   await tenant.write('auth/spiffe/config', { trust_domain: 'other.org', ...createSource('same') });
   const jobs = await Promise.all(['federation/other.org', 'config', 'issuers'].map((timer) => findJob(tenant, timer)));
   const versions = jobs.map(readVersion);
-  const readFetchTime = () => tenant.read('data.cached_bundle_fetched_at', 'spiffe/federation/other.org');
+  const readFetchTime = () => tenant.read('spiffe/federation/other.org', 'data.cached_bundle_fetched_at');
   const fetchTime = await readFetchTime();
   node.advance(5_000);
   // A mount that ignored its refresh hint would check the parent after a minute.
@@ -93,10 +94,10 @@ test('a fetch or a check of the parent that finds no change does not rewrite the
 });
 
 test("a changing bundle waits for an ancestor's quota, while CAs rotate and leases expire", async () => {
-  const tenant = await (await createTenant('busy')).createTenant('inner');
+  const tenant = await createKvTenant(await createTenant('busy'), 'inner');
   await tenant.write('sys/mounts/ssh', { type: 'ssh', config: { default_lease_ttl: '12s' } });
   await tenant.write('ssh/roles/otp', { key_type: 'otp', default_user: 'ann', cidr_list: '127.0.0.0/8' });
-  const lease = await tenant.writeFor('lease_id', 'ssh/creds/otp', { ip: '127.0.0.1' });
+  const lease = await tenant.write('ssh/creds/otp', { ip: '127.0.0.1' }, 'lease_id');
   for (const path of ['a', 'b', 'c', 'd']) {
     await tenant.write(`sys/mounts/${path}`, { type: 'spiffe' });
     await tenant.write(`${path}/config`, shortLived);
@@ -146,7 +147,7 @@ test('a rotation and an orphan scan whose database is unreachable are retried wi
   node.advance(600_000);
   for (const job of jobs)
     await expect.poll(() => findDeferral(runtime.state(internalMountId), job)?.attempts).toBeGreaterThan(1);
-  expect(await tenant.read('warnings', 'db/config/main')).toEqual([expect.stringContaining('may not connect')]);
+  expect(await tenant.read('db/config/main', 'warnings')).toEqual([expect.stringContaining('may not connect')]);
   await node.call('DELETE', 'failing/db/config/main', { token: node.rootToken });
   expect(jobs.filter((job) => runtime.state(internalMountId).get(jobRetryStorageKey(job)))).toEqual([]);
 });

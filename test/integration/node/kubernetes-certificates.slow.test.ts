@@ -12,9 +12,7 @@ let login: { readonly role_id: string; readonly secret_id: string };
 type JsonBody = { readonly [name: string]: unknown };
 
 async function send(path: string, body: JsonBody, token?: string): Promise<JsonBody> {
-  const { status, body: response } = await node.call('POST', path, { body, ...(token === undefined ? {} : { token }) });
-  expect(status, JSON.stringify(response)).toBeLessThan(300);
-  return response;
+  return await node.client.with({ token }).send('POST', path, body);
 }
 const getString = (response: JsonBody, part: string, name: string): string => {
   const found = response[part];

@@ -2,26 +2,27 @@ import type { Operation } from '@lockstep/contract/engine';
 import { matchNodeRoute, nodeRoutes } from '@lockstep/server/node/node-routes';
 import { createNodeRouteFactory, type NodeRouteDescription, needsSudo } from '@lockstep/server/request/node-route';
 import { afterAll, beforeAll, describe, expect, expectTypeOf, test } from 'vitest';
-import { getAt } from '../../support/login-mfa.fixture.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
+import { getAt } from '../../support/get-at.ts';
+import { grantPolicy } from '../../support/tenants.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 
 const methods = { read: 'GET', list: 'LIST', scan: 'SCAN', write: 'POST', patch: 'PATCH', delete: 'DELETE' } as const;
 const capabilities = ['create', 'read', 'update', 'patch', 'delete', 'list', 'scan', 'sudo'];
 const all = `capabilities = ${JSON.stringify(capabilities)}`;
 
 let node: TestNode;
-let root: Session;
+let root: TestClient;
 /** For each capability, a session that has all the others on every path. */
-const lacking = new Map<string, Session>();
+const lacking = new Map<string, TestClient>();
 
 beforeAll(async () => {
   node = await startTestNode({ init: { recovery_shares: 3, recovery_threshold: 2 } });
-  root = new Session(node, node.rootToken);
+  root = node.client;
   for (const missing of capabilities) {
     const others = JSON.stringify(capabilities.filter((name) => name !== missing));
-    lacking.set(missing, await root.grant(`no-${missing}`, `path "*" { capabilities = ${others} }`));
+    lacking.set(missing, await grantPolicy(root, `no-${missing}`, `path "*" { capabilities = ${others} }`));
   }
   await root.write('sys/namespaces/tenant');
   // Give the deletions something to undo.
@@ -32,18 +33,18 @@ beforeAll(async () => {
 afterAll(() => node.close());
 
 function call(
-  session: Session | undefined,
+  session: TestClient | undefined,
   { operation, path }: Pick<NodeRouteDescription, 'operation' | 'path'>,
 ): Promise<number> | undefined {
   const body = operation === 'write' ? { level: 'trace', enabled: false } : undefined;
-  return session?.status(methods[operation], `sys/${path.replace(/:\w+\*?/, 'core')}`, body);
+  return session?.status(methods[operation], `sys/${path.replace(/:\w+\*?/, 'core')}`, { body });
 }
 
 /** Returns the state that the routes can change. */
 async function readState(): Promise<unknown> {
   return await Promise.all([
-    root.read('data.term', 'sys/key-status'),
-    ...['loggers', 'rotate/config', 'seals'].map((path) => root.read('data', `sys/${path}`)),
+    root.read('sys/key-status', 'data.term'),
+    ...['loggers', 'rotate/config', 'seals'].map((path) => root.read(`sys/${path}`)),
     ...['seal-status', 'rekey/init', 'generate-root/attempt'].map((path) => root.send('GET', `sys/${path}`)),
   ]);
 }
@@ -65,7 +66,7 @@ test('only status, initialization and unsealing are public', () => {
 });
 
 test('reports the replication status of a cluster without regions as Vault 2.0.1 does', async () => {
-  expect(await root.as('').read('data', 'sys/replication/status')).toEqual({ mode: 'disabled' });
+  expect(await root.with({ token: '' }).read('sys/replication/status')).toEqual({ mode: 'disabled' });
 });
 
 describe('an unauthorized client', () => {
@@ -76,15 +77,15 @@ describe('an unauthorized client', () => {
 
   test.each(toRows(protectedRoutes))('is refused %s sys/%s', async (operation, _path, route) => {
     const sessions = [
-      root.as(''),
-      root.as(route.access === 'metrics' ? 'unknown' : node.metricsToken),
+      root.with({ token: '' }),
+      root.with({ token: route.access === 'metrics' ? 'unknown' : node.metricsToken }),
       lacking.get(operation === 'write' ? 'update' : operation),
       ...(needsSudo(route) ? [lacking.get('sudo')] : []),
     ];
     expect(await Promise.all(sessions.map(async (session) => await call(session, route)))).toEqual(
       sessions.map(() => 403),
     );
-    if (route.namespaces === undefined) expect(await call(root.in('tenant'), route)).toBe(400);
+    if (route.namespaces === undefined) expect(await call(root.with({ namespace: 'tenant' }), route)).toBe(400);
   });
 
   test('has changed nothing', async () => {
@@ -99,8 +100,8 @@ test.each([
   ['POST', 'sys/rekey/init', 'denied_parameters = { secret_threshold = [1] }', { secret_threshold: '01' }],
   ['GET', 'sys/events/subscribe/kv?path=/secret/a/', 'denied_parameters = { path = ["secret/a"] }', undefined],
 ])('checks the parsed fields of %s %s against %s', async (method, path, rule, body) => {
-  const session = await root.grant('tested', `path "sys/*" { ${all}\n${rule} }`);
-  expect(await session.status(method, path, body)).toBe(403);
+  const session = await grantPolicy(root, 'tested', `path "sys/*" { ${all}\n${rule} }`);
+  expect(await session.status(method, path, { body })).toBe(403);
 });
 
 describe.each([
@@ -119,26 +120,34 @@ describe.each([
       [one, other],
       [other, one],
     ] as const) {
-      const session = await root.grant('tested', `path "sys/*" { ${all} }\npath "sys/${ruled}" { ${rule} }`);
+      const session = await grantPolicy(root, 'tested', `path "sys/*" { ${all} }\npath "sys/${ruled}" { ${rule} }`);
       expect(await call(session, { operation, path })).toBe(403);
     }
   });
 });
 
 test('a grant on a route does not allow its alias', async () => {
-  const session = await root.grant('tested', `path "sys/rekey/init" { ${all} }`);
+  const session = await grantPolicy(root, 'tested', `path "sys/rekey/init" { ${all} }`);
   expect(await session.status('GET', 'sys/rekey/init')).toBe(200);
   expect(await session.status('GET', 'sys/rotate/root/init')).toBe(403);
 });
 
 test('a deny on sys/* does not cancel a more specific grant through an alias', async () => {
-  const session = await root.grant('tested', `path "sys/*" { capabilities = ["deny"] }\npath "sys/rekey/*" { ${all} }`);
+  const session = await grantPolicy(
+    root,
+    'tested',
+    `path "sys/*" { capabilities = ["deny"] }\npath "sys/rekey/*" { ${all} }`,
+  );
   expect(await session.status('GET', 'sys/rekey/init')).toBe(200);
 });
 
 test('sys/capabilities reports a deny on an alias', async () => {
-  const session = await root.grant('tested', `path "sys/*" { ${all} }\npath "sys/rotate" { capabilities = ["deny"] }`);
-  const body = await session.write('sys/capabilities-self', { paths: ['sys/rotate/keyring'] });
+  const session = await grantPolicy(
+    root,
+    'tested',
+    `path "sys/*" { ${all} }\npath "sys/rotate" { capabilities = ["deny"] }`,
+  );
+  const body = await session.send('POST', 'sys/capabilities-self', { paths: ['sys/rotate/keyring'] });
   expect(getAt(body, 'data.capabilities')).toEqual(['deny']);
 });
 
@@ -150,11 +159,11 @@ test('rejects a body that is not JSON instead of using the default fields', asyn
 
 test('refuses to wrap a response instead of returning it in plaintext', async () => {
   const headers = { 'X-Vault-Wrap-TTL': '5m' };
-  const nonce = await root.read('nonce', 'sys/rekey/init');
+  const nonce = await root.read('sys/rekey/init', 'nonce');
   const key = getAt(node.initResponse, 'recovery_keys.0');
   const response = await node.call('POST', 'sys/rotate/recovery/update', { headers, body: { nonce, key } });
   expect([response.status, response.text]).toEqual([400, expect.stringContaining('X-Vault-Wrap-TTL')]);
-  expect(await root.read('progress', 'sys/rekey/init')).toBe(0);
+  expect(await root.read('sys/rekey/init', 'progress')).toBe(0);
   expect((await node.call('GET', 'sys/seal-status', { headers })).status).toBe(200);
 });
 
@@ -178,7 +187,7 @@ test('describes the fields that the handlers accept', async () => {
 });
 
 describe('a sealed node', () => {
-  beforeAll(() => root.write('sys/seal'));
+  beforeAll(() => root.send('POST', 'sys/seal', {}));
 
   test.each(toRows(protectedRoutes))('refuses %s sys/%s', async (_operation, _path, route) => {
     expect(await call(root, route)).toBe(503);

@@ -1,6 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import { Client } from '../containment/fleet.fixture.ts';
+import { enrollUser } from '../../support/fleet.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
+import { containPrincipal } from '../containment/containment.fixture.ts';
 import {
   decodeClaims,
   getOutcome,
@@ -11,16 +13,16 @@ import {
 } from './relying-party.fixture.ts';
 
 const node = await startTestNode();
-const root = new Client({ node });
+const root = node.client;
 const origin = 'https://app.shop.test';
-let ann: Client;
+let ann: TestClient;
 let app: RelyingParty;
 
 beforeAll(async () => {
   await setUpProvider(root);
-  await root.ask('sys/namespaces/team', {});
-  await root.ask('sys/mounts/kv', { type: 'kv' });
-  ann = await root.hire('ann');
+  await root.write('sys/namespaces/team');
+  await root.write('sys/mounts/kv', { type: 'kv' });
+  ann = await enrollUser(root, 'ann');
   const redirect_uris = [redirectUri, origin, 'http://localhost/back', 'com.example.app:/back'];
   app = await RelyingParty.register(root, 'app', { client_type: 'public', redirect_uris });
 });
@@ -69,7 +71,7 @@ describe('CORS', () => {
   });
 
   test("a preflight cannot read a secret whose path looks like a provider's", async () => {
-    await root.ask(`kv/${provider}/.well-known/openid-configuration`, { password: 'hunter2' });
+    await root.write(`kv/${provider}/.well-known/openid-configuration`, { password: 'hunter2' });
     const headers = { authorization: `Bearer ${root.token}` };
     expect((await fetch(`${node.http}/v1/kv/${provider}/token`, { method: 'OPTIONS', headers })).status).toBe(403);
   });
@@ -104,7 +106,7 @@ describe('a repeated refresh', () => {
   });
 
   test('needs the same client and scope, and an entity that is still enabled', async () => {
-    const bob = await root.hire('bob');
+    const bob = await enrollUser(root, 'bob');
     const other = await RelyingParty.register(root, 'other');
     const tokens = await app.logIn(bob, { scope: 'openid profile' });
     await app.refresh(tokens);
@@ -114,14 +116,14 @@ describe('a repeated refresh', () => {
       await app.refresh(tokens),
     ];
     expect(responses.map(getOutcome)).toEqual(['invalid_grant', 'invalid_scope', 200]);
-    await root.ask('identity/entity/name/bob', { disabled: true });
+    await root.write('identity/entity/name/bob', { disabled: true });
     expect(getOutcome(await app.refresh(tokens))).toBe('invalid_grant');
   });
 
   test('ends with a containment', async () => {
-    const tokens = await app.logIn(await root.hire('eve'));
+    const tokens = await app.logIn(await enrollUser(root, 'eve'));
     expect(getOutcome(await app.refresh(tokens))).toBe(200);
-    await root.contain('eve', { reason: 'stolen' });
+    await containPrincipal(root, 'eve', { reason: 'stolen' });
     expect(getOutcome(await app.refresh(tokens))).toBe('invalid_grant');
   });
 

@@ -3,12 +3,14 @@ import { rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
-import { Client } from '../containment/fleet.fixture.ts';
-import { decodeClaims, getOutcome, RelyingParty, setUpProvider, verifier } from './relying-party.fixture.ts';
+import { enrollUser, hasValidToken, lookUpSelf } from '../../support/fleet.fixture.ts';
 import { computePasscode } from '../../support/login-mfa.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
+import { containPrincipal, startContainment } from '../containment/containment.fixture.ts';
+import { decodeClaims, getOutcome, RelyingParty, setUpProvider, verifier } from './relying-party.fixture.ts';
 
 const node = await startTestNode();
-const root = new Client({ node });
+const root = node.client;
 const hourMs = 3_600_000;
 let app: RelyingParty;
 
@@ -16,9 +18,9 @@ const listStoredKeys = (prefix: string): Promise<readonly string[]> =>
   node.runtime.state(rootNamespaceMounts.identity).keys({ prefix, limit: 1_000 });
 
 beforeAll(async () => {
-  expect(await root.ask('identity/oidc/provider?list=true', undefined, 'data.keys')).toEqual(['default']);
-  expect(await root.ask('identity/oidc/assignment/allow_all')).toMatchObject({ entity_ids: ['*'], group_ids: ['*'] });
-  expect(await root.ask('identity/oidc/provider/default/.well-known/keys', undefined, 'keys')).toEqual([]);
+  expect(await root.read('identity/oidc/provider?list=true', 'data.keys')).toEqual(['default']);
+  expect(await root.read('identity/oidc/assignment/allow_all')).toMatchObject({ entity_ids: ['*'], group_ids: ['*'] });
+  expect(await root.read('identity/oidc/provider/default/.well-known/keys', 'keys')).toEqual([]);
   expect(await listStoredKeys('oidc')).toEqual([]);
   await setUpProvider(root);
   app = await RelyingParty.register(root, 'app');
@@ -46,26 +48,27 @@ describe('OpenID Connect Core 3.1.2.1: a POST to the advertised authorization en
 });
 
 describe('a login enforcement', () => {
-  const createMethod = (admin: Client) => admin.ask('identity/mfa/method/totp', { issuer: 'Acme' }, 'data.method_id');
+  const createMethod = (admin: TestClient) =>
+    admin.write('identity/mfa/method/totp', { issuer: 'Acme' }, 'data.method_id');
 
   /** Logs a user in to an application in the namespace `NAME/team`, which has no enforcement yet. */
   async function setUp(name: string) {
-    await root.ask(`sys/namespaces/${name}`, {});
-    const parent = root.with({ namespace: `${name}/` });
-    const admin = root.with({ namespace: `${name}/team/` });
-    await parent.ask('sys/namespaces/team', {});
-    await parent.ask('sys/auth/userpass', { type: 'userpass' });
+    await root.write(`sys/namespaces/${name}`);
+    const parent = root.with({ pathPrefix: `${name}/` });
+    const admin = root.with({ pathPrefix: `${name}/team/` });
+    await parent.write('sys/namespaces/team');
+    await parent.write('sys/auth/userpass', { type: 'userpass' });
     await setUpProvider(admin);
-    await admin.ask('sys/policy/all', { policy: 'path "*" { capabilities = ["read", "update"] }' });
+    await admin.write('sys/policy/all', { policy: 'path "*" { capabilities = ["read", "update"] }' });
     const client = await RelyingParty.register(admin, 'app');
-    const user = await admin.hire('mia');
-    const authorize = (...users: readonly Client[]) =>
+    const user = await enrollUser(admin, 'mia');
+    const authorize = (...users: readonly TestClient[]) =>
       Promise.all(users.map(async (one) => getOutcome(await client.authorize(one))));
-    return { parent, admin, client, user, authorize, entityId: await user.lookUp('entity_id') };
+    return { parent, admin, client, user, authorize, entityId: await lookUpSelf(user, 'entity_id') };
   }
 
-  const createChildren = (user: Client) =>
-    Promise.all(['service', 'batch'].map((type) => user.obtain('auth/token/create', { type })));
+  const createChildren = (user: TestClient) =>
+    Promise.all(['service', 'batch'].map((type) => user.createToken({ type })));
 
   test.each(['entity', 'group', 'mount', 'ancestor'] as const)(
     'by %s refuses earlier tokens and grants',
@@ -75,23 +78,23 @@ describe('a login enforcement', () => {
       const code = await client.requestCode(user);
       const selectors = {
         entity: { identity_entity_ids: entityId },
-        group: { identity_group_ids: await admin.ask('identity/group', { member_entity_ids: entityId }, 'data.id') },
-        mount: { auth_method_accessors: await admin.ask('sys/auth', undefined, 'data.userpass/.accessor') },
+        group: { identity_group_ids: await admin.write('identity/group', { member_entity_ids: entityId }, 'data.id') },
+        mount: { auth_method_accessors: await admin.read<string>('sys/auth', 'data.userpass/.accessor') },
         ancestor: { auth_method_types: 'userpass' },
       };
       const owner = kind === 'ancestor' ? parent : admin;
-      await owner.ask('identity/mfa/login-enforcement/a', {
+      await owner.write('identity/mfa/login-enforcement/a', {
         mfa_method_ids: await createMethod(owner),
         ...selectors[kind],
       });
-      await user.ask('auth/token/renew-self', {});
+      await user.write('auth/token/renew-self');
       const children = await createChildren(user);
       expect.soft(await authorize(user, ...children)).toEqual(Array(3).fill('mfa_required'));
       const responses = [await client.readUserinfo(tokens), await client.refresh(tokens), await client.redeem(code)];
       expect(responses.map(getOutcome)).toEqual(['access_denied', 'invalid_grant', 'invalid_grant']);
       // Without the alias, the auth method of a child token is unknown.
-      const aliasId = await admin.ask(`identity/entity/id/${entityId}`, undefined, 'data.aliases.0.id');
-      await admin.ask(`identity/entity-alias/id/${aliasId}`, 'DELETE');
+      const aliasId = await admin.read<string>(`identity/entity/id/${entityId}`, 'data.aliases.0.id');
+      await admin.send('DELETE', `identity/entity-alias/id/${aliasId}`);
       expect(await authorize(...children)).toEqual(Array(2).fill('mfa_required'));
     },
   );
@@ -100,25 +103,25 @@ describe('a login enforcement', () => {
     const { admin, client, user: earlier, authorize, entityId } = await setUp(`mfa-${type}`);
     const method = await createMethod(admin);
     const other = await createMethod(admin);
-    const enforce = (body: JsonFields) => admin.ask('identity/mfa/login-enforcement/a', body);
+    const enforce = (body: JsonFields) => admin.write('identity/mfa/login-enforcement/a', body);
     await enforce({ mfa_method_ids: method, auth_method_types: 'token' });
     expect(await authorize(earlier, ...(await createChildren(earlier)))).toEqual([200, 200, 200]);
     const selector = { auth_method_types: 'userpass,token' };
     await enforce({ mfa_method_ids: method, ...selector });
     const enrollment = { method_id: method, entity_id: entityId };
-    const url = await admin.ask('identity/mfa/method/totp/admin-generate', enrollment, 'data.url');
-    await admin.ask('auth/userpass/users/mia', { token_type: type });
+    const url = await admin.write('identity/mfa/method/totp/admin-generate', enrollment, 'data.url');
+    await admin.write('auth/userpass/users/mia', { token_type: type });
     const anonymous = admin.with({ token: '' });
-    const id = await anonymous.ask(
+    const id = await anonymous.write(
       'auth/userpass/login/mia',
       { password: 'pw' },
       'auth.mfa_requirement.mfa_request_id',
     );
     const payload = { [method]: [computePasscode(url)] };
-    const user = await anonymous.obtain('sys/mfa/validate', { mfa_request_id: id, mfa_payload: payload });
+    const user = await anonymous.obtainToken('sys/mfa/validate', { mfa_request_id: id, mfa_payload: payload });
     if (type === 'service') {
-      await admin.ask('auth/token/roles/other', { allowed_entity_aliases: 'other' });
-      const impersonated = await user.obtain('auth/token/create/other', { entity_alias: 'other' });
+      await admin.write('auth/token/roles/other', { allowed_entity_aliases: 'other' });
+      const impersonated = await user.obtainToken('auth/token/create/other', { entity_alias: 'other' });
       expect(await authorize(...(await createChildren(user)), impersonated)).toEqual([200, 200, 'mfa_required']);
     }
     await enforce({ mfa_method_ids: [method, other], ...selector });
@@ -155,30 +158,35 @@ describe('configuration', () => {
     ['assignment/allow_all', {}, 'not allowed'],
     ['assignment/new', { group_names: 'none' }, 'does not exist'],
   ])('refuses %s %j', async (path, body, message) => {
-    expect(await root.send(`identity/oidc/${path}`, body)).toMatchObject({
+    const target = `identity/oidc/${path}`;
+    const response = await (body === 'DELETE' ? root.call('DELETE', target) : root.call('POST', target, { body }));
+    expect(response).toMatchObject({
       status: 400,
       text: expect.stringContaining(message),
     });
   });
 
   test('only a caller with sudo chooses a client ID or secret', async () => {
-    await root.ask('sys/policy/clients', { policy: 'path "identity/oidc/client/*" { capabilities = ["create"] }' });
-    const admin = await root.obtain('auth/token/create', { policies: 'clients' });
+    await root.write('sys/policy/clients', { policy: 'path "identity/oidc/client/*" { capabilities = ["create"] }' });
+    const admin = await root.createToken({ policies: 'clients' });
     for (const body of [{ client_id: 'chosen' }, { client_secret: 'a'.repeat(32) }])
-      expect((await admin.send('identity/oidc/client/chosen', body)).status).toBe(403);
-    expect((await root.send('identity/oidc/client/chosen', { client_id: app.id })).text).toContain('another client');
+      expect(await admin.status('POST', 'identity/oidc/client/chosen', { body })).toBe(403);
+    expect((await root.call('POST', 'identity/oidc/client/chosen', { body: { client_id: app.id } })).text).toContain(
+      'another client',
+    );
   });
 
   test('RFC 9700 2.6: refuses a redirect URI that sends codes over a network without TLS', async () => {
     const write = async (redirect_uris: string) =>
-      (await root.send('identity/oidc/client/plain', { redirect_uris, assignments: 'allow_all' })).text;
+      (await root.call('POST', 'identity/oidc/client/plain', { body: { redirect_uris, assignments: 'allow_all' } }))
+        .text;
     for (const uri of ['http://app.example/cb', 'HTTP://app.example', 'http://localhost.example'])
       expect(await write(uri)).toMatch(/"errors".*redirect_uris contains.*use https/);
     expect(await write('https://app.example,http://localhost:1/cb,http://[::1]/cb,com.example.app:/cb')).toBe('');
   });
 
   test('warns about a client that admits nobody', async () => {
-    const write = async (body: JsonFields) => (await root.send('identity/oidc/client/closed', body)).text;
+    const write = async (body: JsonFields) => (await root.call('POST', 'identity/oidc/client/closed', { body })).text;
     expect(await write({})).toContain('has no assignments');
     expect([await write({ assignments: 'allow_all' }), await write({ id_token_ttl: '1h' })]).toEqual(['', '']);
   });
@@ -187,22 +195,22 @@ describe('configuration', () => {
     const first = '11111111-1111-1111-1111-111111111111';
     const second = '22222222-2222-2222-2222-222222222222';
     const assign = async (name: string, subject: string) => {
-      await root.send(`identity/entity/name/${name}`, {});
-      const id = await root.ask(`identity/entity/name/${name}`, undefined, 'data.id');
-      return (await root.send(`identity/import/subjects/${id}`, { subject, overwrite: true })).status;
+      await root.call('POST', `identity/entity/name/${name}`, { body: {} });
+      const id = await root.read<string>(`identity/entity/name/${name}`, 'data.id');
+      return await root.status('POST', `identity/import/subjects/${id}`, { body: { subject, overwrite: true } });
     };
     expect([await assign('one', first), await assign('one', first), await assign('two', first)]).toEqual([
       200, 200, 400,
     ]);
     expect([await assign('one', second), await assign('two', first)]).toEqual([200, 200]);
-    for (const name of ['one', 'two']) await root.ask(`identity/entity/name/${name}`, 'DELETE');
+    for (const name of ['one', 'two']) await root.send('DELETE', `identity/entity/name/${name}`);
     expect(await listStoredKeys('oidc-subject')).toEqual([]);
   });
 
   test('a claim that is named after the entity cannot become a reserved one', async () => {
-    await root.ask('identity/oidc/scope/odd', { template: '{ {{identity.entity.name}}: "forged" }' });
-    await root.ask('identity/oidc/provider/odd', { allowed_client_ids: '*', scopes_supported: 'odd' });
-    const code = await app.at('odd').requestCode(await root.hire('nonce'), { scope: 'openid odd' });
+    await root.write('identity/oidc/scope/odd', { template: '{ {{identity.entity.name}}: "forged" }' });
+    await root.write('identity/oidc/provider/odd', { allowed_client_ids: '*', scopes_supported: 'odd' });
+    const code = await app.at('odd').requestCode(await enrollUser(root, 'nonce'), { scope: 'openid odd' });
     expect(getOutcome(await app.at('odd').redeem(code))).toBe('invalid_request');
   });
 });
@@ -210,29 +218,29 @@ describe('configuration', () => {
 type Withdrawal = (name: string, client: RelyingParty) => Promise<unknown>;
 
 test.each<readonly [string, Withdrawal]>([
-  ['the entity is disabled', (name) => root.ask(`identity/entity/name/${name}`, { disabled: true })],
-  ['the entity is deleted', (name) => root.ask(`identity/entity/name/${name}`, 'DELETE')],
-  ['the entity leaves its group', (name) => root.ask(`identity/group/name/${name}`, { member_entity_ids: [] })],
-  ['the assignment changes', (name) => root.ask(`identity/oidc/assignment/${name}`, { group_names: [] })],
-  ['the auth method is disabled', (name) => root.ask(`sys/auth/${name}`, 'DELETE')],
-  ['the entity is contained', (name) => root.block(`entity:${name}`)],
-  ['the client is turned off', (name) => root.ask(`identity/oidc/client/${name}`, { authorization_code: false })],
+  ['the entity is disabled', (name) => root.write(`identity/entity/name/${name}`, { disabled: true })],
+  ['the entity is deleted', (name) => root.send('DELETE', `identity/entity/name/${name}`)],
+  ['the entity leaves its group', (name) => root.write(`identity/group/name/${name}`, { member_entity_ids: [] })],
+  ['the assignment changes', (name) => root.write(`identity/oidc/assignment/${name}`, { group_names: [] })],
+  ['the auth method is disabled', (name) => root.send('DELETE', `sys/auth/${name}`)],
+  ['the entity is contained', (name) => startContainment(root, `entity:${name}`)],
+  ['the client is turned off', (name) => root.write(`identity/oidc/client/${name}`, { authorization_code: false })],
   [
     'the client is replaced',
     async (name, { id, secret }) => {
-      await root.ask(`identity/oidc/client/${name}`, 'DELETE');
+      await root.send('DELETE', `identity/oidc/client/${name}`);
       await RelyingParty.register(root, name, { client_id: id, client_secret: secret });
     },
   ],
 ])('codes and tokens stop working once %s', async (title, withdraw) => {
   const name = title.replaceAll(' ', '-');
-  await root.ask(`sys/auth/${name}`, { type: 'userpass' });
-  await root.ask(`auth/${name}/users/ann`, { password: 'pw' });
-  const user = await root.obtain(`auth/${name}/login/ann`, { password: 'pw' });
-  const entityId = await user.lookUp('entity_id');
-  await root.ask(`identity/entity/id/${entityId}`, { name });
-  await root.ask(`identity/group/name/${name}`, { member_entity_ids: entityId });
-  await root.ask(`identity/oidc/assignment/${name}`, { group_names: name });
+  await root.write(`sys/auth/${name}`, { type: 'userpass' });
+  await root.write(`auth/${name}/users/ann`, { password: 'pw' });
+  const user = await root.obtainToken(`auth/${name}/login/ann`, { password: 'pw' });
+  const entityId = await lookUpSelf(user, 'entity_id');
+  await root.write(`identity/entity/id/${entityId}`, { name });
+  await root.write(`identity/group/name/${name}`, { member_entity_ids: entityId });
+  await root.write(`identity/oidc/assignment/${name}`, { group_names: name });
   const client = await RelyingParty.register(root, name, { assignments: name });
   const code = await client.requestCode(user);
   const tokens = await client.logIn(user);
@@ -242,42 +250,38 @@ test.each<readonly [string, Withdrawal]>([
 });
 
 test("disabling an auth method also ends the grants of its tokens' descendants", async () => {
-  await root.ask('sys/policy/parent', { policy: 'path "auth/token/create" { capabilities = ["update"] }' });
-  await root.ask('sys/auth/leaked', { type: 'userpass' });
-  await root.ask('auth/leaked/users/Ann', { password: 'pw', token_policies: 'parent' });
-  const user = await root.obtain('auth/leaked/login/Ann', { password: 'pw' });
-  const child = await user.obtain('auth/token/create');
-  const callers = [
-    child,
-    await child.obtain('auth/token/create'),
-    await user.obtain('auth/token/create', { type: 'batch' }),
-  ];
+  await root.write('sys/policy/parent', { policy: 'path "auth/token/create" { capabilities = ["update"] }' });
+  await root.write('sys/auth/leaked', { type: 'userpass' });
+  await root.write('auth/leaked/users/Ann', { password: 'pw', token_policies: 'parent' });
+  const user = await root.obtainToken('auth/leaked/login/Ann', { password: 'pw' });
+  const child = await user.createToken();
+  const callers = [child, await child.createToken(), await user.createToken({ type: 'batch' })];
   const logins = await Promise.all(callers.map((caller) => app.logIn(caller)));
-  await root.ask('sys/auth/leaked', 'DELETE');
+  await root.send('DELETE', 'sys/auth/leaked');
   const responses = await Promise.all(logins.map((tokens) => app.refresh(tokens)));
   expect(responses.map(getOutcome)).toEqual(callers.map(() => 'invalid_grant'));
 });
 
 test("a tenant's provider serves only its own entities, under its own issuer", async () => {
-  await root.ask('sys/namespaces/team', {});
-  const admin = root.with({ namespace: 'team/' });
+  await root.write('sys/namespaces/team');
+  const admin = root.with({ pathPrefix: 'team/' });
   await setUpProvider(admin);
   const tenantApp = await RelyingParty.register(admin, 'app', { client_id: app.id, client_secret: app.secret });
-  const tokens = await tenantApp.logIn(await admin.hire('tess'));
+  const tokens = await tenantApp.logIn(await enrollUser(admin, 'tess'));
   expect(decodeClaims(tokens['id_token'])['iss']).toBe(`${node.http}/v1/team/identity/oidc/provider/default`);
   expect([await app.refresh(tokens), await app.readUserinfo(tokens)].map(getOutcome)).toEqual([
     'invalid_grant',
     'invalid_token',
   ]);
-  await root.ask('sys/policy/all', { policy: 'path "*" { capabilities = ["read", "update"] }' });
-  expect(getOutcome(await tenantApp.authorize(await root.hire('outsider')))).toBe('access_denied');
-  expect((await root.contain('entity:outsider')).revoked.oidc_grants).toBe(0);
-  expect((await admin.contain('entity:tess')).revoked.oidc_grants).toBe(1);
+  await root.write('sys/policy/all', { policy: 'path "*" { capabilities = ["read", "update"] }' });
+  expect(getOutcome(await tenantApp.authorize(await enrollUser(root, 'outsider')))).toBe('access_denied');
+  expect((await containPrincipal(root, 'entity:outsider')).revoked.oidc_grants).toBe(0);
+  expect((await containPrincipal(admin, 'entity:tess')).revoked.oidc_grants).toBe(1);
 });
 
 test('the audit log has the hashes of codes, secrets and tokens, and names the entity', async () => {
-  const [device] = Object.keys(await root.ask<object>('sys/audit'));
-  const user = await root.hire('audited');
+  const [device] = Object.keys(await root.read<object>('sys/audit'));
+  const user = await enrollUser(root, 'audited');
   const code = await app.requestCode(user);
   const { access_token = '', refresh_token = '', id_token = '' } = (await app.redeem(code)).body;
   await app.readUserinfo({ access_token });
@@ -285,14 +289,14 @@ test('the audit log has the hashes of codes, secrets and tokens, and names the e
   const log = readFileSync(node.auditFile, 'utf8');
   for (const input of [code, verifier, app.secret, access_token, refresh_token, id_token]) {
     expect(log).not.toContain(input);
-    expect(log).toContain(await root.ask(`sys/audit-hash/${device?.slice(0, -1)}`, { input }, 'data.hash'));
+    expect(log).toContain(await root.write(`sys/audit-hash/${device?.slice(0, -1)}`, { input }, 'data.hash'));
   }
-  expect(log).toContain(`"sub":"${await user.lookUp('entity_id')}"`);
+  expect(log).toContain(`"sub":"${await lookUpSelf(user, 'entity_id')}"`);
   expect(log).toContain('the code was already used');
 });
 
 test("an entity's codes are limited, and do not displace its sessions", async () => {
-  const user = await root.hire('busy');
+  const user = await enrollUser(root, 'busy');
   const tokens = await app.logIn(user);
   const first = await app.requestCode(user);
   const codes = await Promise.all(Array.from({ length: 16 }, () => app.requestCode(user)));
@@ -305,11 +309,11 @@ test("an entity's codes are limited, and do not displace its sessions", async ()
 });
 
 test('max_age counts from the login, and a child token does not restart it', async () => {
-  await root.ask('sys/policy/all', { policy: 'path "*" { capabilities = ["read", "update"] }' });
-  const user = await root.hire('idle');
+  await root.write('sys/policy/all', { policy: 'path "*" { capabilities = ["read", "update"] }' });
+  const user = await enrollUser(root, 'idle');
   expect(getOutcome(await app.authorize(user, { max_age: '0' }))).toBe(200);
   node.advance(hourMs);
-  for (const caller of [user, await user.obtain('auth/token/create')]) {
+  for (const caller of [user, await user.createToken()]) {
     for (const parameters of [{ max_age: '600' }, { max_age: '0' }, { prompt: 'login' }])
       expect(getOutcome(await app.authorize(caller, parameters))).toBe('max_age_violation');
     expect(getOutcome(await app.authorize(caller, { max_age: '7200' }))).toBe(200);
@@ -317,29 +321,33 @@ test('max_age counts from the login, and a child token does not restart it', asy
 });
 
 test('a containment revokes the grants, and lists the ID token of the last refresh until it expires', async () => {
-  await root.ask('sys/auth/jwt', { type: 'jwt' });
-  await root.ask('auth/jwt/config', { oidc_discovery_url: app.url, jwt_supported_algs: 'ES256', default_role: 'any' });
-  await root.ask('auth/jwt/role/any', { role_type: 'jwt', user_claim: 'sub', bound_audiences: app.id });
-  const user = await root.hire('stolen');
+  await root.write('sys/auth/jwt', { type: 'jwt' });
+  await root.write('auth/jwt/config', {
+    oidc_discovery_url: app.url,
+    jwt_supported_algs: 'ES256',
+    default_role: 'any',
+  });
+  await root.write('auth/jwt/role/any', { role_type: 'jwt', user_claim: 'sub', bound_audiences: app.id });
+  const user = await enrollUser(root, 'stolen');
   const first = await app.logIn(user);
-  await user.ask('identity/oidc/client/app');
-  await user.ask('auth/token/revoke-self', {});
+  await user.read('identity/oidc/client/app');
+  await user.write('auth/token/revoke-self');
   node.advance(3 * hourMs);
   const tokens = (await app.refresh(first)).body;
-  const derived = await root.obtain('auth/jwt/login', { jwt: tokens['id_token'] });
-  const status = await root.contain('entity:stolen', { since: '1h' });
-  expect([status.revoked.oidc_grants, await derived.works()]).toEqual([1, false]);
+  const derived = await root.obtainToken('auth/jwt/login', { jwt: tokens['id_token'] });
+  const status = await containPrincipal(root, 'entity:stolen', { since: '1h' });
+  expect([status.revoked.oidc_grants, await hasValidToken(derived)]).toEqual([1, false]);
   expect(status.valid_elsewhere.items).toMatchObject([
     { kind: 'id-token', path: 'identity/oidc/provider/default/authorize', valid_until: null },
   ]);
   expect(status.replace.items).toMatchObject([{ path: 'identity/oidc/client/app' }]);
-  await root.ask('auth/userpass/users/stolen', { password: 'new' });
-  await root.ask('sys/containment/release', { principal: 'entity:stolen' });
+  await root.write('auth/userpass/users/stolen', { password: 'new' });
+  await root.write('sys/containment/release', { principal: 'entity:stolen' });
   expect(getOutcome(await app.refresh(tokens))).toBe('invalid_grant');
 });
 
 test('codes and tokens expire, a refresh does not extend the family, and timers delete the records', async () => {
-  const user = await root.hire('patient');
+  const user = await enrollUser(root, 'patient');
   const code = await app.requestCode(user);
   const first = await app.logIn(user);
   node.advance(301_000);
@@ -354,14 +362,18 @@ test('codes and tokens expire, a refresh does not extend the family, and timers 
 });
 
 test("a tenant's assignments match its IDs, and its keys rotate (openbao#1539, openbao#2669)", async () => {
-  await root.ask('sys/namespaces/shop', {});
-  const admin = root.with({ namespace: 'shop/' });
+  await root.write('sys/namespaces/shop');
+  const admin = root.with({ pathPrefix: 'shop/' });
   await setUpProvider(admin);
-  await admin.ask('identity/oidc/key/default', { rotation_period: '2h', verification_ttl: '4h' });
-  const users = [await admin.hire('listed'), await admin.hire('member'), await admin.hire('other')];
-  const [listed, member] = await Promise.all(users.map((user) => user.lookUp('entity_id')));
-  const group = await admin.ask('identity/group', { member_entity_ids: [member] }, 'data.id');
-  await admin.ask('identity/oidc/assignment/staff', { entity_ids: [listed], group_ids: [group] });
+  await admin.write('identity/oidc/key/default', { rotation_period: '2h', verification_ttl: '4h' });
+  const users = [
+    await enrollUser(admin, 'listed'),
+    await enrollUser(admin, 'member'),
+    await enrollUser(admin, 'other'),
+  ];
+  const [listed, member] = await Promise.all(users.map((user) => lookUpSelf(user, 'entity_id')));
+  const group = await admin.write('identity/group', { member_entity_ids: [member] }, 'data.id');
+  await admin.write('identity/oidc/assignment/staff', { entity_ids: [listed], group_ids: [group] });
   const client = await RelyingParty.register(admin, 'app', { assignments: 'staff' });
   const responses = await Promise.all(users.map((user) => client.authorize(user)));
   expect(responses.map(getOutcome)).toEqual([200, 200, 'access_denied']);
@@ -372,12 +384,12 @@ test("a tenant's assignments match its IDs, and its keys rotate (openbao#1539, o
 });
 
 test('a restore ends every earlier code and token, so that a used one cannot return', async () => {
-  const user = await root.hire('restored');
+  const user = await enrollUser(root, 'restored');
   const code = await app.requestCode(user);
   const tokens = await app.logIn(user);
-  const { bytes } = await root.send('sys/storage/raft/snapshot');
+  const { bytes } = await root.call('GET', 'sys/storage/raft/snapshot');
   expect([await app.redeem(code), await app.refresh(tokens)].map(getOutcome)).toEqual([200, 200]);
-  await root.ask('sys/storage/raft/snapshot', bytes);
+  await root.write('sys/storage/raft/snapshot', bytes);
   const responses = [await app.readUserinfo(tokens), await app.redeem(code), await app.refresh(tokens)];
   expect(responses.map(getOutcome)).toEqual(['invalid_token', 'invalid_grant', 'invalid_grant']);
   expect(getOutcome(await app.refresh(await app.logIn(user)))).toBe(200);

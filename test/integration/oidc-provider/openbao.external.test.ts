@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import { getAt } from '../../support/login-mfa.fixture.ts';
+import { enrollUser } from '../../support/fleet.fixture.ts';
+import { getAt } from '../../support/get-at.ts';
 import { startOpenBaoIfInstalled } from '../../support/reference-server.ts';
-import { Client } from '../containment/fleet.fixture.ts';
 import { RelyingParty, redirectUri, setUpProvider } from './relying-party.fixture.ts';
 
 test.for(['RS256', 'ES384', 'EdDSA'])(
@@ -12,9 +12,9 @@ test.for(['RS256', 'ES384', 'EdDSA'])(
     onTestFinished(() => bao.close());
     const node = await startTestNode();
     onTestFinished(() => node.close());
-    const root = new Client({ node });
+    const root = node.client;
     await setUpProvider(root);
-    await root.ask('identity/oidc/key/bao', { algorithm, allowed_client_ids: '*' });
+    await root.write('identity/oidc/key/bao', { algorithm, allowed_client_ids: '*' });
     const app = await RelyingParty.register(root, 'bao', { key: 'bao' });
     await bao.call('POST', 'sys/auth/oidc', { type: 'oidc' });
     const client = { oidc_client_id: app.id, oidc_client_secret: app.secret };
@@ -29,7 +29,7 @@ test.for(['RS256', 'ES384', 'EdDSA'])(
     const started = await bao.call('POST', 'auth/oidc/oidc/auth_url', { role: 'people', redirect_uri: redirectUri });
     const { search } = new URL(String(getAt(started, 'data.auth_url')));
     const { body } = await app.send(`authorize${search}`, {
-      headers: { 'x-vault-token': (await root.hire('ann')).token },
+      headers: { 'x-vault-token': (await enrollUser(root, 'ann')).token },
     });
     const login = await bao.call('GET', `auth/oidc/oidc/callback?${new URLSearchParams(body).toString()}`);
     expect(getAt(login, 'auth.metadata')).toEqual({ role: 'people', name: 'ann' });

@@ -1,7 +1,8 @@
 import { createPublicKey, type JsonWebKey, verify } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import { Client } from '../containment/fleet.fixture.ts';
+import { enrollUser, hasValidToken, lookUpSelf } from '../../support/fleet.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 import {
   challenge,
   decodeClaims,
@@ -15,17 +16,17 @@ import {
 } from './relying-party.fixture.ts';
 
 const node = await startTestNode();
-const root = new Client({ node });
-let ann: Client;
+const root = node.client;
+let ann: TestClient;
 let app: RelyingParty;
 let other: RelyingParty;
 let native: RelyingParty;
 
 beforeAll(async () => {
   await setUpProvider(root);
-  await root.ask('identity/oidc/provider/second', { allowed_client_ids: '*' });
-  await root.ask('identity/oidc/provider/closed', {});
-  ann = await root.hire('ann');
+  await root.write('identity/oidc/provider/second', { allowed_client_ids: '*' });
+  await root.write('identity/oidc/provider/closed');
+  ann = await enrollUser(root, 'ann');
   app = await RelyingParty.register(root, 'app');
   other = await RelyingParty.register(root, 'other');
   const uris = [redirectUri, 'http://127.0.0.1/cb', 'http://[::1]:1/cb', 'com.example.app:/cb'];
@@ -43,16 +44,16 @@ test('a login returns an ID token that the published keys verify', async () => {
   expect(body).toMatchObject({ token_type: 'Bearer', expires_in: 3600, scope: 'openid profile' });
   expect([headers.get('cache-control'), headers.get('pragma')]).toEqual(['no-store', 'no-cache']);
   const [header = '', payload, signature = ''] = body['id_token']?.split('.') ?? [];
-  const keys = await root.ask<JsonWebKey[]>('identity/oidc/provider/default/.well-known/keys', undefined, 'keys');
+  const keys = await root.read<JsonWebKey[]>('identity/oidc/provider/default/.well-known/keys', 'keys');
   const jwk = keys.find(({ kid }) => kid === decodeClaims(`.${header}`)['kid']) ?? {};
   const key = { key: createPublicKey({ key: jwk, format: 'jwk' }), dsaEncoding: 'ieee-p1363' } as const;
   expect(verify('sha256', Buffer.from(`${header}.${payload}`), key, Buffer.from(signature, 'base64url'))).toBe(true);
   const claims = decodeClaims(body['id_token']);
-  const profile = { sub: await ann.lookUp('entity_id'), name: 'ann', groups: [] };
+  const profile = { sub: await lookUpSelf(ann, 'entity_id'), name: 'ann', groups: [] };
   expect(claims).toMatchObject({ ...profile, iss: app.url, aud: app.id, nonce: 'n', exp: Number(claims['iat']) + 600 });
   expect(claims['at_hash']).toBe(hashLeftHalf(body['access_token']));
   expect(claims['c_hash']).toBe(hashLeftHalf(authorized.body['code']));
-  expect(Math.abs(Number(claims['auth_time']) - Number(await ann.lookUp('creation_time')))).toBeLessThan(2);
+  expect(Math.abs(Number(claims['auth_time']) - Number(await lookUpSelf(ann, 'creation_time')))).toBeLessThan(2);
   expect((await app.readUserinfo(body)).body).toEqual(profile);
 });
 
@@ -107,11 +108,11 @@ describe('the authorization endpoint', () => {
   );
 
   test('OIDC 3.1.2.2: issues a code only for the user that id_token_hint names', async () => {
-    const authorize = async (client: RelyingParty, user: Client, hint = '') =>
+    const authorize = async (client: RelyingParty, user: TestClient, hint = '') =>
       getOutcome(await client.authorize(user, { prompt: 'none', id_token_hint: hint }));
     const { id_token: hint } = await app.logIn(ann);
     expect(await authorize(app, ann, hint)).toBe(200);
-    expect(await authorize(app, await root.hire('bob'), hint)).toBe('login_required');
+    expect(await authorize(app, await enrollUser(root, 'bob'), hint)).toBe('login_required');
     expect(await authorize(app.at('second'), ann, hint)).toBe('invalid_request');
     expect(await authorize(app, ann, 'a.b.c')).toBe('invalid_request');
   });
@@ -242,7 +243,7 @@ test('each credential works only at its own endpoint', async () => {
   const tokens = await app.logIn(ann);
   const { access_token: access = '', refresh_token: refresh = '', id_token: id = '' } = tokens;
   for (const token of [code, access, refresh]) {
-    expect(await root.with({ token }).works()).toBe(false);
+    expect(await hasValidToken(root.with({ token }))).toBe(false);
     expect(getOutcome(await app.authorize({ token }))).toBe(403);
   }
   for (const token of [code, refresh, ann.token, root.token]) {
@@ -257,11 +258,13 @@ test('each credential works only at its own endpoint', async () => {
 
 test('an ID token and an identity token cannot stand in for each other', async () => {
   const token = (await app.logIn(ann))['id_token'];
-  expect(await root.ask('identity/oidc/.well-known/keys', undefined, 'keys')).toEqual([]);
-  expect((await root.send('identity/oidc/role/web', { key: 'default', client_id: app.id })).text).toContain(
-    'OIDC client',
+  expect(await root.read('identity/oidc/.well-known/keys', 'keys')).toEqual([]);
+  expect(
+    (await root.call('POST', 'identity/oidc/role/web', { body: { key: 'default', client_id: app.id } })).text,
+  ).toContain('OIDC client');
+  await root.write('identity/oidc/role/web', { key: 'default', client_id: 'web' });
+  expect(await root.write('identity/oidc/introspect', { token }, 'error')).toContain('"iss"');
+  expect((await root.call('POST', 'identity/oidc/client/web', { body: { client_id: 'web' } })).text).toContain(
+    'identity token role',
   );
-  await root.ask('identity/oidc/role/web', { key: 'default', client_id: 'web' });
-  expect(await root.ask('identity/oidc/introspect', { token }, 'error')).toContain('"iss"');
-  expect((await root.send('identity/oidc/client/web', { client_id: 'web' })).text).toContain('identity token role');
 });

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { expect } from 'vitest';
 import type { JsonFields } from '../../support/cluster/test-node.ts';
-import type { Client } from '../containment/fleet.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 
 export const redirectUri = 'https://app.example/callback';
 /** The example of RFC 7636, appendix B. */
@@ -39,13 +39,12 @@ export class RelyingParty {
   }
 
   /** Creates a client with refresh tokens, which every entity of the administrator's namespace may use. */
-  static async register(admin: Client, name: string, fields: JsonFields = {}): Promise<RelyingParty> {
+  static async register(admin: TestClient, name: string, fields: JsonFields = {}): Promise<RelyingParty> {
     const path = `identity/oidc/client/${name}`;
     const defaults = { redirect_uris: redirectUri, assignments: 'allow_all', id_token_ttl: '10m' };
-    await admin.ask(path, { ...defaults, access_token_ttl: '1h', refresh_token_ttl: '24h', ...fields });
-    const { client_id: id = '', client_secret: secret = '' } = await admin.ask<Parameters>(path);
-    const { node, namespace = '' } = admin.options;
-    return new RelyingParty(id, secret, `${node.http}/v1/${namespace}identity/oidc/provider/default`);
+    await admin.write(path, { ...defaults, access_token_ttl: '1h', refresh_token_ttl: '24h', ...fields });
+    const { client_id: id = '', client_secret: secret = '' } = await admin.read<Parameters>(path);
+    return new RelyingParty(id, secret, `${admin.node.http}/v1/${admin.pathPrefix}identity/oidc/provider/default`);
   }
 
   /** Returns the same client for another provider. */
@@ -53,7 +52,7 @@ export class RelyingParty {
     return new RelyingParty(this.id, this.secret, this.url.replace(/[^/]+$/, provider));
   }
 
-  authorize(user: Pick<Client, 'token'>, parameters: Parameters = {}): Promise<OAuthResponse> {
+  authorize(user: Pick<TestClient, 'token'>, parameters: Parameters = {}): Promise<OAuthResponse> {
     const query = new URLSearchParams({
       client_id: this.id,
       redirect_uri: redirectUri,
@@ -66,7 +65,7 @@ export class RelyingParty {
     return this.send(`authorize?${query.toString()}`, { headers: { 'x-vault-token': user.token } });
   }
 
-  async requestCode(user: Pick<Client, 'token'>, parameters?: Parameters): Promise<string> {
+  async requestCode(user: Pick<TestClient, 'token'>, parameters?: Parameters): Promise<string> {
     const { status, body } = await this.authorize(user, parameters);
     expect(status, JSON.stringify(body)).toBe(200);
     return body['code'] ?? '';
@@ -78,7 +77,7 @@ export class RelyingParty {
   }
 
   /** Returns the body of the token response. */
-  async logIn(user: Pick<Client, 'token'>, parameters?: Parameters): Promise<Parameters> {
+  async logIn(user: Pick<TestClient, 'token'>, parameters?: Parameters): Promise<Parameters> {
     const { status, body } = await this.redeem(await this.requestCode(user, parameters));
     expect(status, JSON.stringify(body)).toBe(200);
     return body;
@@ -105,10 +104,10 @@ export class RelyingParty {
 }
 
 /** Enables userpass, and gives the default provider an ES256 key and a `profile` scope. */
-export async function setUpProvider(admin: Client): Promise<void> {
-  await admin.ask('sys/auth/userpass', { type: 'userpass' });
-  await admin.ask('identity/oidc/key/default', { algorithm: 'ES256' });
+export async function setUpProvider(admin: TestClient): Promise<void> {
+  await admin.write('sys/auth/userpass', { type: 'userpass' });
+  await admin.write('identity/oidc/key/default', { algorithm: 'ES256' });
   const template = '{"name": {{identity.entity.name}}, "groups": {{identity.entity.groups.names}}}';
-  await admin.ask('identity/oidc/scope/profile', { template });
-  await admin.ask('identity/oidc/provider/default', { scopes_supported: 'profile' });
+  await admin.write('identity/oidc/scope/profile', { template });
+  await admin.write('identity/oidc/provider/default', { scopes_supported: 'profile' });
 }

@@ -3,22 +3,31 @@ import type { ScriptedPlugin } from '@lockstep/plugin-host/scripted-plugin.fixtu
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields, TestNode } from '../../support/cluster/test-node.ts';
-import { Client, createCsr, setUpFleet } from '../containment/fleet.fixture.ts';
+import {
+  createCsr,
+  enrollAppRole,
+  lookUpSelf,
+  mintJwt,
+  privateKeyPem,
+  setUpFleet,
+} from '../../support/fleet.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
+import { startContainment } from '../containment/containment.fixture.ts';
 import { countPoints, createToken, PluginDirectory, waitForPoint } from './scripted-mounts.fixture.ts';
 
 const directory = new PluginDirectory();
 let node: TestNode;
-let root: Client;
-let anonymous: Client;
+let root: TestClient;
+let anonymous: TestClient;
 let plugin: ScriptedPlugin;
 
 beforeAll(async () => {
   node = await startTestNode({ hasTls: true, settings: directory.settings });
-  root = new Client({ node });
+  root = node.client;
   anonymous = root.with({ token: '' });
   await setUpFleet(root);
   plugin = await directory.mount(node, 'corp', { type: 'auth' });
-  await root.ask('sys/auth/corp/tune', {
+  await root.write('sys/auth/corp/tune', {
     user_lockout_config: { lockout_threshold: '2' },
     passthrough_request_headers: ['X-Assertion'],
   });
@@ -29,8 +38,8 @@ afterAll(async () => {
   directory[Symbol.dispose]();
 });
 
-const tryLogin = async (client: Client, name: string, body: JsonFields = {}): Promise<number> =>
-  (await client.send(`auth/corp/login/${name}`, { password: 'correct', ...body })).status;
+const tryLogin = async (client: TestClient, name: string, body: JsonFields = {}): Promise<number> =>
+  await client.status('POST', `auth/corp/login/${name}`, { body: { password: 'correct', ...body } });
 
 /** Holds a point until the returned function is called or the test ends. */
 function hold(point: string): () => void {
@@ -41,22 +50,28 @@ function hold(point: string): () => void {
 
 describe('a contained principal', () => {
   it('cannot log in with its certificate by making the login conflict', async () => {
-    const cert = await (await root.enroll('thief')).ask('pki/sign/web', { csr: createCsr('a') }, 'data.certificate');
-    await root.block('entity:thief');
-    expect(await tryLogin(anonymous.with({ cert }), 'first')).toBe(403);
+    const cert = await (await enrollAppRole(root, 'thief')).write(
+      'pki/sign/web',
+      { csr: createCsr('a') },
+      'data.certificate',
+    );
+    await startContainment(root, 'entity:thief');
+    expect(await tryLogin(anonymous.with({ cert, key: privateKeyPem }), 'first')).toBe(403);
     const release = hold('login');
     const before = countPoints(plugin, 'login');
-    const status = tryLogin(anonymous.with({ cert }), 'second');
+    const status = tryLogin(anonymous.with({ cert, key: privateKeyPem }), 'second');
     await waitForPoint(plugin, 'login', before + 1);
-    await root.ask('sys/auth/corp/tune', { description: 'changes the mount table' });
+    await root.write('sys/auth/corp/tune', { description: 'changes the mount table' });
     release();
     expect(await status).toBe(403);
   });
 
   it('cannot log in with its JWT in a header that the plugin receives', async () => {
-    const client = anonymous.with({ headers: { 'X-Assertion': await (await root.enroll('minter')).mintJwt('web') } });
+    const client = anonymous.with({
+      headers: { 'X-Assertion': await mintJwt(await enrollAppRole(root, 'minter'), 'web') },
+    });
     expect(await tryLogin(client, 'header')).toBe(200);
-    await root.block('entity:minter');
+    await startContainment(root, 'entity:minter');
     expect(await tryLogin(client, 'header')).toBe(403);
   });
 });
@@ -72,7 +87,7 @@ describe('an anonymous client', () => {
     await expect(disconnected).rejects.toThrow();
     release();
     await timedOut;
-    await expect.poll(async () => (await root.send('sys/locked-users')).text).toContain('"ann"');
+    await expect.poll(async () => (await root.call('GET', 'sys/locked-users')).text).toContain('"ann"');
   });
 
   it('is locked out although it varies the white space and the Unicode form of the name', async () => {
@@ -95,7 +110,7 @@ describe('an anonymous client', () => {
       logins.push(tryLogin(anonymous, 'dan', { password: 'no guess' }).then(() => refused++));
       await expect.poll(() => countPoints(plugin, 'login') - before + refused, { interval: 5 }).toBe(count);
     }
-    const { status } = await root.send('auth/corp/echo');
+    const { status } = await root.call('GET', 'auth/corp/echo');
     release();
     await Promise.all(logins);
     expect(status).toBe(200);
@@ -108,20 +123,22 @@ describe('a response', () => {
   });
 
   it('is wrapped if the plugin demands it, even if it is raw', async () => {
-    const { text } = await root.send('auth/corp/script', { reply: toRaw('text/plain'), wrap_ttl: 60 });
+    const { text } = await root.call('POST', 'auth/corp/script', {
+      body: { reply: toRaw('text/plain'), wrap_ttl: 60 },
+    });
     expect(text).toContain('"creation_path":"auth/corp/script"');
   });
 
   it('has its new token in the audit log if the plugin wraps the login', async () => {
     const body = { password: 'correct', policies: ['only-in-the-token'], wrap_ttl: 60 };
-    expect(await anonymous.ask('auth/corp/login/eve', body, 'wrap_info.ttl')).toBe(60);
+    expect(await anonymous.write('auth/corp/login/eve', body, 'wrap_info.ttl')).toBe(60);
     expect(node.audited).toContain('only-in-the-token');
   });
 
   it.each(['text/javascript', 'Application/X-ECMAScript; charset=utf-8', 'text/plain, text/jscript', 'text/css'])(
     'of the type %s cannot be loaded into the console',
     async (type) => {
-      const { headers } = await root.send('auth/corp/script', { reply: toRaw(type) });
+      const { headers } = await root.call('POST', 'auth/corp/script', { body: { reply: toRaw(type) } });
       expect([headers['content-type'], headers['x-content-type-options']]).toEqual(['text/plain', 'nosniff']);
     },
   );
@@ -132,7 +149,7 @@ describe('a token', () => {
 
   it('is known to the plugin by a name that is no accessor, even if it is a batch token', async () => {
     const readName = async (token: string): Promise<string> =>
-      await root.with({ token }).ask('auth/corp/echo', undefined, 'data.token');
+      await root.with({ token }).read<string>('auth/corp/echo', 'data.token');
     const service = await createToken(node, policy);
     const batches = [
       await createToken(node, policy, { type: 'batch' }),
@@ -140,31 +157,33 @@ describe('a token', () => {
     ];
     const names = await Promise.all([service, service, ...batches].map(readName));
     expect(new Set(names).size).toBe(3);
-    expect(names).not.toContain(await root.with({ token: service }).lookUp('accessor'));
+    expect(names).not.toContain(await lookUpSelf(root.with({ token: service }), 'accessor'));
   });
 
   it('that is revoked while its request waits for the plugin changes nothing', async () => {
-    await root.ask('auth/corp/data/kept', { a: 'b' });
+    await root.write('auth/corp/data/kept', { a: 'b' });
     const token = await createToken(node, policy);
     const release = hold('initialize');
     const before = countPoints(plugin, 'initialize');
-    const reloaded = root.ask('sys/plugins/reload/backend', { mounts: ['auth/corp'] });
+    const reloaded = root.write('sys/plugins/reload/backend', { mounts: ['auth/corp'] });
     await waitForPoint(plugin, 'initialize', before + 1);
-    const deleted = root.with({ token }).send('auth/corp/data/kept', 'DELETE');
+    const deleted = root.with({ token }).call('DELETE', 'auth/corp/data/kept');
     await expect.poll(() => node.audited).toMatch(/"operation":"delete".*data\/kept/);
-    await root.ask('auth/token/revoke', { token });
+    await root.write('auth/token/revoke', { token });
     release();
     await reloaded;
-    expect([(await deleted).status, (await root.send('auth/corp/data/kept')).status]).toEqual([403, 200]);
+    expect([(await deleted).status, await root.status('GET', 'auth/corp/data/kept')]).toEqual([403, 200]);
   });
 });
 
 it('does not let one tenant use all trial starts', async () => {
-  await root.ask('sys/namespaces/team', {});
-  await root.ask('sys/config/namespace-access/team', { plugins: ['corp'] });
+  await root.write('sys/namespaces/team');
+  await root.write('sys/config/namespace-access/team', { plugins: ['corp'] });
   const release = hold('setup');
   onTestFinished(plugin.failAt('setup'));
-  const attempts = ['a', 'b', 'c'].map((path) => root.send(`team/sys/auth/${path}`, { type: 'corp' }));
+  const attempts = ['a', 'b', 'c'].map((path) =>
+    root.call('POST', `team/sys/auth/${path}`, { body: { type: 'corp' } }),
+  );
   const { status } = await Promise.race(attempts);
   release();
   await Promise.all(attempts);
@@ -180,5 +199,5 @@ it.each([
   ['LD_LIBRARY_PATH', 204],
 ])('answers a registration that sets %s with %i', async (name, status) => {
   const body = { command: 'corp', sha256: plugin.file.sha256, env: [`${name}=x`] };
-  expect((await root.send('sys/plugins/catalog/auth/other', body)).status).toBe(status);
+  expect(await root.status('POST', 'sys/plugins/catalog/auth/other', { body })).toBe(status);
 });

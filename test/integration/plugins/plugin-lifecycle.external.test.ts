@@ -213,11 +213,9 @@ it('stops every plugin after a restore, until an operator resumes, and then serv
   const plugin = await directory.mount(restored, 'saved');
   await restored.data('POST', 'saved/data/a', { is: 'saved' });
   await restored.data('POST', 'saved/creds/saved', {});
-  const url = `${restored.http}/v1/sys/storage/raft/snapshot`;
-  const headers = { 'X-Vault-Token': restored.rootToken };
-  const snapshot = await (await fetch(url, { headers })).arrayBuffer();
+  const { bytes: snapshot } = await restored.call('GET', 'sys/storage/raft/snapshot');
   await restored.data('POST', 'saved/data/a', { is: 'lost' });
-  expect((await fetch(url, { method: 'POST', headers, body: snapshot })).ok).toBe(true);
+  await restored.client.write('sys/storage/raft/snapshot', snapshot);
   await expect(restored.data('GET', 'saved/data/a')).rejects.toThrow(/400.*lease resume/);
   await expect.poll(() => isAlive(getInstancePid(plugin))).toBe(false);
   await restored.data('POST', 'sys/leases/resume', {});

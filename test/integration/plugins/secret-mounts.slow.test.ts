@@ -5,7 +5,8 @@ import type { ScriptedPlugin } from '@lockstep/plugin-host/scripted-plugin.fixtu
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { Client } from '../containment/fleet.fixture.ts';
+import { enrollAppRole } from '../../support/fleet.fixture.ts';
+import { containPrincipal } from '../containment/containment.fixture.ts';
 import { FakeExternalSystem, getExternalSystemPlugin } from '../leases/interrupted/external-system.fixture.ts';
 import { countPoints, createToken, PluginDirectory, runScript, waitForPoint } from './scripted-mounts.fixture.ts';
 
@@ -32,11 +33,6 @@ async function issue(role: string, token?: string): Promise<{ readonly leaseId: 
   return { leaseId: String(body['lease_id']), user: String(Object(body['data']).username) };
 }
 
-function post(path: string, body: object, headers: Record<string, string> = {}): Promise<Response> {
-  const init = { method: 'POST', body: JSON.stringify(body), headers: { 'X-Vault-Token': node.rootToken, ...headers } };
-  return fetch(`${node.http}/v1/${path}`, init);
-}
-
 const listUsers = (role: string): readonly string[] => plugin.listUsers().filter((name) => name.startsWith(`${role}-`));
 
 it('neither issues nor renews a lease that ends within a delayed clock step', async () => {
@@ -45,8 +41,8 @@ it('neither issues nor renews a lease that ends within a delayed clock step', as
     node.clockErrorMs = 0;
   });
   node.clockErrorMs = 3_600_000;
-  expect((await post('sys/leases/renew', renewal)).status).toBe(503);
-  expect((await post('acme/creds/stepped', { ttl: 60 })).status).toBe(503);
+  expect((await node.call('POST', 'sys/leases/renew', { body: renewal })).status).toBe(503);
+  expect((await node.call('POST', 'acme/creds/stepped', { body: { ttl: 60 } })).status).toBe(503);
   expect(listUsers('stepped')).toEqual([]);
   node.clockErrorMs = 0;
   await node.data('POST', 'sys/leases/renew', renewal);
@@ -54,19 +50,19 @@ it('neither issues nor renews a lease that ends within a delayed clock step', as
 });
 
 it('treats an undeclared route of a plugin as unknown, also after a remount', async () => {
-  const root = new Client({ node });
-  await root.ask('sys/mounts/before', { type: 'acme' });
-  await root.ask('before/data/key', { value: 'secret' });
-  await root.ask('sys/auth/approle', { type: 'approle' });
-  await root.ask('sys/policy/reader', { policy: 'path "before/*" { capabilities = ["read", "list"] }' });
-  const thief = await root.enroll('thief', 'reader');
-  for (const path of ['before/data/key', 'before/data?list=true', 'auth/token/lookup-self']) await thief.ask(path);
-  await root.ask('sys/remount', { from: 'before', to: 'after' });
-  expect(await root.contain('entity:thief')).toMatchObject({
+  const root = node.client;
+  await root.write('sys/mounts/before', { type: 'acme' });
+  await root.write('before/data/key', { value: 'secret' });
+  await root.write('sys/auth/approle', { type: 'approle' });
+  await root.write('sys/policy/reader', { policy: 'path "before/*" { capabilities = ["read", "list"] }' });
+  const thief = await enrollAppRole(root, 'thief', 'reader');
+  for (const path of ['before/data/key', 'before/data?list=true', 'auth/token/lookup-self']) await thief.read(path);
+  await root.write('sys/remount', { from: 'before', to: 'after' });
+  expect(await containPrincipal(root, 'entity:thief')).toMatchObject({
     review: { items: [{ path: 'after/data' }, { path: 'after/data/key' }] },
   });
   const changes = [{ operation: 'delete', path: 'after/data/key' }];
-  expect(await root.ask('sys/access/impact', { changes }, 'data.unevaluated')).toEqual([
+  expect(await root.write('sys/access/impact', { changes }, 'data.unevaluated')).toEqual([
     { change: 0, reason: expect.stringContaining('not evaluated') },
   ]);
 });
@@ -82,9 +78,8 @@ describe('requests', () => {
     expect((await node.call('GET', 'acme/data/a')).status).toBe(404);
     expect((await node.call('GET', 'acme/nothing')).status).toBe(404);
     const text = '{"big":9007199254740993}';
-    const headers = { 'X-Vault-Token': node.rootToken };
-    await fetch(`${node.http}/v1/acme/data/big`, { method: 'POST', headers, body: text });
-    expect(await (await fetch(`${node.http}/v1/acme/data/big`, { headers })).text()).toContain(text);
+    await node.client.write('acme/data/big', Buffer.from(text));
+    expect((await node.call('GET', 'acme/data/big')).text).toContain(text);
   });
 
   it("confines the plugin to its entries, apart from the mount's own records and other mounts", async () => {
@@ -153,14 +148,14 @@ describe('requests', () => {
     expect(echoed).not.toMatch(/X-Other|Authorization/);
     expect(echoed).not.toContain(node.rootToken);
     const reply = { data: '{}', headers: { 'X-Seen': '1', 'X-Unlisted': '1', 'Set-Cookie': 'a=b' } };
-    const response = await post('acme/script', { reply });
-    expect(['x-seen', 'x-unlisted', 'set-cookie'].filter((name) => response.headers.has(name))).toEqual(['x-seen']);
+    const response = await node.call('POST', 'acme/script', { body: { reply } });
+    expect(['x-seen', 'x-unlisted', 'set-cookie'].filter((name) => name in response.headers)).toEqual(['x-seen']);
   });
 
   it('returns a raw response in a sandbox, and wraps it on request', async () => {
     const data = JSON.stringify({ http_status_code: 202, http_content_type: 'text/html', http_raw_body: btoa('<p>') });
-    const response = await post('acme/script', { reply: { data } });
-    expect([response.status, response.headers.get('content-security-policy'), await response.text()]).toEqual([
+    const response = await node.call('POST', 'acme/script', { body: { reply: { data } } });
+    expect([response.status, response.headers['content-security-policy'], response.text]).toEqual([
       202,
       'sandbox',
       '<p>',
@@ -185,8 +180,8 @@ describe('requests', () => {
 
   it('refuses an idempotency key before the plugin acts, without spending a use of the token', async () => {
     const token = await createToken(node, 'path "acme/data/*" { capabilities = ["create"] }', { num_uses: 1 });
-    const refused = await post('acme/data/key', {}, { 'X-Vault-Token': token, 'Idempotency-Key': 'k' });
-    expect([refused.status, refused.headers.get('x-lockstep-field')]).toEqual([400, 'idempotency-key']);
+    const refused = await node.call('POST', 'acme/data/key', { token, headers: { 'Idempotency-Key': 'k' }, body: {} });
+    expect([refused.status, refused.headers['x-lockstep-field']]).toEqual([400, 'idempotency-key']);
     expect((await node.call('POST', 'acme/data/key', { token, body: {} })).status).toBe(204);
     expect((await node.call('POST', 'acme/data/key2', { token, body: {} })).status).toBe(403);
   });

@@ -45,7 +45,7 @@ afterAll(async () => {
 
 const nodeAt = (index: number): TestNode => cluster.getNode(index);
 const survivor = (): TestNode => cluster.first;
-const admin = () => ({ address: survivor().http, caFile: cluster.caFile, token: cluster.rootToken });
+const admin = () => survivor().client;
 
 async function unseal(node: TestNode): Promise<void> {
   await node.until('it is unsealed', async () => {

@@ -8,9 +8,7 @@ import { waitUntil } from '../../support/wait.ts';
 test('restores of a snapshot from before a recovery keep its epoch, and allow a failback', async () => {
   await using cluster = await TestCluster.start({ nodes: 2, isInProcess: true });
   const node = cluster.first;
-  const url = `${node.http}/v1/sys/storage/raft/snapshot`;
-  const headers = { 'X-Vault-Token': cluster.rootToken };
-  const body = await (await fetch(url, { headers })).arrayBuffer();
+  const { bytes: snapshot } = await node.call('GET', 'sys/storage/raft/snapshot');
   await cluster.stop();
   const operator = { command: 'recover', by: 'operator', uid: undefined, nowMs: Date.now() };
   await recoverNode({ ...operator, target: { configFile: node.configFile }, surviving: [], isConfirmed: true });
@@ -21,7 +19,7 @@ test('restores of a snapshot from before a recovery keep its epoch, and allow a 
   const { epochs } = runtime.rollback;
   expect(epochs).toHaveLength(1);
   for (let count = 0; count < 2; count++) {
-    expect((await fetch(url, { method: 'POST', headers, body })).status).toBe(200);
+    expect(await node.client.status('POST', 'sys/storage/raft/snapshot', { body: snapshot })).toBe(200);
     expect(runtime.rollback.epochs).toEqual(epochs);
   }
   await node.call('POST', 'sys/leases/resume');

@@ -10,7 +10,8 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { type AwsProxy, formatPolicy, startAwsProxy } from '../../support/aws-proxy.fixture.ts';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { Client } from '../containment/fleet.fixture.ts';
+import { enrollUser } from '../../support/fleet.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 import { readRootCrl } from '../external-keys/hierarchy.fixture.ts';
 import { configs, expectToSign, mountWithKey } from '../external-keys/signing.fixture.ts';
 import { getOutcome, type Parameters, RelyingParty, setUpProvider } from '../oidc-provider/relying-party.fixture.ts';
@@ -21,7 +22,7 @@ const resources = new AsyncDisposableStack();
 let standby: TestNode;
 let plugin: ScriptedPlugin;
 let aws: AwsProxy;
-let oidc: { readonly app: RelyingParty; readonly user: Client; readonly tokens: Parameters };
+let oidc: { readonly app: RelyingParty; readonly user: TestClient; readonly tokens: Parameters };
 
 beforeEach(({ skip }) => skip(motoCommand === undefined || !hasSoftHsm(), 'moto or SoftHSM is not installed'));
 afterAll(() => resources.disposeAsync());
@@ -40,10 +41,10 @@ beforeAll(async () => {
   await primary.data('POST', 'acme/data/a', { is: 'replicated' });
   await primary.data('GET', 'acme/creds/web');
 
-  const root = new Client({ node: primary });
+  const root = primary.client;
   await setUpProvider(root);
   const { id, secret, url } = await RelyingParty.register(root, 'app');
-  const user = await root.hire('ann');
+  const user = await enrollUser(root, 'ann');
   const tokens = await new RelyingParty(id, secret, url).logIn(user);
   oidc = { app: new RelyingParty(id, secret, url.replace(primary.http, standby.http)), user, tokens };
 

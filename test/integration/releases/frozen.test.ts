@@ -52,12 +52,8 @@ describe.each(releases)('release $version', ({ factVersion, recordingHash, opera
     cluster.advance(Math.max(0, endMs + 20 * 365 * 86_400_000 - Date.now()));
     await cluster.start();
     const node = cluster.first;
-    const response = await fetch(`${node.http}/v1/sys/storage/raft/snapshot-force`, {
-      method: 'POST',
-      headers: { 'X-Vault-Token': node.rootToken },
-      body: readFileSync(join(folder, ...listSavedSnapshots(folder))),
-    });
-    expect(response.ok, await response.text()).toBe(true);
+    const snapshot = readFileSync(join(folder, ...listSavedSnapshots(folder)));
+    await node.client.send('POST', 'sys/storage/raft/snapshot-force', snapshot);
     node.rootToken = rootToken;
     await node.waitUntilServing();
     // The mount's `delete_version_after` has passed.

@@ -1,11 +1,10 @@
 import { afterAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
 import { createShopTenant } from '../services/team.fixture.ts';
 
 const node = await startTestNode();
 afterAll(() => node.close());
-const root = new Session(node, node.rootToken);
+const root = node.client;
 
 /** Returns the error, or `ok`, of each response line for a path. Requires a response line for each request line. */
 function listOutcomes(path: string): readonly string[] {
@@ -37,6 +36,6 @@ test.each([
 test('only one of several concurrent moves is audited as a successful deletion', async () => {
   await root.write('sys/mounts/raced', { type: 'kv-v2' });
   await root.write('raced/data/a', { data: { key: 'value' } });
-  await Promise.all(['b', 'c', 'd', 'e', 'f', 'g'].map((to) => root.status('POST', 'raced/move/a', { to })));
+  await Promise.all(['b', 'c', 'd', 'e', 'f', 'g'].map((to) => root.status('POST', 'raced/move/a', { body: { to } })));
   expect(listOutcomes('raced/metadata/a').filter((outcome) => !outcome.includes('conflicted'))).toEqual(['ok']);
 });

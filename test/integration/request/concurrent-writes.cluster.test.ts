@@ -5,8 +5,8 @@ import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-dat
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { JsonFields, TestNode } from '../../support/cluster/test-node.ts';
-import { getAt } from '../../support/login-mfa.fixture.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
+import { getAt } from '../../support/get-at.ts';
+import type { TestClient } from '../../support/test-client.ts';
 import {
   createTeam,
   job,
@@ -21,13 +21,13 @@ const clientCount = 64;
 const agent = new HttpClient();
 let cluster: TestCluster;
 let database: PostgresqlTestServer;
-let admin: Session;
+let admin: TestClient;
 const saved = { accessor: '', ca: '', sshKey: '' };
 const responses = new Map<string, readonly unknown[]>();
 
 beforeAll(async () => {
   [cluster, database] = await Promise.all([TestCluster.start({ nodes: 3 }), startPostgresql()]);
-  admin = new Session(cluster.first, cluster.rootToken);
+  admin = cluster.first.client;
   await prepareNamespace(admin);
   await createTeam(admin, 'shop', manageServices);
   for (const type of ['transit', 'database', 'ssh', 'totp']) await admin.write(`sys/mounts/${type}`, { type });
@@ -36,9 +36,9 @@ beforeAll(async () => {
   await admin.write('database/config/main', connect());
   for (let at = 0; at < clientCount; at++)
     await database.query(`CREATE ROLE static${at} LOGIN ADMIN "${database.admin.username}"`);
-  saved.accessor = String(await admin.read('data.accessor', 'sys/auth/userpass'));
-  saved.ca = String(await admin.read('data.certificate', 'pki/cert/ca'));
-  saved.sshKey = await admin.writeFor('data.public_key', 'ssh/config/ca', { key_type: 'ed25519' });
+  saved.accessor = String(await admin.read('sys/auth/userpass', 'data.accessor'));
+  saved.ca = String(await admin.read('pki/cert/ca', 'data.certificate'));
+  saved.sshKey = await admin.write('ssh/config/ca', { key_type: 'ed25519' }, 'data.public_key');
   // The first block in a cluster's life repeats every write in flight once (`hasBlocksKey`), so it precedes the counts.
   await admin.write('sys/services/shop-first', { owner: 'shop', runs_on: job });
   await admin.send('DELETE', 'sys/services/shop-first');
@@ -55,14 +55,11 @@ function connect(): JsonFields {
   return { plugin_name: 'postgresql-database-plugin', connection_url, ...database.admin, allowed_roles: '*' };
 }
 
-function openSession(node: TestNode): Session {
-  return new Session(
-    { call: (method, path, options) => node.call(method, path, { ...options, agent }) },
-    node.rootToken,
-  );
+function openSession(node: TestNode): TestClient {
+  return node.client.with({ agent });
 }
 
-function runClients<T>(run: (client: Session, at: number) => Promise<T>): Promise<T[]> {
+function runClients<T>(run: (client: TestClient, at: number) => Promise<T>): Promise<T[]> {
   return Promise.all(Array.from({ length: clientCount }, (_, at) => run(openSession(cluster.getNode(at % 3)), at)));
 }
 
@@ -177,7 +174,7 @@ test.for(rows)('%s writes succeed: %s', async ([kind, request, body]) => {
   const [method = '', path = ''] = request.split(' ');
   const before = await countConflicts();
   const all = await runClients((client, at) =>
-    client.call(method, path.replace('#', `${at}`), typeof body === 'function' ? body(at) : body),
+    client.call(method, path.replace('#', `${at}`), { body: typeof body === 'function' ? body(at) : body }),
   );
   responses.set(
     request,
@@ -194,8 +191,8 @@ test('repeated patches of different fields keep every field', async () => {
     for (const round of [1, 2, 3]) await client.send('PATCH', 'secret/data/patched', { data: { [`f${at}`]: round } });
   });
   const expected = Object.fromEntries(Array.from({ length: clientCount }, (_, at) => [`f${at}`, 3]));
-  expect(await admin.read('data.data', 'secret/data/patched')).toEqual(expected);
-  expect(await admin.read('data.current_version', 'secret/metadata/patched')).toBe(1 + 3 * clientCount);
+  expect(await admin.read('secret/data/patched', 'data.data')).toEqual(expected);
+  expect(await admin.read('secret/metadata/patched', 'data.current_version')).toBe(1 + 3 * clientCount);
 });
 
 test('a patch succeeds on each node while all other clients keep overwriting the secret', async () => {
@@ -204,20 +201,20 @@ test('a patch succeeds on each node while all other clients keep overwriting the
   await runClients(async (client, at) => {
     for (let round = 0; at < 3 ? round < 3 : statuses.length < 3; round++)
       await client.write('secret/data/busy', { data: { at } });
-    if (at < 3) statuses.push(await client.status('PATCH', 'secret/data/busy', { data: { patched: true } }));
+    if (at < 3) statuses.push(await client.status('PATCH', 'secret/data/busy', { body: { data: { patched: true } } }));
   });
   expect(statuses).toEqual([200, 200, 200]);
 });
 
 test('new mounts do not conflict with logins, leases or unversioned writes', async () => {
-  const secret_id = await admin.writeFor('data.secret_id', 'auth/approle/role/shared/secret-id');
+  const secret_id = await admin.write('auth/approle/role/shared/secret-id', {}, 'data.secret_id');
   const before = await countConflicts();
   await runClients((client, at) =>
     Promise.all([
-      client.write(`sys/mounts/beside${at}`, { type: 'kv' }),
-      client.write('auth/approle/login', { role_id: 'shared', secret_id }),
+      client.send('POST', `sys/mounts/beside${at}`, { type: 'kv' }),
+      client.send('POST', 'auth/approle/login', { role_id: 'shared', secret_id }),
       client.send('GET', 'database/creds/r0'),
-      client.write('flat/s0', { at }),
+      client.send('POST', 'flat/s0', { at }),
     ]),
   );
   expect((await countConflicts()) - before).toBeLessThan(clientCount / 4);
@@ -225,16 +222,16 @@ test('new mounts do not conflict with logins, leases or unversioned writes', asy
 
 test('only one client wins a check-and-set, a mount path, a single-use secret ID or a wrapping token', async () => {
   const secretIds = 'auth/approle/role/shared/secret-id';
-  const secret_id = await admin.writeFor('data.secret_id', secretIds, { num_uses: 1 });
-  const wrapped = await admin.call('POST', secretIds, {}, { 'x-vault-wrap-ttl': '1h' });
+  const secret_id = await admin.write(secretIds, { num_uses: 1 }, 'data.secret_id');
+  const wrapped = await admin.call('POST', secretIds, { body: {}, headers: { 'x-vault-wrap-ttl': '1h' } });
   for (const send of [
-    (client: Session) => client.status('POST', 'secret/data/once', { data: {}, options: { cas: 0 } }),
-    (client: Session) => client.status('PATCH', 'secret/data/once', { data: {}, options: { cas: 1 } }),
-    (client: Session, at: number) =>
-      client.status('POST', `sys/mounts/${['once', 'Once/a', 'once/A/b'][at % 3]}`, { type: 'kv' }),
-    (client: Session) => client.status('POST', 'auth/approle/login', { role_id: 'shared', secret_id }),
-    (client: Session) =>
-      client.status('POST', 'sys/wrapping/unwrap', { token: getAt(wrapped.body, 'wrap_info.token') }),
+    (client: TestClient) => client.status('POST', 'secret/data/once', { body: { data: {}, options: { cas: 0 } } }),
+    (client: TestClient) => client.status('PATCH', 'secret/data/once', { body: { data: {}, options: { cas: 1 } } }),
+    (client: TestClient, at: number) =>
+      client.status('POST', `sys/mounts/${['once', 'Once/a', 'once/A/b'][at % 3]}`, { body: { type: 'kv' } }),
+    (client: TestClient) => client.status('POST', 'auth/approle/login', { body: { role_id: 'shared', secret_id } }),
+    (client: TestClient) =>
+      client.status('POST', 'sys/wrapping/unwrap', { body: { token: getAt(wrapped.body, 'wrap_info.token') } }),
   ]) {
     const failures = (await runClients(send)).filter((status) => status >= 300);
     expect(failures).toEqual(Array.from({ length: clientCount - 1 }, () => 400));
@@ -242,15 +239,15 @@ test('only one client wins a check-and-set, a mount path, a single-use secret ID
 });
 
 test('a lease renewal that waits for its turn does not commit after its token is revoked', async () => {
-  const lease = { lease_id: await admin.read('lease_id', 'database/creds/r0') };
+  const lease = { lease_id: await admin.read('database/creds/r0', 'lease_id') };
   const { token } = await admin.createToken({ policies: ['default'] });
   const first = Promise.withResolvers<number>();
   const renewals = runClients((client) =>
-    client.as(token).status('POST', 'sys/leases/renew', lease).then(first.resolve),
+    client.with({ token }).status('POST', 'sys/leases/renew', { body: lease }).then(first.resolve),
   );
   expect(await first.promise).toBe(200);
   await admin.write('auth/token/revoke', { token });
-  const readLastRenewal = () => admin.writeFor('data.last_renewal', 'sys/leases/lookup', lease);
+  const readLastRenewal = () => admin.write('sys/leases/lookup', lease, 'data.last_renewal');
   const atRevocation = await readLastRenewal();
   await renewals;
   expect(await readLastRenewal()).toBe(atRevocation);
@@ -260,14 +257,17 @@ test('hosts enroll, report, log their service in and are removed', async () => {
   await admin.write('sys/services/shop-fleet', { owner: 'shop', runs_on: { hosts: 'fleet' } });
   await runClients(async (client, at) => {
     const name = `fleet-${at}`;
-    const invitation = await client.writeFor('data.wrapping_token', 'sys/hosts/groups/fleet/invite', { name });
-    const credentials = getAt(await client.as(invitation).write('sys/wrapping/unwrap'), 'data') as JsonFields;
-    const host = client.as(await client.writeFor('auth.client_token', 'auth/approle/login', credentials));
+    const invitation = await client.write('sys/hosts/groups/fleet/invite', { name }, 'data.wrapping_token');
+    const credentials = getAt(
+      await client.with({ token: invitation }).send('POST', 'sys/wrapping/unwrap', {}),
+      'data',
+    ) as JsonFields;
+    const host = client.with({ token: await client.write('auth/approle/login', credentials, 'auth.client_token') });
     await host.write('sys/hosts/self', { agent_version: '1', services: [] });
     await logInOnHost(host, 'fleet', 'shop-fleet');
     await client.write('sys/hosts/groups/fleet/remove', { name });
   });
-  expect(await admin.read('data.hosts', 'sys/hosts?group=fleet')).toEqual([]);
+  expect(await admin.read('sys/hosts?group=fleet', 'data.hosts')).toEqual([]);
 });
 
 test("a service's first logins succeed, and so do logins that join one external group", async () => {
@@ -276,9 +276,9 @@ test("a service's first logins succeed, and so do logins that join one external 
   await admin.write('auth/jwt/role/r0', { role_type: 'jwt', bound_audiences: 'lockstep', groups_claim: 'groups' });
   await admin.write('identity/group-alias', {
     name: 'staff',
-    canonical_id: await admin.writeFor('data.id', 'identity/group', { name: 'staff', type: 'external' }),
-    mount_accessor: await admin.read('data.accessor', 'sys/auth/jwt'),
+    canonical_id: await admin.write('identity/group', { name: 'staff', type: 'external' }, 'data.id'),
+    mount_accessor: await admin.read('sys/auth/jwt', 'data.accessor'),
   });
   await runClients((client, at) => logInWithJwt(client, 'r0', { sub: `user${at}`, groups: ['staff'] }));
-  expect(await admin.read('data.member_entity_ids', 'identity/group/name/staff')).toHaveLength(clientCount);
+  expect(await admin.read('identity/group/name/staff', 'data.member_entity_ids')).toHaveLength(clientCount);
 });

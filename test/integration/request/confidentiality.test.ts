@@ -2,15 +2,14 @@ import { afterAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import { computePasscode, createMfaUser } from '../../support/login-mfa.fixture.ts';
 import { readPlaintextFromDisk } from '../../support/plaintext-on-disk.fixture.ts';
-import { Client } from '../containment/fleet.fixture.ts';
 import { RelyingParty, setUpProvider } from '../oidc-provider/relying-party.fixture.ts';
 
 const node = await startTestNode();
-const root = new Client({ node });
+const root = node.client;
 afterAll(() => node.close());
 
 test('a denial is the same whether or not its resource exists', async () => {
-  const { token } = await root.obtain('auth/token/create', { policies: ['default'] });
+  const { token } = await root.createToken({ policies: ['default'] });
   const resources = {
     'sys/mounts/kv': { type: 'kv-v2' },
     'kv/data/a': { data: { a: 'b' } },
@@ -33,7 +32,7 @@ test('a denial is the same whether or not its resource exists', async () => {
   const absent = await probeAll();
   expect(absent.filter((line) => !line.startsWith('403'))).toEqual([]);
   for (const [path, body] of Object.entries(resources)) {
-    await root.ask(path, body);
+    await root.write(path, body);
     expect(await probeAll()).toEqual(absent);
   }
 });
@@ -49,17 +48,17 @@ test('an unexpected exception becomes a response with only the request id', () =
 // This test stops the node.
 test('the decrypted log holds no passcode, OIDC code or token', async () => {
   await setUpProvider(root);
-  const methodId = await root.ask('identity/mfa/method/totp', { issuer: 'Acme', digits: 8 }, 'data.method_id');
+  const methodId = await root.write('identity/mfa/method/totp', { issuer: 'Acme', digits: 8 }, 'data.method_id');
   const { url } = await createMfaUser(async (path, body) => (await node.call('POST', path, { body })).body, {
     name: 'mia',
-    accessor: await root.ask('sys/auth/userpass', undefined, 'data.accessor'),
+    accessor: await root.read<string>('sys/auth/userpass', 'data.accessor'),
     methodId,
   });
-  await root.ask('identity/mfa/login-enforcement/all', { mfa_method_ids: methodId, auth_method_types: 'userpass' });
+  await root.write('identity/mfa/login-enforcement/all', { mfa_method_ids: methodId, auth_method_types: 'userpass' });
   const passcode = computePasscode(url);
   const mia = await root
     .with({ headers: { 'x-vault-mfa': `${methodId}:${passcode}` } })
-    .obtain('auth/userpass/login/mia', { password: 'pw' });
+    .obtainToken('auth/userpass/login/mia', { password: 'pw' });
   const app = await RelyingParty.register(root, 'wiki');
   const code = await app.requestCode(mia);
   const { body: first } = await app.redeem(code);

@@ -6,9 +6,9 @@ import {
   databaseTestServers,
 } from '@lockstep/engine-database/test-servers/real-databases.fixture';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import type { TestResponse } from '../../support/test-client.ts';
 
 // Database passwords pass through failing statements, unreachable servers and rejected logins. They may appear only in
 // the response to the client that requested them.
@@ -47,7 +47,7 @@ describe.each(Object.entries(databaseTestServers))('%s', (name, start) => {
 
   test('leaks no password to logs, audit, errors, metrics, process arguments or files', async (context) => {
     if (server === undefined) return context.skip(`${name} is not installed`);
-    const failures: AdminResponse[] = [];
+    const failures: TestResponse[] = [];
     const expectFailure = async (path: string, body?: { readonly [field: string]: unknown }): Promise<void> => {
       const response = await (path.startsWith('database/creds/')
         ? node.call('GET', path)
@@ -55,7 +55,7 @@ describe.each(Object.entries(databaseTestServers))('%s', (name, start) => {
       expect(response.status, path).toBeGreaterThanOrEqual(400);
       failures.push(response);
     };
-    const expectSuccess = async (method: string, path: string, body?: object): Promise<AdminResponse> => {
+    const expectSuccess = async (method: string, path: string, body?: object): Promise<TestResponse> => {
       const response = await node.call(method, path, body === undefined ? {} : { body: { ...body } });
       expect(response.status, response.text).toBeLessThan(300);
       return response;
@@ -79,7 +79,7 @@ describe.each(Object.entries(databaseTestServers))('%s', (name, start) => {
     });
 
     const secrets = [wrongPassword, String(connection['password' as never])];
-    const collectPassword = ({ body }: AdminResponse): void => {
+    const collectPassword = ({ body }: TestResponse): void => {
       const { password } = body['data'] as { readonly password: string };
       expect(password).toMatch(/.{12,}/);
       secrets.push(password);

@@ -111,9 +111,9 @@ test('unauthenticated clients get no denial id', async () => {
 });
 
 test('marks a denial by policy in a header, but not an invalid token', async () => {
-  const getSubcode = async (presented: string): Promise<string | null> => {
-    const headers = { 'X-Vault-Token': presented };
-    return (await fetch(`${node.http}/v1/auth/token/lookup-self`, { headers })).headers.get('X-Lockstep-Subcode');
+  const getSubcode = async (presented: string): Promise<unknown> => {
+    const { headers } = await node.call('GET', 'auth/token/lookup-self', { token: presented });
+    return headers['x-lockstep-subcode'];
   };
-  expect([await getSubcode(await newToken(['web'])), await getSubcode('hvs.unknown')]).toEqual(['policy', null]);
+  expect([await getSubcode(await newToken(['web'])), await getSubcode('hvs.unknown')]).toEqual(['policy', undefined]);
 });

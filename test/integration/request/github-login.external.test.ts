@@ -1,10 +1,10 @@
 // Sends the same requests to Lockstep and to Vault, which both call a stand-in for GitHub's API.
-import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
+import { getAt } from '../../support/get-at.ts';
 import { acme, startGithubApi, type TestGithubApi } from '../../support/github-api.fixture.ts';
-import { getAt } from '../../support/login-mfa.fixture.ts';
 import { startReferenceServer } from '../../support/reference-server.ts';
+import { TestClient } from '../../support/test-client.ts';
 
 type Fields = { readonly [name: string]: unknown };
 type Send = (method: string, path: string, body?: Fields, token?: string) => Promise<Fields>;
@@ -46,8 +46,9 @@ test('configurations, mappings, logins and renewals equal those of Vault', async
 /** Returns the responses by step. Errors are not compared, because Vault gives status 500 for most failed logins. */
 async function runScenario(address: string, rootToken: string, github: TestGithubApi): Promise<Fields> {
   const results: { [step: string]: unknown } = {};
+  const client = new TestClient({ http: address });
   const send: Send = async (method, path, body, token = rootToken) => {
-    const response = await sendAdminRequest({ address, caFile: '', method, path, token, ...(body && { body }) });
+    const response = await client.call(method, path, { token, body });
     return { ...response.body, isOk: response.status < 300 };
   };
   const record = async (step: string, ...request: Parameters<Send>): Promise<Fields> => {

@@ -48,9 +48,9 @@ interface CredentialResponse {
 }
 
 async function requestCredentials(name: string, timeout: string): Promise<CredentialResponse> {
-  const headers = { 'X-Vault-Token': node.rootToken, 'X-Lockstep-Timeout': timeout };
-  const response = await fetch(`${node.http}/v1/database/creds/${name}`, { headers });
-  return { status: response.status, text: await response.text() };
+  const headers = { 'X-Lockstep-Timeout': timeout };
+  const { status, text } = await node.call('GET', `database/creds/${name}`, { headers });
+  return { status, text };
 }
 
 /** Issued usernames, by database. */

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import type { TestCallOptions, TestNode } from '../../support/cluster/test-node.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import type { TestCallOptions } from '../../support/test-client.ts';
 
 // Permissions follow the entity across auth methods, and changes take effect immediately.
 let node: TestNode;

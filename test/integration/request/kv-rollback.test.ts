@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
+import { createKvTenant, grantPolicy, logInNewUser } from '../../support/tenants.fixture.ts';
 import { rule } from '../services/team.fixture.ts';
 
 const node = await startTestNode();
-const root = new Session(node, node.rootToken);
+const root = node.client;
 const update = (constraints = ''): string => rule('secret/data/*', 'update', constraints);
 
 beforeAll(async () => {
@@ -26,30 +26,32 @@ test.each([
   [403, update('required_parameters = ["options"]')],
   [403, update('min_wrapping_ttl = "1m"')],
 ])('a rollback returns %i with %j', async (status, policy) => {
-  const writer = await root.grant('writer', policy);
-  const response = await writer.call('POST', 'secret/rollback/a', { version: 1 });
+  const writer = await grantPolicy(root, 'writer', policy);
+  const response = await writer.call('POST', 'secret/rollback/a', { body: { version: 1 } });
   expect(response.status).toBe(status);
   expect(JSON.stringify(response.body)).not.toContain('"one"');
 });
 
 test('a rollback honors check-and-set, and refuses a deleted or missing version', async () => {
   const rollBack = (version: number, cas?: number): Promise<number> =>
-    root.status('POST', 'secret/rollback/b', { version, options: { cas } });
+    root.status('POST', 'secret/rollback/b', { body: { version, options: { cas } } });
   await root.write('secret/metadata/b', { cas_required: true });
   await root.send('DELETE', 'secret/data/b');
   expect([await rollBack(1), await rollBack(1, 1), await rollBack(2, 2), await rollBack(9, 2)]).toEqual([
     400, 400, 404, 404,
   ]);
   expect(await rollBack(1, 2)).toBe(200);
-  expect(await root.read('data', 'secret/data/b')).toMatchObject({ data: { key: 'one' }, metadata: { version: 3 } });
+  expect(await root.read('secret/data/b')).toMatchObject({ data: { key: 'one' }, metadata: { version: 3 } });
 });
 
 test("one namespace's rule does not hide the constraints of another from a rollback or copy", async () => {
-  const tenant = await root.createTenant('team');
+  const tenant = await createKvTenant(root, 'team');
   await root.write('sys/auth/userpass', { type: 'userpass' });
-  const { session, entityId } = await root.logIn('ann', ['outer']);
+  const { session, entityId } = await logInNewUser(root, 'ann', ['outer']);
   await root.write('sys/policies/acl/outer', { policy: rule('team/secret/data/*', 'create') });
-  await root.in('team').write('identity/group', { policies: ['inner'], member_entity_ids: [entityId] });
+  await root
+    .with({ namespace: 'team' })
+    .write('identity/group', { policies: ['inner'], member_entity_ids: [entityId] });
   await tenant.write('sys/mounts/secret', { type: 'kv-v2' });
   await tenant.write('secret/data/a', { data: { key: 'one' } });
   for (const [status, constraints] of [
@@ -57,7 +59,7 @@ test("one namespace's rule does not hide the constraints of another from a rollb
     [200, ''],
   ] as const) {
     await tenant.write('sys/policies/acl/inner', { policy: rule('secret/data/a', 'read update', constraints) });
-    expect(await session.status('POST', 'team/secret/rollback/a', { version: 1 })).toBe(status);
-    expect(await session.status('POST', 'team/secret/copy/a', { to: 'b' })).toBe(status);
+    expect(await session.status('POST', 'team/secret/rollback/a', { body: { version: 1 } })).toBe(status);
+    expect(await session.status('POST', 'team/secret/copy/a', { body: { to: 'b' } })).toBe(status);
   }
 });

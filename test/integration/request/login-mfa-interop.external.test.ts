@@ -4,12 +4,13 @@ import { promisify } from 'node:util';
 import { redirectUri, startProvider, testClient } from '@lockstep/auth/jwt/provider.fixture';
 import { startLdapServer } from '@lockstep/auth/ldap/slapd.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
-import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { computePasscode, createMfaUser, getAt, type WriteAsRoot } from '../../support/login-mfa.fixture.ts';
+import { getAt } from '../../support/get-at.ts';
+import { computePasscode, createMfaUser, type WriteAsRoot } from '../../support/login-mfa.fixture.ts';
 import { startOpenBaoIfInstalled } from '../../support/reference-server.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import type { TestResponse } from '../../support/test-client.ts';
 
 let node: TestNode;
 let methodId: string;
@@ -21,8 +22,8 @@ const write: WriteAsRoot = async (path, body) => {
 };
 const createMethod = async (send: WriteAsRoot): Promise<string> =>
   String(getAt(await send('identity/mfa/method/totp', { issuer: 'Acme', method_name: 'app' }), 'data.method_id'));
-const getRequestId = ({ body }: AdminResponse): unknown => getAt(body, 'auth.mfa_requirement.mfa_request_id');
-const validate = (login: AdminResponse, payload: object): Promise<AdminResponse> =>
+const getRequestId = ({ body }: TestResponse): unknown => getAt(body, 'auth.mfa_requirement.mfa_request_id');
+const validate = (login: TestResponse, payload: object): Promise<TestResponse> =>
   node.call('POST', 'sys/mfa/validate', {
     token: '',
     body: { mfa_request_id: getRequestId(login), mfa_payload: payload },
@@ -53,7 +54,7 @@ test('no spelling of an LDAP username avoids an enforcement, and a first login i
     username_as_alias: true,
     case_sensitive_names: true,
   });
-  const logIn = (name: string, password: string): Promise<AdminResponse> =>
+  const logIn = (name: string, password: string): Promise<TestResponse> =>
     node.call('POST', `auth/ldap/login/${encodeURIComponent(name)}`, { token: '', body: { password } });
   const entityId = getAt((await logIn('bob', 'bob-password')).body, 'auth.entity_id');
   const groupId = getAt(await write('identity/group', { name: 'ops', type: 'external' }), 'data.id');

@@ -1,17 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { ChannelCredentials, Client, Metadata } from '@grpc/grpc-js';
 import { pendingLoginsPerEntityMax, pendingLoginTtlMs } from '@lockstep/auth/identity/mfa/limits';
-import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { getServiceDefinition, loadProtos } from '@lockstep/server/listeners/grpc/protos';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import {
-  computePasscode,
-  createMfaUser,
-  getAt,
-  type MfaUser,
-  type WriteAsRoot,
-} from '../../support/login-mfa.fixture.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import { getAt } from '../../support/get-at.ts';
+import { computePasscode, createMfaUser, type MfaUser, type WriteAsRoot } from '../../support/login-mfa.fixture.ts';
+import type { JsonFields, TestResponse } from '../../support/test-client.ts';
 import { waitUntil } from '../../support/wait.ts';
 import { startGrpcTestNode } from '../listeners/grpc-node.fixture.ts';
 
@@ -69,19 +64,19 @@ async function enroll(entityId: string, method = methodId): Promise<{ readonly u
 
 const code = ({ url }: Pick<MfaUser, 'url'>, periods = 0): string =>
   computePasscode(url, Date.now() + clockOffsetMs + periods * periodMs);
-const post = (path: string, body: Fields, headers: Headers = {}): Promise<AdminResponse> =>
+const post = (path: string, body: Fields, headers: Headers = {}): Promise<TestResponse> =>
   node.call('POST', path, { body, headers, token: '' });
-const logIn = ({ name }: Pick<MfaUser, 'name'>, headers: Headers = {}): Promise<AdminResponse> =>
+const logIn = ({ name }: Pick<MfaUser, 'name'>, headers: Headers = {}): Promise<TestResponse> =>
   post(`auth/userpass/login/${name}`, { password: 'pw' }, headers);
-const getRequestId = ({ body }: AdminResponse): unknown => getAt(body, 'auth.mfa_requirement.mfa_request_id');
+const getRequestId = ({ body }: TestResponse): unknown => getAt(body, 'auth.mfa_requirement.mfa_request_id');
 const begin = async (user: MfaUser): Promise<unknown> => getRequestId(await logIn(user));
-const validate = (id: unknown, passcode: string, headers: Headers = {}): Promise<AdminResponse> =>
+const validate = (id: unknown, passcode: string, headers: Headers = {}): Promise<TestResponse> =>
   post('sys/mfa/validate', { mfa_request_id: id, mfa_payload: { [methodId]: [passcode] } }, headers);
-const getToken = ({ body }: AdminResponse): string => (getAt(body, 'auth.client_token') as string | undefined) ?? '';
-const lookUp = (token: string): Promise<AdminResponse> => node.call('GET', 'auth/token/lookup-self', { token });
+const getToken = ({ body }: TestResponse): string => (getAt(body, 'auth.client_token') as string | undefined) ?? '';
+const lookUp = (token: string): Promise<TestResponse> => node.call('GET', 'auth/token/lookup-self', { token });
 
 /** Returns `token`, `pending`, or the status and the error. */
-function summarize(response: AdminResponse): string {
+function summarize(response: TestResponse): string {
   if (response.status !== 200) return `${response.status} ${String(response.body['errors'])}`;
   return getToken(response) === '' && getRequestId(response) !== undefined ? 'pending' : 'token';
 }
@@ -146,7 +141,7 @@ describe('two-phase login', () => {
     const user = await createEnforcedUser();
     await write(`auth/userpass/users/${user.name}`, { token_type: 'batch' });
     const wrapped = { 'x-vault-wrap-ttl': '1m' };
-    const unwrap = ({ body }: AdminResponse): Promise<AdminResponse> =>
+    const unwrap = ({ body }: TestResponse): Promise<TestResponse> =>
       node.call('POST', 'sys/wrapping/unwrap', { body: {}, token: String(getAt(body, 'wrap_info.token')) });
     const first = await unwrap(await logIn(user, wrapped));
     expect(summarize(first)).toBe('pending');
@@ -259,7 +254,7 @@ describe('passcodes', () => {
     const first = code(user);
     const second = code(user, 1);
     const id = String(await begin(user));
-    const sendWithToken = (payload: Fields): Promise<AdminResponse> =>
+    const sendWithToken = (payload: Fields): Promise<TestResponse> =>
       node.call('POST', 'sys/mfa/validate', { body: { mfa_request_id: id, mfa_payload: payload } });
     expect((await sendWithToken({ app: [Number(`1${first}`)] })).status).toBe(400);
     expect((await sendWithToken({ [first]: ['app'] })).status).toBe(403);
@@ -277,8 +272,7 @@ describe('idempotency keys', () => {
     const secretId = getAt(await write('auth/approle/role/once/secret-id', {}), 'data.secret_id');
     await enforce('approle', { auth_method_types: ['approle'] });
     const key = { 'idempotency-key': 'key-1' };
-    const send = (): Promise<AdminResponse> =>
-      post('auth/approle/login', { role_id: 'once', secret_id: secretId }, key);
+    const send = (): Promise<TestResponse> => post('auth/approle/login', { role_id: 'once', secret_id: secretId }, key);
     const lost = getRequestId(await send());
     const id = getRequestId(await send());
     const canonical_id = String(getAt(await write('identity/entity', {}), 'data.id'));
@@ -338,7 +332,7 @@ describe('administration', () => {
     });
     await write('auth/userpass/users/new', { password: 'pw', token_policies: 'enroll' });
     const login = await logIn({ name: 'new' });
-    const generate = async (): Promise<AdminResponse['body']> =>
+    const generate = async (): Promise<JsonFields> =>
       (
         await node.call('POST', 'identity/mfa/method/totp/generate', {
           token: getToken(login),
@@ -396,12 +390,10 @@ describe('administration', () => {
 test('a restore revives neither a pending login nor a used code', async () => {
   const user = await createEnforcedUser();
   const id = await begin(user);
-  const url = `${node.http}/v1/sys/storage/raft/snapshot`;
-  const headers = { 'x-vault-token': node.rootToken };
-  const snapshot = await (await fetch(url, { headers })).arrayBuffer();
+  const { bytes: snapshot } = await node.call('GET', 'sys/storage/raft/snapshot');
   const used = code(user);
   expect(summarize(await validate(id, used))).toBe('token');
-  expect((await fetch(url, { method: 'POST', headers, body: snapshot })).ok).toBe(true);
+  await node.client.write('sys/storage/raft/snapshot', snapshot);
   await waitUntil(async () => (await node.call('GET', 'sys/mounts')).status === 200);
   const fresh = await begin(user);
   // A wrong code rewrites the secret's record, which must not lift the guard.

@@ -1,11 +1,12 @@
 import { generateKeyPairSync, randomUUID, sign } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import { Client } from '../containment/fleet.fixture.ts';
+import { lookUpSelf } from '../../support/fleet.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 import { decodeClaims, RelyingParty, setUpProvider } from '../oidc-provider/relying-party.fixture.ts';
 
 const node = await startTestNode();
-const root = new Client({ node });
+const root = node.client;
 const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
 /** Entra ID names groups by UUID. Each has an alias and a policy name of its own. */
 const names = Array.from({ length: 1_025 }, () => randomUUID());
@@ -20,14 +21,14 @@ async function createMany(count: number, create: (index: number) => Promise<stri
   return ids;
 }
 
-const createGroup = (fields = {}) => root.ask('identity/group', fields, 'data.id');
+const createGroup = (fields = {}) => root.write('identity/group', fields, 'data.id');
 
-function logIn(sub: string, groups: readonly string[]): Promise<Client> {
+function logIn(sub: string, groups: readonly string[]): Promise<TestClient> {
   const input = [{ alg: 'ES256' }, { sub, aud: 'test', groups, exp: Math.floor(Date.now() / 1000) + 60 }]
     .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
     .join('.');
   const signature = sign('sha256', Buffer.from(input), { key: privateKey, dsaEncoding: 'ieee-p1363' });
-  return root.obtain('auth/jwt/login', { role: 'web', jwt: `${input}.${signature.toString('base64url')}` });
+  return root.obtainToken('auth/jwt/login', { role: 'web', jwt: `${input}.${signature.toString('base64url')}` });
 }
 
 /** Returns the most CPU time that one turn of the event loop takes during `work`. */
@@ -47,20 +48,20 @@ async function measureLongestTurnMs(work: () => Promise<unknown>): Promise<numbe
 
 beforeAll(async () => {
   await setUpProvider(root);
-  await root.ask('sys/auth/jwt', { type: 'jwt' });
+  await root.write('sys/auth/jwt', { type: 'jwt' });
   const pem = publicKey.export({ type: 'spki', format: 'pem' }).toString();
-  await root.ask('auth/jwt/config', { jwt_validation_pubkeys: [pem] });
+  await root.write('auth/jwt/config', { jwt_validation_pubkeys: [pem] });
   const role = { role_type: 'jwt', user_claim: 'sub', bound_audiences: 'test', groups_claim: 'groups' };
-  await root.ask('auth/jwt/role/web', role);
-  const mount_accessor = await root.ask('sys/auth/jwt', undefined, 'data.accessor');
+  await root.write('auth/jwt/role/web', role);
+  const mount_accessor = await root.read<string>('sys/auth/jwt', 'data.accessor');
   groupIds = await createMany(names.length, async (index) => {
     const name = names[index];
     const id = await createGroup({ name, type: 'external', policies: `app-${index}` });
-    await root.ask('identity/group-alias', { name, mount_accessor, canonical_id: id });
+    await root.write('identity/group-alias', { name, mount_accessor, canonical_id: id });
     return id;
   });
-  await root.ask('sys/policy/app-149', { policy: 'path "sys/mounts" { capabilities = ["read"] }' });
-  await root.ask('sys/policy/app-999', { policy: 'path "sys/mounts" { capabilities = ["deny"] }' });
+  await root.write('sys/policy/app-149', { policy: 'path "sys/mounts" { capabilities = ["read"] }' });
+  await root.write('sys/policy/app-999', { policy: 'path "sys/mounts" { capabilities = ["deny"] }' });
 });
 afterAll(() => node.close());
 
@@ -72,8 +73,8 @@ test('a login gets the policies of each of its groups, and is refused if it woul
     [149, 403],
   ] as const) {
     const ann = await logIn('ann', names.slice(0, count));
-    expect(await ann.lookUp('identity_policies')).toHaveLength(count);
-    expect((await ann.send('sys/mounts')).status).toBe(status);
+    expect(await lookUpSelf(ann, 'identity_policies')).toHaveLength(count);
+    expect(await ann.status('GET', 'sys/mounts')).toBe(status);
   }
   await expect(logIn('ann', names)).rejects.toThrow('at most 1024 group aliases');
 });
@@ -85,15 +86,15 @@ test('joining or leaving 1,000 groups blocks the event loop for less than half o
 
 test('a token can have a policy of its own for each of 1,000 groups, as LDAP and GitHub mappings give', async () => {
   const token_policies = names.slice(0, 1_000).map((_, index) => `app-${index}`);
-  await root.ask('auth/userpass/users/kim', { password: 'pw', token_policies });
-  const kim = await root.obtain('auth/userpass/login/kim', { password: 'pw' });
-  expect(await kim.lookUp('policies')).toHaveLength(1_001);
-  await kim.ask('cubbyhole/note', { text: 'hello' });
+  await root.write('auth/userpass/users/kim', { password: 'pw', token_policies });
+  const kim = await root.obtainToken('auth/userpass/login/kim', { password: 'pw' });
+  expect(await lookUpSelf(kim, 'policies')).toHaveLength(1_001);
+  await kim.write('cubbyhole/note', { text: 'hello' });
 });
 
 test('an ID token names all 300 groups of an entity', async () => {
   const eve = await logIn('eve', []);
-  const member_entity_ids = await eve.lookUp('entity_id');
+  const member_entity_ids = await lookUpSelf(eve, 'entity_id');
   await createMany(300, () => createGroup({ member_entity_ids }));
   const tokens = await (await RelyingParty.register(root, 'wiki')).logIn(eve, { scope: 'openid profile' });
   expect(decodeClaims(tokens['id_token'])['groups']).toHaveLength(300);
@@ -101,23 +102,22 @@ test('an ID token names all 300 groups of an entity', async () => {
 
 test('an entity can write, renew and use an application at the limits, and is denied above them', async () => {
   const joe = await logIn('joe', names.slice(1));
-  const member_entity_ids = await joe.lookUp('entity_id');
+  const member_entity_ids = await lookUpSelf(joe, 'entity_id');
   await expect(createGroup({ member_entity_ids })).rejects.toThrow('is in 1024 groups already');
-  const from_entity_ids = await (await logIn('joseph', names.slice(0, 1))).lookUp('entity_id');
-  const conflicting_alias_ids_to_keep = await root.ask(
+  const from_entity_ids = await lookUpSelf(await logIn('joseph', names.slice(0, 1)), 'entity_id');
+  const conflicting_alias_ids_to_keep = await root.read<string>(
     `identity/entity/id/${member_entity_ids}`,
-    undefined,
     'data.aliases.0.id',
   );
   const merge = { to_entity_id: member_entity_ids, from_entity_ids, conflicting_alias_ids_to_keep };
-  expect((await root.send('identity/entity/merge', merge)).text).toContain('more than 1024 groups');
+  expect((await root.call('POST', 'identity/entity/merge', { body: merge })).text).toContain('more than 1024 groups');
   const parents = await createMany(1_024, (at) =>
     createGroup({ member_group_ids: groupIds[at + 1], policies: `team-${at}` }),
   );
-  await joe.ask('cubbyhole/note', { text: 'hello' });
-  await joe.ask('auth/token/renew-self', {});
+  await joe.write('cubbyhole/note', { text: 'hello' });
+  await joe.write('auth/token/renew-self');
   const tokens = await (await RelyingParty.register(root, 'shop')).logIn(joe, { scope: 'openid profile' });
   expect(decodeClaims(tokens['id_token'])['groups']).toHaveLength(2_048);
   await createGroup({ member_group_ids: parents[0] });
-  expect((await joe.send('auth/token/lookup-self')).text).toContain('more than 2048 groups');
+  expect((await joe.call('GET', 'auth/token/lookup-self')).text).toContain('more than 2048 groups');
 });

@@ -1,14 +1,15 @@
 import { afterAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
+import { createKvTenant, grantPolicy } from '../../support/tenants.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 import { rule } from '../services/team.fixture.ts';
 
 const node = await startTestNode();
 afterAll(() => node.close());
-const root = new Session(node, node.rootToken);
-const outsider = (await root.createTenant('other')).in('');
+const root = node.client;
+const outsider = (await createKvTenant(root, 'other')).with({ namespace: '' });
 await root.write('sys/policy/reader', { policy: rule('sys/policy/default', 'read') });
-const createToken = (fields: object = {}): Promise<Session> => root.createToken({ policies: ['reader'], ...fields });
+const createToken = (fields: object = {}): Promise<TestClient> => root.createToken({ policies: ['reader'], ...fields });
 
 describe.each([
   ['LIST', 'sys/services', 'sys/services/'],
@@ -21,8 +22,8 @@ describe.each([
   ['POST', 'sys/revalidate', 'sys/revalidate'],
   ['POST', 'sys/hosts/self/deliver', 'sys/hosts/self'],
 ])('%s %s', (method, path, deniedPath) => {
-  const send = (session: Session): Promise<number> =>
-    session.status(method, path, method === 'POST' ? { holders: [] } : undefined);
+  const send = (session: TestClient): Promise<number> =>
+    session.status(method, path, { body: method === 'POST' ? { holders: [] } : undefined });
 
   test('serves one of three concurrent requests of a token with one use', async () => {
     const expected = await send(await createToken());
@@ -33,7 +34,7 @@ describe.each([
 
   test(`refuses another address, another tenant, and a token that is denied ${deniedPath}`, async () => {
     const bound = await createToken({ bound_cidrs: '127.0.0.2/32' });
-    const denied = await root.grant('denied', rule('sys/policy/default', 'read') + rule(deniedPath, 'deny'));
+    const denied = await grantPolicy(root, 'denied', rule('sys/policy/default', 'read') + rule(deniedPath, 'deny'));
     expect(await Promise.all([bound, outsider, denied].map(send))).toEqual([403, 403, 403]);
   });
 });
@@ -54,7 +55,7 @@ test.each([
 });
 
 test('a rule that denies sys/ does not deny the help of another path', async () => {
-  const denied = await root.grant('no-system', rule('sys/*', 'deny'));
+  const denied = await grantPolicy(root, 'no-system', rule('sys/*', 'deny'));
   expect(await denied.status('GET', 'cubbyhole/a?help=1')).toBe(200);
 });
 
@@ -66,11 +67,11 @@ describe('a wrapped response', () => {
     ['LIST', 'access-requests', undefined],
     ['POST', 'revalidate', { holders: [] }],
   ])('of %s sys/%s uses no quota of a namespace in which the token has no access', async (method, name, body) => {
-    const tenant = await root.createTenant(name);
+    const tenant = await createKvTenant(root, name);
     await root.write(`sys/quotas/namespace/${name}`, { max_tokens: 3 });
-    const otherClient = (await root.createToken({ policies: ['default'] })).in(name);
-    expect(await otherClient.status('POST', 'sys/wrapping/wrap', { key: 'value' })).toBe(403);
-    for (let count = 0; count < 3; count++) await otherClient.call(method, `sys/${name}`, body, wrap);
-    expect(await tenant.status('POST', 'auth/token/create', {})).toBe(200);
+    const otherClient = (await root.createToken({ policies: ['default'] })).with({ namespace: name });
+    expect(await otherClient.status('POST', 'sys/wrapping/wrap', { body: { key: 'value' } })).toBe(403);
+    for (let count = 0; count < 3; count++) await otherClient.call(method, `sys/${name}`, { body, headers: wrap });
+    expect(await tenant.status('POST', 'auth/token/create', { body: {} })).toBe(200);
   });
 });

@@ -24,15 +24,14 @@ async function send(
   body?: object | string,
   token = node.rootToken,
 ): Promise<{ readonly [name: string]: unknown }> {
-  const sent = body === undefined ? {} : { body: typeof body === 'string' ? body : JSON.stringify(body) };
-  const response = await fetch(`${node.http}/v1/${path}`, {
-    method,
-    headers: { 'X-Vault-Token': token },
-    ...sent,
+  const content = typeof body === 'object' ? JSON.stringify(body) : body;
+  const response = await node.call(method, path, {
+    token,
+    body: content === undefined ? undefined : Buffer.from(content),
   });
-  const text = await response.text();
-  if (!response.ok) errorResponses.push(`${response.status} ${method} ${path.split('?')[0]}: ${text}`);
-  return response.ok && text !== '' ? JSON.parse(text) : {};
+  if (response.status < 300) return response.body;
+  errorResponses.push(`${response.status} ${method} ${path.split('?')[0]}: ${response.text}`);
+  return {};
 }
 
 beforeAll(async () => {
@@ -106,11 +105,11 @@ test('no secret is in a log, an error, a metric or the audit', async () => {
   await sendDeclaredSecrets();
   const wrapped = await send('GET', 'secret/data/a');
   expect(JSON.stringify(wrapped)).toContain('canary-');
-  const metrics = await fetch(`${node.http}/v1/sys/metrics`, { headers: { 'X-Vault-Token': node.rootToken } });
+  const metrics = await node.call('GET', 'sys/metrics');
   const outputs = {
     log: node.logged,
     audit: readFileSync(node.auditFile, 'utf8'),
-    metrics: await metrics.text(),
+    metrics: metrics.text,
     errors: errorResponses.join('\n'),
   };
   expect(errorResponses.length).toBeGreaterThan(secretInputs.length);

@@ -19,9 +19,7 @@ let node: TestNode;
 type Fields = { readonly [name: string]: unknown };
 
 async function write(path: string, body: Fields = {}): Promise<{ readonly [name: string]: string }> {
-  const { status, text } = await node.call('POST', path, { body });
-  expect(status, text).toBeLessThan(300);
-  return text === '' ? {} : (JSON.parse(text).data ?? {});
+  return (await node.client.write<{ readonly [name: string]: string } | undefined>(path, body)) ?? {};
 }
 
 const mintJwt = async (name: string): Promise<string> =>

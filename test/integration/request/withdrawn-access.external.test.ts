@@ -7,7 +7,8 @@ import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import type { JsonObject } from '@lockstep/contract/json';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import type { TestCallOptions, TestNode } from '../../support/cluster/test-node.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import type { TestCallOptions } from '../../support/test-client.ts';
 
 let node: TestNode;
 const issuerKeys = generateKeyPairSync('ec', { namedCurve: 'P-256' });

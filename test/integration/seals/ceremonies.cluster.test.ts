@@ -1,7 +1,7 @@
 import { keyRotationCheckIntervalMs } from '@lockstep/server/limits';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import type { JsonFields } from '../../support/test-client.ts';
 import { waitUntil } from '../../support/wait.ts';
 import { openAzureAutoUnsealNode, type AzureAutoUnsealNode } from '../../support/azure-sealed-node.fixture.ts';
 
@@ -19,19 +19,13 @@ beforeAll(async () => {
 
 afterAll(async () => await sealed?.close());
 
-function getStrings(body: AdminResponse['body'], name: string): readonly string[] {
+function getStrings(body: JsonFields, name: string): readonly string[] {
   const value = body[name];
   return Array.isArray(value) ? value.map(String) : [];
 }
 
-async function callOk(
-  method: string,
-  path: string,
-  body?: { readonly [name: string]: unknown },
-): Promise<AdminResponse['body']> {
-  const response = await node.call(method, path, body === undefined ? {} : { body });
-  if (response.status > 204) throw new Error(`${method} ${path}: ${response.status} ${response.text}`);
-  return response.body;
+async function callOk(method: string, path: string, body?: { readonly [name: string]: unknown }): Promise<JsonFields> {
+  return await node.client.send(method, path, body);
 }
 
 /** Sends a request and returns its status and first error message. */

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { findMotoServerCommand, type MotoServer, startMoto } from '@lockstep/seal/aws-kms/moto.fixture';
 import { type FakeAzure, startFakeAzure } from '@lockstep/seal/azure-key-vault/azure.fixture';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import type { JsonFields } from '../../support/test-client.ts';
 
 // Three node processes auto-unseal with AWS KMS and Azure Key Vault, which are shut down in turn. The tests share state
 // and run in order.
@@ -98,11 +98,7 @@ test('the nodes auto-unseal with one of the two cloud keys unavailable', async (
 });
 
 /** Sends a request, asserts that it succeeds and returns the body. */
-async function callOk(
-  method: string,
-  path: string,
-  body?: { readonly [name: string]: unknown },
-): Promise<AdminResponse['body']> {
+async function callOk(method: string, path: string, body?: { readonly [name: string]: unknown }): Promise<JsonFields> {
   // Any node can serve the request, so use them round-robin.
   const node = cluster.nodes[requestCount++ % cluster.nodes.length] ?? expect.unreachable();
   const { status, text, body: response } = await node.call(method, path, { body });
@@ -144,9 +140,8 @@ test('a quorum of recovery keys generates a root token through any node', async 
   expect(done).toMatchObject({ complete: true, progress: 3, required: 3 });
   const encoded = Buffer.from(String(done['encoded_token']), 'base64');
   const token = Buffer.from(encoded.map((byte, at) => byte ^ String(otp).charCodeAt(at))).toString();
-  const { http: address } = anyNode();
-  const call = { address, caFile: cluster.caFile, method: 'GET', path: 'auth/token/lookup-self', token };
-  expect((await sendAdminRequest(call)).body).toMatchObject({ data: { policies: ['root'] } });
+  const { body } = await anyNode().call('GET', 'auth/token/lookup-self', { token });
+  expect(body).toMatchObject({ data: { policies: ['root'] } });
 });
 
 test('a quorum of recovery keys rekeys the cluster after verification', async () => {

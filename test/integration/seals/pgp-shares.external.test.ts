@@ -1,8 +1,8 @@
 import { type Gpg, openGpg } from '@lockstep/seal/gpg.fixture';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import type { JsonFields } from '../../support/test-client.ts';
 
 // Tests PGP-encrypted key shares and root tokens by decrypting them with GnuPG. The tests share state and run in order.
 const gpg: Gpg | undefined = openGpg();
@@ -11,22 +11,12 @@ let node: TestNode;
 /** Decrypted key shares, in hex. */
 let shares: readonly string[];
 
-const getStrings = (body: AdminResponse['body'], name: string): readonly string[] => {
+const getStrings = (body: JsonFields, name: string): readonly string[] => {
   const value = body[name];
   return Array.isArray(value) ? value.map(String) : [];
 };
 const decrypt = (encoded: string, encoding: 'hex' | 'base64' = 'base64'): string =>
   gpg?.decrypt(Buffer.from(encoded, encoding)) ?? '';
-
-async function callOk(
-  method: string,
-  path: string,
-  body?: { readonly [name: string]: unknown },
-): Promise<AdminResponse['body']> {
-  const response = await node.call(method, path, body === undefined ? {} : { body });
-  if (response.status > 204) throw new Error(`${method} ${path}: ${response.status} ${response.text}`);
-  return response.body;
-}
 
 beforeAll(async () => {
   if (gpg === undefined) return;
@@ -48,43 +38,43 @@ beforeEach((context) => {
 
 test('init returns PGP-encrypted shares and root token', async () => {
   expect(shares).toEqual([expect.stringMatching(/^[0-9a-f]{74}$/), expect.stringMatching(/^[0-9a-f]{74}$/)]);
-  expect(await callOk('GET', 'auth/token/lookup-self')).toMatchObject({ data: { policies: ['root'] } });
+  expect(await node.client.send('GET', 'auth/token/lookup-self')).toMatchObject({ data: { policies: ['root'] } });
 });
 
 test('rekey encrypts a share for each PGP key and stores a backup on request', async () => {
   const settings = { secret_shares: 2, secret_threshold: 2, pgp_keys: publicKeys, backup: true };
-  const started = await callOk('PUT', 'sys/rekey/init', settings);
+  const started = await node.client.send('PUT', 'sys/rekey/init', settings);
   const fingerprints = getStrings(started, 'pgp_fingerprints');
   expect(fingerprints).toEqual([expect.stringMatching(/^[0-9a-f]{40}$/), expect.stringMatching(/^[0-9a-f]{40}$/)]);
   const { nonce } = started;
-  await callOk('PUT', 'sys/rekey/update', { nonce, key: shares[0] });
-  const done = await callOk('PUT', 'sys/rekey/update', { nonce, key: shares[1] });
+  await node.client.send('PUT', 'sys/rekey/update', { nonce, key: shares[0] });
+  const done = await node.client.send('PUT', 'sys/rekey/update', { nonce, key: shares[1] });
   expect(done).toMatchObject({ complete: true, backup: true, pgp_fingerprints: fingerprints });
   shares = getStrings(done, 'keys_base64').map((share) => decrypt(share));
   const keys = getStrings(done, 'keys');
   const backup = { nonce, keys: Object.fromEntries(fingerprints.map((name, at) => [name, [keys[at]]])) };
-  expect(await callOk('GET', 'sys/rekey/backup')).toMatchObject({ data: backup });
-  await callOk('DELETE', 'sys/rekey/backup');
+  expect(await node.client.send('GET', 'sys/rekey/backup')).toMatchObject({ data: backup });
+  await node.client.send('DELETE', 'sys/rekey/backup');
   const gone = await node.call('GET', 'sys/rekey/backup');
   expect([gone.status, gone.body['errors']]).toEqual([400, ['no backed-up keys found']]);
 });
 
 test('generate-root encrypts the token for a PGP key', async () => {
-  const { nonce, otp } = await callOk('PUT', 'sys/generate-root/attempt', { pgp_key: publicKeys[1] });
+  const { nonce, otp } = await node.client.send('PUT', 'sys/generate-root/attempt', { pgp_key: publicKeys[1] });
   expect(otp).toBe('');
-  await callOk('PUT', 'sys/generate-root/update', { nonce, key: shares[0] });
-  const done = await callOk('PUT', 'sys/generate-root/update', { nonce, key: shares[1] });
+  await node.client.send('PUT', 'sys/generate-root/update', { nonce, key: shares[0] });
+  const done = await node.client.send('PUT', 'sys/generate-root/update', { nonce, key: shares[1] });
   const token = decrypt(String(done['encoded_token']));
   expect((await node.call('GET', 'auth/token/lookup-self', { token })).status).toBe(200);
 });
 
 test("OpenBao's rotate paths perform a rekey and use the response envelope", async () => {
-  const started = await callOk('PUT', 'sys/rotate/root/init', { secret_shares: 1, secret_threshold: 1 });
+  const started = await node.client.send('PUT', 'sys/rotate/root/init', { secret_shares: 1, secret_threshold: 1 });
   const { nonce } = started['data'] as { readonly nonce: string };
-  await callOk('PUT', 'sys/rotate/root/update', { nonce, key: shares[0] });
-  const done = await callOk('PUT', 'sys/rotate/root/update', { nonce, key: shares[1] });
+  await node.client.send('PUT', 'sys/rotate/root/update', { nonce, key: shares[0] });
+  const done = await node.client.send('PUT', 'sys/rotate/root/update', { nonce, key: shares[1] });
   expect(done).toMatchObject({ data: { complete: true, keys: [expect.any(String)] } });
-  expect(await callOk('GET', 'sys/seal-status')).toMatchObject({ n: 1, t: 1 });
+  expect(await node.client.send('GET', 'sys/seal-status')).toMatchObject({ n: 1, t: 1 });
 });
 
 test('rotates the root key without shares if only auto-unseal seals protect it', async () => {
@@ -93,9 +83,9 @@ test('rotates the root key without shares if only auto-unseal seals protect it',
     400,
     expect.stringContaining('key shares also protect the root key'),
   ]);
-  await callOk('DELETE', 'sys/seals/shamir');
-  await callOk('POST', 'sys/rotate/root');
+  await node.client.send('DELETE', 'sys/seals/shamir');
+  await node.client.send('POST', 'sys/rotate/root');
   await node.stop();
   await node.start();
-  expect(await callOk('GET', 'sys/seals')).toMatchObject({ data: { keys: ['static'] } });
+  expect(await node.client.send('GET', 'sys/seals')).toMatchObject({ data: { keys: ['static'] } });
 });

@@ -20,20 +20,10 @@ afterAll(async () => {
   await saved?.close();
 });
 
-async function exchange(
-  node: TestNode,
-  path: string,
-  body?: Uint8Array<ArrayBuffer>,
-): Promise<Uint8Array<ArrayBuffer>> {
-  const headers = { 'X-Vault-Token': node.rootToken };
-  const sent = body === undefined ? {} : { method: 'POST', body };
-  const response = await fetch(`${node.http}/v1/${path}`, { headers, ...sent });
-  const content = await response.arrayBuffer();
-  expect([response.status, response.ok ? '' : Buffer.from(content).toString()]).toEqual([
-    response.ok ? response.status : 200,
-    '',
-  ]);
-  return new Uint8Array(content);
+async function exchange(node: TestNode, path: string, body?: Buffer): Promise<Buffer> {
+  const response = await node.call(body === undefined ? 'GET' : 'POST', path, { body });
+  if (response.status >= 300) expect.unreachable(`${path}: ${response.status} ${response.text}`);
+  return response.bytes;
 }
 
 test('restores a snapshot with the remaining seal if one of two is lost', async () => {

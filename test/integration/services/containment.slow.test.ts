@@ -3,14 +3,15 @@ import type { PrincipalReport } from '@lockstep/reports/access-reports';
 import type { ContainmentPreview } from '@lockstep/reports/containment-reports';
 import { afterAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import { Client, listPaths } from '../containment/fleet.fixture.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
+import { createKvTenant, logInNewUser } from '../../support/tenants.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
+import { containPrincipal, listPaths, readContainmentStatus } from '../containment/containment.fixture.ts';
 import { enrollHost } from './diagnosis.fixture.ts';
 import { job, logInAsJob, logInOnHost, manageServices, prepareNamespace, reportBundles, rule } from './team.fixture.ts';
 
 const node = await startTestNode();
 afterAll(() => node.close());
-const root = new Session(node, node.rootToken);
+const root = node.client;
 let tenants = 0;
 
 const name = 'shop-orders';
@@ -20,22 +21,23 @@ const files = { 'tls.pem': { from: 'pki/issue/web', common_name: 'orders.example
 const orders = { owner: 'shop', runs_on: job, env: { API: 'secret/shop/orders' }, files };
 const onHosts = { ...orders, runs_on: { hosts: 'web' } };
 
-const approve = (admin: Session, place: object) => admin.write('sys/service-owners/shop', { runs_on: [place] });
-const canRead = async (session: Session) => (await session.status('GET', secret)) === 200;
-const issueCertificate = (service: Session) =>
-  service.writeFor('data.serial_number', `pki/issue/service-${name}`, { common_name: 'orders.example.com' });
+const approve = (admin: TestClient, place: object) =>
+  admin.send('POST', 'sys/service-owners/shop', { runs_on: [place] });
+const canRead = async (session: TestClient) => (await session.status('GET', secret)) === 200;
+const issueCertificate = (service: TestClient) =>
+  service.write(`pki/issue/service-${name}`, { common_name: 'orders.example.com' }, 'data.serial_number');
 
 async function createShop() {
-  const admin = await root.createTenant(`tenant-${++tenants}`);
+  const admin = await createKvTenant(root, `tenant-${++tenants}`);
   await prepareNamespace(admin);
   await admin.write(secret, { data: { key: 'one' } });
-  const ann = await admin.logIn('ann');
-  const bob = await admin.logIn('bob');
+  const ann = await logInNewUser(admin, 'ann');
+  const bob = await logInNewUser(admin, 'bob');
   const policy = manageServices + reportBundles + rule('secret/data/shop/*', 'read') + rule('pki/issue/web', 'update');
   await admin.write('sys/policies/acl/shop', { policy });
   await admin.write('identity/group/name/shop', { policies: 'shop', member_entity_ids: [ann.entityId, bob.entityId] });
   await admin.write('sys/service-owners/shop', { runs_on: [job, onHosts.runs_on] });
-  return { admin, ann: ann.session, bob: bob.session, operator: new Client({ node, namespace: admin.namespace }) };
+  return { admin, ann: ann.session, bob: bob.session, operator: node.client.with({ pathPrefix: admin.namespace }) };
 }
 
 test.for(['token', 'entity'])(
@@ -46,8 +48,8 @@ test.for(['token', 'entity'])(
     await ann.write(path, orders);
     const service = await logInAsJob(admin, name);
     const serial = await issueCertificate(service);
-    const preview = await operator.ask<ContainmentPreview>('sys/containment/contain', { principal, dry_run: true });
-    const status = await operator.contain(principal);
+    const preview = await operator.write<ContainmentPreview>('sys/containment/contain', { principal, dry_run: true });
+    const status = await containPrincipal(operator, principal);
     for (const { review } of [preview, status])
       expect(review.items).toMatchObject([
         {
@@ -58,21 +60,23 @@ test.for(['token', 'entity'])(
         },
       ]);
     expect([await canRead(service), await canRead(await logInAsJob(admin, name))]).toEqual([true, true]);
-    expect(await admin.read('data.revocation_time', `pki/cert/${serial}`)).toBe(0);
+    expect(await admin.read(`pki/cert/${serial}`, 'data.revocation_time')).toBe(0);
     await bob.send('DELETE', path);
     expect(await canRead(service)).toBe(false);
-    expect((await operator.readStatus(status.containment.id)).review.items).toMatchObject([{ path, place: '' }]);
+    expect((await readContainmentStatus(operator, status.containment.id)).review.items).toMatchObject([
+      { path, place: '' },
+    ]);
   },
 );
 
 test("lists an administrator's owner record and service in a child namespace", async () => {
-  const parent = await root.createTenant('parent');
-  const child = await root.in('parent').createTenant('child');
+  const parent = await createKvTenant(root, 'parent');
+  const child = await createKvTenant(root.with({ namespace: 'parent' }), 'child');
   await prepareNamespace(child);
   await child.write('identity/group/name/shop', {});
-  await approve(parent.in(child.namespace), job);
-  await parent.in(child.namespace).write(path, { owner: 'shop', runs_on: job });
-  const { review } = await new Client({ node, namespace: 'parent/' }).contain(parent.token);
+  await approve(parent.with({ namespace: child.namespace }), job);
+  await parent.with({ namespace: child.namespace }).write(path, { owner: 'shop', runs_on: job });
+  const { review } = await containPrincipal(node.client.with({ pathPrefix: 'parent/' }), parent.token);
   for (const item of [
     { kind: 'owner-record', path: 'sys/service-owners/shop' },
     { kind: 'service', path },
@@ -82,12 +86,12 @@ test("lists an administrator's owner record and service in a child namespace", a
 
 test('stops a service on the host that the principal invited, and lists its reads', async () => {
   const { admin, bob, operator } = await createShop();
-  const { session: eve } = await admin.logIn('eve', ['admin']);
+  const { session: eve } = await logInNewUser(admin, 'eve', ['admin']);
   await bob.write(path, onHosts);
   const stolen = await logInOnHost(await enrollHost(eve, 'web-1', []), 'web', name);
   const other = await logInOnHost(await enrollHost(admin, 'web-2', []), 'web', name);
   expect(await canRead(stolen)).toBe(true);
-  expect(listPaths((await operator.contain('eve')).replace)).toContain(secret);
+  expect(listPaths((await containPrincipal(operator, 'eve')).replace)).toContain(secret);
   expect([await canRead(stolen), await canRead(other)]).toEqual([false, true]);
 });
 
@@ -97,15 +101,15 @@ test.for(['entity', 'login'])(
     const { admin, ann, operator } = await createShop();
     await ann.write(path, orders);
     const service = await logInAsJob(admin, name);
-    const entityId = await service.read('data.entity_id', 'auth/token/lookup-self');
+    const entityId = await service.read('auth/token/lookup-self', 'data.entity_id');
     const principal = kind === 'entity' ? String(entityId) : `jwt/lockstep-service:${name}`;
     expect(await canRead(service)).toBe(true);
     // A dry run stores the pending uses.
-    await operator.ask('sys/containment/contain', { principal, dry_run: true });
+    await operator.write('sys/containment/contain', { principal, dry_run: true });
     await service.write('auth/token/revoke-self', {});
     await ann.send('DELETE', path);
-    const { did } = await operator.ask<PrincipalReport>('sys/access/principal', { name: principal });
+    const { did } = await operator.write<PrincipalReport>('sys/access/principal', { name: principal });
     expect(did.items).toContainEqual(expect.objectContaining({ path: secret }));
-    expect((await operator.contain(principal)).replace.items).toMatchObject([{ path: secret }]);
+    expect((await containPrincipal(operator, principal)).replace.items).toMatchObject([{ path: secret }]);
   },
 );

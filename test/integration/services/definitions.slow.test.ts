@@ -1,9 +1,10 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { getAt } from '../../support/login-mfa.fixture.ts';
+import { getAt } from '../../support/get-at.ts';
 import { subscribeToEvents } from '../../support/subscriber.fixture.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
+import { createKvTenant, grantPolicy } from '../../support/tenants.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 import {
   createTeam,
   job,
@@ -18,12 +19,12 @@ import {
 } from './team.fixture.ts';
 
 let node: TestNode;
-let root: Session;
+let root: TestClient;
 let tenants = 0;
 
 beforeAll(async () => {
   node = await startTestNode();
-  root = new Session(node, node.rootToken);
+  root = node.client;
 });
 afterAll(() => node.close());
 
@@ -37,19 +38,19 @@ const orders = {
 const path = 'sys/services/shop-orders';
 
 /** Returns the administrator and a member of the group `shop`, in a new namespace. */
-async function createShop(): Promise<{ readonly admin: Session; readonly team: Session }> {
-  const admin = await root.createTenant(`tenant-${++tenants}`);
+async function createShop(): Promise<{ readonly admin: TestClient; readonly team: TestClient }> {
+  const admin = await createKvTenant(root, `tenant-${++tenants}`);
   await prepareNamespace(admin);
   await admin.write('secret/data/shop/orders', { data: { key: 'value' } });
   const policy = manageServices + rule('secret/data/shop/*', 'read') + rule('pki/issue/web', 'update');
   return { admin, team: await createTeam(admin, 'shop', policy) };
 }
 
-const listChanges = (team: Session, definition: object): Promise<unknown> =>
-  team.write(path, { ...definition, dry_run: true }).then((body) => getAt(body, 'data.changed'));
+const listChanges = (team: TestClient, definition: object): Promise<unknown> =>
+  team.send('POST', path, { ...definition, dry_run: true }).then((body) => getAt(body, 'data.changed'));
 
-async function listDrift(admin: Session): Promise<readonly string[]> {
-  const steps = await admin.read('data.steps', `${path}/check?kinds=owner,derived,certificate`);
+async function listDrift(admin: TestClient): Promise<readonly string[]> {
+  const steps = await admin.read(`${path}/check?kinds=owner,derived,certificate`, 'data.steps');
   return (steps as readonly { kind: string; result: string; message: string }[])
     .filter(({ result }) => result !== 'ok')
     .map(({ kind, message }) => `${kind}: ${message}`);
@@ -57,7 +58,7 @@ async function listDrift(admin: Session): Promise<readonly string[]> {
 
 test('a team declares a service, whose hosts obtain its token but read no secret', async () => {
   const { admin, team } = await createShop();
-  expect(getAt(await team.write(path, orders), 'data')).toMatchObject({
+  expect(getAt(await team.send('POST', path, orders), 'data')).toMatchObject({
     version: 1,
     derived: [
       'sys/policies/acl/service/shop-orders',
@@ -72,12 +73,12 @@ test('a team declares a service, whose hosts obtain its token but read no secret
   await team.write('sys/services/shop-cart', { owner: 'shop', runs_on: { hosts: 'other' } });
   const host = await logInAsHost(admin, 'web');
   const service = await logInOnHost(host, 'web', 'shop-orders');
-  expect(await service.read('data.data.key', 'secret/data/shop/orders')).toBe('value');
-  expect(await service.read('data.name', path)).toBe('shop-orders');
+  expect(await service.read('secret/data/shop/orders', 'data.data.key')).toBe('value');
+  expect(await service.read(path, 'data.name')).toBe('shop-orders');
   await service.write('pki/issue/service-shop-orders', { common_name: 'orders.example.com' });
   expect(await host.status('GET', 'secret/data/shop/orders')).toBe(403);
   expect(await service.status('GET', 'secret/data/shop/cart')).toBe(403);
-  expect(await service.status('POST', path, orders)).toBe(403);
+  expect(await service.status('POST', path, { body: orders })).toBe(403);
   await expect(logInOnHost(host, 'web', 'shop-cart')).rejects.toThrow('allowed_workloads');
   await expect(logInOnHost(host, 'other', 'shop-cart')).rejects.toThrow('permission denied');
   for (const name of ['shop-orders', 'shop-cart']) await team.send('DELETE', `sys/services/${name}`);
@@ -106,7 +107,7 @@ test('only the declared branch of a repository logs in', async () => {
   await team.write('sys/services/shop-hub', { owner: 'shop', runs_on: job });
   await team.write('sys/services/shop-lab', { owner: 'shop', runs_on: { gitlab: job.github } });
   await logInAsJob(team, 'shop-lab', gitlab);
-  const svid = await (await logInAsJob(team, 'shop-hub')).write('spiffe/role/service-shop-hub/mintjwt', {
+  const svid = await (await logInAsJob(team, 'shop-hub')).send('POST', 'spiffe/role/service-shop-hub/mintjwt', {
     audience: 'a',
   });
   const [, claims = ''] = String(getAt(svid, 'data.token')).split('.');
@@ -117,17 +118,17 @@ test('only the declared branch of a repository logs in', async () => {
     { repository: 'acme/shop2' },
     { aud: 'other' },
   ])
-    await expect(logInAsJob(team, 'shop-hub', { ...jobClaims, ...change })).rejects.toThrow('"status":400');
-  await expect(logInAsJob(team, 'shop-lab', { ...gitlab, ref_type: 'tag' })).rejects.toThrow('"status":400');
+    await expect(logInAsJob(team, 'shop-hub', { ...jobClaims, ...change })).rejects.toThrow(': 400 ');
+  await expect(logInAsJob(team, 'shop-lab', { ...gitlab, ref_type: 'tag' })).rejects.toThrow(': 400 ');
 });
 
 describe('a repeated write', () => {
   test.each([{ hosts: 'web' }, job, { kubernetes: 'shop/orders' }])('records nothing on %j', async (place) => {
     const { admin, team } = await createShop();
     const definition = { ...orders, runs_on: place };
-    const first = getAt(await team.write(path, definition), 'data');
+    const first = getAt(await team.send('POST', path, definition), 'data');
     const lines = node.audited.length;
-    expect(getAt(await team.write(path, definition), 'data')).toEqual(first);
+    expect(getAt(await team.send('POST', path, definition), 'data')).toEqual(first);
     expect(node.audited.slice(lines)).not.toContain('autopilot');
     expect([await listChanges(team, definition), await listDrift(admin)]).toEqual([[], []]);
   });
@@ -138,14 +139,14 @@ describe('a repeated write', () => {
     await admin.send('PATCH', 'pki/roles/web', { ttl: '2h' });
     expect(await listDrift(admin)).toEqual([expect.stringMatching(/^certificate: .*changed in .*max_ttl/)]);
     await team.write(path, orders);
-    expect(await admin.read('data.max_ttl', 'pki/roles/service-shop-orders')).toBe(7_200);
+    expect(await admin.read('pki/roles/service-shop-orders', 'data.max_ttl')).toBe(7_200);
     await admin.send('PATCH', 'pki/roles/web', { allowed_domains: ['example.net'] });
     await admin.write('sys/policies/acl/shop', { policy: manageServices + rule('pki/issue/web', 'update') });
     expect(await listDrift(admin)).toEqual([
       expect.stringMatching(/^owner: .*secret\/data\/shop\/orders/),
       expect.stringMatching(/^certificate: .*orders.example.com not allowed/),
     ]);
-    expect(await team.status('POST', path, orders)).toBe(403);
+    expect(await team.status('POST', path, { body: orders })).toBe(403);
   });
 });
 
@@ -159,12 +160,12 @@ describe('a refused write', () => {
       'spiffe/role/hosts-web': { template: '/a' },
     })) {
       await admin.write(taken, body);
-      const { status, text } = await team.call('POST', path, orders);
+      const { status, text } = await team.call('POST', path, { body: orders });
       expect([status, text]).toEqual([400, expect.stringContaining(`${taken}, which already exists`)]);
       expect(await listServiceObjects(admin)).toEqual([taken]);
       await admin.send('DELETE', taken);
     }
-    expect((await team.call('POST', path, { ...orders, evn: {} })).text).toContain('evn is unknown');
+    expect((await team.call('POST', path, { body: { ...orders, evn: {} } })).text).toContain('evn is unknown');
     await team.write(path, { ...orders, dry_run: true });
     expect(await listServiceObjects(admin)).toEqual([]);
   });
@@ -174,7 +175,7 @@ describe('a refused write', () => {
     await team.write('sys/services/shop-cart', { owner: 'shop', runs_on: job });
     const before = await listServiceObjects(admin);
     await root.write(`sys/quotas/namespace/${admin.namespace.slice(0, -1)}`, { max_storage_bytes: 1 });
-    expect(await team.status('POST', path, orders)).toBe(429);
+    expect(await team.status('POST', path, { body: orders })).toBe(429);
     expect(await listServiceObjects(admin)).toEqual(before);
     await team.send('DELETE', 'sys/services/shop-cart');
     expect(await listServiceObjects(admin)).toEqual([]);
@@ -184,7 +185,7 @@ describe('a refused write', () => {
 test("each derived write is audited with the caller and the request's ID", async () => {
   const { team } = await createShop();
   const { length } = node.audited;
-  const id = await team.writeFor('request_id', path, { owner: 'shop', runs_on: job });
+  const id = await team.write(path, { owner: 'shop', runs_on: job }, 'request_id');
   const lines = node.audited
     .slice(length)
     .trim()
@@ -199,7 +200,7 @@ test("each derived write is audited with the caller and the request's ID", async
   expect(derived.map(({ type, request }) => `${type} ${request.path}`).sort()).toEqual(
     paths.flatMap((one) => [`request ${one}`, `response ${one}`]).sort(),
   );
-  const entity = await team.read('data.entity_id', 'auth/token/lookup-self');
+  const entity = await team.read('auth/token/lookup-self', 'data.entity_id');
   expect(new Set(derived.map(({ auth }) => auth.entity_id))).toEqual(new Set([entity]));
 });
 
@@ -208,7 +209,7 @@ test('a team lists the services that it can read, without a list capability', as
   await admin.write('identity/group/name/other', {});
   for (const [name, owner] of Object.entries({ a: 'shop', 'shop-a': 'shop', 'shop-b': 'other', 'shop-c': 'shop' }))
     await admin.write(`sys/services/${name}`, { owner, runs_on: job });
-  const list = async (session: Session, query = ''): Promise<unknown> =>
+  const list = async (session: TestClient, query = ''): Promise<unknown> =>
     getAt(await session.send('LIST', `sys/services${query}`), 'data');
   expect(await list(team, '?limit=2')).toMatchObject({
     keys: ['shop-a', 'shop-b'],
@@ -216,17 +217,20 @@ test('a team lists the services that it can read, without a list capability', as
   });
   expect(await list(team, '?after=shop-b')).toMatchObject({ keys: ['shop-c'] });
   expect(await list(admin)).toMatchObject({ keys: ['a', 'shop-a', 'shop-b', 'shop-c'] });
-  expect(await team.as('').status('LIST', 'sys/services')).toBe(403);
+  expect(await team.with({ token: '' }).status('LIST', 'sys/services')).toBe(403);
   expect(
-    await (await admin.grant('none', manageServices + rule('sys/services', 'deny'))).status('LIST', 'sys/services'),
+    await (await grantPolicy(admin, 'none', manageServices + rule('sys/services', 'deny'))).status(
+      'LIST',
+      'sys/services',
+    ),
   ).toBe(403);
   expect(
-    await (await root.createTenant('neighbor')).in(admin.namespace).status('LIST', 'sys/services'),
+    await (await createKvTenant(root, 'neighbor')).with({ namespace: admin.namespace }).status('LIST', 'sys/services'),
   ).toBeGreaterThanOrEqual(403);
 });
 
 describe('the tokens of a service', () => {
-  const works = async (service: Session): Promise<boolean> =>
+  const works = async (service: TestClient): Promise<boolean> =>
     (await service.status('GET', 'auth/token/lookup-self')) === 200;
 
   test('end when it moves or is deleted, and do not return with its name', async () => {
@@ -252,10 +256,10 @@ describe('the tokens of a service', () => {
     await team.write(path, orders);
     const host = await logInAsHost(admin, 'web');
     const mint = { audience: 'lockstep', workload: { name: 'shop-orders' } };
-    const login = { jwt: await host.writeFor('data.token', 'spiffe/role/hosts-web/mintjwt', mint) };
-    expect(await host.as('').status('POST', 'auth/spiffe/login', login)).toBe(200);
+    const login = { jwt: await host.write('spiffe/role/hosts-web/mintjwt', mint, 'data.token') };
+    expect(await host.with({ token: '' }).status('POST', 'auth/spiffe/login', { body: login })).toBe(200);
     await team.write(path, { ...orders, runs_on: { hosts: 'other' } });
-    expect(await host.as('').status('POST', 'auth/spiffe/login', login)).toBe(403);
+    expect(await host.with({ token: '' }).status('POST', 'auth/spiffe/login', { body: login })).toBe(403);
     expect(await works(await logInOnHost(await logInAsHost(admin, 'other'), 'other', 'shop-orders'))).toBe(true);
   });
 
@@ -265,16 +269,16 @@ describe('the tokens of a service', () => {
     await team.write(path, { ...orders, runs_on: job });
     const service = await logInAsJob(team, 'shop-orders');
     const lease = {
-      lease_id: await service.writeFor('lease_id', 'pki/issue/service-shop-orders', { common_name: tls.common_name }),
+      lease_id: await service.write('pki/issue/service-shop-orders', { common_name: tls.common_name }, 'lease_id'),
     };
     for (let round = 0; round < 11; round++)
       await Promise.all(Array.from({ length: 50 }, () => logInAsJob(team, 'shop-orders')));
     const countTokens = async (): Promise<unknown> =>
       getAt(await admin.send('LIST', 'auth/token/accessors'), 'data.keys.length');
-    expect([await admin.status('POST', 'sys/leases/lookup', lease), await countTokens()]).toEqual([200, 553]);
+    expect([await admin.status('POST', 'sys/leases/lookup', { body: lease }), await countTokens()]).toEqual([200, 553]);
     await team.send('DELETE', path);
     await expect.poll(countTokens).toBe(2);
-    await expect.poll(() => admin.status('POST', 'sys/leases/lookup', lease)).toBe(400);
+    await expect.poll(() => admin.status('POST', 'sys/leases/lookup', { body: lease })).toBe(400);
   });
 });
 
@@ -285,7 +289,7 @@ describe('a service whose mounts have changed', () => {
     await admin.write('sys/remount', { from: 'pki', to: 'moved' });
     await admin.write('sys/mounts/pki', { type: 'pki' });
     await admin.write('pki/roles/service-shop-orders', {});
-    expect(await admin.read('data.derived', path)).toContain('moved/roles/service-shop-orders');
+    expect(await admin.read(path, 'data.derived')).toContain('moved/roles/service-shop-orders');
     await team.send('DELETE', path);
     expect(await admin.status('GET', 'moved/roles/service-shop-orders')).toBe(404);
     expect(await listServiceObjects(admin)).toEqual(['pki/roles/service-shop-orders']);
@@ -304,7 +308,7 @@ describe('a service whose mounts have changed', () => {
     for (const type of ['approle', 'spiffe']) await admin.write(`sys/auth/${type}`, { type });
     await team.write(path, orders);
     expect(await listDrift(admin)).toEqual([]);
-    expect(await admin.read('data.allowed_workloads', 'spiffe/role/hosts-web')).toEqual(['shop-orders']);
+    expect(await admin.read('spiffe/role/hosts-web', 'data.allowed_workloads')).toEqual(['shop-orders']);
   });
 
   test('ends with its namespace', async () => {
@@ -320,6 +324,6 @@ describe('a service whose mounts have changed', () => {
 test('concurrent writes to one group lose no service', async () => {
   const { admin, team } = await createShop();
   const names = ['shop-a', 'shop-b', 'shop-c', 'shop-d'];
-  await Promise.all(names.map((name) => team.write(`sys/services/${name}`, orders)));
-  expect(await admin.read('data.allowed_workloads', 'spiffe/role/hosts-web')).toEqual(names);
+  await Promise.all(names.map((name) => team.send('POST', `sys/services/${name}`, orders)));
+  expect(await admin.read('spiffe/role/hosts-web', 'data.allowed_workloads')).toEqual(names);
 });

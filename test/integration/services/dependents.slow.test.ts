@@ -3,18 +3,19 @@ import type { ImpactReport } from '@lockstep/reports/access-reports';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
+import { createKvTenant, grantPolicy } from '../../support/tenants.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 import { enrollHost } from './diagnosis.fixture.ts';
 import { createShopTenant, job, logInOnHost, rule } from './team.fixture.ts';
 import { defaultPolicyText } from '@lockstep/policy/built-in';
 
 let node: TestNode;
-let root: Session;
-let shop: Session;
+let root: TestClient;
+let shop: TestClient;
 
 const web = { owner: 'shop', runs_on: { hosts: 'web' }, env: { KEY: 'flat/shop/key#value' } };
 
-async function createShop(name: string): Promise<Session> {
+async function createShop(name: string): Promise<TestClient> {
   const { admin, team } = await createShopTenant(root, name);
   const files = { 'tls.pem': { from: 'pki/issue/web', common_name: 'a.example.com', format: 'pem' } };
   await admin.write('flat/shop/key', { value: 'a' });
@@ -25,7 +26,7 @@ async function createShop(name: string): Promise<Session> {
 
 beforeAll(async () => {
   node = await startTestNode();
-  root = new Session(node, node.rootToken);
+  root = node.client;
   shop = await createShop('shop');
 });
 afterAll(() => node.close());
@@ -34,8 +35,8 @@ const write = (path: string, fields: object, operation = 'write') => ({ operatio
 const remove = (path: string) => ({ operation: 'delete', path });
 const move = (from: string, to = `${from}-moved`) => write('sys/remount', { from, to });
 
-async function listDependents(session: Session, ...changes: readonly object[]): Promise<string> {
-  const report: ImpactReport = Object((await session.write('sys/access/impact', { changes }))['data']);
+async function listDependents(session: TestClient, ...changes: readonly object[]): Promise<string> {
+  const report: ImpactReport = Object((await session.send('POST', 'sys/access/impact', { changes }))['data']);
   expect(report.unevaluated).toEqual([]);
   return report.dependents.items
     .map(({ name }) => name)
@@ -100,18 +101,23 @@ test('names the services of a host group that loses its last working host', asyn
 
 test("names a descendant's services, and none that the client cannot read", async () => {
   expect(await listDependents(root, remove('sys/namespaces/shop'))).toBe('shop-job shop-web web');
-  const limited = await shop.grant('limited', rule('sys/access/impact', 'update') + rule('flat/*', 'delete read'));
+  const limited = await grantPolicy(
+    shop,
+    'limited',
+    rule('sys/access/impact', 'update') + rule('flat/*', 'delete read'),
+  );
   expect(await listDependents(limited, remove('flat/shop/key'))).toBe('');
 });
 
 test('the response to a move, a KV upgrade or an unmount names the dependents', async () => {
   const admin = await createShop('warned');
-  const moved = await admin.writeFor('warnings', 'sys/remount', { from: 'auth/approle', to: 'auth/machines' });
-  expect(moved).toContain('host group web, service shop-web');
+  const moved = await admin.write<string[]>('sys/remount', { from: 'auth/approle', to: 'auth/machines' }, 'warnings');
+  expect(moved.join()).toContain('host group web, service shop-web');
   expect(await listDependents(admin, move('auth/machines', 'auth/approle'))).toBe('');
-  expect(await admin.writeFor('warnings', 'sys/mounts/flat/tune', { options: { version: '2' } })).toContain('shop-web');
+  const upgraded = await admin.write<string[]>('sys/mounts/flat/tune', { options: { version: '2' } }, 'warnings');
+  expect(upgraded.join()).toContain('shop-web');
   expect((await admin.call('DELETE', 'sys/auth/jwt')).text).toContain('service shop-job');
-  const limited = await admin.grant('limited', rule('sys/mounts/*', 'delete'));
+  const limited = await grantPolicy(admin, 'limited', rule('sys/mounts/*', 'delete'));
   expect((await limited.call('DELETE', 'sys/mounts/pki')).text).toContain(': 1 not listed');
   expect(await admin.status('DELETE', 'sys/mounts/secret')).toBe(204);
 });
@@ -133,8 +139,8 @@ test("a CA's move names its children, URLs, webhooks and rate limit exemptions",
 });
 
 test("an operator's quota follows a tenant's mount", async () => {
-  const admin = await root.createTenant('limited');
+  const admin = await createKvTenant(root, 'limited');
   await root.write('sys/quotas/rate-limit/kv', { path: 'limited/kv', rate: 100 });
   await admin.write('sys/remount', { from: 'kv', to: 'other' });
-  expect(await root.read('data.path', 'sys/quotas/rate-limit/kv')).toBe('limited/other/');
+  expect(await root.read('sys/quotas/rate-limit/kv', 'data.path')).toBe('limited/other/');
 });

@@ -1,18 +1,17 @@
 // Only the server writes the policies and roles that services and host groups derive.
 import { afterAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
 import { createShopTenant, job, listServiceObjects, logInAsHost, rule } from './team.fixture.ts';
 
 const node = await startTestNode();
 afterAll(() => node.close());
-const root = new Session(node, node.rootToken);
+const root = node.client;
 const { admin, team } = await createShopTenant(root, 'shop');
 const files = { tls: { from: 'pki/issue/web', common_name: 'a.example.com', format: 'pem' } };
 for (const [name, place] of Object.entries({ job, web: { hosts: 'web' }, pod: { kubernetes: 'shop/pod' } }))
   await team.write(`sys/services/shop-${name}`, { owner: 'shop', runs_on: place, files });
 const objects = (await listServiceObjects(admin)).filter((path) => !/^sys\/(services|host-groups)\//.test(path));
-const readAll = () => Promise.all(objects.map((path) => admin.read('data', path)));
+const readAll = () => Promise.all(objects.map((path) => admin.read(path)));
 const refusal = 'only the server writes it';
 const edit = { policy: rule('*', 'read'), token_policies: ['admin'], jwt_ttl: 60 };
 const paths = [...objects, 'sys/policy/service/shop-job', 'sys/policy/hosts-web'];
@@ -20,8 +19,8 @@ const paths = [...objects, 'sys/policy/service/shop-job', 'sys/policy/hosts-web'
 test.each(paths)('refuses to write or delete %s, even with a root token', async (path) => {
   for (const method of ['POST', 'PUT', 'DELETE', ...(path.startsWith('pki/') ? ['PATCH'] : [])]) {
     const body = method === 'DELETE' ? undefined : edit;
-    expect((await admin.call(method, path, body)).text).toContain(refusal);
-    expect((await root.call(method, `shop/${path}`, body)).text).toContain(refusal);
+    expect((await admin.call(method, path, { body })).text).toContain(refusal);
+    expect((await root.call(method, `shop/${path}`, { body })).text).toContain(refusal);
   }
   expect((await team.call('DELETE', path)).text).not.toContain('derived');
 });
@@ -36,7 +35,7 @@ test.each<[string, (name: string) => string]>([
 ])('a name %s changes no derived object', async (_, spell) => {
   const before = await readAll();
   for (const path of paths.map((one) => one.replace(/(service[/-]|hosts-).*/, spell))) {
-    await admin.call('POST', path, edit);
+    await admin.call('POST', path, { body: edit });
     await admin.call('DELETE', path);
   }
   expect(await readAll()).toEqual(before);
@@ -46,7 +45,7 @@ test('a name in the body changes no derived object', async () => {
   const before = await readAll();
   for (const path of paths) {
     const [folder, name] = path.split(/(?=service[/-]|hosts-)/);
-    await admin.call('POST', `${folder}other`, { ...edit, name, role_name: name });
+    await admin.call('POST', `${folder}other`, { body: { ...edit, name, role_name: name } });
   }
   expect(await readAll()).toEqual(before);
 });

@@ -4,8 +4,9 @@ import { type PostgresqlTestServer, startPostgresql } from '@lockstep/engine-dat
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import { createKvTenant, grantPolicy } from '../../support/tenants.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 import { HostMachine, prepareForServices } from '../hosts/enrolled-host.fixture.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
 import { enrollHost, listDenials, readCheck, readStatus, report } from './diagnosis.fixture.ts';
 import {
   anyPlace,
@@ -21,13 +22,13 @@ import {
 } from './team.fixture.ts';
 
 let node: TestNode;
-let root: Session;
+let root: TestClient;
 let database: PostgresqlTestServer;
 let tenants = 0;
 
 beforeAll(async () => {
   [node, database] = await Promise.all([startTestNode(), startPostgresql()]);
-  root = new Session(node, node.rootToken);
+  root = node.client;
 });
 afterAll(async () => {
   await node?.close();
@@ -46,15 +47,15 @@ const secretRules = manageServices + rule('secret/data/shop/*', 'read') + rule('
 const shopPolicy = secretRules + rule('database/creds/orders', 'read') + rule('pki/issue/web', 'update');
 
 interface Shop {
-  readonly admin: Session;
-  readonly team: Session;
-  readonly host: Session;
+  readonly admin: TestClient;
+  readonly team: TestClient;
+  readonly host: TestClient;
 }
 
 /** Creates a namespace in which `shop-orders` works on the host `web-1`, and `shop-web` in a CI job. */
 async function createShop(): Promise<Shop> {
   const name = `tenant-${++tenants}`;
-  const admin = await root.createTenant(name);
+  const admin = await createKvTenant(root, name);
   await root.write(`sys/config/namespace-access/${name}`, { allowed_addresses: '127.0.0.1' });
   await prepareNamespace(admin);
   await admin.write('secret/data/shop/orders', { data: { key: 'hunter2', other: 'hunter2' } });
@@ -76,13 +77,13 @@ async function createShop(): Promise<Shop> {
   return { admin, team, host: await enrollHost(admin, 'web-1', [{}]) };
 }
 
-const configureDatabase = (admin: Session, fields: object) =>
-  admin.write('database/config/main', { ...fields, verify_connection: false });
-const contain = (admin: Session, principal: string) => admin.write('sys/containment/contain', { principal });
+const configureDatabase = (admin: TestClient, fields: object) =>
+  admin.send('POST', 'database/config/main', { ...fields, verify_connection: false });
+const contain = (admin: TestClient, principal: string) => admin.send('POST', 'sys/containment/contain', { principal });
 
-const readEntityId = (session: Session) => session.read('data.entity_id', 'auth/token/lookup-self').then(String);
+const readEntityId = (session: TestClient) => session.read('auth/token/lookup-self', 'data.entity_id').then(String);
 
-async function listProblems(session: Session, name?: string): Promise<readonly string[]> {
+async function listProblems(session: TestClient, name?: string): Promise<readonly string[]> {
   const { ok, steps } = await readCheck(session, name);
   const problems = steps.filter(({ result }) => result !== 'ok');
   expect(ok).toBe(problems.every(({ result }) => result === 'warning'));
@@ -96,7 +97,7 @@ describe('check', () => {
     const listCredentials = () =>
       Promise.all([
         database.query('SELECT rolname FROM pg_roles ORDER BY 1'),
-        ...['auth/token/accessors', 'pki/certs'].map((list) => admin.read('data.keys', `${list}?list=true`)),
+        ...['auth/token/accessors', 'pki/certs'].map((list) => admin.read(`${list}?list=true`, 'data.keys')),
       ]);
     const before = await listCredentials();
     const check = await readCheck(team);
@@ -115,7 +116,7 @@ describe('check', () => {
     expect(JSON.stringify(check)).not.toContain('hunter2');
     expect(await listProblems(team, 'shop-web')).toEqual([]);
     expect(await listCredentials()).toEqual(before);
-    expect(await admin.read('data.did.items', 'sys/access/path?path=secret/shop/orders')).toMatchObject([
+    expect(await admin.read('sys/access/path?path=secret/shop/orders', 'data.did.items')).toMatchObject([
       { capability: 'create' },
     ]);
   });
@@ -314,9 +315,14 @@ describe('check', () => {
 
   test('says where to add a secret, and shows field names only to a client that may see them', async () => {
     const { admin, team } = await createShop();
-    const findStep = async (session: Session) => (await readCheck(session)).steps.find(({ kind }) => kind === 'secret');
-    const observer = await admin.grant('observer', rule('sys/services/*', 'read'));
-    const pipeline = await admin.grant('pipeline', rule('sys/services/*', 'read') + rule('secret/subkeys/*', 'read'));
+    const findStep = async (session: TestClient) =>
+      (await readCheck(session)).steps.find(({ kind }) => kind === 'secret');
+    const observer = await grantPolicy(admin, 'observer', rule('sys/services/*', 'read'));
+    const pipeline = await grantPolicy(
+      admin,
+      'pipeline',
+      rule('sys/services/*', 'read') + rule('secret/subkeys/*', 'read'),
+    );
     expect((await findStep(pipeline))?.field_names).toEqual(['key', 'other']);
     expect((await findStep(pipeline))?.message).toBe('the secret exists, and has "key", "other"');
     expect((await findStep(observer))?.message).toBe('the secret exists, and has "key"');
@@ -371,7 +377,7 @@ describe('check', () => {
 
   test('runs only the given kinds of steps', async () => {
     const { team } = await createShop();
-    expect(await team.read('data.steps', `${path}/check?kinds=peer,owner`)).toMatchObject([
+    expect(await team.read(`${path}/check?kinds=peer,owner`, 'data.steps')).toMatchObject([
       { kind: 'owner' },
       { kind: 'peer' },
     ]);
@@ -438,9 +444,11 @@ describe('status', () => {
       audience: 'lockstep',
       pod: { name: 'web-abc', uid: '1' },
     });
-    const pod = admin.as(
-      await admin.as('').writeFor('auth.client_token', 'auth/kubernetes/login', { role: 'service-shop-pod', jwt }),
-    );
+    const pod = admin.with({
+      token: await admin
+        .with({ token: '' })
+        .write('auth/kubernetes/login', { role: 'service-shop-pod', jwt }, 'auth.client_token'),
+    });
     for (const read of ['orders', 'new']) await pod.call('GET', `secret/data/shop/${read}`);
     expect((await readStatus(team, 'shop-pod')).instances).toMatchObject([
       { name: 'shop/web', received: [{ path: 'secret/shop/orders' }] },
@@ -473,7 +481,9 @@ test('a developer learns nothing about the services, hosts and denials of others
   await (await logInAsJob(admin, 'shop-reused')).call('GET', 'secret/data/bank/b');
   expect(await listDenials(admin, 'shop-reused')).toHaveLength(1);
   await admin.send('DELETE', 'sys/services/shop-reused');
-  await expect.poll(() => team.status('POST', 'sys/services/shop-reused', { owner: 'shop', runs_on: job })).toBe(200);
+  await expect
+    .poll(() => team.status('POST', 'sys/services/shop-reused', { body: { owner: 'shop', runs_on: job } }))
+    .toBe(200);
   const reports = [await readCheck(team), await readStatus(team), await readStatus(team, 'shop-reused')];
   expect(JSON.stringify(reports)).not.toContain('bank');
   for (const route of ['check', 'status'])
@@ -504,7 +514,7 @@ test("follows a real agent from a missing secret to its delivery, and shows no d
 // This test moves the clock, so it comes last.
 test('a check reports a host that has stopped reporting, and then an expired CA', async () => {
   const shop = await createShop();
-  const admin = root.in(shop.admin.namespace);
+  const admin = root.with({ namespace: shop.admin.namespace });
   node.advance(5 * 60_000);
   await report(shop.host, [{}]);
   node.advance(2 * 60_000);

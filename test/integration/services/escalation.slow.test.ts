@@ -4,14 +4,15 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { getAt } from '../../support/login-mfa.fixture.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
+import { getAt } from '../../support/get-at.ts';
+import { createKvTenant, grantPolicy, logInNewUser } from '../../support/tenants.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 import { readCheck } from './diagnosis.fixture.ts';
 import { createTeam, job, logInAsJob, manageServices, prepareNamespace, rule } from './team.fixture.ts';
 
 let node: TestNode;
-let root: Session;
-let team: Session;
+let root: TestClient;
+let team: TestClient;
 
 const secrets = [
   'secret/shop/a',
@@ -26,16 +27,16 @@ const path = 'sys/services/shop-orders';
 const orders = { owner: 'shop', runs_on: job, env: { A: 'secret/shop/a' } };
 const readsShop = rule('secret/data/shop/*', 'read');
 const setPolicy = (name: string, policy: string): Promise<unknown> =>
-  root.write(`sys/policies/acl/${name}`, { policy: `${policy}\n# end` });
+  root.send('POST', `sys/policies/acl/${name}`, { policy: `${policy}\n# end` });
 
 beforeAll(async () => {
   node = await startTestNode();
-  root = new Session(node, node.rootToken);
+  root = node.client;
   await prepareNamespace(root);
   team = await createTeam(root, 'shop', manageServices);
-  const memberIds = [await root.read('data.id', 'identity/group/name/shop')];
+  const memberIds = [await root.read('identity/group/name/shop', 'data.id')];
   await root.write('identity/group/name/parent', { policies: ['parent'], member_group_ids: memberIds });
-  await root.write(`identity/entity/id/${String(await team.read('data.entity_id', 'auth/token/lookup-self'))}`, {
+  await root.write(`identity/entity/id/${String(await team.read('auth/token/lookup-self', 'data.entity_id'))}`, {
     name: 'member-of-shop',
     policies: ['own'],
   });
@@ -71,7 +72,7 @@ test.each([
   await setPolicy('shop', manageServices + (policies.shop ?? ''));
   await setPolicy('parent', policies.parent ?? '');
   await setPolicy('own', policies.own ?? '');
-  const { text } = await team.call('POST', path, orders);
+  const { text } = await team.call('POST', path, { body: orders });
   expect(text).toContain(expected);
   await root.send('DELETE', path);
 });
@@ -81,35 +82,41 @@ test('only a member of its owner, or a token with sudo, changes a service', asyn
   const other = await createTeam(root, 'other', manageServices + readsShop);
   const refusal = { status: 403, text: expect.stringContaining('you are not a member') };
   await team.write(path, orders);
-  expect(await other.call('POST', path, { ...orders, owner: 'other' })).toMatchObject(refusal);
+  expect(await other.call('POST', path, { body: { ...orders, owner: 'other' } })).toMatchObject(refusal);
   expect(await other.call('DELETE', path)).toMatchObject(refusal);
-  expect(await other.call('POST', 'sys/services/shop-new', orders)).toMatchObject(refusal);
+  expect(await other.call('POST', 'sys/services/shop-new', { body: orders })).toMatchObject(refusal);
   await expect(team.write(path, { ...orders, owner: 'other' })).rejects.toThrow('changing it needs sudo');
-  const sudo = await root.grant('sudo', rule('sys/services/*', 'create update delete sudo'));
-  expect((await sudo.call('POST', path, { ...orders, owner: 'other' })).text).toContain('your token does not have');
-  expect((await root.call('POST', path, { ...orders, owner: 'none' })).text).toContain('which does not exist');
-  expect((await root.call('POST', path, { ...orders, env: { A: 'flat/shop' } })).text).toContain('does not have');
+  const sudo = await grantPolicy(root, 'sudo', rule('sys/services/*', 'create update delete sudo'));
+  expect((await sudo.call('POST', path, { body: { ...orders, owner: 'other' } })).text).toContain(
+    'your token does not have',
+  );
+  expect((await root.call('POST', path, { body: { ...orders, owner: 'none' } })).text).toContain(
+    'which does not exist',
+  );
+  expect((await root.call('POST', path, { body: { ...orders, env: { A: 'flat/shop' } } })).text).toContain(
+    'does not have',
+  );
   await sudo.send('DELETE', path);
 });
 
 test("an ancestor's group is not the owner of the same name, and its constraints count", async () => {
-  const admin = await root.createTenant('tenant');
+  const admin = await createKvTenant(root, 'tenant');
   await prepareNamespace(admin);
   await createTeam(admin, 'shop', manageServices + rule('secret/data/shop/*', 'list'));
   await admin.write('identity/group/name/shop', { policies: ['shop', 'reader'] });
   await admin.write('sys/policies/acl/reader', { policy: readsShop });
   await setPolicy('shop', rule('tenant/sys/services/*', 'create') + rule('tenant/secret/data/*', 'read'));
   const write = async (): Promise<string> =>
-    (await team.in('tenant').call('POST', path, { ...orders, dry_run: true })).text;
+    (await team.with({ namespace: 'tenant' }).call('POST', path, { body: { ...orders, dry_run: true } })).text;
   expect(await write()).toContain('you are not a member');
   await admin.write('identity/group/name/shop', {
-    member_group_ids: [await root.read('data.id', 'identity/group/name/shop')],
+    member_group_ids: [await root.read('identity/group/name/shop', 'data.id')],
   });
   expect(await write()).toContain('"derived"');
   await admin.write('sys/policies/acl/narrow', {
     policy: rule('secret/data/shop/a', 'read', 'denied_parameters = { "version" = [] }'),
   });
-  const entityId = await team.read('data.entity_id', 'auth/token/lookup-self');
+  const entityId = await team.read('auth/token/lookup-self', 'data.entity_id');
   await admin.write('identity/group/name/narrow', { policies: ['narrow'], member_entity_ids: [entityId] });
   await setPolicy('shop', rule('tenant/sys/services/*', 'create') + rule('tenant/secret/data/*', 'list'));
   expect(await write()).toContain('your token has only with constraints');
@@ -123,7 +130,7 @@ test("a service cannot name another service's PKI role", async () => {
     files: { tls: { from: `pki/issue/${role}`, common_name: 'a.example.com', format: 'pem' } },
   });
   await team.write(path, define('web'));
-  expect((await team.call('POST', 'sys/services/shop-b', define('service-shop-orders'))).text).toContain(
+  expect((await team.call('POST', 'sys/services/shop-b', { body: define('service-shop-orders') })).text).toContain(
     'derives from a service',
   );
   await team.send('DELETE', path);
@@ -131,10 +138,10 @@ test("a service cannot name another service's PKI role", async () => {
 
 /** Returns the probes that succeed. Each is a method, a path and a body. */
 async function listAllowed(
-  session: Session,
+  session: TestClient,
   probes: readonly (readonly [string, string, { readonly [name: string]: unknown }?])[],
 ): Promise<readonly number[]> {
-  const statuses = await Promise.all(probes.map((probe) => session.status(...probe)));
+  const statuses = await Promise.all(probes.map(([method, path, body]) => session.status(method, path, { body })));
   return statuses.flatMap((status, at) => (status === 200 ? at : []));
 }
 
@@ -168,8 +175,8 @@ test('for random policies, a service reads its secrets and nothing that its owne
     ['LIST', toApiPath(secret)] as const,
   ]);
   // Another member has the group's policies, and neither the caller's own nor her name.
-  const { session: colleague, entityId } = await root.logIn('colleague');
-  const members = await root.read('data.member_entity_ids', 'identity/group/name/shop');
+  const { session: colleague, entityId } = await logInNewUser(root, 'colleague');
+  const members = await root.read('identity/group/name/shop', 'data.member_entity_ids');
   await root.write('identity/group/name/shop', { member_entity_ids: [members, entityId].flat() });
   let accepted = 0;
   const property = fc.asyncProperty(
@@ -180,8 +187,10 @@ test('for random policies, a service reads its secrets and nothing that its owne
     async (shop, parent, own, named) => {
       await Promise.all([setPolicy('shop', manageServices + shop), setPolicy('parent', parent), setPolicy('own', own)]);
       const { status } = await team.call('POST', path, {
-        ...orders,
-        env: Object.fromEntries(named.map((one, at) => [`A${at}`, one])),
+        body: {
+          ...orders,
+          env: Object.fromEntries(named.map((one, at) => [`A${at}`, one])),
+        },
       });
       expect(status).toBeOneOf([200, 403]);
       if (status !== 200) return;
@@ -227,7 +236,7 @@ test('for random PKI roles, a service obtains its names and no name that its own
   const property = fc.asyncProperty(role, request, async (settings, names) => {
     await root.write('pki/roles/random', { ...settings, key_type: 'ec', ttl: '1h', no_store: true });
     const files = { tls: { from: 'pki/issue/random', format: 'pem', ...names } };
-    const { status } = await team.call('POST', path, { owner: 'shop', runs_on: job, files });
+    const { status } = await team.call('POST', path, { body: { owner: 'shop', runs_on: job, files } });
     expect(status).toBeOneOf([200, 400]);
     if (status !== 200) return;
     accepted++;
@@ -239,7 +248,7 @@ test('for random PKI roles, a service obtains its names and no name that its own
       ...['127.0.0.1', '127.0.0.2'].map((ip) => ({ ip_sans: ip })),
       ...['urn:a', 'urn:ab'].map((uri) => ({ uri_sans: uri })),
     ];
-    const issue = (session: Session, name: string): Promise<readonly number[]> =>
+    const issue = (session: TestClient, name: string): Promise<readonly number[]> =>
       listAllowed(
         session,
         changes.map((change) => ['POST', `pki/issue/${name}`, { ...names, ...change }]),
@@ -275,8 +284,8 @@ test('the derived role ignores the names in a CSR', async () => {
     files: { tls: { from: 'pki/issue/web', common_name: 'a.example.com', format: 'pem' } },
   });
   const names = { common_name: 'b.example.com', alt_names: 'root@a.example.com', key_type: 'ec' };
-  const csr = await root.writeFor('data.csr', 'pki/intermediate/generate/exported', names);
-  const signed = await (await logInAsJob(root, 'shop-orders')).write('pki/sign/service-shop-orders', {
+  const csr = await root.write('pki/intermediate/generate/exported', names, 'data.csr');
+  const signed = await (await logInAsJob(root, 'shop-orders')).send('POST', 'pki/sign/service-shop-orders', {
     csr,
     common_name: 'a.example.com',
   });
@@ -289,26 +298,26 @@ test('the derived role ignores the names in a CSR', async () => {
 test.each(['pki/trust-bundle/report', 'spiffe/trust_bundle/report'])(
   'allows %s only if the owner and the caller have it',
   async (report) => {
-    const admin = await root.createTenant(`reports-${report.split('/')[0]}`);
+    const admin = await createKvTenant(root, `reports-${report.split('/')[0]}`);
     await prepareNamespace(admin);
     const policy = manageServices + rule('pki/issue/web', 'update');
     const member = await createTeam(admin, 'shop', policy);
     const files = { 'tls.pem': { from: 'pki/issue/web', common_name: 'orders.example.com', format: 'pem' } };
     const definition = { owner: 'shop', runs_on: job, files, peers: ['shop-cart'] };
-    const reply = await member.write(path, definition);
+    const reply = await member.send('POST', path, definition);
     const service = await logInAsJob(admin, 'shop-orders');
-    expect(await service.status('POST', report, { sequence: 1 })).toBe(403);
+    expect(await service.status('POST', report, { body: { sequence: 1 } })).toBe(403);
     expect(getAt(reply, 'warnings')).toContainEqual(expect.stringContaining(report));
     await admin.write('sys/policies/acl/shop', { policy: policy + rule(report, 'update delete') });
     await member.write(path, definition);
-    expect(await service.status('POST', report, { sequence: 1 })).toBe(204);
+    expect(await service.status('POST', report, { body: { sequence: 1 } })).toBe(204);
     await admin.write('sys/policies/acl/default', { policy: rule(report, 'deny') });
     await expect(member.write(path, definition)).rejects.toThrow('your token does not have');
   },
 );
 
 test('reports drift if hosts keep a report that the owner has lost', async () => {
-  const admin = await root.createTenant('reports-hosts');
+  const admin = await createKvTenant(root, 'reports-hosts');
   await prepareNamespace(admin);
   const policy = manageServices + rule('pki/issue/web', 'update');
   const member = await createTeam(admin, 'shop', policy + rule('pki/trust-bundle/report', 'update delete'));

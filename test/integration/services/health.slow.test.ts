@@ -2,13 +2,14 @@ import type { ServiceHealth } from '@lockstep/reports/service-reports';
 import { monitorIntervalMs } from '@lockstep/server/features/workloads/services/health/limits';
 import { afterAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
+import { createKvTenant, grantPolicy } from '../../support/tenants.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 import { enrollHost, readStatus, report } from './diagnosis.fixture.ts';
 import { createShopTenant, job, rule } from './team.fixture.ts';
 
 const node = await startTestNode();
 afterAll(() => node.close());
-const root = new Session(node, node.rootToken);
+const root = node.client;
 const { admin, team } = await createShopTenant(root, 'shop');
 const definition = { owner: 'shop', runs_on: job };
 await admin.write('flat/shop/mail', { hidden_field: 'value' });
@@ -17,9 +18,9 @@ await admin.write('sys/services/shop-api', definition);
 await admin.write('sys/services/shop-cart', { ...definition, peers: ['missing'] });
 await admin.write('sys/services/shop-mail', { ...definition, env: { KEY: 'flat/shop/mail#key' } });
 
-const read = async (session: Session, query = '') =>
-  (await session.read('data', `sys/service-health?${query}`)) as ServiceHealth;
-const list = async (session: Session, query = '') =>
+const read = async (session: TestClient, query = '') =>
+  (await session.read(`sys/service-health?${query}`)) as ServiceHealth;
+const list = async (session: TestClient, query = '') =>
   (await read(session, query)).services.map(({ namespace, name, result }) => `${namespace}${name} ${result}`);
 
 test('lists and counts only what the token can read, worst first', async () => {
@@ -29,13 +30,16 @@ test('lists and counts only what the token can read, worst first', async () => {
     total: 3,
     services: [{ name: 'shop-cart' }],
   });
-  for (const session of [admin.as(''), await admin.grant('barred', rule('sys/service-health', 'deny'))])
+  for (const session of [
+    admin.with({ token: '' }),
+    await grantPolicy(admin, 'barred', rule('sys/service-health', 'deny')),
+  ])
     expect(await session.status('GET', 'sys/service-health')).toBe(403);
 });
 
 test('shows a message only to a reader of the check, and no other field of a secret', async () => {
   expect((await read(admin)).services[0]?.message).toBe('secret flat/shop/mail: the secret has no field "key"');
-  const reader = await admin.grant('reader', rule('sys/services/shop-mail', 'read'));
+  const reader = await grantPolicy(admin, 'reader', rule('sys/services/shop-mail', 'read'));
   expect((await read(reader)).services).toMatchObject([
     { result: 'failed', message: "the token may not read the service's check" },
   ]);
@@ -43,20 +47,22 @@ test('shows a message only to a reader of the check, and no other field of a sec
 
 test('covers child namespaces on request, but no sibling', async () => {
   const query = 'include_child_namespaces=true&limit=1';
-  const operator = await root.grant('operator', rule('sys/service-health', 'read sudo'));
+  const operator = await grantPolicy(root, 'operator', rule('sys/service-health', 'read sudo'));
   expect(await list(operator, query)).toEqual(['shop/shop-mail failed']);
   expect(await list(operator)).toEqual([]);
-  const sibling = await root.createTenant('sibling');
-  for (const session of [sibling, root.in('sibling'), await root.grant('local', rule('sys/services/*', 'read'))])
+  const sibling = await createKvTenant(root, 'sibling');
+  for (const session of [
+    sibling,
+    root.with({ namespace: 'sibling' }),
+    await grantPolicy(root, 'local', rule('sys/services/*', 'read')),
+  ])
     expect((await read(session, query)).total).toBe(0);
 });
 
 test('the leader counts the services of all namespaces in a gauge', async () => {
   const scrape = async () => {
-    const response = await fetch(`${node.http}/v1/sys/metrics?format=prometheus`, {
-      headers: { 'x-vault-token': node.rootToken },
-    });
-    return [...(await response.text()).matchAll(/^lockstep_services.*result="(\w+)".* (\d+)$/gm)].map(
+    const { text } = await node.call('GET', 'sys/metrics?format=prometheus');
+    return [...text.matchAll(/^lockstep_services.*result="(\w+)".* (\d+)$/gm)].map(
       ([, result, count]) => `${count} ${result}`,
     );
   };
@@ -77,7 +83,7 @@ test("follows each service's own report, and fails once the host is silent", asy
 });
 
 test('a silent host is not ready after an outage, and fails its service only once it could have reported', async () => {
-  const hosted = root.in('hosted');
+  const hosted = root.with({ namespace: 'hosted' });
   await node.stop();
   node.advance(10 * 60_000);
   await node.start();

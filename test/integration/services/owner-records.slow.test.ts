@@ -2,7 +2,8 @@ import type { PathReport } from '@lockstep/reports/access-reports';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
+import { grantPolicy, logInNewUser } from '../../support/tenants.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 import { readCheck } from './diagnosis.fixture.ts';
 import {
   anyPlace,
@@ -27,19 +28,20 @@ afterAll(() => node.close());
 const path = 'sys/services/shop-orders';
 const inJob = { owner: 'shop', runs_on: job };
 const onHosts = { owner: 'shop', runs_on: { hosts: 'web' } };
-const createShop = () => createShopTenant(new Session(node, node.rootToken), `tenant-${++tenants}`);
+const createShop = () => createShopTenant(node.client, `tenant-${++tenants}`);
 const record = 'sys/service-owners/shop';
 const refusal = `runs_on is not among the places of ${record}`;
-const listOwnerResults = async (team: Session) =>
+const listOwnerResults = async (team: TestClient) =>
   (await readCheck(team)).steps.filter(({ kind }) => kind === 'owner').map(({ result }) => result);
 
 test('a record needs sudo, an existing group and only known keys', async () => {
   const { admin } = await createShop();
-  const operator = await admin.grant('operator', rule('sys/service-owners/*', 'create read update delete'));
+  const operator = await grantPolicy(admin, 'operator', rule('sys/service-owners/*', 'create read update delete'));
   await admin.write('sys/service-owners/Shop', { runs_on: [job] });
-  expect([await operator.status('POST', record, { runs_on: [] }), await operator.status('DELETE', record)]).toEqual([
-    403, 403,
-  ]);
+  expect([
+    await operator.status('POST', record, { body: { runs_on: [] } }),
+    await operator.status('DELETE', record),
+  ]).toEqual([403, 403]);
   for (const [body, message] of [
     [{ runs_on: [], policies: ['Root'] }, 'cannot include root'],
     [{ runs_on: [], run_on: [] }, 'is unknown'],
@@ -48,37 +50,38 @@ test('a record needs sudo, an existing group and only known keys', async () => {
     [{ runs_on: [], token_max_ttl: '25h' }, 'token_max_ttl'],
     [{ runs_on: [job, { hosts: '*b' }] }, 'runs_on.1.hosts must be'],
   ] as const)
-    expect(await admin.call('POST', record, body)).toMatchObject({
+    expect(await admin.call('POST', record, { body })).toMatchObject({
       status: 400,
       text: expect.stringContaining(message),
     });
-  expect((await admin.call('POST', `${record}s`, { runs_on: [] })).text).toContain('create the group');
-  expect(await operator.read('data', record)).toEqual({
+  expect((await admin.call('POST', `${record}s`, { body: { runs_on: [] } })).text).toContain('create the group');
+  expect(await operator.read(record)).toEqual({
     runs_on: [job],
     policies: [],
     token_bound_cidrs: [],
     token_max_ttl: 0,
   });
-  expect(await new Session(node, node.rootToken).status('GET', record)).toBe(404);
+  expect(await node.client.status('GET', record)).toBe(404);
 });
 
 test('narrowing a record refuses writes and fails the check, but stops no service', async () => {
   const { admin, team } = await createShop();
   await admin.write(record, { runs_on: [job] });
-  for (const caller of [team, admin]) expect((await caller.call('POST', path, onHosts)).text).toContain(refusal);
+  for (const caller of [team, admin])
+    expect((await caller.call('POST', path, { body: onHosts })).text).toContain(refusal);
   await team.write(path, inJob);
   expect(await listOwnerResults(team)).toEqual(['ok']);
   await admin.write(record, { runs_on: [] });
   expect(await listOwnerResults(team)).toEqual(['failed']);
   await logInAsJob(admin, 'shop-orders');
-  expect(await team.status('POST', path, inJob)).toBe(403);
+  expect(await team.status('POST', path, { body: inJob })).toBe(403);
 });
 
 test('only sudo writes a service whose owner has no record', async () => {
   const { admin, team } = await createShop();
   await admin.send('DELETE', record);
   await expect(team.write(path, inJob)).rejects.toThrow('has no owner record');
-  for (const caller of [admin, admin.as(node.rootToken)]) await caller.write(path, inJob);
+  for (const caller of [admin, admin.with({ token: node.rootToken })]) await caller.write(path, inJob);
   await logInAsJob(admin, 'shop-orders');
   await expect(team.write(path, onHosts)).rejects.toThrow('has no owner record');
   await expect(team.write(path, { runs_on: job })).rejects.toThrow('owner');
@@ -89,14 +92,18 @@ describe('a member of shop and of a subgroup of billing', () => {
   const api = 'sys/services/billing-api';
   const billing = { owner: 'billing', runs_on: { github: { repository: 'acme/billing', branch: 'main' } } };
 
-  async function createBilling(): Promise<{ readonly admin: Session; readonly ann: Session }> {
+  async function createBilling(): Promise<{ readonly admin: TestClient; readonly ann: TestClient }> {
     const { admin, team: ann } = await createShop();
     await admin.write('sys/policies/acl/billing', { policy: rule('sys/services/billing-*', 'create update delete') });
-    const subgroup = await admin.writeFor('data.id', 'identity/group', {
-      name: 'billing-developers',
-      policies: ['billing'],
-      member_entity_ids: [await ann.read('data.entity_id', 'auth/token/lookup-self')],
-    });
+    const subgroup = await admin.write(
+      'identity/group',
+      {
+        name: 'billing-developers',
+        policies: ['billing'],
+        member_entity_ids: [await ann.read('auth/token/lookup-self', 'data.entity_id')],
+      },
+      'data.id',
+    );
     await admin.write('identity/group/name/billing', { member_group_ids: [subgroup] });
     await admin.write('sys/service-owners/billing', { runs_on: [billing.runs_on] });
     await admin.write(api, billing);
@@ -107,7 +114,7 @@ describe('a member of shop and of a subgroup of billing', () => {
     const { admin, ann } = await createBilling();
     for (const isDryRun of [true, false])
       await expect(ann.write(api, { ...inJob, dry_run: isDryRun })).rejects.toThrow('needs sudo');
-    expect(await ann.status('PATCH', api, inJob)).toBeGreaterThanOrEqual(400);
+    expect(await ann.status('PATCH', api, { body: inJob })).toBeGreaterThanOrEqual(400);
     await expect(logInAsJob(admin, 'billing-api')).rejects.toThrow('claim');
     await ann.write(api, { ...billing, owner: 'Billing' });
     await admin.write(api, inJob);
@@ -127,9 +134,9 @@ describe('a member of shop and of a subgroup of billing', () => {
 
   test.each(['POST', 'DELETE'])("cannot take the service after a %s of its owner's group", async (method) => {
     const { admin, ann } = await createBilling();
-    const id = String(await admin.read('data.id', 'identity/group/name/billing'));
+    const id = String(await admin.read('identity/group/name/billing', 'data.id'));
     await admin.send(method, `identity/group/id/${id}`, method === 'POST' ? { name: 'finance' } : undefined);
-    expect([await ann.status('POST', api, inJob), await ann.status('DELETE', api)]).toEqual([403, 403]);
+    expect([await ann.status('POST', api, { body: inJob }), await ann.status('DELETE', api)]).toEqual([403, 403]);
   });
 });
 
@@ -143,20 +150,20 @@ describe('the token limits of a record', () => {
         : logInOnHost(await logInAsHost(admin, 'web'), 'web', 'shop-orders');
     const limits = { token_bound_cidrs: ['127.0.0.0/24'], token_max_ttl: 600 };
     await admin.write(record, { ...anyPlace, ...limits });
-    expect(await admin.read('data', record)).toMatchObject(limits);
+    expect(await admin.read(record)).toMatchObject(limits);
     const service = await logIn();
     await service.write('auth/token/renew-self', { increment: '1h' });
-    expect(await service.read('data.bound_cidrs', 'auth/token/lookup-self')).toEqual(limits.token_bound_cidrs);
-    expect(await service.read('data.ttl', 'auth/token/lookup-self')).toBeLessThanOrEqual(600);
+    expect(await service.read('auth/token/lookup-self', 'data.bound_cidrs')).toEqual(limits.token_bound_cidrs);
+    expect(await service.read('auth/token/lookup-self', 'data.ttl')).toBeLessThanOrEqual(600);
     await admin.write(record, { ...anyPlace, token_bound_cidrs: ['127.9.0.0/16'] });
     await expect(logIn()).rejects.toThrow('permission denied');
     await admin.write(record, anyPlace);
-    expect(await (await logIn()).read('data.ttl', 'auth/token/lookup-self')).toBeGreaterThan(600);
+    expect(await (await logIn()).read('auth/token/lookup-self', 'data.ttl')).toBeGreaterThan(600);
   });
 
   test.each(['renamed', 'deleted'])('still apply after a group that inherits them is %s', async (change) => {
     const { admin } = await createShop();
-    const id = await admin.writeFor('data.id', 'identity/group', { name: 'checkout' });
+    const id = await admin.write('identity/group', { name: 'checkout' }, 'data.id');
     await admin.write('identity/group/name/shop', { member_group_ids: [id] });
     await admin.write(record, { ...anyPlace, token_bound_cidrs: ['127.9.0.0/16'] });
     await admin.write(path, { ...inJob, owner: 'checkout' });
@@ -170,7 +177,7 @@ describe('the token limits of a record', () => {
     const { admin, team } = await createShop();
     await team.write(path, inJob);
     await admin.send('DELETE', record);
-    const members = { member_group_ids: [await admin.read('data.id', 'identity/group/name/shop')] };
+    const members = { member_group_ids: [await admin.read('identity/group/name/shop', 'data.id')] };
     const addParent = async (name: string, limits: object): Promise<void> => {
       await admin.write(`identity/group/name/${name}`, members);
       await admin.write(`sys/service-owners/${name}`, { ...anyPlace, ...limits });
@@ -178,7 +185,7 @@ describe('the token limits of a record', () => {
     await addParent('wide', { token_bound_cidrs: ['127.0.0.0/16'], token_max_ttl: 300 });
     await addParent('narrow', { token_bound_cidrs: ['127.0.0.0/24', '127.9.0.0/16'], token_max_ttl: 600 });
     await addParent('unlimited', {});
-    expect(await (await logInAsJob(admin, 'shop-orders')).read('data', 'auth/token/lookup-self')).toMatchObject({
+    expect(await (await logInAsJob(admin, 'shop-orders')).read('auth/token/lookup-self')).toMatchObject({
       bound_cidrs: ['127.0.0.0/24'],
       explicit_max_ttl: 300,
     });
@@ -200,22 +207,22 @@ test('a service whose auth method has moved is compared by its current path', as
 test('a record binds a renamed group, a new group of its name, and a subgroup', async () => {
   const { admin } = await createShop();
   await admin.write(record, { runs_on: [job] });
-  const subgroup = await admin.writeFor('data.id', 'identity/group', { name: 'interns' });
-  const id = String(await admin.read('data.id', 'identity/group/name/shop'));
+  const subgroup = await admin.write('identity/group', { name: 'interns' }, 'data.id');
+  const id = String(await admin.read('identity/group/name/shop', 'data.id'));
   await admin.write(`identity/group/id/${id}`, { name: 'store', member_group_ids: [subgroup] });
   await admin.write('identity/group', { name: 'shop' });
   for (const owner of ['store', 'SHOP', 'interns'])
-    expect((await admin.call('POST', path, { ...onHosts, owner })).text).toContain(refusal);
+    expect((await admin.call('POST', path, { body: { ...onHosts, owner } })).text).toContain(refusal);
 });
 
 test('a member does not evade the record by naming another of her groups', async () => {
   const { admin, team } = await createShop();
-  const members = { member_entity_ids: [await team.read('data.entity_id', 'auth/token/lookup-self')] };
+  const members = { member_entity_ids: [await team.read('auth/token/lookup-self', 'data.entity_id')] };
   await admin.write('sys/policies/acl/lab', { policy: rule('sys/services/lab-*', 'create') });
   await admin.write('identity/group/name/lab', { ...members, policies: ['lab'] });
   await admin.write('identity/group/name/twin', { ...members, policies: ['shop'] });
   await admin.write('identity/group/name/staff', {
-    member_group_ids: [await admin.read('data.id', 'identity/group/name/shop')],
+    member_group_ids: [await admin.read('identity/group/name/shop', 'data.id')],
   });
   await admin.write(record, { runs_on: [job] });
   await admin.write('sys/service-owners/lab', { runs_on: [{ hosts: '*' }] });
@@ -241,13 +248,13 @@ describe('a record with policies', () => {
   test("gives a service what its members cannot read, and nothing of the group's own", async () => {
     const { admin, team } = await delegate();
     await team.write(path, production);
-    expect(await (await logInAsJob(admin, 'shop-orders')).read('data.data.key', secret)).toBe('one');
+    expect(await (await logInAsJob(admin, 'shop-orders')).read(secret, 'data.data.key')).toBe('one');
     expect(await team.status('GET', secret)).toBe(403);
     expect(await listOwnerResults(team)).toEqual(['ok']);
-    expect((await team.call('POST', path, { ...inJob, env: { A: 'flat/shop/a' } })).text).toContain(
+    expect((await team.call('POST', path, { body: { ...inJob, env: { A: 'flat/shop/a' } } })).text).toContain(
       `which the owner record ${record} does not have`,
     );
-    expect((await team.call('POST', path, { ...production, ...onHosts })).text).toContain(refusal);
+    expect((await team.call('POST', path, { body: { ...production, ...onHosts } })).text).toContain(refusal);
   });
 
   test('returns no value to a member whose template uses a secret that she cannot read', async () => {
@@ -256,11 +263,11 @@ describe('a record with policies', () => {
     const template = '{% if key > "a" %}{{ [key] }}{% endif %}';
     const definition = { ...inJob, env: { A: { from: 'secret/prod/orders', template } } };
     const replies: unknown[] = [
-      await team.write(path, { ...definition, dry_run: true }),
-      await team.write(path, definition),
+      await team.send('POST', path, { ...definition, dry_run: true }),
+      await team.send('POST', path, definition),
     ];
     for (const one of [path, `${path}/check`, `${path}/status`, 'sys/service-health'])
-      replies.push(await team.read('data', one));
+      replies.push(await team.read(one));
     expect(JSON.stringify(replies)).not.toContain('hidden-value');
   });
 
@@ -275,24 +282,24 @@ describe('a record with policies', () => {
   test('does not help a member with a deny rule, or an outsider with sudo', async () => {
     const { admin, team } = await delegate();
     await admin.write('sys/policies/acl/shop', { policy: manageServices + rule('secret/data/prod/*', 'deny') });
-    expect((await team.call('POST', path, production)).text).toContain('which a policy of your token denies');
-    const outsider = await admin.grant('outsider', rule('sys/services/*', 'create update sudo'));
-    expect((await outsider.call('POST', path, production)).text).toContain('which your token does not have');
+    expect((await team.call('POST', path, { body: production })).text).toContain('which a policy of your token denies');
+    const outsider = await grantPolicy(admin, 'outsider', rule('sys/services/*', 'create update sudo'));
+    expect((await outsider.call('POST', path, { body: production })).text).toContain('which your token does not have');
   });
 
   test('gives nothing to a later group of the same name', async () => {
     const { admin } = await delegate();
     await admin.send('DELETE', 'identity/group/name/shop');
-    const { session: successor, entityId } = await admin.logIn('successor');
+    const { session: successor, entityId } = await logInNewUser(admin, 'successor');
     await admin.write('identity/group/name/shop', { policies: ['shop'], member_entity_ids: [entityId] });
-    expect((await successor.call('POST', path, production)).text).toContain('belongs to an earlier group');
+    expect((await successor.call('POST', path, { body: production })).text).toContain('belongs to an earlier group');
   });
 
   test('shows each team that could declare a service for a secret', async () => {
     const { admin } = await delegate();
     for (const name of ['lab', 'other']) await createTeam(admin, name, rule(`sys/services/${name}-*`, 'create'));
     await admin.write('sys/service-owners/lab', { runs_on: [job], policies: ['production'] });
-    const { indirect } = (await admin.read('data', `sys/access/path?path=${secret}`)) as PathReport;
+    const { indirect } = (await admin.read(`sys/access/path?path=${secret}`)) as PathReport;
     const groups = indirect.items.filter(({ principal }) => principal.kind === 'group');
     expect(groups.map(({ principal }) => principal.name).sort()).toEqual(['lab', 'shop']);
   });
@@ -300,7 +307,7 @@ describe('a record with policies', () => {
   test('states that an outsider with sudo needs access of its own', async () => {
     const { admin } = await delegate();
     await createTeam(admin, 'outsiders', rule('sys/services/*', 'create sudo'));
-    const { indirect } = (await admin.read('data', `sys/access/path?path=${secret}`)) as PathReport;
+    const { indirect } = (await admin.read(`sys/access/path?path=${secret}`)) as PathReport;
     const grant = indirect.items.find(({ principal }) => principal.name === 'outsiders');
     expect(grant?.step.conditions.join()).toContain("has the service's needs");
   });
@@ -308,7 +315,7 @@ describe('a record with policies', () => {
   test('keeps the needs of its services in unused and tighten', async () => {
     const { admin, team } = await delegate();
     await team.write(path, production);
-    expect(JSON.stringify(await admin.read('data.unused', 'sys/access/unused'))).not.toContain('production');
-    expect(await admin.read('data.policy', 'sys/access/tighten?policy=production')).toContain('secret/data/prod/');
+    expect(JSON.stringify(await admin.read('sys/access/unused', 'data.unused'))).not.toContain('production');
+    expect(await admin.read('sys/access/tighten?policy=production', 'data.policy')).toContain('secret/data/prod/');
   });
 });

@@ -2,34 +2,33 @@
 import type { ImpactReport, PathReport } from '@lockstep/reports/access-reports';
 import { afterAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import { Client } from '../containment/fleet.fixture.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 import { readCheck } from './diagnosis.fixture.ts';
 import { createShopTenant, job, logInAsHost, logInAsJob, logInOnHost, manageServices, rule } from './team.fixture.ts';
 
 const node = await startTestNode();
 afterAll(() => node.close());
-const root = new Session(node, node.rootToken);
+const root = node.client;
 const name = 'shop-orders';
 const secret = 'flat/shop/a';
 const path = `sys/services/${name}`;
 const base = { owner: 'shop', runs_on: job, env_from: [secret] };
 const on = (...hosts: readonly string[]) => ({ ...base, runs_on: { hosts } });
-const canRead = async (session: Session) => (await session.status('GET', secret)) === 200;
+const canRead = async (session: TestClient) => (await session.status('GET', secret)) === 200;
 let tenants = 0;
 
 async function createShop() {
   const { admin, team } = await createShopTenant(root, `tenant-${++tenants}`);
   await admin.write(secret, { key: 'one' });
   const start = async (group: string) => logInOnHost(await logInAsHost(admin, group), group, name);
-  return { admin, team, start, operator: new Client({ node, namespace: admin.namespace }) };
+  return { admin, team, start, operator: node.client.with({ pathPrefix: admin.namespace }) };
 }
 
 describe('several host groups', () => {
   test('adding a group revokes nothing, and removing one ends its access', async () => {
     const { admin, team, start, operator } = await createShop();
     const countImpacted = async (fields: object) =>
-      (await operator.ask<ImpactReport>('sys/access/impact', { changes: [{ operation: 'write', path, fields }] }))
+      (await operator.write<ImpactReport>('sys/access/impact', { changes: [{ operation: 'write', path, fields }] }))
         .impacted.total;
     await team.write(path, on('web'));
     const web = await start('web');
@@ -42,7 +41,7 @@ describe('several host groups', () => {
       { subject: 'jobs' },
       { subject: 'web' },
     ]);
-    const { indirect } = (await admin.read('data', `sys/access/path?path=${secret}`)) as PathReport;
+    const { indirect } = (await admin.read(`sys/access/path?path=${secret}`)) as PathReport;
     const runners = indirect.items.filter(({ step }) => step.action === 'run').map(({ principal }) => principal.name);
     expect(runners).toEqual(expect.arrayContaining(['hosts-jobs', 'hosts-web']));
     expect(await countImpacted(on('web'))).toBeGreaterThan(0);
@@ -109,11 +108,11 @@ describe('allow', () => {
       ['absent/a', 'read', 'within a secrets engine'],
     ] as const)
       await expect
-        .soft(admin.write(path, { ...base, allow: { [target]: [capability] } }), target)
+        .soft(admin.send('POST', path, { ...base, allow: { [target]: [capability] } }), target)
         .rejects.toThrow(reason);
     await team.write(path, { ...base, allow: { 'transit/encrypt/shop': ['update'], [secret]: ['update'] } });
     const service = await logInAsJob(team, name);
-    const ciphertext = await service.writeFor('data.ciphertext', 'transit/encrypt/shop', { plaintext: 'YQ==' });
+    const ciphertext = await service.write('transit/encrypt/shop', { plaintext: 'YQ==' }, 'data.ciphertext');
     await expect(service.write('transit/decrypt/shop', { ciphertext })).rejects.toThrow('permission denied');
     await service.write(secret, { key: 'two' });
     expect([await canRead(service), (await readCheck(team)).ok]).toEqual([true, true]);
@@ -133,9 +132,9 @@ test("a service's certificate lasts no longer than its declared TTL, or else its
     await team.write(path, { ...base, files: { tls: { from: 'pki/issue/web', common_name, ttl, format: 'pem' } } });
     const service = await logInAsJob(team, name);
     const issue = (fields: object) =>
-      service.writeFor('data.expiration', `pki/issue/service-${name}`, { common_name, ...fields });
+      service.write<number>(`pki/issue/service-${name}`, { common_name, ...fields }, 'data.expiration');
     for (const fields of [{}, { ttl: '100h' }])
-      expect((Number(await issue(fields)) - Date.now() / 1_000) / 60).toBeCloseTo(minutes, -1);
+      expect(((await issue(fields)) - Date.now() / 1_000) / 60).toBeCloseTo(minutes, -1);
     await expect(issue({ not_after })).rejects.toThrow('not_after');
     expect((await readCheck(team)).steps.filter(({ result }) => result !== 'ok')).toEqual([]);
   }
@@ -147,15 +146,20 @@ test('refuses the SVID of a host group whose addition a restore has undone', asy
   await team.write('sys/services/shop-other', on('jobs'));
   await team.write(path, on('web'));
   const host = await logInAsHost(admin, 'jobs');
-  const operator = new Client({ node });
-  const { bytes } = await operator.send('sys/storage/raft/snapshot');
+  const operator = node.client;
+  const { bytes } = await operator.call('GET', 'sys/storage/raft/snapshot');
   await team.write(path, on('web', 'jobs'));
-  const jwt = await host.writeFor('data.token', 'spiffe/role/hosts-jobs/mintjwt', {
-    audience: 'lockstep',
-    workload: { name },
-  });
-  const logIn = () => admin.as('').status('POST', 'auth/spiffe/login', { role: `service-${name}`, jwt });
+  const jwt = await host.write(
+    'spiffe/role/hosts-jobs/mintjwt',
+    {
+      audience: 'lockstep',
+      workload: { name },
+    },
+    'data.token',
+  );
+  const logIn = () =>
+    admin.with({ token: '' }).status('POST', 'auth/spiffe/login', { body: { role: `service-${name}`, jwt } });
   expect(await logIn()).toBe(200);
-  await operator.ask('sys/storage/raft/snapshot', bytes);
+  await operator.write('sys/storage/raft/snapshot', bytes);
   expect(await logIn()).toBe(403);
 });

@@ -1,18 +1,18 @@
 import { openClient } from '@lockstep/client/grpc-client';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
+import { grantPolicy } from '../../support/tenants.fixture.ts';
 import { readCheck } from './diagnosis.fixture.ts';
 import { createTeam, job, manageServices, prepareNamespace, rule } from './team.fixture.ts';
 
 const node = await startTestNode({ hasTls: true });
 afterAll(() => node.close());
-const root = new Session(node, node.rootToken);
+const root = node.client;
 await prepareNamespace(root);
 await createTeam(root, 'shop', rule('secret/data/*', 'read update') + rule('flat/*', 'read update'));
 await createTeam(root, 'readers', rule('secret/data/*', 'read'));
 const writeOnly = rule('secret/data/*', 'create update patch');
-const writer = await root.grant('writer', writeOnly + manageServices);
+const writer = await grantPolicy(root, 'writer', writeOnly + manageServices);
 const force = { force: true };
 
 async function declare(name: string, definition: object = {}): Promise<void> {
@@ -26,7 +26,7 @@ async function declare(name: string, definition: object = {}): Promise<void> {
 }
 
 async function put(name: string, data: object, options: object = {}, session = writer): Promise<string> {
-  const { status, body } = await session.call('POST', `secret/data/${name}`, { data, options });
+  const { status, body } = await session.call('POST', `secret/data/${name}`, { body: { data, options } });
   return `${status} ${JSON.stringify(body)}`.replaceAll('\\', '');
 }
 
@@ -57,15 +57,15 @@ test.each([
     expect(refusal).toMatch(new RegExp(`^400.*field "key", which service "shop-${name}" requires`));
     expect(refusal).not.toContain('sesame');
     for (const key of ['', null])
-      expect(await writer.status('PATCH', `secret/data/${name}`, { data: { key } })).toBe(400);
+      expect(await writer.status('PATCH', `secret/data/${name}`, { body: { data: { key } } })).toBe(400);
     expect(await listFailures(name)).toBe('');
     expect(await put(name, { kye: 'x', note: 'n' }, force)).toMatch(/^200.*field "key"/);
     expect(await put(name, { kye: 'y', note: 'n' })).toMatch(/^200/);
     expect(await listFailures(name)).toMatch(/key/i);
     await writer.write(`secret/rollback/${name}`, { version: 1 });
     expect(await listFailures(name)).toBe('');
-    expect(await writer.status('POST', `secret/rollback/${name}`, { version: 2 })).toBe(400);
-    expect(await writer.status('PATCH', `secret/data/${name}`, { data: { note: null } })).toBe(withoutNote);
+    expect(await writer.status('POST', `secret/rollback/${name}`, { body: { version: 2 } })).toBe(400);
+    expect(await writer.status('PATCH', `secret/data/${name}`, { body: { data: { note: null } } })).toBe(withoutNote);
   },
 );
 
@@ -81,7 +81,7 @@ test('gRPC refuses the write too, and can force it', async () => {
 test('a deletion is allowed but keeps named fields required, and an error hides an unreadable service', async () => {
   await declare('hidden', { require: ['API_KEY'] });
   await root.send('DELETE', 'secret/data/hidden');
-  expect(await put('hidden', { a: 1 }, {}, await root.grant('other', writeOnly))).toMatch(
+  expect(await put('hidden', { a: 1 }, {}, await grantPolicy(root, 'other', writeOnly))).toMatch(
     /^400.*which a service requires/,
   );
 });
@@ -91,12 +91,16 @@ test('only a warning results if the owner cannot write the secret, or the mount 
   expect(await put('shared', { note: 'n' })).toMatch(/^200.*field "key"/);
   await root.write('flat/a', { key: 'a' });
   await declare('flat', { env: { API: 'flat/a' } });
-  expect(await root.writeFor('warnings', 'flat/a', { kye: 'a' })).toContain('"key"');
+  const warnings = await root.write<string[]>('flat/a', { kye: 'a' }, 'warnings');
+  expect(warnings.join()).toContain('"key"');
   expect(await listFailures('flat')).toContain('"key"');
 });
 
 test.each<[string, () => Promise<unknown>]>([
-  ['metadata', () => root.write('secret/metadata/metadata', { custom_metadata: { lockstep_field_check: 'off' } })],
+  [
+    'metadata',
+    () => root.send('POST', 'secret/metadata/metadata', { custom_metadata: { lockstep_field_check: 'off' } }),
+  ],
   ['deletion', () => root.send('DELETE', 'sys/services/shop-deletion')],
   ['edit', () => declare('edit', { env: {} })],
   ['require', () => declare('require', { require: [] })],
@@ -154,7 +158,7 @@ test("a check fails if a template or require misspells a field of a database's c
 test('the check applies at the declared path, whichever mount is there', async () => {
   await declare('remounted');
   await root.write('sys/remount', { from: 'secret', to: 'other' });
-  await expect.poll(() => root.status('POST', 'other/data/remounted', { data: { key: 'a' } })).toBe(200);
-  await expect.poll(() => root.status('POST', 'sys/remount', { from: 'other', to: 'secret' })).toBe(200);
+  await expect.poll(() => root.status('POST', 'other/data/remounted', { body: { data: { key: 'a' } } })).toBe(200);
+  await expect.poll(() => root.status('POST', 'sys/remount', { body: { from: 'other', to: 'secret' } })).toBe(200);
   await expect.poll(() => put('remounted', { a: 1 })).toMatch(/^400/);
 });

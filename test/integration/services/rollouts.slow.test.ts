@@ -4,19 +4,19 @@ import type { RolloutStatus } from '@lockstep/reports/rollout-status';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { getAt } from '../../support/login-mfa.fixture.ts';
-import { Client } from '../containment/fleet.fixture.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
+import { getAt } from '../../support/get-at.ts';
+import type { TestClient } from '../../support/test-client.ts';
+import { containPrincipal, startContainment } from '../containment/containment.fixture.ts';
 import { enrollHost, readCheck, readStatus, report } from './diagnosis.fixture.ts';
 import { createTeam, logInOnHost, manageServices, prepareNamespace, rule } from './team.fixture.ts';
 
 let node: TestNode;
-let root: Session;
-let team: Session;
+let root: TestClient;
+let team: TestClient;
 let serviceCount = 0;
 beforeAll(async () => {
   node = await startTestNode();
-  root = new Session(node, node.rootToken);
+  root = node.client;
   await prepareNamespace(root);
   team = await createTeam(root, 'shop', manageServices + rule('secret/data/shop/*', 'read'));
 });
@@ -29,11 +29,14 @@ const describeAssignment = ({ is_trial: isTrial, secrets }: RolloutAssignment): 
 async function startHost(service: string, name: string, group = 'web') {
   const session = await enrollHost(root, name, [], group);
   onTestFinished(async () => {
-    await root.status('POST', `sys/hosts/groups/${group}/remove`, { name });
+    await root.status('POST', `sys/hosts/groups/${group}/remove`, { body: { name } });
   });
   const state = { revision: '', trial: '', etag: '' };
   const send = async (request: Partial<RolloutRequest> = {}): Promise<string> => {
-    const response = await session.write(`sys/services/${service}/rollout`, { revision: state.revision, ...request });
+    const response = await session.send('POST', `sys/services/${service}/rollout`, {
+      revision: state.revision,
+      ...request,
+    });
     const assignment = getAt(response, 'data') as RolloutAssignment;
     Object.assign(state, { [assignment.is_trial ? 'trial' : 'revision']: assignment.id, etag: assignment.etag });
     await report(session, [{ name: service, revision: state.revision }]);
@@ -49,7 +52,7 @@ async function startHost(service: string, name: string, group = 'web') {
     fail: () => send({ trial: state.trial, result: 'failed', error: 'it\u001bcrashed' }),
     isWoken: async (): Promise<boolean> => {
       const holders = [{ token: session.token, reads: { [`sys/services/${service}/rollout`]: state.etag } }];
-      return JSON.stringify(await session.write('sys/revalidate', { holders })).includes('/rollout');
+      return JSON.stringify(await session.send('POST', 'sys/revalidate', { holders })).includes('/rollout');
     },
   };
 }
@@ -59,9 +62,9 @@ async function startService(settings: object = {}) {
   const name = `shop-${++serviceCount}`;
   const path = `sys/services/${name}`;
   const secret = `shop/${name}`;
-  const put = (key: string) => root.write(`secret/data/${secret}`, { data: { key } });
+  const put = (key: string) => root.send('POST', `secret/data/${secret}`, { data: { key } });
   const declare = (more: object = {}) =>
-    team.write(path, {
+    team.send('POST', path, {
       owner: 'shop',
       runs_on: { hosts: 'web' },
       env: { A: `secret/${secret}` },
@@ -72,14 +75,14 @@ async function startService(settings: object = {}) {
   await declare();
   const start = (suffix: string) => startHost(name, `${name}-${suffix}`);
   const [a, b, c, d] = await Promise.all([start('a'), start('b'), start('c'), start('d')]);
-  const read = async () => (await team.read('data', `${path}/rollout`)) as RolloutStatus;
+  const read = async () => (await team.read(`${path}/rollout`)) as RolloutStatus;
   const halt = async (): Promise<void> => {
     await put('two');
     expect([await a.ask(), await a.fail(), await a.ask(), await b.ask()]).toEqual(['try 2', 'run 1', 'run 1', 'run 1']);
   };
   /** Returns the `retained` of a host that has the latest version. */
   const listLatest = async (): Promise<readonly string[]> => {
-    const metadata = await root.read('data.metadata', `secret/data/${secret}`);
+    const metadata = await root.read(`secret/data/${secret}`, 'data.metadata');
     const { version, created_time: time } = metadata as { version: number; created_time: string };
     return [`${version}:${Date.parse(time)}:secret/${secret}`];
   };
@@ -147,7 +150,7 @@ test('a removed or contained host loses its slot, and a silent one halts the rev
   await a.ask();
   await root.write('sys/hosts/groups/web/remove', { name: a.name });
   expect(await b.ask()).toBe('try 2');
-  await new Client({ node }).block(b.name);
+  await startContainment(node.client, b.name);
   expect(await c.ask()).toBe('try 2');
   node.advance(301_000);
   await expect.poll(read).toMatchObject({ state: 'halted', halt: { host: c.name } });
@@ -184,7 +187,7 @@ test('only an owner skips the slots, and only a host of the service takes one', 
   const { name, path, halt, a, b } = await startService();
   await halt();
   await team.write('sys/services/shop-elsewhere', { owner: 'shop', runs_on: { hosts: 'other' } });
-  const post = (session: Session, target: string, body: { now?: true }) =>
+  const post = (session: TestClient, target: string, body: { now?: true }) =>
     node.call('POST', `${target}/rollout`, { token: session.token, body });
   const outsider = await createTeam(root, 'other', manageServices);
   const own = await logInOnHost(a.session, 'web', name);
@@ -203,11 +206,11 @@ test('only an owner replaces the credentials, on one host first, and a later wri
   const body = { owner: 'shop', runs_on: { hosts: 'web' }, replace_credentials: true };
   const outsider = await createTeam(root, 'third', manageServices);
   const own = await logInOnHost(a.session, 'web', name);
-  for (const session of [a.session, own, outsider]) expect(await session.status('POST', path, body)).toBe(403);
+  for (const session of [a.session, own, outsider]) expect(await session.status('POST', path, { body })).toBe(403);
   await declare({ replace_credentials: true });
   expect([await a.ask(), await b.ask()]).toEqual(['try 1', 'run 1']);
   await declare();
-  expect(await team.read('data', path)).toMatchObject({ version: 2, delivery: { credentials_generation: 1 } });
+  expect(await team.read(path)).toMatchObject({ version: 2, delivery: { credentials_generation: 1 } });
 });
 
 test('a check warns of a host whose report omits its versions', async () => {
@@ -219,7 +222,7 @@ test('a check warns of a host whose report omits its versions', async () => {
 test("a deleted service's versions stay in a host's report until the host no longer lists it", async () => {
   const { name, path, listLatest, a } = await startService();
   const retained = await listLatest();
-  const listServices = () => root.read('data.hosts.0.services', `sys/hosts?name=${a.name}`);
+  const listServices = () => root.read(`sys/hosts?name=${a.name}`, 'data.hosts.0.services');
   await report(a.session, [{ name, retained }]);
   await team.call('DELETE', path);
   await report(a.session, [{ name, version: 0, ready: false, error: 'it does not exist' }]);
@@ -230,15 +233,17 @@ test("a deleted service's versions stay in a host's report until the host no lon
 
 test('a contained host stays revoked after its release', async () => {
   const { a } = await startService();
-  const operator = new Client({ node });
-  await operator.ask('sys/containment/release', { principal: (await operator.contain(a.name)).containment.id });
-  expect(await root.read('data.hosts.0.state', `sys/hosts?name=${a.name}`)).toBe('revoked');
+  const operator = node.client;
+  await operator.write('sys/containment/release', {
+    principal: (await containPrincipal(operator, a.name)).containment.id,
+  });
+  expect(await root.read(`sys/hosts?name=${a.name}`, 'data.hosts.0.state')).toBe('revoked');
 });
 
 test('a host stays ready by repeating the ID of its stored report, and of no other', async () => {
   const { name, a } = await startService();
-  const send = (body: object) => a.session.status('POST', 'sys/hosts/self', { agent_version: '1', ...body });
-  const listServices = () => root.read('data.hosts.0.services', `sys/hosts?name=${a.name}`);
+  const send = (body: object) => a.session.status('POST', 'sys/hosts/self', { body: { agent_version: '1', ...body } });
+  const listServices = () => root.read(`sys/hosts?name=${a.name}`, 'data.hosts.0.services');
   await send({ id: 'one', services: [{ name, version: 1, ready: true }] });
   node.advance(4 * 60_000);
   expect(await send({ repeats: 'two' })).toBe(400);
@@ -302,7 +307,7 @@ test('removing a host group revokes only its own tokens and SVIDs, even if it is
   const { name, secret, declare, a } = await startService({ runs_on: { hosts: ['web', 'jobs'] } });
   const { session } = await startHost(name, `${name}-job`, 'jobs');
   const mint = { audience: 'lockstep', workload: { name } };
-  const jwt = await session.writeFor('data.token', 'spiffe/role/hosts-jobs/mintjwt', mint);
+  const jwt = await session.write('spiffe/role/hosts-jobs/mintjwt', mint, 'data.token');
   const tokens = [await logInOnHost(a.session, 'web', name), await logInOnHost(session, 'jobs', name)];
   const readAll = () => Promise.all(tokens.map((one) => one.status('GET', `secret/data/${secret}`)));
   await declare({ runs_on: { hosts: 'web' } });
@@ -310,11 +315,13 @@ test('removing a host group revokes only its own tokens and SVIDs, even if it is
   await declare();
   tokens.push(await logInOnHost(session, 'jobs', name));
   expect(await readAll()).toEqual([200, 403, 200]);
-  await expect(root.as('').write('auth/spiffe/login', { role: `service-${name}`, jwt })).rejects.toThrow('denied');
+  await expect(root.with({ token: '' }).write('auth/spiffe/login', { role: `service-${name}`, jwt })).rejects.toThrow(
+    'denied',
+  );
 });
 
 test('the deletion of one secret does not deliver the halted change of another', async () => {
-  const putSecond = (key: string) => root.write('secret/data/shop/z', { data: { key } });
+  const putSecond = (key: string) => root.send('POST', 'secret/data/shop/z', { data: { key } });
   await putSecond('one');
   const { path, secret, put, declare, read, a, b, c } = await startService();
   await declare({ env: { A: `secret/${secret}`, B: 'secret/shop/z' } });
@@ -354,11 +361,11 @@ test('hosts ask again if the slots are skipped before their first reports', asyn
 
 test('a version whose number is reused after a restore is a new revision', async () => {
   const { put, a, b } = await startService();
-  const operator = new Client({ node });
-  const { bytes } = await operator.send('sys/storage/raft/snapshot');
+  const operator = node.client;
+  const { bytes } = await operator.call('GET', 'sys/storage/raft/snapshot');
   await put('lost');
   await a.ask().then(a.pass);
-  await operator.ask('sys/storage/raft/snapshot', bytes);
+  await operator.write('sys/storage/raft/snapshot', bytes);
   await put('two');
   expect([await a.ask(), await a.ask(), await b.ask()]).toEqual(['run 1', 'try 2', 'run 1']);
 });

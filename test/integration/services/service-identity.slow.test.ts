@@ -5,8 +5,9 @@ import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { Client, createCsr } from '../containment/fleet.fixture.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
+import { createCsr, privateKeyPem } from '../../support/fleet.fixture.ts';
+import { createKvTenant, grantPolicy } from '../../support/tenants.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 import {
   createShopTenant,
   job,
@@ -29,13 +30,14 @@ afterAll(() => node.close());
 const path = 'sys/services/shop-orders';
 const inJob = { owner: 'shop', runs_on: job };
 const onHosts = { owner: 'shop', runs_on: { hosts: 'web' } };
-const createShop = () => createShopTenant(new Session(node, node.rootToken), `tenant-${++tenants}`);
-const readEntityId = (session: Session) => session.read('data.entity_id', 'auth/token/lookup-self').then(String);
-const readAccessor = (admin: Session, mount: string) => admin.read('data.accessor', `sys/auth/${mount}`).then(String);
+const createShop = () => createShopTenant(node.client, `tenant-${++tenants}`);
+const readEntityId = (session: TestClient) => session.read('auth/token/lookup-self', 'data.entity_id').then(String);
+const readAccessor = (admin: TestClient, mount: string) =>
+  admin.read(`sys/auth/${mount}`, 'data.accessor').then(String);
 const infraRole = { role_type: 'jwt', user_claim: 'sub', bound_audiences: ['lockstep'] };
 const mint = { audience: 'lockstep', workload: { name: 'shop-orders' } };
 
-async function joinBilling(admin: Session, entityId: string): Promise<void> {
+async function joinBilling(admin: TestClient, entityId: string): Promise<void> {
   await admin.write('flat/billing', { key: 'secret' });
   await admin.write('sys/policies/acl/billing', { policy: rule('flat/billing', 'read') });
   await admin.write('identity/group/name/billing', { policies: ['billing'], member_entity_ids: [entityId] });
@@ -60,7 +62,7 @@ test.each([
 test('a pod does not get the entity of its service account', async () => {
   const cluster = await startApiServer(Date.now);
   onTestFinished(() => cluster.close());
-  await new Session(node, node.rootToken).write('sys/config/namespace-access', { allowed_addresses: '127.0.0.1' });
+  await node.client.write('sys/config/namespace-access', { allowed_addresses: '127.0.0.1' });
   const { admin, team } = await createShop();
   await admin.write('auth/kubernetes/config', {
     kubernetes_host: cluster.url,
@@ -74,9 +76,11 @@ test('a pod does not get the entity of its service account', async () => {
     audience: 'infra',
   });
   await team.write(path, { owner: 'shop', runs_on: { kubernetes: 'shop/web' } });
-  const logIn = async (role: string, audience: string): Promise<Session> => {
+  const logIn = async (role: string, audience: string): Promise<TestClient> => {
     const jwt = await cluster.accounts.token('shop/web', { audience });
-    return admin.as(await admin.as('').writeFor('auth.client_token', 'auth/kubernetes/login', { role, jwt }));
+    return admin.with({
+      token: await admin.with({ token: '' }).write('auth/kubernetes/login', { role, jwt }, 'auth.client_token'),
+    });
   };
   await joinBilling(admin, await readEntityId(await logIn('infra', 'infra')));
   expect(await (await logIn('service-shop-orders', 'lockstep')).status('GET', 'flat/billing')).toBe(403);
@@ -85,17 +89,17 @@ test('a pod does not get the entity of its service account', async () => {
 test("a service's login and renewal change no other entity's metadata or external groups", async () => {
   const { admin, team } = await createShop();
   await admin.write('auth/jwt/role/infra', { ...infraRole, groups_claim: 'teams', claim_mappings: { tier: 'tier' } });
-  const id = await admin.writeFor('data.id', 'identity/group', { name: 'ops', type: 'external' });
+  const id = await admin.write('identity/group', { name: 'ops', type: 'external' }, 'data.id');
   await admin.write('identity/group-alias', {
     name: 'ops',
     canonical_id: id,
     mount_accessor: await readAccessor(admin, 'jwt'),
   });
   const entity = `identity/entity/id/${await readEntityId(await logInWithJwt(admin, 'infra', { teams: ['ops'], tier: 'a' }))}`;
-  const before = await admin.read('data', entity);
+  const before = await admin.read(entity);
   await team.write(path, inJob);
   await (await logInAsJob(admin, 'shop-orders')).write('auth/token/renew-self');
-  expect(await admin.read('data', entity)).toEqual(before);
+  expect(await admin.read(entity)).toEqual(before);
 });
 
 test("a template of the default policy does not expand to the job's subject", async () => {
@@ -110,7 +114,7 @@ test("a template of the default policy does not expand to the job's subject", as
 test("another role cannot log in with a service's alias", async () => {
   const { admin } = await createShop();
   await admin.write('auth/jwt/role/infra', infraRole);
-  await expect(logInWithJwt(admin, 'infra', { sub: 'Lockstep-Service:shop-orders' })).rejects.toThrow('"status":403');
+  await expect(logInWithJwt(admin, 'infra', { sub: 'Lockstep-Service:shop-orders' })).rejects.toThrow(': 403 ');
 });
 
 test("disabling or containing the subject's entity stops its logins to a service", async () => {
@@ -120,10 +124,10 @@ test("disabling or containing the subject's entity stops its logins to a service
   const service = await logInAsJob(admin, 'shop-orders');
   const principal = await readEntityId(await logInWithJwt(admin, 'infra', {}));
   await admin.write(`identity/entity/id/${principal}`, { disabled: true });
-  await expect(logInAsJob(admin, 'shop-orders')).rejects.toThrow('"status":403');
+  await expect(logInAsJob(admin, 'shop-orders')).rejects.toThrow(': 403 ');
   await admin.write(`identity/entity/id/${principal}`, { disabled: false });
   await admin.write('sys/containment/contain', { principal });
-  await expect(logInAsJob(admin, 'shop-orders')).rejects.toThrow('"status":403');
+  await expect(logInAsJob(admin, 'shop-orders')).rejects.toThrow(': 403 ');
   expect(await service.status('GET', path)).toBe(403);
 });
 
@@ -135,7 +139,7 @@ test("containing a job's subject lists what it read as a service", async () => {
   const principal = 'login:jwt/job';
   await admin.write('sys/containment/contain', { principal });
   await expect
-    .poll(async () => JSON.stringify(await admin.write('sys/containment/status', { principal })))
+    .poll(async () => JSON.stringify(await admin.send('POST', 'sys/containment/status', { principal })))
     .toContain('flat/shop/a');
 });
 
@@ -151,7 +155,7 @@ test.each([inJob, onHosts])(
     await team.write(path, first);
     await team.send('DELETE', path);
     for (const next of [inJob, onHosts])
-      expect((await team.call('POST', path, next)).text).toContain('would log in as the entity');
+      expect((await team.call('POST', path, { body: next })).text).toContain('would log in as the entity');
     await admin.write(path, first);
   },
 );
@@ -160,11 +164,11 @@ test("a service's SVID logs in to no other role, also after the service is delet
   const { admin, team } = await createShop();
   await team.write(path, inJob);
   const service = await logInAsJob(admin, 'shop-orders');
-  const jwt = await service.writeFor('data.token', 'spiffe/role/service-shop-orders/mintjwt', { audience: 'lockstep' });
+  const jwt = await service.write('spiffe/role/service-shop-orders/mintjwt', { audience: 'lockstep' }, 'data.token');
   await admin.write('spiffe/role/other', { template: '/service/undeclared' });
-  const other = await admin.writeFor('data.token', 'spiffe/role/other/mintjwt', { audience: 'lockstep' });
+  const other = await admin.write('spiffe/role/other/mintjwt', { audience: 'lockstep' }, 'data.token');
   await admin.write('auth/spiffe/role/all', { workload_id_patterns: ['*'] });
-  const child = await admin.createTenant('child');
+  const child = await createKvTenant(admin, 'child');
   const [key] = JSON.parse((await admin.call('GET', 'spiffe/.well-known/keys')).text).keys;
   await child.write('sys/auth/jwt', { type: 'jwt' });
   await child.write('auth/jwt/config', {
@@ -173,8 +177,8 @@ test("a service's SVID logs in to no other role, also after the service is delet
   });
   await child.write('auth/jwt/role/all', infraRole);
   const logIn = async (svid: string): Promise<readonly number[]> => [
-    await admin.as('').status('POST', 'auth/spiffe/login', { role: 'all', jwt: svid }),
-    await child.as('').status('POST', 'auth/jwt/login', { role: 'all', jwt: svid }),
+    await admin.with({ token: '' }).status('POST', 'auth/spiffe/login', { body: { role: 'all', jwt: svid } }),
+    await child.with({ token: '' }).status('POST', 'auth/jwt/login', { body: { role: 'all', jwt: svid } }),
   ];
   expect(await logIn(other)).toEqual([200, 200]);
   expect(await logIn(jwt)).toEqual([403, 403]);
@@ -187,12 +191,16 @@ test("a service's X.509-SVID logs in only to its own role", async () => {
   await team.write(path, onHosts);
   await admin.write('auth/spiffe/role/all', { workload_id_patterns: ['*'] });
   const host = await logInAsHost(admin, 'web');
-  const cert = await host.writeFor('data.certificate', 'spiffe/role/hosts-web/mintx509', {
-    csr: createCsr('a'),
-    workload: mint.workload,
-  });
-  const client = new Client({ node, token: '', namespace: admin.namespace, cert });
-  const logIn = async (role: string) => (await client.send('auth/spiffe/login', { role })).status;
+  const cert = await host.write(
+    'spiffe/role/hosts-web/mintx509',
+    {
+      csr: createCsr('a'),
+      workload: mint.workload,
+    },
+    'data.certificate',
+  );
+  const client = node.client.with({ token: '', pathPrefix: admin.namespace, cert, key: privateKeyPem });
+  const logIn = async (role: string) => await client.status('POST', 'auth/spiffe/login', { body: { role } });
   expect([await logIn('service-shop-orders'), await logIn('all')]).toEqual([200, 403]);
 });
 
@@ -207,8 +215,10 @@ test('a host of the former group cannot log in with an SVID that is newer than t
     allowed_workloads: ['shop-orders'],
   });
   await admin.write('sys/policies/acl/default', { policy: rule('spiffe/role/hosts-stale/mintjwt', 'update') });
-  const jwt = await host.writeFor('data.token', 'spiffe/role/hosts-stale/mintjwt', mint);
-  expect(await admin.as('').status('POST', 'auth/spiffe/login', { role: 'service-shop-orders', jwt })).toBe(403);
+  const jwt = await host.write('spiffe/role/hosts-stale/mintjwt', mint, 'data.token');
+  expect(
+    await admin.with({ token: '' }).status('POST', 'auth/spiffe/login', { body: { role: 'service-shop-orders', jwt } }),
+  ).toBe(403);
 });
 
 test('a wildcard rule does not reach a derived PKI or SPIFFE role', async () => {
@@ -216,40 +226,41 @@ test('a wildcard rule does not reach a derived PKI or SPIFFE role', async () => 
   const names = { common_name: 'a.example.com' };
   await team.write(path, { ...onHosts, files: { tls: { from: 'pki/issue/web', ...names, format: 'pem' } } });
   await team.write('sys/services/shop-job', inJob);
-  const other = await admin.grant(
+  const other = await grantPolicy(
+    admin,
     'other',
     rule('pki/*', 'update') + rule('pki/issue/web', 'deny') + rule('spiffe/role/+/mintjwt', 'update'),
   );
   expect([
-    await other.status('POST', 'pki/issue/service-shop-orders', names),
-    await other.status('POST', 'pki/issuer/default/issue/service-shop-orders', names),
-    await other.status('POST', 'spiffe/role/Hosts-Web/mintjwt', mint),
-    await other.status('POST', 'spiffe/role/service-shop-job/mintjwt', { audience: 'lockstep' }),
+    await other.status('POST', 'pki/issue/service-shop-orders', { body: names }),
+    await other.status('POST', 'pki/issuer/default/issue/service-shop-orders', { body: names }),
+    await other.status('POST', 'spiffe/role/Hosts-Web/mintjwt', { body: mint }),
+    await other.status('POST', 'spiffe/role/service-shop-job/mintjwt', { body: { audience: 'lockstep' } }),
   ]).toEqual([403, 403, 403, 403]);
 });
 
-async function enforceMfa(admin: Session, entityId: string): Promise<void> {
-  const method = await admin.writeFor('data.method_id', 'identity/mfa/method/totp', { issuer: 'shop' });
+async function enforceMfa(admin: TestClient, entityId: string): Promise<void> {
+  const method = await admin.write('identity/mfa/method/totp', { issuer: 'shop' }, 'data.method_id');
   await admin.write('identity/mfa/login-enforcement/one', {
     mfa_method_ids: [method],
     identity_entity_ids: [entityId],
   });
 }
 
-test.each<[string, (admin: Session, id: string) => Promise<unknown>]>([
+test.each<[string, (admin: TestClient, id: string) => Promise<unknown>]>([
   [
     "a child namespace's group",
     async (admin, id) =>
-      (await admin.createTenant('child')).write('identity/group/name/billing', { member_entity_ids: [id] }),
+      (await createKvTenant(admin, 'child')).send('POST', 'identity/group/name/billing', { member_entity_ids: [id] }),
   ],
-  ['an OIDC assignment', (admin, id) => admin.write('identity/oidc/assignment/billing', { entity_ids: [id] })],
+  ['an OIDC assignment', (admin, id) => admin.send('POST', 'identity/oidc/assignment/billing', { entity_ids: [id] })],
   ['an MFA enforcement', enforceMfa],
 ])('a team cannot move a service whose entity is listed by %s', async (_, list) => {
   const { admin, team } = await createShop();
   await team.write(path, inJob);
   await list(admin, await readEntityId(await logInAsJob(admin, 'shop-orders')));
   const moved = { ...inJob, runs_on: { github: { repository: 'thief/own', branch: 'main' } } };
-  expect((await team.call('POST', path, moved)).text).toContain('would log in as the entity');
+  expect((await team.call('POST', path, { body: moved })).text).toContain('would log in as the entity');
   await team.write(path, inJob);
 });
 
@@ -258,7 +269,7 @@ test("a service's role does not evade an MFA enforcement on the subject's entity
   await admin.write('auth/jwt/role/infra', infraRole);
   await enforceMfa(admin, await readEntityId(await logInWithJwt(admin, 'infra', {})));
   await team.write(path, inJob);
-  await expect(logInAsJob(admin, 'shop-orders')).rejects.toThrow('"status":403');
+  await expect(logInAsJob(admin, 'shop-orders')).rejects.toThrow(': 403 ');
   await logInAsJob(admin, 'shop-orders', { ...jobClaims, sub: 'other' });
 });
 
@@ -282,7 +293,7 @@ test("a service's token is refused after its subject is merged into a disabled e
   await team.write(path, inJob);
   const service = await logInAsJob(admin, 'shop-orders');
   const subject = await readEntityId(await logInWithJwt(admin, 'infra', {}));
-  const target = await admin.writeFor('data.id', 'identity/entity', { disabled: true });
+  const target = await admin.write('identity/entity', { disabled: true }, 'data.id');
   await admin.write('identity/entity/merge', { from_entity_ids: [subject], to_entity_id: target });
   expect(await service.status('GET', path)).toBe(403);
 });
@@ -292,10 +303,10 @@ test('the SVID of a service that a restore has lost logs in to no other role', a
   await team.write('sys/services/shop-cart', onHosts);
   await admin.write('auth/spiffe/role/all', { workload_id_patterns: ['*'] });
   const host = await logInAsHost(admin, 'web');
-  const operator = new Client({ node });
-  const { bytes } = await operator.send('sys/storage/raft/snapshot');
+  const operator = node.client;
+  const { bytes } = await operator.call('GET', 'sys/storage/raft/snapshot');
   await team.write(path, onHosts);
-  const jwt = await host.writeFor('data.token', 'spiffe/role/hosts-web/mintjwt', mint);
-  await operator.ask('sys/storage/raft/snapshot', bytes);
-  expect(await admin.as('').status('POST', 'auth/spiffe/login', { role: 'all', jwt })).toBe(403);
+  const jwt = await host.write('spiffe/role/hosts-web/mintjwt', mint, 'data.token');
+  await operator.write('sys/storage/raft/snapshot', bytes);
+  expect(await admin.with({ token: '' }).status('POST', 'auth/spiffe/login', { body: { role: 'all', jwt } })).toBe(403);
 });

@@ -2,7 +2,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
+import { createKvTenant } from '../../support/tenants.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 import { enrollHost, readCheck } from './diagnosis.fixture.ts';
 import { createTeam, job, logInAsJob, manageServices, prepareNamespace } from './team.fixture.ts';
 
@@ -16,17 +17,17 @@ afterAll(() => node.close());
 
 const path = 'sys/services/shop-orders';
 const onHosts = { owner: 'shop', runs_on: { hosts: 'web' } };
-const readEntityId = (session: Session) => session.read('data.entity_id', 'auth/token/lookup-self').then(String);
+const readEntityId = (session: TestClient) => session.read('auth/token/lookup-self', 'data.entity_id').then(String);
 
-async function createShop(): Promise<{ readonly admin: Session; readonly team: Session }> {
-  const admin = await new Session(node, node.rootToken).createTenant(`tenant-${++tenants}`);
+async function createShop(): Promise<{ readonly admin: TestClient; readonly team: TestClient }> {
+  const admin = await createKvTenant(node.client, `tenant-${++tenants}`);
   await prepareNamespace(admin);
   return { admin, team: await createTeam(admin, 'shop', manageServices) };
 }
 
 test('the branch "Main" does not obtain the entity of the branch "main"', async () => {
   const { admin, team } = await createShop();
-  const logIn = async (branch: string): Promise<Session> => {
+  const logIn = async (branch: string): Promise<TestClient> => {
     await team.write(path, { owner: 'shop', runs_on: { github: { repository: 'acme/shop', branch } } });
     const ref = `refs/heads/${branch}`;
     return await logInAsJob(admin, 'shop-orders', { repository: 'acme/shop', ref, sub: `repo:acme/shop:ref:${ref}` });
@@ -41,7 +42,7 @@ test("the hosts lose a service's SPIFFE ID also while their AppRole mount is els
   for (const one of [path, 'sys/services/shop-cart']) await team.write(one, onHosts);
   await admin.write('sys/remount', { from: 'auth/approle', to: 'auth/machines' });
   await team.write(path, { owner: 'shop', runs_on: job });
-  expect(await admin.read('data.allowed_workloads', 'spiffe/role/hosts-web')).toEqual(['shop-cart']);
+  expect(await admin.read('spiffe/role/hosts-web', 'data.allowed_workloads')).toEqual(['shop-cart']);
   expect(await admin.status('GET', 'auth/machines/role/hosts-web')).toBe(200);
 });
 
@@ -51,7 +52,7 @@ test('a host whose entity is disabled does not count as working', async () => {
   await admin.write(`identity/entity/id/${await readEntityId(await enrollHost(admin, 'web-1', [{}]))}`, {
     disabled: true,
   });
-  expect(await admin.read('data.hosts', 'sys/hosts')).toMatchObject([{ state: 'disabled' }]);
+  expect(await admin.read('sys/hosts', 'data.hosts')).toMatchObject([{ state: 'disabled' }]);
   expect((await readCheck(team)).steps.filter(({ kind }) => kind === 'place')).toMatchObject([
     { result: 'failed', message: 'the entity is disabled: web-1' },
   ]);
@@ -63,14 +64,14 @@ test('a containment lists the services that its principal wrote', async () => {
   await team.write(path, { owner: 'shop', runs_on: job });
   await admin.write('sys/containment/contain', { principal });
   await expect
-    .poll(async () => JSON.stringify(await admin.write('sys/containment/status', { principal })))
+    .poll(async () => JSON.stringify(await admin.send('POST', 'sys/containment/status', { principal })))
     .toContain(path);
 });
 
-async function move(admin: Session, from: string, to: string): Promise<string> {
-  const { data, warnings } = await admin.write('sys/remount', { from, to });
+async function move(admin: TestClient, from: string, to: string): Promise<string> {
+  const { data, warnings } = await admin.send('POST', 'sys/remount', { from, to });
   const status = `sys/remount/status/${Object(data).migration_id}`;
-  await expect.poll(() => admin.read('data.migration_info.status', status)).toBe('success');
+  await expect.poll(() => admin.read(status, 'data.migration_info.status')).toBe('success');
   return String(warnings);
 }
 
@@ -93,6 +94,6 @@ test('moving the SPIFFE mount back repairs a group that has lost a service meanw
   await move(admin, 'spiffe', 'ids');
   await team.send('DELETE', 'sys/services/shop-cart');
   await admin.write('sys/remount', { from: 'ids', to: 'spiffe' });
-  expect(await admin.read('data.allowed_workloads', 'spiffe/role/hosts-web')).toEqual(['shop-orders']);
+  expect(await admin.read('spiffe/role/hosts-web', 'data.allowed_workloads')).toEqual(['shop-orders']);
   await team.write('sys/services/shop-mail', onHosts);
 });

@@ -1,6 +1,7 @@
 import { generateKeyPairSync, sign } from 'node:crypto';
-import { getAt } from '../../support/login-mfa.fixture.ts';
-import type { Session } from '../namespaces/tenants.fixture.ts';
+import { getAt } from '../../support/get-at.ts';
+import { createKvTenant, logInNewUser } from '../../support/tenants.fixture.ts';
+import type { TestClient } from '../../support/test-client.ts';
 
 const issuer = generateKeyPairSync('ec', { namedCurve: 'P-256' });
 
@@ -18,10 +19,10 @@ export const reportBundles: string =
   rule('pki/trust-bundle/report', 'update delete') + rule('spiffe/trust_bundle/report', 'update delete');
 
 /**
- * Enables the mounts that services use in the administrator's namespace.
- * `pki/roles/web` allows subdomains of example.com.
+ * Enables the mounts that services use in the administrator's namespace. `pki/roles/web` allows subdomains of
+ * example.com.
  */
-export async function prepareNamespace(admin: Session): Promise<void> {
+export async function prepareNamespace(admin: TestClient): Promise<void> {
   for (const [path, type] of Object.entries({ secret: 'kv-v2', flat: 'kv', spiffe: 'spiffe', pki: 'pki' }))
     await admin.write(`sys/mounts/${path}`, { type });
   for (const type of ['approle', 'spiffe', 'jwt', 'kubernetes', 'userpass'])
@@ -54,8 +55,8 @@ export const anyPlace: { readonly runs_on: readonly object[] } = {
  * Creates a group with a policy of the same name and an owner record for any place, and returns the session of its only
  * member.
  */
-export async function createTeam(admin: Session, name: string, policy: string): Promise<Session> {
-  const { session, entityId } = await admin.logIn(`member-of-${name}`);
+export async function createTeam(admin: TestClient, name: string, policy: string): Promise<TestClient> {
+  const { session, entityId } = await logInNewUser(admin, `member-of-${name}`);
   await admin.write(`sys/policies/acl/${name}`, { policy });
   await admin.write(`identity/group/name/${name}`, { policies: [name], member_entity_ids: [entityId] });
   await admin.write(`sys/service-owners/${name}`, anyPlace);
@@ -64,22 +65,22 @@ export async function createTeam(admin: Session, name: string, policy: string): 
 
 /** Creates a prepared namespace whose team `shop` may use `flat/shop/*` and `pki/issue/web`. */
 export async function createShopTenant(
-  root: Session,
+  root: TestClient,
   name: string,
-): Promise<{ readonly admin: Session; readonly team: Session }> {
-  const admin = await root.createTenant(name);
+): Promise<{ readonly admin: TestClient; readonly team: TestClient }> {
+  const admin = await createKvTenant(root, name);
   await prepareNamespace(admin);
   const policy = manageServices + reportBundles + rule('flat/shop/*', 'read') + rule('pki/issue/web', 'update');
   return { admin, team: await createTeam(admin, 'shop', policy) };
 }
 
 /** Logs in as a CI job in the namespace of `session`. */
-export function logInAsJob(session: Session, service: string, claims: object = jobClaims): Promise<Session> {
+export function logInAsJob(session: TestClient, service: string, claims: object = jobClaims): Promise<TestClient> {
   return logInWithJwt(session, `service-${service}`, claims);
 }
 
 /** Logs in to any role of `auth/jwt`, with a token of the jobs' issuer. */
-export async function logInWithJwt(session: Session, role: string, claims: object): Promise<Session> {
+export async function logInWithJwt(session: TestClient, role: string, claims: object): Promise<TestClient> {
   const now = Math.floor(Date.now() / 1000);
   const payload = { sub: 'job', aud: 'lockstep', iat: now, exp: now + 400_000, ...claims };
   const signed = [{ alg: 'ES256' }, payload]
@@ -87,32 +88,38 @@ export async function logInWithJwt(session: Session, role: string, claims: objec
     .join('.');
   const signature = sign('sha256', Buffer.from(signed), { key: issuer.privateKey, dsaEncoding: 'ieee-p1363' });
   const login = { role, jwt: `${signed}.${signature.toString('base64url')}` };
-  return session.as(await session.as('').writeFor('auth.client_token', 'auth/jwt/login', login));
+  return session.with({ token: await session.with({ token: '' }).write('auth/jwt/login', login, 'auth.client_token') });
 }
 
 /** Logs in with a new secret ID of a group's AppRole. */
-export async function logInAsHost(admin: Session, group: string): Promise<Session> {
+export async function logInAsHost(admin: TestClient, group: string): Promise<TestClient> {
   const role = `auth/approle/role/hosts-${group}`;
   const login = {
-    role_id: await admin.read('data.role_id', `${role}/role-id`),
-    secret_id: await admin.writeFor('data.secret_id', `${role}/secret-id`, { metadata: '{"host":"one"}' }),
+    role_id: await admin.read(`${role}/role-id`, 'data.role_id'),
+    secret_id: await admin.write(`${role}/secret-id`, { metadata: '{"host":"one"}' }, 'data.secret_id'),
   };
-  return admin.as(await admin.as('').writeFor('auth.client_token', 'auth/approle/login', login));
+  return admin.with({ token: await admin.with({ token: '' }).write('auth/approle/login', login, 'auth.client_token') });
 }
 
 /** Obtains a service's token as an agent does. */
-export async function logInOnHost(host: Session, group: string, name: string): Promise<Session> {
-  const jwt = await host.writeFor('data.token', `spiffe/role/hosts-${group}/mintjwt`, {
-    audience: 'lockstep',
-    workload: { name },
-  });
-  return host.as(
-    await host.as('').writeFor('auth.client_token', 'auth/spiffe/login', { role: `service-${name}`, jwt }),
+export async function logInOnHost(host: TestClient, group: string, name: string): Promise<TestClient> {
+  const jwt = await host.write(
+    `spiffe/role/hosts-${group}/mintjwt`,
+    {
+      audience: 'lockstep',
+      workload: { name },
+    },
+    'data.token',
   );
+  return host.with({
+    token: await host
+      .with({ token: '' })
+      .write('auth/spiffe/login', { role: `service-${name}`, jwt }, 'auth.client_token'),
+  });
 }
 
 /** Returns the paths of all policies and roles that look derived, and of all services and host groups. */
-export async function listServiceObjects(admin: Session): Promise<readonly string[]> {
+export async function listServiceObjects(admin: TestClient): Promise<readonly string[]> {
   const roles = ['spiffe', 'auth/spiffe', 'auth/jwt', 'auth/kubernetes', 'auth/approle'].map(
     (mount) => `${mount}/role`,
   );

@@ -26,15 +26,13 @@ test('the cluster CA survives a forced restore, a restart before the unseal and 
     return decodeJoinToken(Object(body['data'])['token']).pin;
   };
   const pin = await readCaPin();
-  const saved = await fetch(`${source.http}/v1/sys/storage/raft/snapshot`, {
-    headers: { 'X-Vault-Token': source.rootToken },
-  });
+  const saved = await source.call('GET', 'sys/storage/raft/snapshot');
   const upload = request(`${target.http}/v1/sys/storage/raft/snapshot-force`, {
     method: 'POST',
     ca: readFileSync(target.caFile),
     headers: { 'X-Vault-Token': target.rootToken },
   });
-  const [response] = await once(upload.end(await saved.bytes()), 'response');
+  const [response] = await once(upload.end(saved.bytes), 'response');
   expect(await json(response)).toMatchObject({ data: { sealed: true } });
 
   await target.stop();

@@ -16,10 +16,7 @@ test("a node does not publish a restored snapshot's CA that nobody has adopted",
     facts: [{ mount: clusterMounts.system, factVersion: runtime.factVersion, fact }],
     expects: [],
   });
-  const saved = await fetch(`${source.first.http}/v1/sys/storage/raft/snapshot`, {
-    headers: { 'X-Vault-Token': source.rootToken },
-  });
-  const body = await saved.bytes();
+  const { bytes: snapshot } = await source.first.call('GET', 'sys/storage/raft/snapshot');
 
   // This cluster has no CA to write back, as after the loss of its carryover file. It has no API server either.
   await using target = await TestCluster.create({
@@ -29,10 +26,7 @@ test("a node does not publish a restored snapshot's CA that nobody has adopted",
   copyFileSync(join(source.directory, 'seal.key'), join(target.directory, 'seal.key'));
   await target.start();
   const node = target.first;
-  const headers = { 'X-Vault-Token': node.rootToken };
-  expect((await fetch(`${node.http}/v1/sys/storage/raft/snapshot-force`, { method: 'POST', headers, body })).ok).toBe(
-    true,
-  );
+  await node.client.write('sys/storage/raft/snapshot-force', snapshot);
   const [reason] = await node.until('an attempt to publish', ({ logged }) => /not in a pod|adopt-ca/.exec(logged));
   expect(reason).toBe('adopt-ca');
 });

@@ -21,7 +21,7 @@ beforeAll(async () => {
   const { body } = await node.call('POST', 'auth/token/create', { body: { policies: ['no-sudo'] } });
   noSudoToken = (body as { auth: { client_token: string } }).auth.client_token;
   await write('saved');
-  file = Buffer.from(await (await overHttp('GET')).arrayBuffer());
+  file = (await node.call('GET', path)).bytes;
   await write('later');
 });
 afterAll(() => node.close());
@@ -33,11 +33,6 @@ async function write(value: string): Promise<void> {
 async function value(): Promise<unknown> {
   const { body } = await node.call('GET', 'secret/data/a');
   return (body as { data: { data: { value: unknown } } }).data.data.value;
-}
-
-async function overHttp(method: string, { token = node.rootToken, body = undefined as Buffer | undefined } = {}) {
-  const headers = { 'X-Vault-Token': token };
-  return await fetch(`${node.http}/v1/${path}`, { method, headers, ...(body === undefined ? {} : { body }) });
 }
 
 /** Restores over gRPC and resolves with the response or the error. */
@@ -70,15 +65,15 @@ const toMessages = (data: Buffer): readonly object[] =>
 
 describe('rejects a restore', () => {
   test('without sudo', async () => {
-    expect((await overHttp('POST', { token: noSudoToken, body: file })).status).toBe(403);
+    expect((await node.call('POST', path, { token: noSudoToken, body: file })).status).toBe(403);
     expect(await overGrpc(toMessages(file), noSudoToken)).toMatchObject({ code: status.PERMISSION_DENIED });
     expect(await value()).toBe('later');
   });
 
   test('of a truncated file over HTTP and gRPC', async () => {
     const half = file.subarray(0, file.length / 2);
-    const response = await overHttp('POST', { body: half });
-    expect([response.status, await response.json()]).toEqual([400, { errors: ['the file is truncated'] }]);
+    const response = await node.call('POST', path, { body: half });
+    expect([response.status, response.body]).toEqual([400, { errors: ['the file is truncated'] }]);
     expect(await overGrpc(toMessages(half))).toMatchObject({
       code: status.INVALID_ARGUMENT,
       details: 'the file is truncated',
@@ -103,7 +98,7 @@ describe('rejects a restore', () => {
 });
 
 test.each([
-  ['HTTP', async () => await (await overHttp('POST', { body: file })).json()],
+  ['HTTP', async () => (await node.call('POST', path, { body: file })).body],
   ['gRPC', async () => ({ data: await overGrpc(toMessages(file)) })],
 ])('a restore over %s brings back the saved data and returns its log index', async (_transport, restore) => {
   await write('later');

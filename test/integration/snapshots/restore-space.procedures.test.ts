@@ -2,6 +2,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import type { TestResponse } from '../../support/test-client.ts';
 import { waitUntil } from '../../support/wait.ts';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
@@ -14,7 +15,7 @@ beforeAll(async () => {
   cluster = await TestCluster.start({ nodes: 3, isInProcess: true });
   await (await cluster.waitForLeader()).call('POST', 'sys/mounts/secret', { body: { type: 'kv' } });
   await write('saved');
-  file = Buffer.from(await (await callSnapshot('GET')).arrayBuffer());
+  file = (await callSnapshot('GET')).bytes;
 });
 afterAll(() => cluster.close());
 
@@ -23,10 +24,9 @@ async function findFollower(): Promise<TestNode> {
   return cluster.nodes.find((node) => node !== leader)!;
 }
 
-async function callSnapshot(method: string, body?: Buffer): Promise<Response> {
-  const { http, rootToken } = await cluster.waitForLeader();
-  const init = { method, headers: { 'X-Vault-Token': rootToken }, ...(body && { body }) };
-  return await fetch(`${http}/v1/sys/storage/raft/snapshot`, init);
+async function callSnapshot(method: string, body?: Buffer): Promise<TestResponse> {
+  const leader = await cluster.waitForLeader();
+  return await leader.call(method, 'sys/storage/raft/snapshot', { body });
 }
 
 async function write(value: string): Promise<void> {
@@ -58,7 +58,7 @@ test.each([
   await write(what);
   const response = await callSnapshot('POST', file);
   const errors = [expect.stringMatching(message(short.name))];
-  expect([response.status, await response.json()]).toEqual([507, { errors }]);
+  expect([response.status, response.body]).toEqual([507, { errors }]);
   for (const node of cluster.nodes) expect([await read(node), listFiles(node)]).toEqual([{ value: what }, []]);
   await write('afterwards');
   await freeDisk(short);
@@ -71,7 +71,7 @@ test("a node that missed a restore fetches a peer's state if the others deleted 
   const leader = await cluster.waitForLeader();
   const follower = cluster.nodes.find((node) => node !== leader && node !== down)!;
   expect(await read(follower)).toEqual({ value: 'saved' });
-  const other = Buffer.from(await (await callSnapshot('GET')).arrayBuffer());
+  const other = (await callSnapshot('GET')).bytes;
   for (const node of [follower, leader]) {
     expect(listFiles(node)).toHaveLength(1);
     await fillDisk(node);

@@ -3,10 +3,10 @@ import { request } from 'node:https';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { extractSnapshotArchive } from '@lockstep/storage/snapshot-archive/archive';
+import type { TestResponse } from '../../support/test-client.ts';
 
 // Tests snapshot restores on a cluster of three node processes.
 let cluster: TestCluster;
@@ -64,7 +64,7 @@ async function restore(target: TestCluster, file: Buffer, force = false): Promis
 async function callWithToken(
   token: string,
   { node, method, path, headers }: { node?: TestNode; method: string; path: string; headers?: Record<string, string> },
-): Promise<AdminResponse> {
+): Promise<TestResponse> {
   return await (node ?? (await cluster.waitForLeader())).call(method, path, { token, headers });
 }
 

@@ -28,10 +28,6 @@ beforeAll(async () => {
 });
 afterAll(() => node.close());
 
-async function overHttp(token = node.rootToken): Promise<Response> {
-  return await fetch(`${node.http}/v1/${path}`, { headers: { 'X-Vault-Token': token } });
-}
-
 async function readLastSaveMs(): Promise<number> {
   const { text } = await node.call('GET', 'sys/metrics?format=prometheus');
   return Math.round(Number(/^lockstep_snapshot_last_save_timestamp_seconds (.*)/m.exec(text)?.[1]) * 1000);
@@ -62,15 +58,15 @@ async function overGrpc(token = node.rootToken): Promise<Buffer> {
 
 describe('rejects a snapshot request', () => {
   test('without a token or without sudo', async () => {
-    expect((await overHttp('')).status).toBe(403);
-    expect((await overHttp(noSudoToken)).status).toBe(403);
+    expect(await node.client.status('GET', path, { token: '' })).toBe(403);
+    expect(await node.client.status('GET', path, { token: noSudoToken })).toBe(403);
     await expect(overGrpc(noSudoToken)).rejects.toMatchObject({ code: status.PERMISSION_DENIED });
   });
 });
 
 describe('a saved snapshot', () => {
   test.each([
-    ['HTTP', async () => Buffer.from(await (await overHttp()).arrayBuffer())],
+    ['HTTP', async () => (await node.call('GET', path)).bytes],
     ['gRPC', () => overGrpc()],
   ])('over %s is a complete file with correct metadata', async (_transport, save) => {
     const before = Date.now();
@@ -127,9 +123,9 @@ describe('a saved snapshot', () => {
 
 test('reports the time of the last save as a metric, also after a restart', async () => {
   const before = await readLastSaveMs();
-  await (await overHttp(noSudoToken)).arrayBuffer();
+  await node.call('GET', path, { token: noSudoToken });
   expect(await readLastSaveMs()).toBe(before);
-  await (await overHttp()).arrayBuffer();
+  await node.call('GET', path);
   const savedMs = await readLastSaveMs();
   expect(savedMs).toBeGreaterThan(before);
   expect(Math.abs(Date.now() - savedMs)).toBeLessThan(3_600_000);

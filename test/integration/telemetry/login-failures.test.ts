@@ -18,9 +18,7 @@ beforeAll(async () => {
 afterAll(() => node.close());
 
 async function write(path: string, body: Fields = {}): Promise<Fields> {
-  const response = await node.call('POST', path, { body });
-  expect(response.status, response.text).toBeLessThan(300);
-  return Object(response.body['data']);
+  return Object(await node.client.write(path, body));
 }
 
 const listFailures = async (): Promise<readonly Fields[]> =>

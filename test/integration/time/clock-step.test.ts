@@ -3,7 +3,8 @@ import { generateKeyPairSync, sign } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { computePasscode, getAt } from '../../support/login-mfa.fixture.ts';
+import { getAt } from '../../support/get-at.ts';
+import { computePasscode } from '../../support/login-mfa.fixture.ts';
 import { subscribeToEvents } from '../../support/subscriber.fixture.ts';
 
 type Request = Parameters<TestNode['call']>;

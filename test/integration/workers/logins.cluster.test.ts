@@ -10,9 +10,10 @@ import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
 import { certificate as serverCa, listenTls, sendJson } from '@lockstep/auth/signed-token/tls-server.fixture';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { buildConsoleHeaders } from '../../support/console-session.fixture.ts';
-import { computePasscode, getAt } from '../../support/login-mfa.fixture.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
+import { getAt } from '../../support/get-at.ts';
+import { computePasscode } from '../../support/login-mfa.fixture.ts';
 import { waitUntil } from '../../support/wait.ts';
 
 type Body = { readonly [name: string]: unknown };
@@ -42,12 +43,6 @@ async function send(path: string, body: Body, options: SendOptions = {}): Promis
   const [response] = (await once(sent, 'response')) as [IncomingMessage];
   const cookie = response.headers['set-cookie']?.[0];
   return { status: response.statusCode, body: JSON.parse(await text(response)), cookie };
-}
-
-async function write(path: string, body: Body = {}): Promise<Body> {
-  const response = await node.call('POST', path, { body });
-  expect(response.status, response.text).toBeLessThan(300);
-  return response.body;
 }
 
 const sendMany = (...args: Parameters<typeof send>): Promise<Response[]> =>
@@ -83,7 +78,12 @@ async function expectLoginsInWorkers(mount: string, body: Body, options: SendOpt
 
 /** Checks that a quota on the role `web` counts each login once, whether or not its body names the role. */
 async function expectQuotaOnSelectedRole(mount: string, named: Body, options: SendOptions): Promise<void> {
-  await write(`sys/quotas/rate-limit/${mount}`, { path: `auth/${mount}/`, role: 'web', rate: 3, interval: '1h' });
+  await node.client.write(`sys/quotas/rate-limit/${mount}`, {
+    path: `auth/${mount}/`,
+    role: 'web',
+    rate: 3,
+    interval: '1h',
+  });
   expect(await send(`auth/${mount}/login`, named, options)).toMatchObject({ status: 200 });
   const unnamed = await sendMany(`auth/${mount}/login`, {}, options);
   await expectInWorkers(connections + 1);
@@ -91,11 +91,11 @@ async function expectQuotaOnSelectedRole(mount: string, named: Body, options: Se
 }
 
 async function createAppRole(mount: string, role: Body = {}): Promise<Body> {
-  await write(`sys/auth/${mount}`, { type: 'approle' });
-  await write(`auth/${mount}/role/app`, role);
+  await node.client.write(`sys/auth/${mount}`, { type: 'approle' });
+  await node.client.write(`auth/${mount}/role/app`, role);
   return {
     role_id: getAt((await node.call('GET', `auth/${mount}/role/app/role-id`)).body, 'data.role_id'),
-    secret_id: getAt(await write(`auth/${mount}/role/app/secret-id`), 'data.secret_id'),
+    secret_id: getAt(await node.client.send('POST', `auth/${mount}/role/app/secret-id`, {}), 'data.secret_id'),
   };
 }
 
@@ -140,7 +140,12 @@ test('accepts a single-use secret ID once, and records the failures of all worke
 
 test("admits as many logins as a role's quota allows, not that many per worker", async () => {
   const credentials = await createAppRole('limited');
-  await write('sys/quotas/rate-limit/three', { path: 'auth/limited/', role: 'app', rate: 3, interval: '1h' });
+  await node.client.write('sys/quotas/rate-limit/three', {
+    path: 'auth/limited/',
+    role: 'app',
+    rate: 3,
+    interval: '1h',
+  });
   expect(getStatuses(await sendMany('auth/limited/login', credentials))).toEqual([
     ...repeat(200, 3),
     ...repeat(429, connections - 3),
@@ -151,9 +156,15 @@ test("admits as many logins as a role's quota allows, not that many per worker",
 test('requires MFA, and accepts a passcode once', async () => {
   const credentials = await createAppRole('guarded');
   const entity_id = getAt((await send('auth/guarded/login', credentials)).body, 'auth.entity_id');
-  const method_id = getAt(await write('identity/mfa/method/totp', { issuer: 'test' }), 'data.method_id');
-  const generated = await write('identity/mfa/method/totp/admin-generate', { method_id, entity_id });
-  await write('identity/mfa/login-enforcement/app', { mfa_method_ids: [method_id], identity_entity_ids: [entity_id] });
+  const method_id = getAt(
+    await node.client.send('POST', 'identity/mfa/method/totp', { issuer: 'test' }),
+    'data.method_id',
+  );
+  const generated = await node.client.send('POST', 'identity/mfa/method/totp/admin-generate', { method_id, entity_id });
+  await node.client.write('identity/mfa/login-enforcement/app', {
+    mfa_method_ids: [method_id],
+    identity_entity_ids: [entity_id],
+  });
   expect((await send('auth/guarded/login', credentials)).body['auth']).toMatchObject({
     client_token: '',
     mfa_requirement: expect.any(Object),
@@ -182,9 +193,9 @@ test("fetches an issuer's keys once for all workers, and stops all from acceptin
     const signature = sign('sha256', Buffer.from(signed), { key: key.privateKey, dsaEncoding: 'ieee-p1363' });
     return { role: 'job', jwt: `${signed}.${signature.toString('base64url')}` };
   };
-  await write('sys/auth/jwt', { type: 'jwt' });
-  await write('auth/jwt/config', { oidc_discovery_url: issuer.url, oidc_discovery_ca_pem: serverCa });
-  await write('auth/jwt/role/job', { role_type: 'jwt', user_claim: 'sub', bound_audiences: ['lockstep'] });
+  await node.client.write('sys/auth/jwt', { type: 'jwt' });
+  await node.client.write('auth/jwt/config', { oidc_discovery_url: issuer.url, oidc_discovery_ca_pem: serverCa });
+  await node.client.write('auth/jwt/role/job', { role_type: 'jwt', user_claim: 'sub', bound_audiences: ['lockstep'] });
   fetched.length = 0;
   const old = createLogin();
   await expectLoginsInWorkers('jwt', old);
@@ -205,14 +216,14 @@ test('runs Kubernetes logins in workers, and reports why the API server is unrea
     kubernetes_ca_cert: serverCa,
     token_reviewer_jwt: await api.accounts.token('kube-system/reviewer'),
   };
-  await write('sys/auth/kubernetes', { type: 'kubernetes' });
-  await write('auth/kubernetes/role/web', {
+  await node.client.write('sys/auth/kubernetes', { type: 'kubernetes' });
+  await node.client.write('auth/kubernetes/role/web', {
     bound_service_account_names: ['web'],
     bound_service_account_namespace_selector: '{"matchLabels":{"team":"sales"}}',
   });
   const login = { role: 'web', jwt: await api.accounts.token('shop/web') };
   for (const verify_locally of [true, false]) {
-    await write('auth/kubernetes/config', { ...config, verify_locally });
+    await node.client.write('auth/kubernetes/config', { ...config, verify_locally });
     await expectLoginsInWorkers('kubernetes', login);
   }
   expect(api.requestedPaths.filter((path) => path.endsWith('/jwks'))).toHaveLength(1);
@@ -231,9 +242,9 @@ test("survives an API server's deeply nested response", async () => {
     else response.end(`{"metadata":{"uid":${nested},"labels":{"team":"sales","nested":${nested}}}}`);
   });
   onTestFinished(api.close);
-  await write('sys/auth/nested', { type: 'kubernetes' });
-  await write('auth/nested/config', { kubernetes_host: api.url, kubernetes_ca_cert: serverCa });
-  await write('auth/nested/role/web', {
+  await node.client.write('sys/auth/nested', { type: 'kubernetes' });
+  await node.client.write('auth/nested/config', { kubernetes_host: api.url, kubernetes_ca_cert: serverCa });
+  await node.client.write('auth/nested/role/web', {
     bound_service_account_names: ['web'],
     bound_service_account_namespace_selector: '{"matchLabels":{"team":"sales"}}',
   });
@@ -253,8 +264,8 @@ test('runs certificate logins in workers, with one OCSP cache', async () => {
   onTestFinished(() => void responder.close());
   const ocspServer = `http://127.0.0.1:${(responder.address() as AddressInfo).port}`;
   const client = await ca.issue({ commonName: 'web', ocspServer });
-  await write('sys/auth/cert', { type: 'cert' });
-  await write('auth/cert/certs/web', { certificate: ca.pem, ocsp_enabled: true });
+  await node.client.write('sys/auth/cert', { type: 'cert' });
+  await node.client.write('auth/cert/certs/web', { certificate: ca.pem, ocsp_enabled: true });
   const key = client.signer.key.export({ type: 'pkcs8', format: 'pem' }).toString();
   await expectLoginsInWorkers('cert', {}, { cert: client.pem, key });
   expect(queries).toBe(1);
@@ -262,22 +273,24 @@ test('runs certificate logins in workers, with one OCSP cache', async () => {
 });
 
 test('mints SVIDs in workers, and accepts them there', async () => {
-  await write('sys/mounts/spiffe', { type: 'spiffe' });
-  await write('spiffe/config', { trust_domain: 'example.org' });
-  await write('spiffe/role/web', { template: '/web' });
+  await node.client.write('sys/mounts/spiffe', { type: 'spiffe' });
+  await node.client.write('spiffe/config', { trust_domain: 'example.org' });
+  await node.client.write('spiffe/role/web', { template: '/web' });
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const public_key = publicKey.export({ type: 'spki', format: 'pem' });
-  const cert = String(getAt(await write('spiffe/role/web/mintx509', { public_key }), 'data.certificate'));
-  const jwt = getAt(await write('spiffe/role/web/mintjwt', { audience: 'lockstep' }), 'data.token');
+  const cert = String(
+    getAt(await node.client.send('POST', 'spiffe/role/web/mintx509', { public_key }), 'data.certificate'),
+  );
+  const jwt = getAt(await node.client.send('POST', 'spiffe/role/web/mintjwt', { audience: 'lockstep' }), 'data.token');
   await expectInWorkers(4);
-  await write('sys/auth/spiffe', { type: 'spiffe' });
-  await write('auth/spiffe/config', {
+  await node.client.write('sys/auth/spiffe', { type: 'spiffe' });
+  await node.client.write('auth/spiffe/config', {
     trust_domain: 'example.org',
     profile: 'local',
     mount: 'spiffe',
     audience: ['lockstep'],
   });
-  await write('auth/spiffe/role/web', { workload_id_patterns: ['web'] });
+  await node.client.write('auth/spiffe/role/web', { workload_id_patterns: ['web'] });
   await expectLoginsInWorkers('spiffe', { jwt });
   const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
   await expectLoginsInWorkers('spiffe', {}, { cert, key });
@@ -285,8 +298,8 @@ test('mints SVIDs in workers, and accepts them there', async () => {
 });
 
 test('relays a password login and the renewal of its token', async () => {
-  await write('sys/auth/userpass', { type: 'userpass' });
-  await write('auth/userpass/users/mia', { password: 'correct horse' });
+  await node.client.write('sys/auth/userpass', { type: 'userpass' });
+  await node.client.write('auth/userpass/users/mia', { password: 'correct horse' });
   const login = await send('auth/userpass/login/mia', { password: 'correct horse' });
   expect(login.status, JSON.stringify(login.body)).toBe(200);
   expect(await send('auth/token/renew-self', {}, asHolder(login))).toMatchObject({ status: 200 });

@@ -1,20 +1,20 @@
-import { type AdminRequest, type AdminResponse, sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { createMfaUser, getAt } from '../../support/login-mfa.fixture.ts';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
-import { Session } from '../namespaces/tenants.fixture.ts';
+import { getAt } from '../../support/get-at.ts';
+import { createMfaUser } from '../../support/login-mfa.fixture.ts';
+import { type TestCallOptions, TestClient, type TestResponse } from '../../support/test-client.ts';
 
 // Anyone can obtain a wrapping token from a public route, so that token must be worth nothing but its response.
 let node: TestNode;
-let root: Session;
+let root: TestClient;
 const headers = { 'X-Vault-Wrap-TTL': '768h' };
 const longTtl = 768 * 3_600;
 const shortTtl = 300;
 
 beforeAll(async () => {
   node = await startTestNode();
-  root = new Session(node, node.rootToken);
+  root = node.client;
   await root.write('sys/namespaces/shop');
   for (const prefix of ['', 'shop/']) {
     await root.write(`${prefix}sys/mounts/pki`, { type: 'pki' });
@@ -24,20 +24,23 @@ beforeAll(async () => {
   await root.write('auth/approle/role/web', { role_id: 'web', secret_id_num_uses: 1 });
   await root.write('sys/auth/userpass', { type: 'userpass' });
   const accessor = String(getAt(await root.send('GET', 'sys/auth'), 'data.userpass/.accessor'));
-  const methodId = String(getAt(await root.write('identity/mfa/method/totp', { issuer: 'Acme' }), 'data.method_id'));
-  await createMfaUser((path, body) => root.write(path, body), { name: 'mia', accessor, methodId });
+  const methodId = String(
+    getAt(await root.send('POST', 'identity/mfa/method/totp', { issuer: 'Acme' }), 'data.method_id'),
+  );
+  await createMfaUser((path, body) => root.send('POST', path, body), { name: 'mia', accessor, methodId });
   await root.write('identity/mfa/login-enforcement/all', { mfa_method_ids: [methodId], auth_method_types: 'userpass' });
 });
 afterAll(() => node.close());
 
-const send = (method: string, path: string, options: Partial<AdminRequest> = {}) =>
-  sendAdminRequest({ address: node.http, caFile: node.caFile, method, path, headers, ...options });
-const getTtl = ({ body }: AdminResponse): unknown => getAt(body, 'wrap_info.ttl');
-const getToken = ({ body }: AdminResponse): string => String(getAt(body, 'wrap_info.token'));
+/** Sends each request on a new connection, because the root token has authenticated those of `node.client`. */
+const send = (method: string, path: string, options: TestCallOptions = {}) =>
+  new TestClient({ http: node.http, caFile: node.caFile }).call(method, path, { headers, ...options });
+const getTtl = ({ body }: TestResponse): unknown => getAt(body, 'wrap_info.ttl');
+const getToken = ({ body }: TestResponse): string => String(getAt(body, 'wrap_info.token'));
 const wrapPublic = async (prefix = ''): Promise<string> => getToken(await send('GET', `${prefix}pki/cert/ca`));
 const createLogin = async () => ({
   role_id: 'web',
-  secret_id: getAt(await root.write('auth/approle/role/web/secret-id'), 'data.secret_id'),
+  secret_id: getAt(await root.send('POST', 'auth/approle/role/web/secret-id', {}), 'data.secret_id'),
 });
 const beginMfaLogin = () => send('POST', 'auth/userpass/login/mia', { body: { password: 'pw' } });
 
@@ -66,7 +69,7 @@ test.each<[string, (token: string) => Promise<string>]>([
   ],
 ])('the token is short-lived and does not authenticate a connection %s', async (_, exchange) => {
   const token = await exchange(await wrapPublic());
-  expect(getAt(await root.write('sys/wrapping/lookup', { token }), 'data.creation_ttl')).toBe(shortTtl);
+  expect(getAt(await root.send('POST', 'sys/wrapping/lookup', { token }), 'data.creation_ttl')).toBe(shortTtl);
   expect(await isAuthentication(token)).toBe(false);
 });
 
@@ -91,14 +94,21 @@ test("the token counts against no quota of its namespace, and shows that namespa
   const second = await wrapPublic('shop/');
   const third = await wrapPublic('shop/');
   expect(await readUsage()).toEqual(before);
-  const lookUp = async (session: Session) =>
-    getAt(await session.write('sys/wrapping/lookup', { token: first }), 'data.creation_path');
-  expect([await lookUp(root), await lookUp(root.in('shop'))]).toEqual(['shop/pki/cert/ca', 'pki/cert/ca']);
-  const shop = root.in('shop');
-  expect(getAt(await shop.as(first).write('sys/wrapping/unwrap'), 'data.certificate')).toContain('BEGIN');
-  expect(getAt(await shop.as(second).send('GET', 'cubbyhole/response'), 'data.response')).toContain('BEGIN');
+  const lookUp = async (session: TestClient) =>
+    getAt(await session.send('POST', 'sys/wrapping/lookup', { token: first }), 'data.creation_path');
+  expect([await lookUp(root), await lookUp(root.with({ namespace: 'shop' }))]).toEqual([
+    'shop/pki/cert/ca',
+    'pki/cert/ca',
+  ]);
+  const shop = root.with({ namespace: 'shop' });
+  expect(
+    getAt(await shop.with({ token: first }).send('POST', 'sys/wrapping/unwrap', {}), 'data.certificate'),
+  ).toContain('BEGIN');
+  expect(getAt(await shop.with({ token: second }).send('GET', 'cubbyhole/response'), 'data.response')).toContain(
+    'BEGIN',
+  );
   await root.write('sys/namespaces/api-lock/lock/shop');
-  expect(await root.as(third).status('POST', 'sys/wrapping/unwrap')).toBeGreaterThanOrEqual(400);
+  expect(await root.with({ token: third }).status('POST', 'sys/wrapping/unwrap')).toBeGreaterThanOrEqual(400);
 });
 
 test.each(['soon', '-5s'])('refuses the wrapping TTL %s before a login spends its secret ID', async (ttl) => {
@@ -110,7 +120,7 @@ test.each(['soon', '-5s'])('refuses the wrapping TTL %s before a login spends it
 test('refuses to store a large response', async () => {
   await root.write('pki/roles/any', { allow_any_name: true, key_type: 'ec', allowed_uri_sans: '*' });
   const uri_sans = Array.from({ length: 60 }, (_, index) => `urn:${index}:${'x'.repeat(900)}`);
-  const issued = await root.write('pki/issue/any', { common_name: 'a.test', ttl: '1h', uri_sans });
+  const issued = await root.send('POST', 'pki/issue/any', { common_name: 'a.test', ttl: '1h', uri_sans });
   const serial = String(getAt(issued, 'data.serial_number'));
   const { status, text } = await send('GET', `pki/cert/${serial}`);
   expect([status, text]).toEqual([413, expect.stringContaining('X-Vault-Wrap-TTL')]);
@@ -144,7 +154,7 @@ test('a flood fills a bounded share, denies nobody else, and leaves nothing afte
 
   await root.write('sys/mounts/ssh', { type: 'ssh' });
   await root.write('ssh/roles/otp', { key_type: 'otp', default_user: 'ann', cidr_list: '127.0.0.0/8' });
-  const body = { otp: getAt(await root.write('ssh/creds/otp', { ip: '127.0.0.1' }), 'data.key') };
+  const body = { otp: getAt(await root.send('POST', 'ssh/creds/otp', { ip: '127.0.0.1' }), 'data.key') };
   expect((await send('POST', 'ssh/verify', { body })).status).toBe(429);
   node.advance(shortTtl * 1_000);
   expect(getTtl(await send('POST', 'ssh/verify', { body }))).toBe(shortTtl);

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
-import type { TestCallOptions, TestNode } from '../../support/cluster/test-node.ts';
+import type { TestNode } from '../../support/cluster/test-node.ts';
+import type { TestCallOptions } from '../../support/test-client.ts';
 import { waitUntil } from '../../support/wait.ts';
 
 // A wrapped response is hidden from intermediaries and can be unwrapped only once.

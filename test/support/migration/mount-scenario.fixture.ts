@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
+import { TestClient } from '../test-client.ts';
 
 type Fields = { readonly [name: string]: unknown };
 
@@ -30,12 +30,10 @@ export class VaultApi {
 
   /** Returns the response's `auth` or `data`. Rejects with the status and body of an error response. */
   async request(method: string, path: string, body?: Fields): Promise<ResponseFields> {
-    const address = this.getNextAddress();
-    const token = /\/login(?:\/|$)/.test(path) ? {} : { token: this.#token };
-    const request = { address, caFile: '', method, path, withinMs: 60_000, ...token, ...(body && { body }) };
-    const response = await sendAdminRequest(request);
-    if (response.status > 299) throw new Error(`${method} ${path}: ${response.status} ${response.text}`);
-    return new ResponseFields(Object(response.body['auth'] ?? response.body['data']));
+    const token = /\/login(?:\/|$)/.test(path) ? '' : this.#token;
+    const client = new TestClient({ http: this.getNextAddress() }, { token, withinMs: 60_000 });
+    const response = await client.send(method, path, body);
+    return new ResponseFields(Object(response['auth'] ?? response['data']));
   }
 
   read(path: string): Promise<ResponseFields> {

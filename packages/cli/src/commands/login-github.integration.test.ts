@@ -1,10 +1,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { getAt } from '@lockstep/test/support/get-at';
 import { acme, startGithubApi, type TestGithubApi } from '@lockstep/test/support/github-api.fixture';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
 import type { TestNode } from '@lockstep/test/support/cluster/test-node';
-import { getAt } from '@lockstep/test/support/login-mfa.fixture';
 import { createTerminal, runCli } from '../run-cli.fixture.ts';
 
 const annToken = 'ghp_of_ann';

@@ -1,7 +1,6 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
 import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -33,12 +32,7 @@ async function lockstep(line: string): Promise<CliResult> {
 }
 
 async function readWithoutToken(number: number, path: string): Promise<unknown> {
-  const { body } = await sendAdminRequest({
-    address: getNode(number).http,
-    caFile: cluster.caFile,
-    method: 'GET',
-    path,
-  });
+  const { body } = await getNode(number).call('GET', path, { token: '' });
   return body['data'] ?? body;
 }
 

@@ -30,11 +30,6 @@ async function lockstep(verb: string, content?: object | string) {
   return { code, ...result };
 }
 
-async function write(path: string, body: JsonObject): Promise<void> {
-  const response = await node.call('POST', path, { body });
-  expect(response.status, JSON.stringify(response.body)).toBeLessThan(300);
-}
-
 const read = async (path: string): Promise<JsonObject> => (await node.call('GET', path)).body['data'] as JsonObject;
 
 async function expectRepairedDrift(file: object, field: string): Promise<void> {
@@ -168,15 +163,15 @@ test.each([
   ['ssh/roles/a', 'allowed_users', '*'],
   ['ssh/roles/a', 'default_extensions', { 'permit-pty': '', 'permit-port-forwarding': '' }],
 ])('finds and reverts a change of %s in %s', async (path, field, value) => {
-  await write(path, { ...objects[path], [field]: value });
+  await node.client.write(path, { ...objects[path], [field]: value });
   await expectRepairedDrift({ objects: { [path]: objects[path] } }, field);
 });
 
 test('finds a transit key that was made deletable or exportable', async () => {
   const file = { objects: { 'transit/keys/a': {} } };
-  await write('transit/keys/a/config', { deletion_allowed: true });
+  await node.client.write('transit/keys/a/config', { deletion_allowed: true });
   await expectRepairedDrift(file, 'deletion_allowed');
-  await write('transit/keys/a/config', { exportable: true });
+  await node.client.write('transit/keys/a/config', { exportable: true });
   expect((await lockstep('drift', file)).out).toContain('exportable: true → false');
 });
 
@@ -201,14 +196,18 @@ test.each<readonly [string, string, JsonObject, JsonObject]>([
   ['issuer cannot be changed', 'totp/keys/b', { generate: true, issuer: 'a', account_name: 'a' }, { issuer: 'b' }],
   ['type cannot be changed', 'identity/group/name/remote', { type: 'external' }, { type: 'internal' }],
 ])('plan says that %s in %s, and apply changes nothing', async (message, path, created, declared) => {
-  await write(path, created);
+  await node.client.write(path, created);
   await expectImpossible({ objects: { [path]: declared } }, message);
 });
 
 test('refuses to change the account of a static role, or the version of a KV mount', async () => {
   const role = { db_name: 'a', username: 'app', rotation_period: '24h' };
-  await write('database/config/a', { allowed_roles: 'static', verify_connection: false });
-  await write('database/import/static-roles/static', { ...role, password: 'a', last_rotation_ms: Date.now() });
+  await node.client.write('database/config/a', { allowed_roles: 'static', verify_connection: false });
+  await node.client.write('database/import/static-roles/static', {
+    ...role,
+    password: 'a',
+    last_rotation_ms: Date.now(),
+  });
   for (const [field, value] of Object.entries({ username: 'other', credential_type: 'rsa_private_key' }))
     await expectImpossible({ objects: { 'database/static-roles/static': { ...role, [field]: value } } }, field);
   await expectImpossible({ mounts: { 'kv-v1': { type: 'kv-v2' } } }, 'options cannot be changed');
@@ -225,7 +224,7 @@ async function expectImpossible(resources: object, message: string): Promise<voi
 
 test('allows temporary access to an AWS mount only while the file declares it', async () => {
   const declare = (options?: object) => ({ mounts: { cloud: { type: 'aws', options } } });
-  await write('sys/mounts/cloud', { type: 'aws' });
+  await node.client.write('sys/mounts/cloud', { type: 'aws' });
   for (const off of [undefined, {}, { allow_temporary_access: false }]) {
     await expectRepairedDrift(declare({ allow_temporary_access: true }), 'options');
     expect(await read('sys/mounts/cloud')).toMatchObject({ options: { allow_temporary_access: 'true' } });
@@ -248,7 +247,7 @@ test.each([
   { user_lockout_config: { lockout_disable: true } },
   { user_lockout_config: { lockout_threshold: 1000 } },
 ])('finds and reverts the mount setting %j', async (setting) => {
-  await write('sys/auth/userpass/tune', setting);
+  await node.client.write('sys/auth/userpass/tune', setting);
   await expectRepairedDrift({ auth: declareMounts('userpass') }, 'config');
 });
 
@@ -259,25 +258,29 @@ test('applies declared audit_non_hmac keys', async () => {
 });
 
 test('finds and reverts added policies, members and aliases', async () => {
-  await write('identity/entity/name/eve', { policies: ['admin'] });
+  await node.client.write('identity/entity/name/eve', { policies: ['admin'] });
   await expectRepairedDrift({ identity }, 'policies');
-  await write('identity/group/name/admins', { member_entity_ids: (await read('identity/entity/name/eve'))['id'] });
+  await node.client.write('identity/group/name/admins', {
+    member_entity_ids: (await read('identity/entity/name/eve'))['id'],
+  });
   await expectRepairedDrift({ identity }, 'members');
-  await write('identity/group/name/guests', {});
-  await write('identity/group/name/admins', { member_group_ids: (await read('identity/group/name/guests'))['id'] });
+  await node.client.write('identity/group/name/guests', {});
+  await node.client.write('identity/group/name/admins', {
+    member_group_ids: (await read('identity/group/name/guests'))['id'],
+  });
   await expectRepairedDrift({ identity }, 'member_group_ids');
   const { id } = await read('identity/entity/name/ann');
   const { accessor } = await read('sys/auth/ldap');
-  await write('identity/entity-alias', { name: 'eve', canonical_id: id, mount_accessor: accessor });
+  await node.client.write('identity/entity-alias', { name: 'eve', canonical_id: id, mount_accessor: accessor });
   await expectRepairedDrift({ identity }, 'aliases');
 });
 
 test('neither reports nor resets the fields in ignore_changes', async () => {
   const file = { objects: { 'pki/roles/a': { ttl: '1h', ignore_changes: ['allowed_domains', 'ttl'] } } };
   const ignored = { allowed_domains: ['shop.test'], ttl: 60 };
-  await write('pki/roles/a', ignored);
+  await node.client.write('pki/roles/a', ignored);
   expect(await lockstep('drift', file)).toEqual(noDrift);
-  await write('pki/roles/a', { ...ignored, allow_any_name: true });
+  await node.client.write('pki/roles/a', { ...ignored, allow_any_name: true });
   await expectRepairedDrift(file, 'allow_any_name');
   expect(await read('pki/roles/a')).toMatchObject(ignored);
 });
@@ -286,7 +289,7 @@ test('gives a field without a value its default', async () => {
   const file = { objects: { 'pki/roles/blank': { enforce_hostnames: null, allowed_domains: null, ttl: null } } };
   await lockstep('apply', file);
   expect(await read('pki/roles/blank')).toMatchObject({ enforce_hostnames: true });
-  await write('pki/roles/blank', { allowed_domains: ['shop.test'], ttl: 60 });
+  await node.client.write('pki/roles/blank', { allowed_domains: ['shop.test'], ttl: 60 });
   await expectRepairedDrift(file, 'allowed_domains');
 });
 
@@ -303,7 +306,7 @@ test.each([{ env: 'UNSET' }, { file: 'missing' }])('requires %j only if it is co
 });
 
 test("keeps a policy's option for slashes, and ignores the slash that a quota's path gains", async () => {
-  await write('sys/policies/acl/ci', { policy: 'path "a" {}', allow_slashes_in_identity_templates: true });
+  await node.client.write('sys/policies/acl/ci', { policy: 'path "a" {}', allow_slashes_in_identity_templates: true });
   const file = {
     policies: { ci: 'path "b" {}' },
     objects: { 'sys/quotas/rate-limit/tokens': { path: 'auth/token', rate: 100_000 } },
@@ -360,13 +363,13 @@ test('one apply creates rotating CAs, also for a role that had no max_ttl', asyn
   };
   expect(await lockstep('apply', file)).toMatchObject({ code: 0 });
   expect(await lockstep('drift', file)).toEqual(noDrift);
-  await write('rotating/issue/web', { common_name: 'a.example.com' });
+  await node.client.write('rotating/issue/web', { common_name: 'a.example.com' });
   const exported = parse((await lockstep('export')).out);
   expect(exported).toMatchObject({
     pki: { 'rotating-root': {} },
     objects: { 'rotating-root/delegations/services': {} },
   });
   expect(exported).not.toHaveProperty(['pki', 'rotating']);
-  await write('rotating/config/rotation', { enabled: false });
+  await node.client.write('rotating/config/rotation', { enabled: false });
   await expectRepairedDrift({ objects: rotation }, 'enabled');
 });

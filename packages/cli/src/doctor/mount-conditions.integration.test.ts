@@ -1,6 +1,5 @@
 // Follows failures of CA rotation and federation from a real node to its metrics, `doctor` and `rotation status`.
 import { tmpdir } from 'node:os';
-import type { JsonObject } from '@lockstep/client/client';
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
 import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -13,11 +12,6 @@ beforeAll(async () => {
   node = await startTestNode();
 });
 afterAll(() => node.close());
-
-async function write(path: string, body: JsonObject = {}): Promise<void> {
-  const response = await node.call('POST', path, { body });
-  expect(response.status, response.text).toBeLessThan(300);
-}
 
 async function lockstep(line: string): Promise<string> {
   let out = '';
@@ -36,15 +30,15 @@ async function scrape(): Promise<readonly string[]> {
 }
 
 test('reports blocked rotations in a namespace until they recover or the mount is disabled', async () => {
-  await write('sys/namespaces/shop');
+  await node.client.write('sys/namespaces/shop');
   for (const [path, type] of Object.entries({ top: 'pki', pki: 'pki', spiffe: 'spiffe' }))
-    await write(`shop/sys/mounts/${path}`, { type });
-  await write('shop/top/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '700h' });
+    await node.client.write(`shop/sys/mounts/${path}`, { type });
+  await node.client.write('shop/top/root/generate/internal', { common_name: 'Root', key_type: 'ec', ttl: '700h' });
   const delegate = (mount: string): Promise<void> =>
-    write(`shop/top/delegations/${mount}`, { mount, common_name: mount, max_ttl: '48h' });
+    node.client.write(`shop/top/delegations/${mount}`, { mount, common_name: mount, max_ttl: '48h' });
   for (const mount of ['pki', 'spiffe']) await delegate(mount);
-  await write('shop/pki/config/rotation', { enabled: true, ttl: '48h', parent: 'top' });
-  await write('shop/spiffe/config', { ...trustDomain, parent: 'top' });
+  await node.client.write('shop/pki/config/rotation', { enabled: true, ttl: '48h', parent: 'top' });
+  await node.client.write('shop/spiffe/config', { ...trustDomain, parent: 'top' });
   expect(await scrape()).toEqual([]);
 
   for (const mount of ['pki', 'spiffe']) await node.call('DELETE', `shop/top/delegations/${mount}`);
@@ -56,8 +50,8 @@ test('reports blocked rotations in a namespace until they recover or the mount i
   expect((await node.call('GET', 'shop/sys/mount-conditions')).text).toContain('root namespace');
 
   await delegate('spiffe');
-  await write('shop/pki/config/rotation', { parent: 'external' });
-  await write('shop/pki/rotation/start');
+  await node.client.write('shop/pki/config/rotation', { parent: 'external' });
+  await node.client.write('shop/pki/rotation/start');
   node.advance(61_000);
   await expect.poll(scrape).toEqual(['lockstep_mount_conditions{condition="awaiting-signature"} 1']);
 
@@ -70,12 +64,16 @@ test('reports blocked rotations in a namespace until they recover or the mount i
 });
 
 test('reports the stage of a SPIFFE mount, and the bundles that cannot be fetched', async () => {
-  await write('sys/mounts/spiffe', { type: 'spiffe' });
-  await write('sys/auth/spiffe', { type: 'spiffe' });
+  await node.client.write('sys/mounts/spiffe', { type: 'spiffe' });
+  await node.client.write('sys/auth/spiffe', { type: 'spiffe' });
   expect(await lockstep('doctor')).toContain('the mount has no trust domain');
-  await write('spiffe/config', trustDomain);
-  await write('spiffe/federation/partner.example', unreachable);
-  await write('auth/spiffe/config', { trust_domain: 'partner.example', profile: 'https_web_bundle', ...unreachable });
+  await node.client.write('spiffe/config', trustDomain);
+  await node.client.write('spiffe/federation/partner.example', unreachable);
+  await node.client.write('auth/spiffe/config', {
+    trust_domain: 'partner.example',
+    profile: 'https_web_bundle',
+    ...unreachable,
+  });
   const active = 'lockstep_spiffe_rotations{state="active"} 1';
   await expect.poll(scrape).toEqual(['lockstep_mount_conditions{condition="bundle-refresh-failed"} 2', active]);
   const report = await lockstep('doctor');
@@ -85,7 +83,7 @@ test('reports the stage of a SPIFFE mount, and the bundles that cannot be fetche
   expect(await lockstep('spiffe rotation status')).toMatch(/stage +active.*partner.example, never fetched: \w/s);
 
   await node.call('DELETE', 'spiffe/federation/partner.example');
-  await write('auth/spiffe/config', {
+  await node.client.write('auth/spiffe/config', {
     profile: 'static',
     bundle: (await node.call('GET', 'spiffe/trust_bundle/pem')).text,
   });
@@ -93,9 +91,9 @@ test('reports the stage of a SPIFFE mount, and the bundles that cannot be fetche
 });
 
 test('reports an overdue rotation in a namespace', async () => {
-  await write('sys/namespaces/billing');
-  await write('billing/sys/mounts/database', { type: 'database' });
-  await write('billing/database/config/down', {
+  await node.client.write('sys/namespaces/billing');
+  await node.client.write('billing/sys/mounts/database', { type: 'database' });
+  await node.client.write('billing/database/config/down', {
     plugin_name: 'postgresql-database-plugin',
     connection_url: 'postgresql://{{username}}:{{password}}@127.0.0.1:1/app',
     username: 'admin',

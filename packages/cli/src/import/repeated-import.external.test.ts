@@ -1,5 +1,5 @@
 // Repeats import commands after changes on both servers. `npm run test:system -- migration-model` does so at random.
-import { getAt } from '@lockstep/test/support/login-mfa.fixture';
+import { getAt } from '@lockstep/test/support/get-at';
 import { VaultApi } from '@lockstep/test/support/migration/mount-scenario.fixture';
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
 import type { TestNode } from '@lockstep/test/support/cluster/test-node';

@@ -1,5 +1,4 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import { Session } from '@lockstep/test/integration/namespaces/tenants.fixture';
 import { enrollHost, report } from '@lockstep/test/integration/services/diagnosis.fixture';
 import {
   anyPlace,
@@ -15,6 +14,8 @@ import {
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
 import type { TestNode } from '@lockstep/test/support/cluster/test-node';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
+import { createKvTenant, grantPolicy } from '@lockstep/test/support/tenants.fixture';
+import type { TestClient } from '@lockstep/test/support/test-client';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { writeContext } from '../contexts.ts';
 import { createTerminal, runCli } from '../run-cli.fixture.ts';
@@ -25,14 +26,14 @@ const policy = manageServices + rule('secret/data/shop/*', 'read') + rule('pki/i
 const tls = { from: 'pki/issue/web', common_name: 'orders.example.com', format: 'pem' };
 const orders = { owner: 'shop', runs_on: job, env: { API: 'secret/shop/orders' }, files: { 'tls.pem': tls } };
 let node: TestNode;
-let root: Session;
-let team: Session;
+let root: TestClient;
+let team: TestClient;
 
-function lockstep(line: string, { token }: Session = team, others: Partial<Terminal> = {}) {
+function lockstep(line: string, { token }: TestClient = team, others: Partial<Terminal> = {}) {
   return runCli(line, { ...createTerminal(home, { VAULT_ADDR: node.http, VAULT_TOKEN: token }), ...others });
 }
 
-async function createShop(admin: Session): Promise<Session> {
+async function createShop(admin: TestClient): Promise<TestClient> {
   await prepareNamespace(admin);
   await admin.write('secret/data/shop/orders', { data: { key: 'hunter2', url: 'hunter2' } });
   const member = await createTeam(admin, 'shop', policy);
@@ -42,7 +43,7 @@ async function createShop(admin: Session): Promise<Session> {
 
 beforeAll(async () => {
   node = await startTestNode();
-  root = new Session(node, node.rootToken);
+  root = node.client;
   team = await createShop(root);
   await root.write('sys/services/other', { owner: 'shop', runs_on: job });
 });
@@ -88,7 +89,9 @@ test('check points to the definition if it names a field that the secret never h
 
 test('a denial with a reason does not suggest that the token has expired', async () => {
   expect((await lockstep('policy history shop')).err).toMatch(/needs "read".*The token came from VAULT_TOKEN.\n$/s);
-  expect((await lockstep('policy history shop', new Session(node, 'unknown'))).err).toContain('it has expired');
+  expect((await lockstep('policy history shop', node.client.with({ token: 'unknown' }))).err).toContain(
+    'it has expired',
+  );
 });
 
 test('a denied move names the capabilities that it needs', async () => {
@@ -132,11 +135,11 @@ test.each([
   await team.write('sys/services/shop-tls', { ...orders, files: { tls: { ...tls, common_name: name } } });
   const service = await logInAsJob(root, 'shop-tls');
   const issue = (names: { readonly [field: string]: string }) =>
-    service.status('POST', 'pki/issue/service-shop-tls', { common_name: name, ...names });
+    service.status('POST', 'pki/issue/service-shop-tls', { body: { common_name: name, ...names } });
   expect((await issue({ common_name: '*.example.com' })) === 200).toBe(isAllowed);
   for (const field of ['common_name', 'alt_names'])
     expect(await issue({ [field]: '*.orders.example.com' })).toBeOneOf([400, 403]);
-  expect(await root.read('data.allow_wildcard_certificates', 'pki/roles/service-shop-tls')).toBe(isAllowed);
+  expect(await root.read('pki/roles/service-shop-tls', 'data.allow_wildcard_certificates')).toBe(isAllowed);
   await team.send('DELETE', 'sys/services/shop-tls');
 });
 
@@ -177,7 +180,7 @@ test('doctor reports a missing object, a lost need and a narrowed PKI role', asy
 });
 
 test("check, doctor and history show a tenant's broken service, and rollback repairs it", async () => {
-  const admin = await root.createTenant('history');
+  const admin = await createKvTenant(root, 'history');
   const member = await createShop(admin);
   const run = (line: string, session = member) => lockstep(`${line} -ns=history`, session);
   await member.write('sys/services/shop-orders', { ...orders, env: { API: 'secret/shop/typo' } });
@@ -202,7 +205,7 @@ test("check, doctor and history show a tenant's broken service, and rollback rep
 
   await admin.write('sys/policies/acl/shop', { policy: policy + rule('secret/data/shop/typo', 'deny') });
   expect((await run('service rollback -version=2 shop-orders')).err).toContain('shop/typo');
-  expect(await member.read('data.version', 'sys/services/shop-orders')).toBe(3);
+  expect(await member.read('sys/services/shop-orders', 'data.version')).toBe(3);
   expect((await run('policy history shop', admin)).out).toMatch(
     /^Version 2, .*\+ path "secret.data.shop.typo".*Version 1/s,
   );
@@ -223,7 +226,7 @@ test('doctor checks everything with its documented policy, and says if it cannot
   const token = (await lockstep('token create -policy=doctor -field=token', root)).out.trim();
   const runWith = async (text: string): Promise<string> => {
     await root.write('sys/policies/acl/doctor', { policy: text });
-    return (await lockstep('doctor', root.as(token))).out;
+    return (await lockstep('doctor', root.with({ token }))).out;
   };
   expect(await runWith(rules)).not.toMatch(/checked|denied/);
   expect(await runWith(rules.replace('sys/hosts', 'other'))).toContain('the hosts were not checked');
@@ -231,7 +234,7 @@ test('doctor checks everything with its documented policy, and says if it cannot
 });
 
 describe('compare', () => {
-  let pipeline: Session;
+  let pipeline: TestClient;
   const listMissing = async (line: string, session = pipeline): Promise<readonly unknown[]> => {
     const { code, out } = await lockstep(`service compare -format=json ${line}`, session);
     const { missing, unknown } = JSON.parse(out);
@@ -239,8 +242,12 @@ describe('compare', () => {
   };
 
   beforeAll(async () => {
-    for (const name of ['staging', 'production']) await createShop(await root.createTenant(name));
-    pipeline = await root.grant('pipeline', rule('+/sys/services/*', 'read') + rule('+/secret/subkeys/*', 'read'));
+    for (const name of ['staging', 'production']) await createShop(await createKvTenant(root, name));
+    pipeline = await grantPolicy(
+      root,
+      'pipeline',
+      rule('+/sys/services/*', 'read') + rule('+/secret/subkeys/*', 'read'),
+    );
   });
 
   test('finds nothing in equal environments, unless it cannot see the fields', async () => {
@@ -248,9 +255,9 @@ describe('compare', () => {
       code: 0,
       out: 'Compared 1 service: production lacks nothing that staging has.\n',
     });
-    const blind = await root.grant('blind', rule('+/sys/services/*', 'read'));
+    const blind = await grantPolicy(root, 'blind', rule('+/sys/services/*', 'read'));
     expect(await listMissing('staging production', blind)).toEqual([3, 'shop-orders secret secret/shop/orders']);
-    const oneSided = await root.grant('one-sided', rule('staging/sys/services/*', 'read'));
+    const oneSided = await grantPolicy(root, 'one-sided', rule('staging/sys/services/*', 'read'));
     expect(await listMissing('staging production', oneSided)).toEqual([3, 'shop-orders service shop-orders']);
   });
 
@@ -262,8 +269,8 @@ describe('compare', () => {
   );
 
   test('lists the services, variables, files, secrets and fields that are missing, with a token that reads no value', async () => {
-    const staging = root.in('staging');
-    const production = root.in('production');
+    const staging = root.with({ namespace: 'staging' });
+    const production = root.with({ namespace: 'production' });
     await staging.write('secret/data/shop/orders', { data: { key: 'hunter2', url: 'hunter2', region: 'hunter2' } });
     await staging.write('secret/data/shop/mail', { data: { key: 'hunter2' } });
     const env = { ...orders.env, MAIL: 'secret/shop/mail#key' };
@@ -282,8 +289,8 @@ describe('compare', () => {
   });
 
   test('lists what an undeclared service or variable would lack, or says that the token may not look', async () => {
-    const staging = root.in('staging');
-    const production = root.in('production');
+    const staging = root.with({ namespace: 'staging' });
+    const production = root.with({ namespace: 'production' });
     await staging.write('secret/data/shop/new', { data: { token: 'hunter2' } });
     for (const [admin, data] of [
       [staging, { a: 'x', b: 'x', c: 'x' }],
@@ -294,7 +301,7 @@ describe('compare', () => {
     await staging.write('sys/services/shop-new', { ...orders, env });
     const line = '-services staging/shop-new production/shop-new';
     const needs = ['secret secret/shop/new', ...['all#b', 'all#c', 'one#b'].map((end) => `field secret/shop/${end}`)];
-    const expectMissing = async (session: Session, ...items: readonly string[]): Promise<void> =>
+    const expectMissing = async (session: TestClient, ...items: readonly string[]): Promise<void> =>
       expect(new Set(await listMissing(line, session))).toEqual(new Set([2, ...items.map((one) => `shop-new ${one}`)]));
     await expectMissing(root, 'service shop-new', ...needs);
     const { out } = await lockstep(`service compare ${line}`, pipeline);
@@ -319,7 +326,7 @@ describe('compare', () => {
   });
 
   test('compares two services of one namespace, by the entries of their definitions', async () => {
-    const staging = root.in('staging');
+    const staging = root.with({ namespace: 'staging' });
     await staging.write('secret/data/shop/test', { data: { key: 'a', url: 'a', debug: 'a' } });
     await staging.write('sys/services/shop-test', { ...orders, env: { API: 'secret/shop/test' } });
     expect(await listMissing('-ns=staging -services shop-test shop-orders')).toEqual([
@@ -339,7 +346,7 @@ test('status, host list and doctor show a host that has stopped reporting', asyn
 });
 
 test('write, patch, tune and move name a service that has not run yet, and do not stop a script', async () => {
-  const admin = await root.createTenant('changes');
+  const admin = await createKvTenant(root, 'changes');
   await createShop(admin);
   const run = (line: string, session = admin) => lockstep(`${line} -ns=changes`, session);
   const edit = 'write sys/mounts/pki/tune max_lease_ttl=1m';
@@ -363,7 +370,7 @@ test('write, patch, tune and move name a service that has not run yet, and do no
 });
 
 test("suggests a definition that gives a role's job what it has used", async () => {
-  const admin = await root.createTenant('migrated');
+  const admin = await createKvTenant(root, 'migrated');
   await createShop(admin);
   await admin.write('sys/mounts/transit', { type: 'transit' });
   await admin.write('transit/keys/shop');
@@ -375,8 +382,8 @@ test("suggests a definition that gives a role's job what it has used", async () 
     bound_claims: jobClaims,
     token_policies: 'shop',
   });
-  const work = async (session: Session): Promise<void> => {
-    expect(await session.read('data.data.key', 'secret/data/shop/orders')).toBe('hunter2');
+  const work = async (session: TestClient): Promise<void> => {
+    expect(await session.read('secret/data/shop/orders', 'data.data.key')).toBe('hunter2');
     await session.write('transit/encrypt/shop', { plaintext: 'YQ==' });
   };
   const old = await logInWithJwt(admin, 'old', jobClaims);

@@ -34,12 +34,6 @@ const externalServer = createServer();
 let address: string;
 let node: TestNode;
 
-const snapshots = (suffix: string, init: RequestInit = {}): Promise<Response> =>
-  fetch(`${node.http}/v1/sys/storage/raft/snapshot${suffix}`, {
-    ...init,
-    headers: { 'X-Vault-Token': node.rootToken },
-  });
-
 beforeAll(async () => {
   await once(externalServer.listen(0, '127.0.0.1'), 'listening');
   address = `127.0.0.1:${(externalServer.address() as AddressInfo).port}`;
@@ -52,7 +46,7 @@ beforeAll(async () => {
     'sys/audit/socket': { type: 'socket', options: { address } },
   }))
     expect((await node.call('PUT', path, { body })).status, path).toBeLessThan(300);
-  writeFileSync(file, await (await snapshots('')).bytes());
+  writeFileSync(file, (await node.call('GET', 'sys/storage/raft/snapshot')).bytes);
 });
 afterAll(async () => {
   vi.unstubAllEnvs();
@@ -68,8 +62,8 @@ test('a forced restore refuses a modified file with a correct hash, and the clus
     .update(body.subarray(0, -32))
     .digest()
     .copy(body, body.length - 32);
-  const response = await snapshots('-force', { method: 'POST', body });
-  expect([response.status, await response.text()]).toEqual([400, expect.stringContaining('was modified')]);
+  const response = await node.call('POST', 'sys/storage/raft/snapshot-force', { body });
+  expect([response.status, response.text]).toEqual([400, expect.stringContaining('was modified')]);
   expect((await node.call('GET', 'secret/a')).text).toContain('hush');
 });
 

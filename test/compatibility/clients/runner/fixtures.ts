@@ -8,10 +8,9 @@ import { testClient, startProvider } from '@lockstep/auth/jwt/provider.fixture';
 import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
 import { startLdapServer } from '@lockstep/auth/ldap/slapd.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
-import { isObject } from '@lockstep/contract/fields';
-import { sendAdminRequest } from '@lockstep/dev-cluster/admin-call';
 import { startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import { reservePorts } from '../../../support/cluster/ports.ts';
+import { type JsonFields, TestClient } from '../../../support/test-client.ts';
 import type { ServerSetupOptions, Server } from './servers.ts';
 
 type Fields = { readonly [name: string]: unknown };
@@ -32,13 +31,10 @@ const password = 'ann-password';
 export async function prepareFixtures(server: Server, context: ServerSetupOptions): Promise<NodeJS.ProcessEnv> {
   const folder = join(context.directory, 'fixtures');
   mkdirSync(folder);
+  const root = new TestClient({ http: server.address, caFile: server.caFile, rootToken: server.token });
   const setup: Setup = {
     ...context,
-    write: async (path, body) => {
-      const response = await sendAdminRequest({ ...server, method: 'POST', path, body, withinMs: 60_000 });
-      if (response.status >= 300) throw new Error(`${path} returned ${response.status}: ${response.text}`);
-      return isObject(response.body['data']) ? response.body['data'] : {};
-    },
+    write: async (path, body) => (await root.write<JsonFields | undefined>(path, body)) ?? {},
     save: (files) => {
       for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), String(text));
     },

@@ -1,10 +1,10 @@
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { AdminResponse } from '@lockstep/dev-cluster/admin-call';
 import { TestCluster } from '../../../support/cluster/test-cluster.ts';
 import type { JsonFields, TestNode } from '../../../support/cluster/test-node.ts';
 import { recheckIssuedCredentialsAfterMs } from '@lockstep/server/limits';
+import type { TestResponse } from '../../../support/test-client.ts';
 import { type ExternalCallPausePoint, getExternalSystemPlugin, FakeExternalSystem } from './external-system.fixture.ts';
 import { waitUntil } from '../../../support/wait.ts';
 
@@ -36,11 +36,11 @@ beforeAll(async () => {
   cluster = await TestCluster.start({ nodes: 3, settings, nodeArguments });
   const address = await external.start();
   const [node = expect.unreachable()] = cluster.nodes;
-  await callOrThrow(node, 'POST', 'sys/mounts/database', { type: 'database' });
+  await node.client.send('POST', 'sys/mounts/database', { type: 'database' });
   const connection = { plugin_name: 'outside', address, username: 'admin', password: 'admin', allowed_roles: '*' };
-  await callOrThrow(node, 'POST', 'database/config/outside', connection);
+  await node.client.send('POST', 'database/config/outside', connection);
   for (const [role] of steps)
-    await callOrThrow(node, 'POST', `database/roles/${role}`, { db_name: 'outside', creation_statements: 'any' });
+    await node.client.send('POST', `database/roles/${role}`, { db_name: 'outside', creation_statements: 'any' });
 });
 
 afterAll(async () => {
@@ -48,20 +48,8 @@ afterAll(async () => {
   await external.stop();
 });
 
-async function callOrThrow(
-  node: TestNode,
-  method: string,
-  path: string,
-  body?: JsonFields,
-): Promise<AdminResponse['body']> {
-  const response = await node.call(method, path, { body });
-  if (response.status >= 300)
-    throw new Error(`${node.name}: ${method} ${path} is ${response.status}: ${response.text}`);
-  return response.body;
-}
-
 /** Returns undefined if the connection fails. */
-const tryCall = (node: TestNode, method: string, path: string, body?: JsonFields): Promise<AdminResponse | undefined> =>
+const tryCall = (node: TestNode, method: string, path: string, body?: JsonFields): Promise<TestResponse | undefined> =>
   node.call(method, path, { body }).catch(() => undefined);
 
 interface Credential {
@@ -69,7 +57,7 @@ interface Credential {
   readonly username: string;
 }
 
-function parseCredential({ lease_id, data }: AdminResponse['body']): Credential {
+function parseCredential({ lease_id, data }: JsonFields): Credential {
   return { leaseId: String(lease_id), username: (data as { username: string }).username };
 }
 
@@ -85,7 +73,7 @@ class Round {
   /** Another node, used to observe the cluster's state. */
   readonly witness: TestNode;
   /** Responses by operation and role. Undefined if the connection failed. */
-  readonly responses = new Map<string, Promise<AdminResponse | undefined>>();
+  readonly responses = new Map<string, Promise<TestResponse | undefined>>();
   readonly credentials = new Map<string, Credential>();
 
   constructor(node: TestNode) {
@@ -112,7 +100,7 @@ class Round {
       for (const operation of ['renew', 'revoke'] as const)
         this.credentials.set(
           `${operation} ${role}`,
-          parseCredential(await callOrThrow(this.node, 'GET', `database/creds/${role}`)),
+          parseCredential(await this.node.client.send('GET', `database/creds/${role}`)),
         );
       if (gate !== undefined) for (const operation of operations) external.hold({ pid, operation, role }, gate);
     }
@@ -246,8 +234,8 @@ describe('a node paused with requests in flight until its leases end', () => {
 
 test('does not return a token that was revoked before the response', async () => {
   const [node = expect.unreachable(), witness = expect.unreachable()] = cluster.nodes;
-  await callOrThrow(witness, 'POST', 'sys/auth/userpass', { type: 'userpass' });
-  await callOrThrow(witness, 'POST', 'auth/userpass/users/late', { password: 'late' });
+  await witness.client.send('POST', 'sys/auth/userpass', { type: 'userpass' });
+  await witness.client.send('POST', 'auth/userpass/users/late', { password: 'late' });
   const [flag, heldMarker] = ['HOLD', 'HELD'].map((name) => join(dirname(node.configFile), name)) as [string, string];
   rmSync(heldMarker, { force: true });
   writeFileSync(flag, '');
@@ -256,7 +244,7 @@ test('does not return a token that was revoked before the response', async () =>
   // Start the timer only after the response is held. The node's own timer starts when the request arrives, so an
   // earlier start could end the wait before the node's threshold has passed.
   const startMs = performance.now();
-  await callOrThrow(witness, 'DELETE', 'sys/auth/userpass');
+  await witness.client.send('DELETE', 'sys/auth/userpass');
   await waitUntil(
     () => performance.now() - startMs > recheckIssuedCredentialsAfterMs,
     'the revalidation threshold has passed',
@@ -268,11 +256,11 @@ test('does not return a token that was revoked before the response', async () =>
 test('a lease is not renewable once its revocation has started', async () => {
   const leader = await cluster.waitForLeader();
   const role = { db_name: 'outside', creation_statements: 'any', default_ttl: '1s' };
-  await callOrThrow(leader, 'POST', 'database/roles/short', role);
+  await leader.client.send('POST', 'database/roles/short', role);
   external.hold({ pid: leader.process.pid ?? expect.unreachable(), operation: 'revoke', role: 'short' }, 'received');
-  const { leaseId, username } = parseCredential(await callOrThrow(leader, 'GET', 'database/creds/short'));
+  const { leaseId, username } = parseCredential(await leader.client.send('GET', 'database/creds/short'));
   await external.allArrived();
-  const { data } = await callOrThrow(leader, 'POST', 'sys/leases/lookup', { lease_id: leaseId });
+  const { data } = await leader.client.send('POST', 'sys/leases/lookup', { lease_id: leaseId });
   expect(data).toMatchObject({ renewable: false });
   external.release(() => true);
   await waitUntil(() => !external.accounts.has(username), 'the account is revoked');
@@ -281,10 +269,10 @@ test('a lease is not renewable once its revocation has started', async () => {
 test('revokes an account that is created after its mount was disabled', async () => {
   const [node = expect.unreachable(), witness = expect.unreachable()] = cluster.nodes;
   external.hold({ pid: node.process.pid ?? expect.unreachable(), operation: 'create', role: 'late' }, 'received');
-  await callOrThrow(witness, 'POST', 'database/roles/late', { db_name: 'outside', creation_statements: 'any' });
+  await witness.client.send('POST', 'database/roles/late', { db_name: 'outside', creation_statements: 'any' });
   const response = tryCall(node, 'GET', 'database/creds/late');
   await external.allArrived();
-  await callOrThrow(witness, 'DELETE', 'sys/mounts/database');
+  await witness.client.send('DELETE', 'sys/mounts/database');
   await waitUntil(async () => {
     const listed = await witness.call('GET', 'sys/leases/lookup/database/creds?list=true');
     return listed.status === 404;
