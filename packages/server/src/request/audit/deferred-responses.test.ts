@@ -16,7 +16,11 @@ test.each([
   const write = async (): Promise<void> => {
     written++;
   };
-  const response = { requestId: 'a', lines: { writeRequest: write, writeResponse: write, writeError: write }, reply: {} };
+  const response = {
+    requestId: 'a',
+    lines: { writeRequest: write, writeResponse: write, writeError: write },
+    reply: {},
+  };
   const attempts = Array.from({ length: 20 }, () => new ReadSet());
   for (const attempt of attempts) for (let line = 0; line < lineCount; line++) await deferred.add(response, attempt);
   const writes = attempts.map((attempt) => deferred.write(attempt));
