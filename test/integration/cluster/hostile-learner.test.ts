@@ -124,3 +124,59 @@ test.each([
 
   expect(consensus.problems.hasEverProvenKeys(learner.id)).toBe(false);
 });
+
+test.each([
+  ['intact', false],
+  ['corrupt', true],
+])("a proof in rc.2's cipher does not let a learner lead a node whose state is %s", async (_state, isCorrupt) => {
+  await using cluster = await TestCluster.start({ hasTls: true, isInProcess: true, nodes: 3 });
+  await using learner = await HostileLearner.join(cluster, 99);
+  const leader = await cluster.waitForLeader();
+  const target = cluster.nodes.find((node) => node !== leader) ?? expect.unreachable();
+  const { context } = target.server;
+  const state = 'state' in context && context.state instanceof StateDb ? context.state : expect.unreachable();
+  const to = NodeId(target.id);
+  const cipher = context.sealController.barrier.memberSealer()?.legacy ?? expect.unreachable();
+  const associatedData = Buffer.alloc(40);
+  for (const [at, value] of [learner.id, to, learner.run, 0, 1].entries())
+    associatedData.writeBigUInt64BE(BigInt(value), at * 8);
+  const sealed = cipher.seal(associatedData, new Uint8Array(0), 'first');
+  const proof = { kind: 'sealed', from: learner.id, sequence: 1, about: 'key-proof', id: 0, sealed } as const;
+  await waitUntil(() => {
+    learner.send(to, proof);
+    return readStatus(target).reports.has(learner.id);
+  }, 'the connection');
+
+  // The learner adds herself to the voters, in an entry that she declares committed.
+  const { term, lastIndex, lastTerm } = readStatus(target).raft;
+  const steps = [{ kind: 'add-voter', node: learner.id }] as const;
+  const data = encodeMembershipChange({ transition: 'auto', steps, context: new Uint8Array() });
+  const entry = { index: LogIndex(lastIndex + 1), term: Term(term + 100), type: 'membership', data } as const;
+  const message: Message = {
+    type: 'append',
+    from: learner.id,
+    to,
+    term: entry.term,
+    prevIndex: lastIndex,
+    prevTerm: lastTerm,
+    commit: entry.index,
+    entries: [entry],
+  };
+  let isAnswered = false;
+  learner.onMessages = (from, messages) => {
+    isAnswered ||= from === to && messages.some(({ kind }) => kind === 'read-index-reply');
+  };
+  if (isCorrupt) state.integrity.markCorrupt('a flipped bit');
+  learner.sendUnchanged(to, [
+    proof,
+    { kind: 'raft', message },
+    { kind: 'read-index', from: learner.id, id: 1, term: Term(0) },
+  ]);
+  await waitUntil(() => isAnswered || readStatus(target).raft.lastTerm === entry.term, 'the delivery');
+
+  const { raft, membership } = readStatus(target);
+  expect({ lastTerm: raft.lastTerm, voters: membership.voters }).toEqual({
+    lastTerm,
+    voters: expect.not.arrayContaining([learner.id]),
+  });
+});
