@@ -1,17 +1,20 @@
 import { randomBytes } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { Secret } from '@lockstep/contract/secret';
 import { createEmptyMemoryLogImage, type MemoryLogImage } from '@lockstep/core/log/memory-log.fixture';
 import { createStaticSeal } from '@lockstep/seal/static/static-seal';
 import { afterEach, expect, test } from 'vitest';
+import { encodeControlEntry } from '@lockstep/server/apply/control-entry';
 import { type ClusterInitialization, prepareClusterInitialization } from '@lockstep/server/node/initialize-cluster';
 import {
   openRecordReplayNode,
   type RecordReplayNode,
   recordReplayNodeId,
 } from '../../support/recorded-node.fixture.ts';
+import { saveSnapshotToBuffer } from '../../support/save-to-memory.fixture.ts';
 import { waitUntil } from '../../support/wait.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'lockstep-init-'));
@@ -65,4 +68,48 @@ test('only the first of two initializations takes effect, even after a restart',
   const after = await open(image);
   expect((await after.send(lookup)).data).toMatchObject({ display_name: 'root' });
   expect(after.failures).toEqual([]);
+});
+
+test.each([1, 2])('an empty node replays %i initializations, a restore and a key rotation', async (count) => {
+  mkdirSync(directory, { recursive: true });
+  const voters = { voters: [recordReplayNodeId], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+  const before = await open(createEmptyMemoryLogImage(voters));
+  const propose = (entry: Uint8Array): void => before.consensus.proposeControl(entry, () => undefined);
+  const initializations = await Promise.all(Array.from({ length: count }, prepareInitialization));
+  for (const { controlEntry } of initializations) propose(controlEntry);
+  await waitUntil(() => !before.sealController.isSealed && before.state.appliedIndex > count, 'the initialization');
+
+  const file = await saveSnapshotToBuffer(before);
+  await before.folder.write(Readable.from([file]));
+  const restore = {
+    savedId: file.subarray(-32).toString('hex'),
+    timeMs: before.clock.wallMs(),
+    timeOffsetMs: 0,
+    versionOffset: 0,
+    containments: undefined,
+    recoveries: undefined,
+  };
+  propose(encodeControlEntry({ seal: undefined, bootstrap: new Uint8Array(0), restore }));
+  await waitUntil(() => before.state.restored !== undefined && before.restores.pending === undefined, 'the restore');
+  const restoreIndex = before.state.restored?.index ?? expect.unreachable();
+  const seal = before.sealController.barrier.prepareRotation({ nowMs: before.clock.wallMs(), lastIndex: 0 });
+  propose(encodeControlEntry({ seal, bootstrap: new Uint8Array(0), restore: undefined }));
+  await waitUntil(() => before.state.appliedIndex > restoreIndex, 'the rotation');
+  // The log stores its commit index with the next entry.
+  const token = initializations[0]?.rootToken.revealText() ?? expect.unreachable();
+  await before.send({ operation: 'write', path: 'cubbyhole/a', data: { a: 'b' }, token });
+  const image = before.image();
+  await before.close();
+
+  // The node has the log, but neither a state nor the restore's file, like a node that has just joined.
+  rmSync(directory, { recursive: true });
+  mkdirSync(directory);
+  const fatalErrors: unknown[] = [];
+  const after = await openRecordReplayNode({ ...nodeOptions, image, onFatal: (error) => fatalErrors.push(error) });
+  node = after;
+  await waitUntil(() => !after.sealController.isSealed && after.restores.pending !== undefined, 'the pending restore');
+  await after.folder.write(Readable.from([file]));
+  await waitUntil(() => fatalErrors.length > 0 || after.state.appliedIndex > restoreIndex, 'the end of the replay');
+
+  expect(fatalErrors.map(String)).toEqual([]);
 });
