@@ -82,7 +82,8 @@ export class Driver {
     if (start.firstWrite !== undefined) this.#commits.add(start.firstWrite, []);
     const onApplied = (entries: readonly Entry[]): void => this.compaction.applied(entries);
     this.feed = new EntryApplier({ store, machine, stored, applied, known, enter, onApplied });
-    this.#messenger = this.#newPeerMessenger();
+    const leadership = this.#newLeaderReadiness();
+    this.#messenger = this.#newPeerMessenger(leadership);
     this.problems = this.#newProblemTracker();
     this.clocks = this.#newClocks();
     this.#disk = this.#newDiskMonitor();
@@ -97,7 +98,7 @@ export class Driver {
       memberships: this.membership.history,
       membership: () => this.membership.current,
       timings: this.#timings,
-      leadership: this.#newLeaderReadiness(),
+      leadership,
       time: new RaftLogTimestampSource(this.clocks, machine, clock),
       send: (to: NodeId, message: PeerMessage) => this.#messenger.outbox.add(to, message),
       wake: () => this.loop.wake(),
@@ -218,7 +219,7 @@ export class Driver {
     };
   }
 
-  #newPeerMessenger(): PeerMessenger {
+  #newPeerMessenger(leadership: LeaderReadiness): PeerMessenger {
     return new PeerMessenger({
       ...this.#options,
       core: () => this.core,
@@ -227,6 +228,7 @@ export class Driver {
       receivers: () => this.#receivers,
       reports: () => this.#disk,
       enter: (run) => this.loop.enter(run),
+      isReadyLeader: () => leadership.isReady(),
     });
   }
 

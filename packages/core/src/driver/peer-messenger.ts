@@ -21,6 +21,7 @@ export interface PeerMessengerOptions
   readonly receivers: () => PeerMessageHandlers;
   readonly reports: () => PeerStatusLookup;
   readonly enter: (run: () => void) => void;
+  readonly isReadyLeader: () => boolean;
 }
 
 /**
@@ -42,6 +43,7 @@ export class PeerMessenger {
     this.#sealed = new EncryptedPeerChannel({
       ...options,
       forgeries: this.forgeries,
+      mayBeVoter: (peer) => this.#mayBeVoter(peer),
       send: (to, messages) => options.peers().send(to, messages),
       deliverLocally: (from, message) => options.enter(() => dispatchPeerMessage(options.receivers(), from, message)),
       onRequestWhileSealed: (requester) => options.receivers().onPeerRequest(requester),
@@ -114,9 +116,12 @@ export class PeerMessenger {
   }
 
   #isUnprovenLearner(node: NodeId): boolean {
-    if (node === this.#options.id || this.hasProvenKeys(node)) return false;
+    return node !== this.#options.id && !this.hasProvenKeys(node) && !this.#mayBeVoter(node);
+  }
+
+  #mayBeVoter(node: NodeId): boolean {
     const { membership, members, reports } = this.#options;
-    return !mayBeVoter(node, membership(), members, (voter) => reports().getReport(voter));
+    return mayBeVoter(node, membership(), members, (voter) => reports().getReport(voter));
   }
 
   /** Counts only an attempt to lead as a forgery. An honest learner that is sealed sends some of the other messages. */

@@ -21,7 +21,7 @@ interface Endpoint {
 }
 
 /** Creates an endpoint that knows the given process ids. */
-function createEndpoint(id: NodeId, runs: ReadonlyMap<NodeId, number>): Endpoint {
+function createEndpoint(id: NodeId, runs: ReadonlyMap<NodeId, number>, { isPeerVoter = true, isReadyLeader = false } = {}): Endpoint {
   const machine = new TestStateMachine(id);
   const sent: PeerMessage[] = [];
   const received: PeerMessage[] = [];
@@ -36,6 +36,8 @@ function createEndpoint(id: NodeId, runs: ReadonlyMap<NodeId, number>): Endpoint
     send: (_to, messages) => sent.push(...messages),
     deliverLocally: (_from, message) => received.push(message),
     onRequestWhileSealed: (peer) => transferTargets.push(peer),
+    mayBeVoter: () => isPeerVoter,
+    isReadyLeader: () => isReadyLeader,
   });
   return { messages, machine, sent, received, transferTargets, logged };
 }
@@ -143,8 +145,36 @@ test.each([
   [14, 'rejects'],
 ])('at fact version %i, a cluster %s a message in the cipher of an older build', (factVersion, outcome) => {
   const { messages, machine } = createEndpoint(leader, runs);
-  const older = machine.memberSealer() ?? expect.unreachable();
-  const current = { ...older, open: () => undefined, legacy: { ...older, replacedInVersion: 14 } };
-  Object.assign(machine, { memberSealer: () => current, neededVersion: () => factVersion });
+  useOlderCipher(machine, () => factVersion);
   expect(messages.receive(requester, sealRequest())).toEqual(outcome === 'accepts' ? request : undefined);
 });
+
+test.each([
+  { factVersion: 13, isPeerVoter: false, isReadyLeader: true, isAccepted: true },
+  { factVersion: 14, isPeerVoter: false, isReadyLeader: true, isAccepted: false },
+  // The node lags, or its state has been corrupt since it started.
+  { factVersion: 13, isPeerVoter: false, isReadyLeader: false, isAccepted: false },
+  { factVersion: 0, isPeerVoter: false, isReadyLeader: false, isAccepted: false },
+  { factVersion: 0, isPeerVoter: true, isReadyLeader: false, isAccepted: true },
+])("only a ready leader believes a learner's proof in the cipher of an older build: %o", (row) => {
+  const { messages, machine } = createEndpoint(leader, runs, row);
+  useOlderCipher(machine, () => row.factVersion);
+  expect(messages.receive(requester, sealRequest())).toEqual(row.isAccepted ? request : undefined);
+  expect(messages.hasProvenKeys(requester)).toBe(row.isAccepted);
+});
+
+test('a retired cipher stays retired while the state is unreadable', () => {
+  const { messages, machine } = createEndpoint(leader, runs);
+  let factVersion = 14;
+  useOlderCipher(machine, () => factVersion);
+  messages.greeting(requester);
+  factVersion = 0;
+  expect(messages.receive(requester, sealRequest())).toBeUndefined();
+});
+
+/** Makes the cipher of `sealRequest` the machine's legacy cipher. */
+function useOlderCipher(machine: TestStateMachine, neededVersion: () => number): void {
+  const older = machine.memberSealer() ?? expect.unreachable();
+  const current = { ...older, open: () => undefined, legacy: { ...older, replacedInVersion: 14 } };
+  Object.assign(machine, { memberSealer: () => current, neededVersion });
+}

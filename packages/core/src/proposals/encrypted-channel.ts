@@ -18,6 +18,10 @@ export interface EncryptedPeerChannelOptions extends Pick<NodeOptions, 'id' | 'm
   readonly deliverLocally: (from: NodeId, message: PeerMessage) => void;
   /** Called when this node is sealed and receives an encrypted request, which suggests that the sender is unsealed. */
   readonly onRequestWhileSealed: (requester: NodeId) => void;
+  /** Returns whether the peer is a voter, or a voter confirms that it has become one. */
+  readonly mayBeVoter: (peer: NodeId) => boolean;
+  /** Returns whether this node is the leader, and has applied every entry of the earlier terms. */
+  readonly isReadyLeader: () => boolean;
 }
 
 /** Information derived from the nodes' status reports. */
@@ -57,6 +61,8 @@ export class EncryptedPeerChannel {
   /** Peers that have confirmed, using the cluster keys, that the local disk was not rolled back. */
   readonly #vouched = new Set<NodeId>();
   #sequence = 0;
+  /** The cluster's fact version when this node could last read it, or 0. */
+  #factVersion = 0;
 
   constructor(options: EncryptedPeerChannelOptions) {
     this.#options = options;
@@ -141,11 +147,14 @@ export class EncryptedPeerChannel {
   }
 
   /**
-   * Returns false if the peer has used only the legacy cipher, and the cluster has since retired it. Such proofs could
-   * have been relayed from a restored copy of the cluster, for example while this node could not read its fact version.
+   * Returns whether the peer's proofs count. A proof in the legacy cipher could have been relayed from a restored copy
+   * of the cluster, so it counts only until the cluster retires that cipher. Only a ready leader is sure that this has
+   * not happened: another node's state may lag or be corrupt. So only that leader believes such a proof from a learner.
    */
   #acceptsCipherOf(node: NodeId): boolean {
-    return this.#boundPeers.has(node) || this.#findLegacyCipher() !== undefined;
+    if (this.#boundPeers.has(node)) return true;
+    if (this.#findLegacyCipher() === undefined) return false;
+    return this.#options.mayBeVoter(node) || this.#options.isReadyLeader();
   }
 
   disconnected(node: NodeId): void {
@@ -199,6 +208,11 @@ export class EncryptedPeerChannel {
     const isValid = about === 'key-proof' ? plaintext?.length === 0 : message?.kind === about;
     if (!isValid || (message !== undefined && 'from' in message && message.from !== from))
       return this.#refuse(from, about, id);
+    if (!this.#acceptsCipherOf(from)) {
+      // This is no forgery. An honest learner that runs an older build can ask a leader that is not ready yet.
+      if (isRequest(about)) send(from, [buildRefusal(about, id)]);
+      return undefined;
+    }
     const run = reports.getRunId(from) ?? 0;
     const last = this.#lastReceived.get(from);
     // Ignore a replayed message without responding. An error response would make the sender assume that its original
@@ -222,7 +236,9 @@ export class EncryptedPeerChannel {
   #findLegacyCipher(): PeerMessageCipher['legacy'] {
     const { machine } = this.#options;
     const legacy = machine.memberSealer()?.legacy;
-    return legacy !== undefined && (machine.neededVersion?.() ?? 0) < legacy.replacedInVersion ? legacy : undefined;
+    // A state that has become unreadable reports version 0. That must not bring the cipher back.
+    this.#factVersion = machine.neededVersion?.() || this.#factVersion;
+    return legacy !== undefined && this.#factVersion < legacy.replacedInVersion ? legacy : undefined;
   }
 
   #refuse(from: NodeId, about: Sealed['about'], id: number): undefined {
