@@ -289,6 +289,7 @@ async function openMachine(options: RecordReplayNodeOptions, clock: Clock): Prom
       resume();
     },
     onFailure: failed,
+    onFatal: options.onFatal ?? rethrow,
     setTimer: clock.setTimer,
     nowMs: clock.nowMs,
   });

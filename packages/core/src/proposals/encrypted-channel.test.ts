@@ -21,7 +21,11 @@ interface Endpoint {
 }
 
 /** Creates an endpoint that knows the given process ids. */
-function createEndpoint(id: NodeId, runs: ReadonlyMap<NodeId, number>, { isPeerVoter = true, isReadyLeader = false } = {}): Endpoint {
+function createEndpoint(
+  id: NodeId,
+  runs: ReadonlyMap<NodeId, number>,
+  { isPeerVoter = true, isReadyLeader = false } = {},
+): Endpoint {
   const machine = new TestStateMachine(id);
   const sent: PeerMessage[] = [];
   const received: PeerMessage[] = [];

@@ -1,5 +1,6 @@
 import { LockstepError } from '@lockstep/contract/errors';
 import { oldestFactVersion, rc1FactVersion } from '@lockstep/contract/fact-version';
+import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 import type { ReadableState } from '@lockstep/contract/state';
 import { readStoredFactVersion } from '@lockstep/engine-system/fact-version';
 import type { FactRecord } from './transaction.ts';
@@ -24,6 +25,14 @@ export function rejectOutdatedState(system: Pick<ReadableState, 'get'>): void {
 export function rejectOutdatedFact({ mount, factVersion }: FactRecord): void {
   if (factVersion >= oldestFactVersion) return;
   throw createTooOldError(`a log entry for mount ${mount} uses fact version ${factVersion}`);
+}
+
+/**
+ * Throws `OutdatedDataError` for the snapshot of a committed restore below `oldestFactVersion`. A node that replays the
+ * log can skip the entries before the restore, and with them the other checks.
+ */
+export function rejectOutdatedSnapshot({ factVersion }: Pick<SavedSnapshot, 'factVersion'>): void {
+  if (factVersion < oldestFactVersion) throw createTooOldError(`a restored snapshot uses fact version ${factVersion}`);
 }
 
 /**

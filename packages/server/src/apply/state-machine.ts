@@ -17,7 +17,7 @@ import { applyStepWorkMax, dryRunWorkMax, earlyRefusalWorkMin, logEntriesWithPre
 import type { EventRecord } from './facts.generated.ts';
 import { writeLastRecovery } from './last-rollback.ts';
 import { internalMountId, rootNamespaceMounts, getSiblingMounts } from '@lockstep/storage/mounts';
-import { rejectOutdatedFact, rejectOutdatedState, rejectUnfinishedMove } from './outdated-data.ts';
+import { rejectOutdatedState, rejectUnfinishedMove } from './outdated-data.ts';
 import type { PendingWrites } from './pending-writes.ts';
 import { recordRecovery, writeCarriedRecoveries } from './recoveries.ts';
 import type { SealController } from './seal-controller.ts';
@@ -223,14 +223,10 @@ export class NodeStateMachine implements StateMachine {
     const unfinished = this.#unfinished;
     this.#unfinished = undefined;
     if (this.#isStateRefused || this.#state.isBehind || !this.#isReadable()) return false;
+    // Values would be encrypted with a key that is not stored yet. The pending restore overwrites these entries anyway.
+    if (this.#deferredControl.length > 0) return false;
     const pending = this.#restores.pending;
     try {
-      // Values would be encrypted with a key that is not stored yet. The pending restore overwrites these entries
-      // anyway.
-      if (this.#deferredControl.length > 0) {
-        this.#rejectOutdatedBootstrap(entries);
-        return false;
-      }
       for (const entry of entries) {
         if (entry.index >= (pending?.index ?? Number.POSITIVE_INFINITY)) break;
         // Skip entries that were already applied before a restart, or whose changes a snapshot restore has replaced.
@@ -310,15 +306,6 @@ export class NodeStateMachine implements StateMachine {
     // A pending restore is a later one. It supersedes this one, whose file may have been deleted.
     if (this.#restores.pending === undefined) this.#restores.begin({ index, restore, seal });
     return true;
-  }
-
-  /** Throws if the entries begin a cluster that is too old for this build, without applying them. */
-  #rejectOutdatedBootstrap(entries: readonly CommittedEntry[]): void {
-    for (const entry of entries) {
-      if (entry.type !== 'control') continue;
-      for (const transaction of this.#open(entry)?.transactions ?? [])
-        decodeTransaction(transaction).facts.forEach(rejectOutdatedFact);
-    }
   }
 
   /** Stops the node if the state uses a fact version that is too new or too old for this build. */

@@ -278,6 +278,7 @@ async function openMachine(
     log,
     isRebuilding: () => storage.repair.isRebuilding,
     onRestored,
+    onFatal,
     setTimer,
     diskBudget,
   });

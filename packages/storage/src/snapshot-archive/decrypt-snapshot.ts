@@ -1,5 +1,6 @@
 import { createReadStream } from 'node:fs';
 import { LockstepError } from '@lockstep/contract/errors';
+import type { SavedSnapshot } from '@lockstep/contract/log.generated';
 import type { RecordSealer } from '@lockstep/seal/record-sealer';
 import { savedSnapshotChunkBytes } from './limits.ts';
 import { SavedSnapshotParser } from './saved-file.ts';
@@ -9,12 +10,14 @@ import { SavedSnapshotParser } from './saved-file.ts';
  * is complete only if the iteration ends without an error.
  *
  * @param getSealer - Returns the cipher, or undefined once the node is sealed.
+ * @param validateHeader - Called at the end, when the file's checksum has been verified. It may throw.
  * @throws {LockstepError} `failed-precondition` if the keys do not decrypt the file, `invalid-input` if it is corrupt
  * or truncated, or `sealed`.
  */
 export async function* decryptSnapshotFile(
   path: string,
   getSealer: () => RecordSealer | undefined,
+  validateHeader?: (saved: SavedSnapshot) => void,
 ): AsyncGenerator<Buffer> {
   const opened: Buffer[] = [];
   const parser = new SavedSnapshotParser({
@@ -25,7 +28,8 @@ export async function* decryptSnapshotFile(
     parser.push(data);
     yield* opened.splice(0).filter(({ length }) => length > 0);
   }
-  parser.finish();
+  const { saved } = parser.finish();
+  validateHeader?.(saved);
 }
 
 function openChunk(sealer: RecordSealer | undefined, associatedData: Uint8Array, sealed: Uint8Array): Buffer {

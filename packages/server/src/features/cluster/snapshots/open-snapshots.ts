@@ -32,10 +32,11 @@ export async function openRestoreInstallerAndFileStore(options: {
   readonly log: Logger;
   readonly isRebuilding: () => boolean;
   readonly onRestored: (restored: PendingRestore) => void;
+  readonly onFatal: (error: unknown) => void;
   readonly setTimer: (ms: number, run: () => void) => () => void;
   readonly diskBudget: DiskBudget;
 }): Promise<RestoreInstallerAndFileStore> {
-  const { state, diskBudget, sealController, log, isRebuilding, onRestored, setTimer } = options;
+  const { state, diskBudget, sealController, log, isRebuilding, onRestored, onFatal, setTimer } = options;
   const folder = await RestoreFileStore.open(options.directory);
   const restores = new RestoreInstaller({
     folder,
@@ -48,6 +49,7 @@ export async function openRestoreInstallerAndFileStore(options: {
       onRestored(restored);
     },
     onFailure: (error) => logTaskFailure(log.named('storage'), 'restore-failed', error),
+    onFatal,
     setTimer,
     nowMs: () => performance.now(),
   });

@@ -7,6 +7,7 @@ import {
   decodeActiveSealConfiguration,
   type PendingRestore,
 } from '../../../../apply/control-entry.ts';
+import { OutdatedDataError, rejectOutdatedSnapshot } from '../../../../apply/outdated-data.ts';
 import type { DiskBudget } from '@lockstep/storage/disk-budget';
 import { decryptSnapshotFile } from '@lockstep/storage/snapshot-archive/decrypt-snapshot';
 import type { StateDb } from '@lockstep/storage/state-db';
@@ -34,6 +35,8 @@ export interface RestoreInstallerOptions {
   readonly onRestored: (restored: PendingRestore) => void;
   /** Called when an attempt to download or install the snapshot fails. The attempt is retried. */
   readonly onFailure: (error: unknown) => void;
+  /** Called if the snapshot is too old for this build. The installer stops, and the node must exit. */
+  readonly onFatal: (error: unknown) => void;
   readonly setTimer: (ms: number, run: () => void) => () => void;
   /** Returns monotonic time in milliseconds. */
   readonly nowMs: () => number;
@@ -201,6 +204,11 @@ export class RestoreInstaller {
         await this.#pause();
       }
     } catch (error) {
+      if (error instanceof OutdatedDataError) {
+        this.close();
+        this.#options.onFatal(error);
+        return true;
+      }
       this.#options.onFailure(error);
       // Delete a corrupt local copy, so that the retry downloads the file from a peer.
       if (error instanceof LockstepError && error.code === 'invalid-input')
@@ -229,7 +237,9 @@ export class RestoreInstaller {
     await this.reserve({ id: savedId, bytes, storedBytes: bytes });
     await state
       .restore({
-        chunks: this.space.recordInstalled(decryptSnapshotFile(folder.savedPath(savedId), sealer)),
+        chunks: this.space.recordInstalled(
+          decryptSnapshotFile(folder.savedPath(savedId), sealer, rejectOutdatedSnapshot),
+        ),
         control: { index, data: this.#controlRecord(pending) },
         restored: { ...restore, index },
       })
