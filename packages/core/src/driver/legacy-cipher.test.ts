@@ -1,0 +1,175 @@
+// Key proofs in the cipher of 0.1.0-rc.2. See the second rule of "Joining the cluster" in SECURITY.md.
+import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
+import { expect, test } from 'vitest';
+import { statusReportIntervalMs } from '../limits.ts';
+import {
+  buildAddLearnerStep,
+  buildMember,
+  buildPromoteStep,
+  getTestIncarnation,
+  joinAsLearner,
+  runLeaderTransfer,
+  runMembershipChange,
+  writeAndWait,
+} from '../members/test-members.fixture.ts';
+import type { PeerMessage } from '../peers/peers.ts';
+import type { PeerMessageCipher } from '../port.ts';
+import { encodeMembershipChange } from '../raft/membership-codec.ts';
+import { type TestNode, TestNodes, TestStateMachine } from '../test-nodes.fixture.ts';
+
+const voters = [NodeId(1), NodeId(2), NodeId(3)];
+const learner = NodeId(4);
+const finish = 'upgrade finish';
+const rc2Build = { supportedVersion: 13, program: '0.1.0-rc.2' };
+const rc3Build = { supportedVersion: 14, program: '0.1.0-rc.3' };
+
+/** Has the cipher of `TestStateMachine` as its legacy cipher, and retires it when it applies `finish`. */
+class UpgradedMachine extends TestStateMachine {
+  override memberSealer(): PeerMessageCipher | undefined {
+    const legacy = super.memberSealer();
+    if (legacy === undefined) return undefined;
+    const bind = (data: Uint8Array): Uint8Array => Buffer.concat([Buffer.from('cluster'), data]);
+    return {
+      ...legacy,
+      seal: (data, plaintext) => legacy.seal(bind(data), plaintext),
+      open: (data, sealed) => legacy.open(bind(data), sealed),
+      legacy: { ...legacy, replacedInVersion: 14 },
+    };
+  }
+
+  neededVersion(): number {
+    if (this.isStateCorrupt) return 0;
+    return this.texts.some((text) => text.includes(finish)) ? 14 : 13;
+  }
+}
+
+/** Starts three upgraded voters at fact version 13, and admits a learner that has no keys. */
+function startUpgradedCluster(): TestNodes {
+  const nodes = new TestNodes(0, { build: rc3Build });
+  for (const id of voters) nodes.start(id, voters, { machine: new UpgradedMachine(id) });
+  writeAndWait(nodes, nodes.leader(), 'first');
+  runMembershipChange(nodes, nodes.leader(), {
+    steps: [buildAddLearnerStep(learner)],
+    members: [buildMember(learner)],
+  });
+  nodes.time.pass(3 * statusReportIntervalMs);
+  return nodes;
+}
+
+/** Relays a restored copy's proof to `target`, followed by an entry in which the learner promotes herself. */
+function relayProofAndPromote(nodes: TestNodes, target: TestNode): void {
+  const send = (message: PeerMessage): void => nodes.network.forge(learner, target.id, message);
+  const run = 77;
+  const disk = { disk: 'ok', freeBytes: 9_000, stopBytes: 0, checkpoint: undefined, build: rc3Build } as const;
+  const report = { run, sequence: 1, term: 0, lastIndex: 0, floor: 0, problems: [], ...disk };
+  send({ kind: 'report', from: learner, report });
+
+  const associatedData = Buffer.alloc(40);
+  for (const [at, value] of [learner, target.id, run, 0, 1].entries())
+    associatedData.writeBigUInt64BE(BigInt(value), at * 8);
+  const cipher = target.machine.memberSealer()?.legacy ?? expect.unreachable();
+  const sealed = cipher.seal(associatedData, new Uint8Array(0), 'first');
+  send({ kind: 'sealed', from: learner, sequence: 1, about: 'key-proof', id: 0, sealed });
+
+  const { term, lastIndex: prevIndex, lastTerm: prevTerm } = target.node.status().raft;
+  const steps = [buildPromoteStep(learner)];
+  const data = encodeMembershipChange({ transition: 'auto', steps, context: new Uint8Array() });
+  const entry = { index: LogIndex(prevIndex + 1), term: Term(term + 100), type: 'membership', data } as const;
+  const append = { from: learner, to: target.id, term: entry.term, prevIndex, prevTerm, commit: entry.index };
+  send({ kind: 'raft', message: { type: 'append', ...append, entries: [entry] } });
+  nodes.time.pass(20);
+}
+
+test('after the upgrade, a relayed proof does not let a learner lead the current leader', () => {
+  const nodes = startUpgradedCluster();
+  const leader = nodes.leader();
+  writeAndWait(nodes, leader, finish);
+
+  relayProofAndPromote(nodes, leader);
+
+  expect(leader.node.status().raft.role).toBe('leader');
+});
+
+// A leader checks its quorum once per election timeout, so the start of the partition decides when it steps down.
+test.each([0, 250, 500, 750])(
+  'after the upgrade, a relayed proof does not let a learner lead a deposed leader (partition after %i ms)',
+  (delayMs) => {
+    const nodes = startUpgradedCluster();
+    const deposed = nodes.leader();
+    nodes.time.pass(delayMs);
+    nodes.partitioned.add(deposed.id);
+    nodes.until(() => nodes.leader() !== deposed);
+    writeAndWait(nodes, nodes.leader(), finish);
+    // `upgrade finish` needs a recent report of each member.
+    expect(nodes.leader().node.status().reports.has(deposed.id)).toBe(true);
+
+    relayProofAndPromote(nodes, deposed);
+
+    expect(deposed.node.status().membership.voters).toEqual(voters);
+  },
+);
+
+test('a proof that was relayed to a deposed leader does not let a learner lead the other voters', () => {
+  const nodes = startUpgradedCluster();
+  const deposed = nodes.leader();
+  nodes.partitioned.add(deposed.id);
+  nodes.until(() => nodes.leader() !== deposed);
+  const leader = nodes.leader();
+  writeAndWait(nodes, leader, finish);
+  relayProofAndPromote(nodes, deposed);
+  nodes.partitioned.clear();
+  nodes.time.pass(2 * statusReportIntervalMs);
+
+  const heartbeat = { from: learner, to: leader.id, term: Term(1_000), commit: LogIndex(0), readPosition: 0 };
+  nodes.network.forge(learner, leader.id, { kind: 'raft', message: { type: 'heartbeat', ...heartbeat } });
+  nodes.time.pass(20);
+
+  expect(leader.node.status().raft.leader).not.toBe(learner);
+});
+
+test('a relayed proof does not let a learner lead a leader whose state became corrupt just after the upgrade', () => {
+  const nodes = startUpgradedCluster();
+  const leader = nodes.leader();
+  writeAndWait(nodes, leader, finish);
+  leader.machine.isStateCorrupt = true;
+
+  relayProofAndPromote(nodes, leader);
+
+  expect(leader.node.status().raft.leader).not.toBe(learner);
+});
+
+test('an upgraded voter that missed the promotion of a leader that runs rc.2 catches up', () => {
+  const nodes = new TestNodes(0, { build: rc2Build });
+  for (const id of voters) nodes.start(id, voters, { incarnation: getTestIncarnation(id) });
+  writeAndWait(nodes, nodes.leader(), 'first');
+  const promoted = joinAsLearner(nodes, learner);
+  nodes.time.pass(2 * statusReportIntervalMs);
+  const upgraded = NodeId(3);
+  const { image } = nodes.crash(upgraded);
+  writeAndWait(nodes, nodes.leader(), 'second');
+  nodes.time.pass(2 * statusReportIntervalMs);
+  expect(runMembershipChange(nodes, nodes.leader(), { steps: [buildPromoteStep(learner)] }).kind).toBe('changed');
+  runLeaderTransfer(nodes, nodes.leader(), learner);
+  writeAndWait(nodes, promoted, 'third');
+
+  // The reports of 0.1.0-rc.2 do not list the voters.
+  const omitVoters = (message: PeerMessage): PeerMessage =>
+    message.kind === 'report' ? { ...message, report: { ...message.report, voters: undefined } } : message;
+  const { machine } = nodes.start(upgraded, voters, {
+    image,
+    machine: new UpgradedMachine(upgraded),
+    build: rc3Build,
+    incarnation: getTestIncarnation(upgraded),
+    peers: (events) =>
+      nodes.network.join(
+        upgraded,
+        { ...events, onMessages: (from, messages) => events.onMessages(from, messages.map(omitVoters)) },
+        { read: (_id, _offset, _bytesMax, done) => done(undefined) },
+        getTestIncarnation(upgraded),
+      ).peers,
+  });
+  nodes.time.pass(120 * statusReportIntervalMs);
+
+  expect(nodes.leader().id).toBe(learner);
+  expect(machine.texts).toEqual(promoted.machine.texts);
+});
