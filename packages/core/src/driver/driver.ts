@@ -82,8 +82,7 @@ export class Driver {
     if (start.firstWrite !== undefined) this.#commits.add(start.firstWrite, []);
     const onApplied = (entries: readonly Entry[]): void => this.compaction.applied(entries);
     this.feed = new EntryApplier({ store, machine, stored, applied, known, enter, onApplied });
-    const leadership = this.#newLeaderReadiness();
-    this.#messenger = this.#newPeerMessenger(leadership);
+    this.#messenger = this.#newPeerMessenger();
     this.problems = this.#newProblemTracker();
     this.clocks = this.#newClocks();
     this.#disk = this.#newDiskMonitor();
@@ -98,7 +97,7 @@ export class Driver {
       memberships: this.membership.history,
       membership: () => this.membership.current,
       timings: this.#timings,
-      leadership,
+      leadership: this.#newLeaderReadiness(),
       time: new RaftLogTimestampSource(this.clocks, machine, clock),
       send: (to: NodeId, message: PeerMessage) => this.#messenger.outbox.add(to, message),
       wake: () => this.loop.wake(),
@@ -219,7 +218,7 @@ export class Driver {
     };
   }
 
-  #newPeerMessenger(leadership: LeaderReadiness): PeerMessenger {
+  #newPeerMessenger(): PeerMessenger {
     return new PeerMessenger({
       ...this.#options,
       core: () => this.core,
@@ -228,7 +227,6 @@ export class Driver {
       receivers: () => this.#receivers,
       reports: () => this.#disk,
       enter: (run) => this.loop.enter(run),
-      isReadyLeader: () => leadership.isReady(),
     });
   }
 

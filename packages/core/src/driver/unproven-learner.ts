@@ -14,13 +14,28 @@ import type { Membership } from '../raft/types.ts';
  */
 export function mayBeVoter(
   node: NodeId,
-  { voters, votersOutgoing }: Membership,
+  membership: Membership,
   contacts: readonly Pick<PeerAddress, 'node'>[],
   getReport: (node: NodeId) => Pick<MemberStatusReport, 'voters'> | undefined,
 ): boolean {
-  const trusted = voters.length === 0 ? contacts.map((contact) => contact.node) : voters;
-  if (trusted.includes(node) || votersOutgoing.includes(node)) return true;
+  const trusted = listKnownVoters(membership, contacts);
+  if (trusted.includes(node) || membership.votersOutgoing.includes(node)) return true;
   return trusted.some((voter) => getReport(voter)?.voters?.includes(node) === true);
+}
+
+/** Returns the voters in this node's membership, or a joining node's contacts. See {@link mayBeVoter}. */
+export function listKnownVoters(
+  { voters }: Membership,
+  contacts: readonly Pick<PeerAddress, 'node'>[],
+): readonly NodeId[] {
+  return voters.length === 0 ? contacts.map((contact) => contact.node) : voters;
+}
+
+/**
+ * Returns whether a message serves a learner's own clients. A learner needs no other message besides the unproven ones.
+ */
+export function isLearnerRequest({ kind }: PeerMessage): boolean {
+  return kind === 'propose' || kind === 'read-index' || kind === 'clock-request' || kind === 'clock';
 }
 
 /**

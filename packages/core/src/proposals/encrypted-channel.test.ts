@@ -21,11 +21,7 @@ interface Endpoint {
 }
 
 /** Creates an endpoint that knows the given process ids. */
-function createEndpoint(
-  id: NodeId,
-  runs: ReadonlyMap<NodeId, number>,
-  { isPeerVoter = true, isReadyLeader = false } = {},
-): Endpoint {
+function createEndpoint(id: NodeId, runs: ReadonlyMap<NodeId, number>): Endpoint {
   const machine = new TestStateMachine(id);
   const sent: PeerMessage[] = [];
   const received: PeerMessage[] = [];
@@ -40,8 +36,6 @@ function createEndpoint(
     send: (_to, messages) => sent.push(...messages),
     deliverLocally: (_from, message) => received.push(message),
     onRequestWhileSealed: (peer) => transferTargets.push(peer),
-    mayBeVoter: () => isPeerVoter,
-    isReadyLeader: () => isReadyLeader,
   });
   return { messages, machine, sent, received, transferTargets, logged };
 }
@@ -151,20 +145,6 @@ test.each([
   const { messages, machine } = createEndpoint(leader, runs);
   useOlderCipher(machine, () => factVersion);
   expect(messages.receive(requester, sealRequest())).toEqual(outcome === 'accepts' ? request : undefined);
-});
-
-test.each([
-  { factVersion: 13, isPeerVoter: false, isReadyLeader: true, isAccepted: true },
-  { factVersion: 14, isPeerVoter: false, isReadyLeader: true, isAccepted: false },
-  // The node lags, or its state has been corrupt since it started.
-  { factVersion: 13, isPeerVoter: false, isReadyLeader: false, isAccepted: false },
-  { factVersion: 0, isPeerVoter: false, isReadyLeader: false, isAccepted: false },
-  { factVersion: 0, isPeerVoter: true, isReadyLeader: false, isAccepted: true },
-])("only a ready leader believes a learner's proof in the cipher of an older build: %o", (row) => {
-  const { messages, machine } = createEndpoint(leader, runs, row);
-  useOlderCipher(machine, () => row.factVersion);
-  expect(messages.receive(requester, sealRequest())).toEqual(row.isAccepted ? request : undefined);
-  expect(messages.hasProvenKeys(requester)).toBe(row.isAccepted);
 });
 
 test('a retired cipher stays retired while the state is unreadable', () => {

@@ -18,10 +18,6 @@ export interface EncryptedPeerChannelOptions extends Pick<NodeOptions, 'id' | 'm
   readonly deliverLocally: (from: NodeId, message: PeerMessage) => void;
   /** Called when this node is sealed and receives an encrypted request, which suggests that the sender is unsealed. */
   readonly onRequestWhileSealed: (requester: NodeId) => void;
-  /** Returns whether the peer is a voter, or a voter confirms that it has become one. */
-  readonly mayBeVoter: (peer: NodeId) => boolean;
-  /** Returns whether this node is the leader, and has applied every entry of the earlier terms. */
-  readonly isReadyLeader: () => boolean;
 }
 
 /** Information derived from the nodes' status reports. */
@@ -147,14 +143,23 @@ export class EncryptedPeerChannel {
   }
 
   /**
-   * Returns whether the peer's proofs count. A proof in the legacy cipher could have been relayed from a restored copy
-   * of the cluster, so it counts only until the cluster retires that cipher. Only a ready leader is sure that this has
-   * not happened: another node's state may lag or be corrupt. So only that leader believes such a proof from a learner.
+   * Returns false if the peer has used only the legacy cipher, and the cluster has since retired it. Such proofs could
+   * have been relayed from a restored copy of the cluster, for example while this node could not read its fact version.
    */
   #acceptsCipherOf(node: NodeId): boolean {
-    if (this.#boundPeers.has(node)) return true;
-    if (this.#findLegacyCipher() === undefined) return false;
-    return this.#options.mayBeVoter(node) || this.#options.isReadyLeader();
+    return this.#boundPeers.has(node) || this.#findLegacyCipher() !== undefined;
+  }
+
+  /** Returns whether the peer has used the current cipher. Its proof then cannot come from a copy of the cluster. */
+  hasUsedCurrentCipher(node: NodeId): boolean {
+    return this.#boundPeers.has(node);
+  }
+
+  /** Returns whether the peer's latest report shows a build that has only the legacy cipher. */
+  lacksCurrentCipher(node: NodeId): boolean {
+    const legacy = this.#findLegacyCipher();
+    const report = this.#options.reports().getReport(node);
+    return legacy !== undefined && report !== undefined && report.build.supportedVersion < legacy.replacedInVersion;
   }
 
   disconnected(node: NodeId): void {
@@ -208,11 +213,6 @@ export class EncryptedPeerChannel {
     const isValid = about === 'key-proof' ? plaintext?.length === 0 : message?.kind === about;
     if (!isValid || (message !== undefined && 'from' in message && message.from !== from))
       return this.#refuse(from, about, id);
-    if (!this.#acceptsCipherOf(from)) {
-      // This is no forgery. An honest learner that runs an older build can ask a leader that is not ready yet.
-      if (isRequest(about)) send(from, [buildRefusal(about, id)]);
-      return undefined;
-    }
     const run = reports.getRunId(from) ?? 0;
     const last = this.#lastReceived.get(from);
     // Ignore a replayed message without responding. An error response would make the sender assume that its original
