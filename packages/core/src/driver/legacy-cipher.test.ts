@@ -12,10 +12,13 @@ import {
   runMembershipChange,
   writeAndWait,
 } from '../members/test-members.fixture.ts';
+import { encodeMessages } from '../peers/peer-codec.ts';
 import type { PeerMessage } from '../peers/peers.ts';
 import type { PeerMessageCipher } from '../port.ts';
 import { encodeMembershipChange } from '../raft/membership-codec.ts';
-import { type TestNode, TestNodes, TestStateMachine } from '../test-nodes.fixture.ts';
+import { decodeText, type TestNode, TestNodes, TestStateMachine } from '../test-nodes.fixture.ts';
+
+type RelayedRequest = Extract<PeerMessage, { kind: 'propose' | 'leader-request' }>;
 
 const voters = [NodeId(1), NodeId(2), NodeId(3)];
 const learner = NodeId(4);
@@ -172,4 +175,121 @@ test('an upgraded voter that missed the promotion of a leader that runs rc.2 cat
 
   expect(nodes.leader().id).toBe(learner);
   expect(machine.texts).toEqual(promoted.machine.texts);
+});
+
+/** Relays a request that a restored copy has encrypted in the legacy cipher for a member with the target's ID. */
+function relayRequest(nodes: TestNodes, target: TestNode, request: RelayedRequest, targetRun: number): void {
+  const run = 77;
+  const disk = { disk: 'ok', freeBytes: 9_000, stopBytes: 0, checkpoint: undefined, build: rc3Build } as const;
+  const report = { run, sequence: 1, term: 0, lastIndex: 0, floor: 0, problems: [], ...disk };
+  nodes.network.forge(learner, target.id, { kind: 'report', from: learner, report });
+
+  const associatedData = Buffer.alloc(40);
+  for (const [at, value] of [learner, target.id, run, targetRun, 1].entries())
+    associatedData.writeBigUInt64BE(BigInt(value), at * 8);
+  const cipher = target.machine.memberSealer()?.legacy ?? expect.unreachable();
+  const sealed = cipher.seal(associatedData, encodeMessages([request]));
+  const { kind: about, id } = request;
+  nodes.network.forge(learner, target.id, { kind: 'sealed', from: learner, sequence: 1, about, id, sealed });
+}
+
+/** Returns a node's process ID, which every member learns from the node's status reports. */
+function readRunId(observer: TestNode, node: NodeId): number {
+  const report = observer.node.status().reports.get(node) ?? expect.unreachable();
+  return 'run' in report ? Number(report.run) : expect.unreachable();
+}
+
+test('after the upgrade, a new leader that has not applied it yet does not commit a relayed write', () => {
+  const nodes = startUpgradedCluster();
+  const first = nodes.leader();
+  const runs = new Map(voters.map((id) => [id, id === first.id ? 0 : readRunId(first, id)]));
+  first.node.propose(Buffer.from(finish), () => undefined);
+  nodes.until(() => first.machine.texts.join().includes(finish), 1);
+  // The leader fails before the followers learn that the entry is committed.
+  nodes.partitioned.add(first.id);
+  nodes.crash(first.id);
+  nodes.until(() => nodes.running.some(({ node }) => node.status().raft.role === 'leader'), 1);
+  const successor = nodes.leader();
+
+  const transactions = [Buffer.from('relayed')];
+  relayRequest(nodes, successor, { kind: 'propose', from: learner, id: 1, transactions }, runs.get(successor.id) ?? 0);
+  nodes.time.pass(5 * statusReportIntervalMs);
+
+  expect(successor.machine.texts.join()).toContain(finish);
+  expect(successor.machine.texts.join()).not.toContain('relayed');
+});
+
+test('long after the upgrade, a leader that was sealed since before it does not commit a relayed write', () => {
+  const nodes = startUpgradedCluster();
+  const first = nodes.leader();
+  for (const node of nodes.running) node.machine.isSealed = node !== first;
+  writeAndWait(nodes, first, finish);
+  nodes.time.pass(30 * statusReportIntervalMs);
+  const runs = new Map(voters.map((id) => [id, id === first.id ? 0 : readRunId(first, id)]));
+  nodes.crash(first.id);
+  const successor = nodes.leader();
+
+  // The request arrives after the leader is unsealed, and before it has applied its backlog.
+  successor.machine.isSealed = false;
+  const transactions = [Buffer.from('relayed')];
+  relayRequest(nodes, successor, { kind: 'propose', from: learner, id: 1, transactions }, runs.get(successor.id) ?? 0);
+  nodes.time.pass(2);
+  successor.node.resumeApply();
+  nodes.time.pass(5 * statusReportIntervalMs);
+
+  expect(successor.machine.texts.join()).toContain(finish);
+  expect(successor.machine.texts.join()).not.toContain('relayed');
+});
+
+test('long after the upgrade, a voter that restarts with a corrupt state does not serve a relayed request', () => {
+  const nodes = startUpgradedCluster();
+  const leader = nodes.leader();
+  writeAndWait(nodes, leader, finish);
+  nodes.time.pass(30 * statusReportIntervalMs);
+  const { id } = nodes.running.find((node) => node !== leader) ?? expect.unreachable();
+  const { image, machine } = nodes.crash(id);
+  machine.isStateCorrupt = true;
+  machine.onInstall = () => undefined;
+  const served: string[] = [];
+  const onMemberRequest = (data: Uint8Array): void => void served.push(decodeText(data));
+  const target = nodes.start(id, voters, { image, machine, onMemberRequest });
+  nodes.time.pass(2 * statusReportIntervalMs);
+
+  const ask = { kind: 'member', data: Buffer.from('relayed') } as const;
+  relayRequest(nodes, target, { kind: 'leader-request', from: learner, id: 1, ask }, readRunId(leader, id));
+  nodes.time.pass(20);
+
+  expect(served).toEqual([]);
+});
+
+/** Stands for a learner without keys. Once it relays, it sends a restored copy's proofs, which use the legacy cipher. */
+class RelayingMachine extends TestStateMachine {
+  isRelaying = false;
+
+  override memberSealer(): PeerMessageCipher | undefined {
+    return this.isRelaying ? super.memberSealer() : undefined;
+  }
+}
+
+test('a leader whose state became corrupt just after the upgrade does not promote a learner on a relayed proof', () => {
+  const nodes = new TestNodes(0, { build: rc3Build });
+  for (const id of voters) nodes.start(id, voters, { machine: new UpgradedMachine(id) });
+  writeAndWait(nodes, nodes.leader(), 'first');
+  const machine = new RelayingMachine(learner);
+  const relay = joinAsLearner(nodes, learner, { machine });
+  nodes.time.pass(2 * statusReportIntervalMs);
+  const leader = nodes.leader();
+  const follower = nodes.running.find((node) => node !== leader) ?? expect.unreachable();
+  const promotion = { steps: [buildPromoteStep(learner)] };
+  expect(runMembershipChange(nodes, follower, promotion).kind).toBe('refused');
+  writeAndWait(nodes, leader, finish);
+  leader.machine.isStateCorrupt = true;
+  leader.node.refetchState();
+
+  // The proof and the request arrive before the leader has transferred its leadership.
+  machine.isRelaying = true;
+  runMembershipChange(nodes, relay, promotion);
+  nodes.time.pass(2 * statusReportIntervalMs);
+
+  expect(follower.node.status().membership.voters).toEqual(voters);
 });
