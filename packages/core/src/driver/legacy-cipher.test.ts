@@ -262,7 +262,9 @@ test('long after the upgrade, a voter that restarts with a corrupt state does no
   expect(served).toEqual([]);
 });
 
-/** Stands for a learner without keys. Once it relays, it sends a restored copy's proofs, which use the legacy cipher. */
+/**
+ * Stands for a learner without keys. Once it relays, it sends a restored copy's proofs, which use the legacy cipher.
+ */
 class RelayingMachine extends TestStateMachine {
   isRelaying = false;
 

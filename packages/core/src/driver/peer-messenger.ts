@@ -11,7 +11,7 @@ import { computeHighestAcceptedRaftTerm, findProtocolViolation } from './validat
 import { PeerInbox } from './inbox.ts';
 import { PeerOutbox } from './outbox.ts';
 import { checkUnauthenticatedLeaderMessage } from './unproven-leader.ts';
-import { isAllowedFromUnprovenLearner, isLearnerRequest, listKnownVoters, mayBeVoter } from './unproven-learner.ts';
+import { isAllowedFromUnprovenLearner, listKnownVoters, mayBeVoter } from './unproven-learner.ts';
 
 export interface PeerMessengerOptions
   extends Pick<NodeOptions, 'id' | 'machine' | 'clock' | 'log' | 'stored' | 'members'> {
@@ -42,6 +42,8 @@ export class PeerMessenger {
     this.#sealed = new EncryptedPeerChannel({
       ...options,
       forgeries: this.forgeries,
+      mayBeVoter: (peer) => this.#mayBeVoter(peer),
+      listVoters: () => listKnownVoters(options.membership(), options.members),
       send: (to, messages) => options.peers().send(to, messages),
       deliverLocally: (from, message) => options.enter(() => dispatchPeerMessage(options.receivers(), from, message)),
       onRequestWhileSealed: (requester) => options.receivers().onPeerRequest(requester),
@@ -106,27 +108,11 @@ export class PeerMessenger {
   #handleMessage(from: NodeId, message: PeerMessage): void {
     const opened = this.#sealed.receive(from, message);
     if (opened === undefined) return;
-    if (!this.#maySend(from, opened)) return this.#dropFromUnprovenLearner(from, opened);
+    if (this.#isUnprovenLearner(from) && !isAllowedFromUnprovenLearner(opened, this.#options.core().term))
+      return this.#dropFromUnprovenLearner(from, opened);
     const reason = opened.kind === 'raft' ? this.#findViolation(from, opened.message) : undefined;
     if (reason === undefined) dispatchPeerMessage(this.#options.receivers(), from, opened);
     else this.forgeries.record('protocol-violation', from, reason);
-  }
-
-  /**
-   * Returns whether a peer may send a message. A proven learner may send any, because it may be a leader whose
-   * promotion this node has missed.
-   *
-   * A proof in the legacy cipher is weaker. It could have been relayed from a restored copy of the cluster, and this
-   * node's state may not show yet that the cluster has retired that cipher. So such a learner may lead only while a
-   * voter runs the older build. That voter shows that the upgrade is unfinished, and its reports cannot confirm a
-   * promotion.
-   */
-  #maySend(from: NodeId, message: PeerMessage): boolean {
-    const { id, core, membership, members } = this.#options;
-    if (from === id || this.#mayBeVoter(from) || isAllowedFromUnprovenLearner(message, core().term)) return true;
-    if (!this.hasProvenKeys(from)) return false;
-    if (this.#sealed.hasUsedCurrentCipher(from) || isLearnerRequest(message)) return true;
-    return listKnownVoters(membership(), members).some((voter) => this.#sealed.lacksCurrentCipher(voter));
   }
 
   #isUnprovenLearner(node: NodeId): boolean {

@@ -32,13 +32,6 @@ export function listKnownVoters(
 }
 
 /**
- * Returns whether a message serves a learner's own clients. A learner needs no other message besides the unproven ones.
- */
-export function isLearnerRequest({ kind }: PeerMessage): boolean {
-  return kind === 'propose' || kind === 'read-index' || kind === 'clock-request' || kind === 'clock';
-}
-
-/**
  * Returns whether a learner that has not proven the cluster's keys may send a message. The learner needs these messages
  * to receive the log and to be unsealed. None of them changes the recipient's term, leader, members or state.
  *

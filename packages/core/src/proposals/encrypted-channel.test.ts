@@ -36,6 +36,8 @@ function createEndpoint(id: NodeId, runs: ReadonlyMap<NodeId, number>): Endpoint
     send: (_to, messages) => sent.push(...messages),
     deliverLocally: (_from, message) => received.push(message),
     onRequestWhileSealed: (peer) => transferTargets.push(peer),
+    mayBeVoter: () => true,
+    listVoters: () => [...runs.keys()],
   });
   return { messages, machine, sent, received, transferTargets, logged };
 }

@@ -18,6 +18,10 @@ export interface EncryptedPeerChannelOptions extends Pick<NodeOptions, 'id' | 'm
   readonly deliverLocally: (from: NodeId, message: PeerMessage) => void;
   /** Called when this node is sealed and receives an encrypted request, which suggests that the sender is unsealed. */
   readonly onRequestWhileSealed: (requester: NodeId) => void;
+  /** Returns whether the peer is a voter, or a voter confirms that it has become one. */
+  readonly mayBeVoter: (peer: NodeId) => boolean;
+  /** Returns the voters that this node knows. */
+  readonly listVoters: () => readonly NodeId[];
 }
 
 /** Information derived from the nodes' status reports. */
@@ -143,23 +147,22 @@ export class EncryptedPeerChannel {
   }
 
   /**
-   * Returns false if the peer has used only the legacy cipher, and the cluster has since retired it. Such proofs could
-   * have been relayed from a restored copy of the cluster, for example while this node could not read its fact version.
+   * Returns whether this node accepts the cipher that the peer has used.
+   *
+   * A message in the legacy cipher could have been relayed from a restored copy of the cluster, so a learner must not
+   * use it after the upgrade. This node's state cannot show that the upgrade is unfinished, because it may lag or be
+   * corrupt. A voter that reports the older build does show it.
    */
   #acceptsCipherOf(node: NodeId): boolean {
-    return this.#boundPeers.has(node) || this.#findLegacyCipher() !== undefined;
-  }
-
-  /** Returns whether the peer has used the current cipher. Its proof then cannot come from a copy of the cluster. */
-  hasUsedCurrentCipher(node: NodeId): boolean {
-    return this.#boundPeers.has(node);
-  }
-
-  /** Returns whether the peer's latest report shows a build that has only the legacy cipher. */
-  lacksCurrentCipher(node: NodeId): boolean {
+    if (this.#boundPeers.has(node)) return true;
     const legacy = this.#findLegacyCipher();
-    const report = this.#options.reports().getReport(node);
-    return legacy !== undefined && report !== undefined && report.build.supportedVersion < legacy.replacedInVersion;
+    if (legacy === undefined) return false;
+    const { mayBeVoter, listVoters, reports } = this.#options;
+    if (mayBeVoter(node)) return true;
+    return listVoters().some((voter) => {
+      const report = reports().getReport(voter);
+      return report !== undefined && report.build.supportedVersion < legacy.replacedInVersion;
+    });
   }
 
   disconnected(node: NodeId): void {
@@ -213,6 +216,11 @@ export class EncryptedPeerChannel {
     const isValid = about === 'key-proof' ? plaintext?.length === 0 : message?.kind === about;
     if (!isValid || (message !== undefined && 'from' in message && message.from !== from))
       return this.#refuse(from, about, id);
+    if (!this.#acceptsCipherOf(from)) {
+      // This need not be a forgery. The operator may have upgraded every voter before this learner.
+      if (isRequest(about)) send(from, [buildRefusal(about, id)]);
+      return undefined;
+    }
     const run = reports.getRunId(from) ?? 0;
     const last = this.#lastReceived.get(from);
     // Ignore a replayed message without responding. An error response would make the sender assume that its original
