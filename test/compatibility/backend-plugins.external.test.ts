@@ -242,7 +242,8 @@ test('serves the state of a restored snapshot, once leases are resumed', async (
   await send('POST', 'auth/staff/users/ann/password', { password: 'a-later-password' });
   await send('DELETE', 'kubernetes/roles/viewer');
   for (const [mount, uid] of ldapMounts) await send('DELETE', `${mount}/static-role/${uid}`);
-  await node.client.write('sys/storage/raft/snapshot', snapshot);
+  const leader = await cluster.waitForLeader();
+  await leader.client.write('sys/storage/raft/snapshot', snapshot);
   await selectFollower();
 
   expect((await node.call('GET', 'vault-ldap/creds/temporary')).text).toContain('lockstep lease resume');

@@ -27,9 +27,11 @@ const rc2Build = { supportedVersion: 13, program: '0.1.0-rc.2' };
 const rc3Build = { supportedVersion: 14, program: '0.1.0-rc.3' };
 
 /** Has the cipher of `TestStateMachine` as its legacy cipher, and retires it when it applies `finish`. */
-class UpgradedMachine extends TestStateMachine {
-  override memberSealer(): PeerMessageCipher | undefined {
-    const legacy = super.memberSealer();
+function createUpgradedMachine(id: NodeId): TestStateMachine {
+  const machine = new TestStateMachine(id);
+  const findLegacyCipher = machine.memberSealer.bind(machine);
+  const memberSealer = (): PeerMessageCipher | undefined => {
+    const legacy = findLegacyCipher();
     if (legacy === undefined) return undefined;
     const bind = (data: Uint8Array): Uint8Array => Buffer.concat([Buffer.from('cluster'), data]);
     return {
@@ -38,18 +40,18 @@ class UpgradedMachine extends TestStateMachine {
       open: (data, sealed) => legacy.open(bind(data), sealed),
       legacy: { ...legacy, replacedInVersion: 14 },
     };
-  }
-
-  neededVersion(): number {
-    if (this.isStateCorrupt) return 0;
-    return this.texts.some((text) => text.includes(finish)) ? 14 : 13;
-  }
+  };
+  const neededVersion = (): number => {
+    if (machine.isStateCorrupt) return 0;
+    return machine.texts.some((text) => text.includes(finish)) ? 14 : 13;
+  };
+  return Object.assign(machine, { memberSealer, neededVersion });
 }
 
 /** Starts three upgraded voters at fact version 13, and admits a learner that has no keys. */
 function startUpgradedCluster(): TestNodes {
   const nodes = new TestNodes(0, { build: rc3Build });
-  for (const id of voters) nodes.start(id, voters, { machine: new UpgradedMachine(id) });
+  for (const id of voters) nodes.start(id, voters, { machine: createUpgradedMachine(id) });
   writeAndWait(nodes, nodes.leader(), 'first');
   runMembershipChange(nodes, nodes.leader(), {
     steps: [buildAddLearnerStep(learner)],
@@ -160,7 +162,7 @@ test('an upgraded voter that missed the promotion of a leader that runs rc.2 cat
     message.kind === 'report' ? { ...message, report: { ...message.report, voters: undefined } } : message;
   const { machine } = nodes.start(upgraded, voters, {
     image,
-    machine: new UpgradedMachine(upgraded),
+    machine: createUpgradedMachine(upgraded),
     build: rc3Build,
     incarnation: getTestIncarnation(upgraded),
     peers: (events) =>
@@ -265,19 +267,17 @@ test('long after the upgrade, a voter that restarts with a corrupt state does no
 /**
  * Stands for a learner without keys. Once it relays, it sends a restored copy's proofs, which use the legacy cipher.
  */
-class RelayingMachine extends TestStateMachine {
-  isRelaying = false;
-
-  override memberSealer(): PeerMessageCipher | undefined {
-    return this.isRelaying ? super.memberSealer() : undefined;
-  }
+function createRelayingMachine(id: NodeId): TestStateMachine & { isRelaying: boolean } {
+  const machine = Object.assign(new TestStateMachine(id), { isRelaying: false });
+  const findLegacyCipher = machine.memberSealer.bind(machine);
+  return Object.assign(machine, { memberSealer: () => (machine.isRelaying ? findLegacyCipher() : undefined) });
 }
 
 test('a leader whose state became corrupt just after the upgrade does not promote a learner on a relayed proof', () => {
   const nodes = new TestNodes(0, { build: rc3Build });
-  for (const id of voters) nodes.start(id, voters, { machine: new UpgradedMachine(id) });
+  for (const id of voters) nodes.start(id, voters, { machine: createUpgradedMachine(id) });
   writeAndWait(nodes, nodes.leader(), 'first');
-  const machine = new RelayingMachine(learner);
+  const machine = createRelayingMachine(learner);
   const relay = joinAsLearner(nodes, learner, { machine });
   nodes.time.pass(2 * statusReportIntervalMs);
   const leader = nodes.leader();
