@@ -121,7 +121,7 @@ describe('three nodes with request workers', () => {
     await waitForNewInstance(oldPid);
     // The old leader may append each call to its own log before it steps down. It learns of a call's failure only when
     // the new leader's log reaches that index, and it stops its instance after three seconds in any case.
-    for (const step of calls) await follower.data('POST', 'cubbyhole/filler', { key: step.key });
+    for (const step of calls) await follower.data('POST', 'cubbyhole/filler', { step: step.do });
     release();
     leader.process.resume();
     await waitForPoint(plugin, 'called', calls.length);
