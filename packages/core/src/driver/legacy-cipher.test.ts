@@ -27,8 +27,7 @@ const rc2Build = { supportedVersion: 13, program: '0.1.0-rc.2' };
 const rc3Build = { supportedVersion: 14, program: '0.1.0-rc.3' };
 
 /** Has the cipher of `TestStateMachine` as its legacy cipher, and retires it when it applies `finish`. */
-function createUpgradedMachine(id: NodeId): TestStateMachine {
-  const machine = new TestStateMachine(id);
+function createUpgradedMachine(id: NodeId, machine: TestStateMachine = new TestStateMachine(id)): TestStateMachine {
   const findLegacyCipher = machine.memberSealer.bind(machine);
   const memberSealer = (): PeerMessageCipher | undefined => {
     const legacy = findLegacyCipher();
@@ -295,3 +294,34 @@ test('a leader whose state became corrupt just after the upgrade does not promot
 
   expect(follower.node.status().membership.voters).toEqual(voters);
 });
+
+test.each(['123', '132', '213', '231', '312', '321'])(
+  'a learner serves writes at each stage of an upgrade that starts with the learners (voters in order %s)',
+  (order) => {
+    const nodes = new TestNodes(0, { build: rc2Build });
+    for (const id of voters) nodes.start(id, voters, { incarnation: getTestIncarnation(id) });
+    writeAndWait(nodes, nodes.leader(), 'first');
+    const learners = [learner, NodeId(5)];
+    for (const id of learners) joinAsLearner(nodes, id);
+    const writeThroughLearners = (stage: string): void => {
+      for (const id of learners) writeAndWait(nodes, nodes.get(id), `${stage} through ${id}`);
+    };
+    nodes.time.pass(2 * statusReportIntervalMs);
+    writeThroughLearners('before');
+
+    for (const id of [...learners, ...Array.from(order, (digit) => NodeId(Number(digit)))]) {
+      const { image, machine: previous } = nodes.crash(id);
+      const machine = createUpgradedMachine(id, previous);
+      nodes.start(id, voters, { image, machine, build: rc3Build, incarnation: getTestIncarnation(id) });
+      nodes.leader();
+      nodes.time.pass(100);
+      writeThroughLearners(`just after ${id}`);
+      nodes.time.pass(10 * statusReportIntervalMs);
+      writeThroughLearners(`long after ${id}`);
+    }
+    writeAndWait(nodes, nodes.get(learner), finish);
+    writeThroughLearners('finished');
+
+    expect(nodes.running.flatMap(({ errors }) => errors)).toEqual([]);
+  },
+);
