@@ -313,7 +313,7 @@ describe("a developer with only her team's policy", () => {
     const save = page.getByRole('button', { name: /^Save as version/ });
     await save.click();
     await page.getByRole('alert').getByText('the field "key"').waitFor();
-    await page.getByLabel('Save without the required fields').check();
+    await page.getByLabel('Save although this breaks a service').check();
     await save.click();
     await expect.poll(() => readSecret('shop/orders')).toEqual({ key: '' });
     await write('secret/rollback/shop/orders', { version: 1 });

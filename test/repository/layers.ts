@@ -70,7 +70,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   'plugin-host': ['contract', 'net/concurrency-limiter', 'x509'],
 
   // The web console uses only the HTTP API.
-  console: ['reports', 'service/env-file'],
+  console: ['reports', 'service/env-file', 'service/field-changes', 'service/limits'],
 
   storage: ['contract', 'core', 'net/concurrency-limiter', 'seal'],
 

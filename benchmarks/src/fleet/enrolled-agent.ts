@@ -90,7 +90,7 @@ function readFiles(directory: string, record: ServiceRecord): void {
   const read = (name: string): string =>
     existsSync(join(directory, name)) ? readFileSync(join(directory, name), 'utf8') : '';
   // The agent writes this file only when it has all of the service's secrets.
-  const variables = new Map(parseEnvFile(read('env')));
+  const variables = new Map(parseEnvFile(read('env')).variables);
   record.secretVersion = Number(variables.get('COMMON_VERSION') ?? 0);
   record.hasLease = variables.has('DB_PASSWORD');
   const chainPem = read('svid.pem');

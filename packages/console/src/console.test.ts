@@ -11,7 +11,7 @@ import { isWithinNamespace, listAncestors } from './api/namespace-path.ts';
 import { parseHashRoute } from './router.ts';
 import { bucketByExpiry } from './pages/expiry-histogram.tsx';
 import { secretToRows, rowsToSecret } from './pages/edit-secret.tsx';
-import { classifyFieldChange } from './pages/secret-diff.tsx';
+import { classifyFieldChange } from '@lockstep/service/field-changes';
 import { listDeliveryLines } from './pages/services/delivery.tsx';
 import { formatDuration } from './components/time.tsx';
 

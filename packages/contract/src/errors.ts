@@ -50,7 +50,7 @@ export const errorTable = {
  * - `missing-cluster-path`: ACME needs the `path` of `config/cluster`. The HTTP status is 500, which Terraform retries.
  * - `rate-limit-quota`: a rate limit quota refused the request before it started.
  * - `overloaded`: the node shed the request before starting it.
- * - `required-field`: a KV write removes a field that a service requires, and is not forced.
+ * - `required-field`: a KV write that is not forced removes a field that a service requires, or adds a reserved one.
  * - `clock-step`: a credential's validity depends on a clock step that the cluster has not accepted.
  */
 export type ErrorSubcode =

@@ -1,19 +1,25 @@
-// Keeps a write from removing a field that a service requires. See "Required fields" in docs/design/services.md.
+// Keeps a write from removing a field that a service requires, or adding one that keeps the service from starting.
+// See "Required fields" in docs/design/services.md.
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
 import type { Objection, SecretConsumers } from '@lockstep/contract/secret-consumers';
 import type { ReadableState } from '@lockstep/contract/state';
-import type { FieldLoss } from './facts.generated.ts';
+import type { FieldLoss, SecretVersion } from './facts.generated.ts';
 import { secretVersionStorageKey } from './keys.ts';
 import { lostFieldsMax } from './limits.ts';
 import { isDeletedOrDestroyed, readMetadata, readSecretSettings } from './records.ts';
-import { decodeSecret } from './secret-json.ts';
+import { decodeSecret, encodeSecret } from './secret-json.ts';
 
 interface Write {
   readonly path: string;
   readonly data: JsonObject;
   readonly isForced: boolean;
+  /**
+   * True if the client knows the data of the earlier versions, or has chosen one by its number. For another client,
+   * an exception for a rollback would confirm a guess of that data.
+   */
+  readonly mayBeRollback?: () => boolean;
 }
 
 export interface FieldCheck {
@@ -48,26 +54,35 @@ function isCheckOff(state: ReadableState, path: string): boolean {
   );
 }
 
-async function check(call: Call, { path, data, isForced }: Write, consumers: SecretConsumers): Promise<FieldCheck> {
+async function check(call: Call, write: Write, consumers: SecretConsumers): Promise<FieldCheck> {
+  const { path, data } = write;
   const { versions = [], fieldLoss: earlier } = readMetadata(call.state, path) ?? {};
-  const stored = call.state.get(
-    secretVersionStorageKey(path, versions.findLast((one) => !one.isDestroyed)?.version ?? 0),
-  );
-  const before = listFilledFields(stored === undefined ? {} : decodeSecret(stored));
+  const newest = versions.findLast((one) => !one.isDestroyed);
+  const encoded = readVersion(call.state, path, newest);
+  const stored = encoded === undefined ? {} : decodeSecret(encoded);
+  const before = listFilledFields(stored);
   const remaining = listFilledFields(data);
   const removed = before.difference(remaining);
+  const written = Object.fromEntries(Object.entries(data).filter(([name, value]) => stored[name] !== value));
   const loss = earlier ?? { removed: [], added: [], timeMs: 0 };
+
+  const preceding = versions.findLast((one) => !isDeletedOrDestroyed(one, call.now) && one !== versions.at(-1));
+  const isUndo =
+    write.mayBeRollback?.() === true &&
+    encodeSecret(data).equals(readVersion(call.state, path, preceding) ?? Buffer.of());
   const isDeleted = versions.slice(-1).some((one) => isDeletedOrDestroyed(one, call.now));
-  const mistaken = isDeleted ? removed : new Set(loss.removed.some((name) => remaining.has(name)) ? loss.added : []);
-  const objection =
-    removed.size === 0 ? undefined : await consumers.findObjection({ removed, remaining, mistaken }, call.caller);
+  const restoresLoss = loss.removed.some((name) => remaining.has(name));
+  const mistaken = isDeleted || isUndo ? removed : new Set(restoresLoss ? loss.added : []);
+
+  const objection = await consumers.findObjection({ removed, remaining, mistaken, written }, call.caller);
   if (objection === undefined) return { fieldLoss: trimLoss(loss, remaining), reply: {} };
-  const message = formatObjection(objection);
-  if (objection.isBlocking && !isForced)
+  const { message, advice } = describeObjection(objection);
+  if (objection.isBlocking && !write.isForced && !isUndo)
     throw new LockstepError('failed-precondition', message, {
       subcode: 'required-field',
-      hint: 'nothing was changed; use kv patch to keep the other fields, or --force (options.force) to write anyway',
+      hint: `nothing was changed; ${advice}, or add --force (options.force) to write anyway`,
     });
+  if (objection.fields.length === 0) return { fieldLoss: trimLoss(loss, remaining), reply: { warnings: [message] } };
   const grown = {
     removed: [...loss.removed, ...removed.difference(new Set(loss.added))],
     added: [...loss.added, ...remaining.difference(new Set([...before, ...loss.removed]))],
@@ -83,8 +98,28 @@ function trimLoss(loss: FieldLoss, remaining: ReadonlySet<string>): FieldLoss | 
   return removed.length === 0 ? undefined : { ...loss, removed, added: select(loss.added, true) };
 }
 
-function formatObjection({ fields, service }: Objection): string {
-  const names = fields.slice(0, lostFieldsMax).map((name) => JSON.stringify(name));
-  const list = names.join(', ') + (fields.length > names.length ? ' and more' : '');
-  return `this write removes or empties the ${fields.length === 1 ? 'field' : 'fields'} ${list}, which ${service} requires`;
+function readVersion(state: ReadableState, path: string, version: SecretVersion | undefined): Uint8Array | undefined {
+  return version && state.get(secretVersionStorageKey(path, version.version));
+}
+
+function describeObjection({ fields, reservedVariables, service }: Objection): { message: string; advice: string } {
+  const formatList = (names: readonly string[]): string =>
+    names.slice(0, lostFieldsMax).join(', ') + (names.length > lostFieldsMax ? ' and more' : '');
+  const problems: string[] = [];
+  const steps: string[] = [];
+  if (fields.length > 0) {
+    const list = formatList(fields.map((name) => JSON.stringify(name)));
+    problems.push(
+      `removes or empties the ${fields.length === 1 ? 'field' : 'fields'} ${list}, which ${service} requires`,
+    );
+    steps.push('use kv patch to keep the other fields');
+  }
+  if (reservedVariables.length > 0) {
+    const noun = reservedVariables.length === 1 ? 'variable' : 'variables';
+    problems.push(`sets the reserved ${noun} ${formatList(reservedVariables)}, with which ${service} cannot start`);
+    steps.push(
+      "use another field name (for env_from and a runtime's variable, you can instead name the variable in the service's env as NAME: PATH#FIELD)",
+    );
+  }
+  return { message: `this write ${problems.join(', and ')}`, advice: steps.join('; ') };
 }

@@ -22,6 +22,8 @@ export interface WriteRequest {
   readonly path: string;
   readonly data: JsonObject | null | undefined;
   readonly options: JsonObject;
+  /** True if `data` is that of a version which the client chose by its number. */
+  readonly isRollback?: boolean;
 }
 
 /**
@@ -54,16 +56,26 @@ export interface RollbackRequest extends Omit<WriteRequest, 'data'> {
 export function rollBackSecret(call: Call, request: RollbackRequest): WriteDecision {
   const { path, version } = request;
   const data = findReadableData(call, requireSecretPath(path), version);
-  if (data === undefined) {
-    throw new LockstepError(
-      'not-found',
-      `version ${version} of ${call.mount.path}${path} is deleted or does not exist`,
-      {
-        hint: 'lockstep kv metadata get shows the versions, and lockstep kv undelete restores a deleted one',
-      },
+  if (data === undefined) throw createUnavailableVersionError(call, path, version);
+  return writeSecret(call, { ...request, data, isRollback: true });
+}
+
+/** Says why a version cannot be restored, and what the client can do instead. */
+function createUnavailableVersionError({ state, mount }: Call, path: string, version: number): LockstepError {
+  const fullPath = mount.path + path;
+  const { versions = [], currentVersion = 0 } = readMetadata(state, path) ?? {};
+  const found = versions.find((candidate) => candidate.version === version);
+  const create = (problem: string, hint: string): LockstepError =>
+    new LockstepError('not-found', `version ${version} of ${fullPath} ${problem}`, { hint });
+  const chooseAnother = `choose another version from lockstep kv history ${fullPath}`;
+  if (version === 0 || version > currentVersion) return create('does not exist', chooseAnother);
+  if (found === undefined)
+    return create(
+      `is no longer kept, and the oldest version is ${versions[0]?.version}`,
+      `${chooseAnother}; to keep more versions from now on, run lockstep kv metadata patch --max-versions=100 ${fullPath}`,
     );
-  }
-  return writeSecret(call, { ...request, data });
+  if (found.isDestroyed) return create('was destroyed', chooseAnother);
+  return create('is deleted', `first run lockstep kv undelete --versions=${version} ${fullPath}`);
 }
 
 /** Returns the write that has the same effect as a rollback. */
@@ -92,7 +104,7 @@ function describeAuthor({ caller }: Call, operation: 'update' | 'patch'): Author
 
 function decideWrite(
   call: Call,
-  { path, options }: WriteRequest,
+  { path, options, isRollback }: WriteRequest,
   data: JsonObject,
   operation: 'update' | 'patch',
 ): WriteDecision {
@@ -113,7 +125,9 @@ function decideWrite(
     reply: ([metadata]) => (metadata === undefined ? {} : { data: metadata, ...check?.reply }),
   });
   const isForced = forceField.parse('options.force', options['force'] ?? false);
-  const pendingCheck = checkRequiredFields(call, { path, data, isForced });
+  // Vault's CLI rolls back by reading a version, and writing it with check-and-set.
+  const mayBeRollback = (): boolean => isRollback === true || (options['cas'] !== undefined && mayRead(call, path));
+  const pendingCheck = checkRequiredFields(call, { path, data, isForced, mayBeRollback });
   // A write that needs no check is decided without a promise.
   return pendingCheck === undefined ? decide() : pendingCheck.then(decide);
 }
@@ -131,12 +145,17 @@ function isCheapToWrite(call: Call, path: string): boolean {
   return countMax <= retainedVersionsDefault && !hasRotation(settings);
 }
 
+function mayRead({ caller, mount }: Call, path: string): boolean {
+  const capabilities = caller?.listCapabilities?.(`${mount.path}data/${path}`) ?? [];
+  return capabilities.includes('read') || capabilities.includes('root');
+}
+
 function requireData(request: WriteRequest): JsonObject {
   if (request.data === undefined) throw new LockstepError('invalid-input', 'no data provided', { field: 'data' });
   return request.data ?? {};
 }
 
-const forceField = booleanField({ description: 'Write even if a service requires a removed field', required: true });
+const forceField = booleanField({ description: 'Write even if that breaks a service', required: true });
 const casField = integerField({ description: 'Expected current version', required: true });
 
 function parseCas(options: JsonObject): number | undefined {

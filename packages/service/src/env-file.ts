@@ -1,21 +1,123 @@
-// The parser of `.env` files that the CLI and the console share.
+// The parser of `.env` files that the CLI and the console share. The format has no specification. Where python-dotenv,
+// Docker Compose and dotenv-expand differ, "Move from a .env file" in docs/delivery/run.md states the choice.
+import { envFileLengthMax } from './limits.ts';
 
-const ignoredLine = /[ \t]*(?:#[^\n]*)?(?:\r?\n|$)/y;
-const assignment = /[ \t]*(?:export[ \t]+)?([\w.-]+)[ \t]*=/y;
-const quotedValue = /[ \t]*(?:'([^']*)'|`([^`]*)`|"([^"\\]*(?:\\[^][^"\\]*)*)")/y;
-const unquotedValue = /(?![ \t]*['"`])[^\n]*/y;
-const escapes: { readonly [character: string]: string } = { n: '\n', r: '\r', '\n': '' };
+export interface EnvFile {
+  readonly variables: ReadonlyMap<string, string>;
+  /** The variables in which a reference was replaced. */
+  readonly expanded: readonly string[];
+  /** The variables that keep a `$` which some loaders would replace, as in `pa$word`. */
+  readonly ambiguous: readonly string[];
+}
+
+/** Some values have a `${…}` or `$(…)` that the file alone cannot resolve. The message has a line for each. */
+export class ExpansionError extends SyntaxError {
+  readonly names: readonly string[];
+
+  constructor(problems: ReadonlyMap<string, string>) {
+    super([...problems].map(([name, problem]) => `${name} ${problem}`).join('\n'));
+    this.names = [...problems.keys()];
+  }
+}
 
 /**
  * Parses a `.env` file: `NAME=value` lines with optional `export`, comments, and quoted values that may span lines.
- * Nothing is expanded. Double quotes allow a shell's escapes, and `\n` and `\r`. A repeated name keeps its last value.
+ * A repeated name keeps its last value.
  *
+ * Outside single quotes and backticks, `${NAME}`, `${NAME:-default}` and `$NAME` refer to earlier lines, and never to
+ * the environment. `\$` is a dollar sign. Double quotes also allow a shell's other escapes, and `\n` and `\r`.
+ *
+ * @param literalNames - The variables in which nothing is expanded.
+ * @throws {ExpansionError} If a reference is undefined or has another form. No error quotes a value.
  * @throws {SyntaxError} With the number of the first malformed line.
  */
-export function parseEnvFile(content: string): ReadonlyMap<string, string> {
+export function parseEnvFile(content: string, literalNames: readonly string[] = []): EnvFile {
+  const variables = new Map<string, string>();
+  const expanded = new Set<string>();
+  const ambiguous = new Set<string>();
+  const problems = new Map<string, string>();
+  let insertedLength = 0;
+
+  for (const { name, quote, text } of parseAssignments(content)) {
+    const replaceToken = (token: string): string => {
+      if (token.startsWith('\\')) return escapedCharacters[token] ?? token.slice(1);
+      if (literalNames.includes(name)) return quote === 'double' ? token.replace(escapeSequence, replaceToken) : token;
+      const resolution = resolveReference(token, variables);
+      if (resolution.kind === 'ambiguous') ambiguous.add(name);
+      if (resolution.kind === 'refused') problems.set(name, resolution.problem);
+      if (resolution.kind !== 'resolved') return token;
+      expanded.add(name);
+      insertedLength += resolution.value.length;
+      if (insertedLength > envFileLengthMax) throw new SyntaxError(`the references of ${name} expand to over 1 MiB`);
+      return resolution.value;
+    };
+    variables.set(name, quote === 'single' ? text : text.replace(tokenPatterns[quote], replaceToken));
+  }
+
+  if (problems.size > 0) throw new ExpansionError(problems);
+  return { variables, expanded: [...expanded], ambiguous: [...ambiguous] };
+}
+
+/** Returns the sentences that tell the user which values differ, or may differ, from the text of her file. */
+export function describeExpansion({ expanded, ambiguous }: EnvFile): readonly string[] {
+  const notes: string[] = [];
+  if (expanded.length > 0) notes.push(`Expanded the references in ${expanded.join(', ')}.`);
+  if (ambiguous.length > 0)
+    notes.push(
+      `Kept the "$" in ${ambiguous.join(', ')}, which some .env loaders would replace. If that is right, single quotes avoid this note.`,
+    );
+  return notes;
+}
+
+const escapeSequence = /\\["$\\`nr\n]/g;
+const escapedCharacters: { readonly [sequence: string]: string } = { '\\n': '\n', '\\r': '\r', '\\\n': '' };
+/** Matches a reference, or the start of an expression that some loader evaluates. */
+const dollarExpression = /\$(?:\{\w+(?::-[^${}]*)?\}|[A-Za-z_]\w*|\$\{|[{($])/;
+const tokenPatterns = {
+  none: new RegExp(`\\\\\\$|${dollarExpression.source}`, 'g'),
+  double: new RegExp(`${escapeSequence.source}|${dollarExpression.source}`, 'g'),
+};
+
+type Resolution =
+  | { readonly kind: 'resolved'; readonly value: string }
+  | { readonly kind: 'ambiguous' }
+  | { readonly kind: 'refused'; readonly problem: string };
+
+function resolveReference(token: string, variables: ReadonlyMap<string, string>): Resolution {
+  if (token === '$(') return { kind: 'refused', problem: 'has a command, $(…), which is never run' };
+  if (!token.includes('{')) {
+    const value = variables.get(token.slice(1));
+    return value === undefined ? { kind: 'ambiguous' } : { kind: 'resolved', value };
+  }
+
+  const [, name, fallback] = /^\$\{([A-Za-z_]\w*)(?::-(.*))?\}$/s.exec(token) ?? [];
+  if (name === undefined)
+    return { kind: 'refused', problem: 'has an expression other than ${NAME} or ${NAME:-default}' };
+  // As in a shell, the default also replaces an empty value.
+  const value = fallback === undefined ? variables.get(name) : variables.get(name) || fallback;
+  if (value !== undefined) return { kind: 'resolved', value };
+  // Text that does not look like a variable's name may be part of a password.
+  const shownName = /^[A-Z][A-Z\d_]+$/.test(name) ? name : 'a variable';
+  return { kind: 'refused', problem: `refers to ${shownName}, which no earlier line of the file sets` };
+}
+
+interface Assignment {
+  readonly name: string;
+  /** Backticks count as single quotes. */
+  readonly quote: 'none' | 'single' | 'double';
+  /** The text between the quotes, with its escapes and references. */
+  readonly text: string;
+}
+
+const ignoredLine = /[ \t]*(?:#[^\n]*)?(?:\r?\n|$)/y;
+const assignmentStart = /[ \t]*(?:export[ \t]+)?([\w.-]+)[ \t]*=/y;
+const quotedValue = /[ \t]*(?:'([^']*)'|`([^`]*)`|"([^"\\]*(?:\\[^][^"\\]*)*)")/y;
+const unquotedValue = /(?![ \t]*['"`])[^\n]*/y;
+
+function parseAssignments(content: string): readonly Assignment[] {
   // A carriage return is part of a quoted value, unless all lines of the file end with one.
   const text = /(?<!\r)\n/.test(content) ? content : content.replaceAll('\r\n', '\n');
-  const values = new Map<string, string>();
+  const assignments: Assignment[] = [];
   let offset = text.startsWith('\uFEFF') ? 1 : 0;
   const take = (pattern: RegExp): RegExpExecArray | null => {
     const sticky = new RegExp(pattern);
@@ -27,20 +129,19 @@ export function parseEnvFile(content: string): ReadonlyMap<string, string> {
   const fail = (problem: string): never => {
     throw new SyntaxError(`line ${text.slice(0, offset).split('\n').length}: ${problem}`);
   };
+
   while (offset < text.length) {
     if (take(ignoredLine) !== null) continue;
-    const name = take(assignment)?.[1] ?? fail('expected NAME=value');
+    const name = take(assignmentStart)?.[1] ?? fail('expected NAME=value');
     const unquoted = take(unquotedValue)?.[0];
     if (unquoted !== undefined) {
-      values.set(name, unquoted.replace(/[ \t]#.*/s, '').trim());
+      assignments.push({ name, quote: 'none', text: unquoted.replace(/[ \t]#.*/s, '').trim() });
       continue;
     }
-    const [, single, backticks, double = ''] = take(quotedValue) ?? fail('the quoted value has no closing quote');
-    values.set(
-      name,
-      single ?? backticks ?? double.replace(/\\(["$\\`nr\n])/g, (_, one: string) => escapes[one] ?? one),
-    );
+    const [, single, backticks, double] = take(quotedValue) ?? fail('the quoted value has no closing quote');
     if (take(ignoredLine) === null) fail('text follows the closing quote');
+    if (double === undefined) assignments.push({ name, quote: 'single', text: single ?? backticks ?? '' });
+    else assignments.push({ name, quote: 'double', text: double });
   }
-  return values;
+  return assignments;
 }

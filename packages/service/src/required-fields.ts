@@ -5,6 +5,7 @@ import { listTemplateFields } from './delivery/template-fields.ts';
 import { toVariableName } from './delivery/variables.ts';
 import type { ParsedService } from './parse-definition.ts';
 import type { ServiceEnvironment } from './environment.ts';
+import { createReservedFieldFilter } from './reserved-fields.ts';
 
 /** What a service requires of one secret, besides the variables in `require`. */
 export interface FieldRequirement {
@@ -70,9 +71,9 @@ export function createLostFieldFinder({
   removed,
   remaining,
   mistaken = new Set(),
-}: FieldChange): (
+}: Omit<FieldChange, 'written'>): (
   requirement: FieldRequirement,
-  definition: Pick<ServiceDefinition, 'env' | 'require'>,
+  definition: Pick<ServiceDefinition, 'env' | 'files' | 'require'>,
 ) => readonly string[] {
   const indexLostVariables = (prefix: '_' | undefined): ReadonlyMap<string, string> => {
     const lost = new Map([...removed].map((field) => [toVariableName(field, prefix), field]));
@@ -82,8 +83,12 @@ export function createLostFieldFinder({
   const plain = indexLostVariables(undefined);
   const prefixed = indexLostVariables('_');
   const all = [...removed.difference(mistaken)];
-  return ({ fields, prefixes, requiresAll }, { env = {}, require = [] }) => {
-    if (requiresAll && all.length > 0) return all;
+  const omitReserved = createReservedFieldFilter(all);
+  return (requirement, definition) => {
+    const { fields, prefixes, requiresAll } = requirement;
+    const { env = {}, require = [] } = definition;
+    const whole = requiresAll ? omitReserved(requirement, definition) : [];
+    if (whole.length > 0) return whole;
     const variables = require.filter(
       (name) => !Object.hasOwn(env, name) || (typeof env[name] === 'string' && !env[name].includes('#')),
     );

@@ -58,7 +58,7 @@ const targets = [
     parse: parseEnvFile,
     length: 100_000,
     frames: ['§§', 'A=§§', 'A="§§'],
-    pieces: ['A¤=a\n', 'export ', ...'A=\'"\\# \t\r\n'.split('')],
+    pieces: ['A¤=a\n', 'export ', '${A}', '${A:-', ...'A=\'"\\#$( \t\r\n'.split('')],
   },
   {
     parse: (text: string) => parseMappings([{ name: 'a', text }], []),

@@ -36,7 +36,7 @@ const readLoaded = (machine: HostMachine) =>
     machine
       .read('loaded')
       .split('\n')
-      .flatMap((line) => [...parseEnvFile(line)]),
+      .flatMap((line) => [...parseEnvFile(line).variables]),
   );
 const listKeys = (machines: readonly HostMachine[]) => machines.map((one) => readLoaded(one)['KEY']);
 const put = (name: string, data: JsonObject, at = node) => at.data('POST', `secret/data/shop/${name}`, { data });
@@ -138,7 +138,7 @@ it.concurrent('keeps the last good value of a secret that loses a field, and sti
   await declare('typo', { DB });
   await using machines = await startHosts('typo', 1, { services: ['typo'] });
   for (const machine of machines) {
-    const read = () => Object.fromEntries(parseEnvFile(machine.read('run/typo/env')));
+    const read = () => Object.fromEntries(parseEnvFile(machine.read('run/typo/env')).variables);
     await put('typo', { kye: 'two' });
     await waitForService(machine, 'typo', ({ items }) =>
       items.some(({ error }) => error?.includes('"key" is missing')),

@@ -75,22 +75,6 @@ KEY="-----BEGIN KEY-----\nYQ==\n-----END KEY-----"\nESCAPED="a\\nb"\nJSON='{"a":
     });
   });
 
-  it.each(['put secret/tuned', 'patch --mount=secret tuned'])(
-    'with reserved names makes kv %s print the options for run',
-    async (line) => {
-      writeFileSync(join(folder, '.env'), 'PORT=1\nNODE_OPTIONS=--no-warnings\nPYTHONUNBUFFERED=1\n');
-      const { error } = await lockstep(`kv ${line} @.env`).ended;
-      const options = ['--env secret/tuned', ...(error.match(/--env \w+=\S+/g) ?? [])].join(' ');
-      expect((await run(options, 'echo $PORT $NODE_OPTIONS').ended).out).toMatch(/^1 .*--no-warnings\n$/);
-    },
-  );
-
-  it('runs after the printed command has removed a reserved name', async () => {
-    const { error } = await lockstep('kv put secret/pruned PORT=1 NODE_OPTIONS=--no-warnings').ended;
-    expect(await lockstep(/kv patch .+/.exec(error)?.[0] ?? '').ended).toMatchObject({ status: 0, error: '' });
-    expect((await run('--env secret/pruned', 'echo $PORT').ended).out).toBe('1\n');
-  });
-
   it.each(['put app a=b', 'get app', 'put app/staging a=b'])('needs a mount, as kv %s explains', async (line) => {
     expect((await lockstep(`kv ${line}`).ended).error).toContain('starts with its mount, as in secret/app');
   });
@@ -117,7 +101,7 @@ describe('lockstep run', () => {
     const [username, password] = output.out.trim().split(' ');
     await cluster.query({ username, password });
     child.stdin.end();
-    expect(await ended).toMatchObject({ status: 0, error: '' });
+    expect(await ended).toMatchObject({ status: 0, error: 'lockstep: using .lockstep-env\n' });
     await expectNoLeases(path);
     await expect(cluster.query({ username, password })).rejects.toThrow();
     await cluster.write('auth/token/lookup', { token });

@@ -36,7 +36,7 @@ afterAll(() => cluster.close());
 const tls = { from: 'pki/issue/web', common_name: 'orders.example.com', format: 'pem' };
 const identity = ['svid', 'token'];
 const readVariables = (machine: HostMachine, file: string) =>
-  Object.fromEntries(parseEnvFile(machine.read(`run/${file}`)));
+  Object.fromEntries(parseEnvFile(machine.read(`run/${file}`)).variables);
 const listFiles = ({ folder }: HostMachine, service: string): readonly string[] =>
   readdirSync(join(folder, 'run', service)).filter((name) => !name.startsWith('..'));
 const lookUpToken = (token: string) => node.call('GET', 'auth/token/lookup-self', { token });

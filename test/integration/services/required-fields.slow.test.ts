@@ -110,10 +110,58 @@ test.each<[string, () => Promise<unknown>]>([
   expect(await put(name, { a: 1 })).toMatch(/^200(?!.*removes)/);
 });
 
-test('a check fails for a field that sets a reserved variable', async () => {
-  await declare('reserved', { env_from: ['secret/reserved'] });
-  await writer.send('PATCH', 'secret/data/reserved', { data: { LD_PRELOAD: 'a' } });
-  expect(await listFailures('reserved')).toContain('LD_PRELOAD');
+test.each([
+  ['unprefixed', { env: {}, env_from: ['secret/unprefixed'] }, 'LD_PRELOAD'],
+  ['prefixed', { env: { LD: 'secret/prefixed' } }, 'preload'],
+  ['env-file', { env: {}, files: { a: { from: 'secret/env-file', format: 'env' } } }, 'ld_preload'],
+])(
+  '%s: a reserved field is refused, fails the check when forced, and can be removed',
+  async (name, definition, field) => {
+    await declare(name, definition);
+    const patch = (data: object, options = {}) => writer.send('PATCH', `secret/data/${name}`, { data, options });
+    if (name !== 'prefixed') await patch({ GIT_SHA: 'abc', ENV: 'production' });
+    await expect(patch({ [field]: '' })).rejects.toThrow(/sets the reserved variable LD_PRELOAD, with which service/);
+    await patch({ [field]: 'a' }, force);
+    expect(await listFailures(name)).toContain('LD_PRELOAD');
+    await patch({ note: 'unrelated' });
+    await patch({ [field]: null });
+    expect(await listFailures(name)).toBe('');
+
+    await patch({ [field]: 'a' }, force);
+    await patch({ [field]: null, note: null }, force);
+    expect(await listFailures(name)).toMatch(/^the secret has no field "note"(;|$)/);
+  },
+);
+
+test("a reserved field is accepted once the service's env names it, or with a warning from another team", async () => {
+  const data = { key: 'a', note: 'n', JAVA_OPTS: '-Xmx1g' };
+  const whole = { env: {}, env_from: ['secret/java'] };
+  await declare('java', whole);
+  expect(await put('java', data)).toMatch(/^400.*name the variable in the service's env as NAME: PATH#FIELD/);
+  expect(await put('java', { key: 'a', note: 'n', ENV: '/tmp/a' })).toMatch(/^400.*reserved variable ENV/);
+  await declare('java', { ...whole, env: { JAVA_OPTS: 'secret/java#JAVA_OPTS', PYTHONUNBUFFERED: { value: '1' } } });
+  expect(await put('java', data)).toMatch(/^200(?!.*reserved)/);
+  expect(await listFailures('java')).toBe('');
+
+  await declare('foreign', { owner: 'readers', env: {}, env_from: ['secret/foreign'] });
+  expect(await put('foreign', data)).toMatch(/^200.*reserved variable JAVA_OPTS/);
+});
+
+test.each([
+  ['undo-whole', {}, ''],
+  ['undo-named', { require: ['API_NEW'] }, 'API_NEW'],
+])('%s: a rollback to the preceding version is never refused', async (name, definition, failure) => {
+  const first = { key: 'sesame', note: 'n' };
+  await declare(name, definition);
+  await put(name, { ...first, new: 'a' });
+  await writer.write(`secret/rollback/${name}`, { version: 1 });
+  expect(await listFailures(name)).toMatch(failure || /^$/);
+
+  // Vault's CLI writes the data itself. For a client that cannot read, success would confirm a guess of that data.
+  await put(name, { ...first, new: 'a' });
+  expect(await put(name, first, { cas: 4 })).toMatch(/^400/);
+  expect(await put(name, first, {}, root)).toMatch(/^400/);
+  expect(await put(name, first, { cas: 4 }, root)).toMatch(/^200/);
 });
 
 test("a service's secret can be copied but not moved", async () => {

@@ -246,7 +246,13 @@ export const mutants: readonly MutantRow[] = [
     'required-field-not-enforced',
     'kv-changes',
     'kv-change/required-field',
-    ['/engine-kv/src/required-fields.ts', 'objection.isBlocking && !isForced', 'false'],
+    ['/engine-kv/src/required-fields.ts', 'objection.isBlocking && !write.isForced', 'false'],
+  ],
+  [
+    'reserved-field-not-enforced',
+    'kv-changes',
+    'kv-change/reserved-field',
+    ['/services/secret-consumers.ts', 'createReservedFieldFinder(change.written)', 'createReservedFieldFinder({})'],
   ],
   [
     'lost-field-forgotten',

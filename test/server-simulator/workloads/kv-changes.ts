@@ -1,5 +1,5 @@
-// Invariants: a rollback needs only `update`, and restores its version. Only a forced write removes a required field. A
-// move loses no write.
+// Invariants: a rollback needs only `update`, and restores its version. Only a forced write, or a rollback to the
+// preceding version, removes a required field or adds a reserved one. A move loses no write.
 import type { ServiceCheck } from '@lockstep/reports/service-reports';
 import type { SeededRandom } from '../../simulator/random.ts';
 import { startChecks, startSequence } from '../model/oracle.ts';
@@ -20,6 +20,7 @@ export const workload: Workload = {
     return {
       operations: {
         undoTypo: (random, id) => undoTypo(world, random, id),
+        undoAddition: (random, id) => undoAddition(world, random, id),
         raceMove: (random, id) => raceMove(world, random, id),
       },
     };
@@ -50,6 +51,24 @@ async function undoTypo(world: World, random: SeededRandom, id: number): Promise
   check((await read<{ data: { key?: string } }>(path)).data.data.key === 'good', 'rollback');
   await write(`edited/copy/${id}`, { to: `${id}-copy` });
   await expect('kv-copy', false, call('write', `edited/copy/${id}`, { to: `${id}-loot` }, writer));
+  await world.remove(service);
+}
+
+async function undoAddition(world: World, random: SeededRandom, id: number): Promise<void> {
+  const { call, read, write } = world;
+  const path = `edited/data/added-${id}`;
+  const service = `sys/services/edited-added-${id}`;
+  const check = startChecks(world, 'kv-change');
+  const expect = startSequence(world, 3_600);
+  await write(path, { data: { key: 'good' } });
+  const place = toRunsOn('acme/edited@main', 'edited-jobs');
+  await write(service, { owner: 'editors', runs_on: place, env_from: [`edited/added-${id}`] });
+  const isReserved = random.pick([true, false]);
+  const data = { key: 'good', [isReserved ? 'NODE_OPTIONS' : 'GIT_SHA']: 'new' };
+  if (isReserved) check(!isAccepted(await call('write', path, { data })), 'reserved-field');
+  await write(path, { data, options: { cas: 1, force: isReserved } });
+  await expect('kv-rollback', true, call('write', `edited/rollback/added-${id}`, { version: 1 }));
+  check((await read<ServiceCheck>(`${service}/check`)).data.ok, 'check');
   await world.remove(service);
 }
 

@@ -2,9 +2,10 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { encodePkcs12KeyStore } from '@lockstep/x509/pkcs12';
 import { parseUntrustedCertificates, parseUntrustedPrivateKey } from '@lockstep/x509/untrusted-key';
-import { formatEnvFile } from '../format/env-file.ts';
-import { toVariables } from '../format/variables.ts';
+import { formatEnvFile, listReservedNames } from '../format/env-file.ts';
+import { FormatError, toVariables } from '../format/variables.ts';
 import { buildVariables } from '../run/environment.ts';
+import { describeReserved } from '@lockstep/service/delivery/reserved-variables';
 import { listPaths } from '@lockstep/service/delivery/variables';
 import { renderTemplate } from '../templates/render-template.ts';
 import { fieldListLengthMax } from '../workload/limits.ts';
@@ -42,7 +43,7 @@ function renderText(
     case 'text':
       return format.text;
     case 'env':
-      return formatEnvFile(toVariables(fields, format.prefix));
+      return renderEnvFile(fields, format.prefix);
     case 'json':
       return `${JSON.stringify(fields, undefined, 2)}\n`;
     case 'pem':
@@ -62,6 +63,14 @@ function renderVariables(mappings: readonly Mapping[], sources: readonly JsonObj
   const paths = listPaths(mappings);
   const variables = buildVariables(mappings, (path) => sources[paths.indexOf(path)] ?? {});
   return formatEnvFile([...variables].map(([name, value]) => ({ name, value })));
+}
+
+function renderEnvFile(fields: JsonObject, prefix: string): string {
+  const variables = toVariables(fields, prefix);
+  const reserved = listReservedNames(variables);
+  if (reserved.length > 0)
+    throw new FormatError(`the secret would set ${describeReserved(reserved)}; change the prefix, or use a template`);
+  return formatEnvFile(variables);
 }
 
 function renderAwsCredentials(fields: JsonObject): string {

@@ -3,7 +3,7 @@ import { parse } from 'dotenv';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseEnvFile } from '@lockstep/service/env-file';
-import { formatEnvFile } from './env-file.ts';
+import { formatEnvFile, listReservedNames } from './env-file.ts';
 import { toVariables } from './variables.ts';
 
 const characters = Array.from('an \t\n\r\'"`$\\#=~*;(){}!é😀');
@@ -15,15 +15,15 @@ const variables = values.map((value, index) => ({ name: `V${index}`, value }));
 
 describe('formatEnvFile', () => {
   it('is reversed by parseEnvFile', () => {
-    expect([...parseEnvFile(formatEnvFile(variables)).values()]).toEqual(values);
+    expect([...parseEnvFile(formatEnvFile(variables)).variables.values()]).toEqual(values);
   });
 
   it.each([
     [{ ld_preload: '/tmp/a.so' }, '', 'LD_PRELOAD'],
     [{ options: '--import=data:,' }, 'NODE', 'NODE_OPTIONS'],
     [{ OPTIND: 'a[$(id)]' }, undefined, 'OPTIND'],
-  ])('refuses %j, which would run code', (fields, prefix, name) => {
-    expect(() => formatEnvFile(toVariables(fields, prefix))).toThrow(`would set ${name}, which is reserved`);
+  ])('finds the name in %j that would run code', (fields, prefix, name) => {
+    expect(listReservedNames(toVariables(fields, prefix))).toEqual([name]);
   });
 
   it('is reversed by sh', () => {
@@ -43,12 +43,12 @@ describe('formatEnvFile', () => {
 
 describe('parseEnvFile', () => {
   it('reads a typical file as dotenv does', () => {
-    const text = `\uFEFF# comment\r\n\r\nexport A=1\r\n B = two words # note\nC=\nD= # note\nE="a\\nb" # note\nF='a\n#b'\nG=\`"'\`\nh.i-j=a=b\nK=$A\nA=2`;
-    expect(Object.fromEntries(parseEnvFile(text))).toEqual(parse(text));
+    const text = `\uFEFF# comment\r\n\r\nexport A=1\r\n B = two words # note\nC=\nD= # note\nE="a\\nb" # note\nF='a\n#b'\nG=\`"'\`\nh.i-j=a=b\nK=$Z\nA=2`;
+    expect(Object.fromEntries(parseEnvFile(text).variables)).toEqual(parse(text));
   });
 
   it('keeps a # inside a word, as sh does', () => {
-    expect(parseEnvFile('A=b#c').get('A')).toBe('b#c');
+    expect(parseEnvFile('A=b#c').variables.get('A')).toBe('b#c');
   });
 
   it.each([

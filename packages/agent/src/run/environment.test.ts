@@ -9,6 +9,8 @@ const secrets: { readonly [path: string]: JsonObject } = {
   'kv/b': { DB_KEY: 'b' },
   'kv/c': { key: 'c d+@', empty: '' },
   'kv/evil': { LD_PRELOAD: 'AA==' },
+  'kv/java': { JAVA_OPTS: '-Xmx1g', ENV: '$(id)' },
+  'kv/db': { A_KEY: 'd' },
   'kv/list': { items: Array.from({ length: 1_000 }, () => 'a') },
 };
 const define = (delivery: JsonObject) => ({ version: 1, delivery: { env: {}, files: {}, ...delivery } });
@@ -24,6 +26,10 @@ test.each<[JsonObject, object]>([
     { env_from: ['kv/b'], env: { DB: 'kv/c' } },
     { DB_KEY: 'c d+@', DB_EMPTY: '' },
   ],
+  [
+    { env_from: ['kv/java'], env: { JAVA_OPTS: 'kv/java#JAVA_OPTS', ENV: { value: 'test' } } },
+    { JAVA_OPTS: '-Xmx1g', ENV: 'test' },
+  ],
   [{ env_from: ['kv/b'], env: { DB_KEY: { value: '' } } }, { DB_KEY: '' }],
   [
     { env: { U: { sources: { x: 'kv/a', y: { from: 'kv/c' } }, template: '{{x.lower}}:{{y.key|url_encode}}' } } },
@@ -33,11 +39,21 @@ test.each<[JsonObject, object]>([
 
 test.each<[JsonObject, string]>([
   [{ env_from: ['kv/evil'] }, 'LD_PRELOAD, which is reserved'],
+  [{ env_from: ['kv/java'] }, "name it in the service's env, as in JAVA_OPTS: kv/java#JAVA_OPTS"],
+  [{ env: { ENV: 'kv/java#ENV' } }, 'ENV, which is reserved'],
+  [{ env: { ENV: { from: 'kv/java', template: '{{ENV}}' } } }, 'ENV, which is reserved'],
+  [{ env: { ENV: { value: '/tmp/a' } } }, 'is a reserved variable'],
+  [{ env: { DB: 'kv/db', DB_A: 'kv/c' } }, 'would set DB_A_KEY, as env.DB does'],
   [{ env_from: ['kv/a'], require: ['KEY'] }, 'KEY is missing or empty; set it in kv/a'],
   [{ env: { A: 'kv/c' }, require: ['A_EMPTY'] }, 'A_EMPTY is missing or empty'],
   [{ env: { U: { from: 'kv/a', template: '{{key}}' } } }, 'key is missing'],
   [{ env: { U: { from: 'kv/evil', template: '{{LD_PRELOAD|base64_decode}}' } } }, 'without NUL'],
 ])('refuses the variables of %j', (delivery, reason) => expect(() => build(delivery)).toThrow(reason));
+
+test('refuses a reserved variable in a file with format: env', () => {
+  const render = () => renderFile({ kind: 'env', prefix: 'NODE' }, [{ options: '--import=data:,' }]);
+  expect(render).toThrow('would set NODE_OPTIONS, which is reserved');
+});
 
 test('limits the work of all templates together', () => {
   const variable = { from: 'kv/list', template: '{% for item in items %}{{item}}{% endfor %}' };

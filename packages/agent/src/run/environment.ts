@@ -1,7 +1,8 @@
 import { isUtf8 } from 'node:buffer';
 import type { JsonObject } from '@lockstep/client/client';
-import { isReservedVariable } from '@lockstep/service/delivery/reserved-variables';
+import { describeReserved, findReservation, type Reservation } from '@lockstep/service/delivery/reserved-variables';
 import { FormatError, toVariables, toVariableValue, type Variable } from '../format/variables.ts';
+import type { Environment } from './inheritance.ts';
 import { variableBytesMax } from './limits.ts';
 import { MappingError } from './mappings.ts';
 import type { Mapping } from '@lockstep/service/delivery/file-spec';
@@ -9,30 +10,178 @@ import { listPaths, listSuppliers } from '@lockstep/service/delivery/variables';
 import { TemplateError } from '@lockstep/service/delivery/template-error';
 import { Budget, renderTemplate } from '../templates/render-template.ts';
 
-type SecretMapping = Extract<Mapping, { readonly path: string }>;
-type MappedField = Variable & { readonly path: string };
 type GetFields = (path: string) => JsonObject;
 
+/** The choices of the user of `lockstep run`. An agent has none. */
+export interface VariableOptions {
+  /** Reports whether the user lets a secret set a reserved variable. */
+  readonly hasConsent?: (name: string, path: string) => boolean;
+  /** Inherited variables that no mapping replaces. */
+  readonly preserved?: Environment | undefined;
+  /** Windows ignores the case of names. */
+  readonly isWindows?: boolean;
+}
+
+/** A value that a mapping gives to a variable. */
+export interface Assignment {
+  readonly name: string;
+  readonly value: string;
+  readonly mapping: Mapping;
+  /** Undefined for a template or a literal. */
+  readonly source: { readonly path: string; readonly field: string } | undefined;
+}
+
+/** A variable that at least one mapping sets. */
+export interface ResolvedVariable extends Assignment {
+  /** What the variable would be without this assignment. */
+  readonly overridden: ResolvedVariable | undefined;
+  /** The inherited value, if the command keeps it instead of `value`. */
+  readonly preservedValue: string | undefined;
+}
+
+/** Returns the values of {@link resolveVariables}, without those of preserved variables. */
+export function buildVariables(
+  mappings: readonly Mapping[],
+  getFields: GetFields,
+  options: VariableOptions = {},
+): ReadonlyMap<string, string> {
+  const variables = resolveVariables(mappings, getFields, options);
+  const replacing = variables.filter(({ preservedValue }) => preservedValue === undefined);
+  return new Map(replacing.map(({ name, value }) => [name, value]));
+}
+
 /**
- * Computes the variables of all mappings. The mapping of one variable takes precedence over those of whole secrets, and
- * each later mapping over an entry of a service's `env_from`.
+ * Computes the variables of all mappings. The mapping of one variable overrides those of whole secrets, and otherwise
+ * a later mapping overrides an earlier one.
  *
- * @throws {MappingError} If a field or a required variable is missing, if a value cannot be a variable, or if a whole
- * secret would set a reserved variable or one that another secret sets.
+ * @throws {ReservedVariablesError} If a mapping would set a reserved variable without consent.
+ * @throws {MappingError} If a field or a required variable is missing, or if a value cannot be a variable.
  */
-export function buildVariables(mappings: readonly Mapping[], getFields: GetFields): ReadonlyMap<string, string> {
-  const variables = mapFields(mappings, getFields);
+export function resolveVariables(
+  mappings: readonly Mapping[],
+  getFields: GetFields,
+  options: VariableOptions = {},
+): readonly ResolvedVariable[] {
+  const toKey = (name: string): string => (options.isWindows === true ? name.toUpperCase() : name);
+  const preserved = new Map(Object.entries(options.preserved ?? {}).map(([name, value]) => [toKey(name), value]));
+  const named = mappings.filter(({ kind }) => kind !== 'secret');
+  const whole = mappings.filter(({ kind }) => kind === 'secret');
   const budget = new Budget();
-  for (const mapping of mappings) {
-    if (mapping.kind === 'value') variables.set(mapping.name, mapping.value);
-    if (mapping.kind === 'template') variables.set(mapping.name, renderVariable(mapping, getFields, budget));
+  const variables = new Map<string, ResolvedVariable>();
+  for (const assignment of [...whole, ...named].flatMap((mapping) => listAssignments(mapping, getFields, budget))) {
+    const key = toKey(assignment.name);
+    variables.set(key, { ...assignment, overridden: variables.get(key), preservedValue: preserved.get(key) });
   }
+
+  const replacing = [...variables.values()].filter(({ preservedValue }) => preservedValue === undefined);
+  requireConsent(replacing, options);
+  for (const variable of replacing) {
+    requireOrderedSources(variable);
+    requireValidSize(variable);
+  }
+
   for (const { origin, name } of mappings.filter((mapping) => mapping.kind === 'required')) {
-    if (variables.get(name)) continue;
+    if (preserved.get(toKey(name)) ?? variables.get(toKey(name))?.value) continue;
     const paths = listPaths(listSuppliers(mappings, name)).join(' or ') || 'the definition';
     throw new MappingError(`${origin}: ${name} is missing or empty; set it in ${paths}`);
   }
-  return variables;
+  return [...variables.values()];
+}
+
+type RefusedAssignment = Assignment & { readonly reservation: Reservation };
+
+/** Mappings would set reserved variables without consent. The message has a line for each such mapping. */
+export class ReservedVariablesError extends MappingError {
+  /** The variables to which the user of `lockstep run` can consent. */
+  readonly variables: readonly { readonly name: string; readonly path: string }[];
+
+  constructor(refused: readonly RefusedAssignment[]) {
+    const byMapping = Map.groupBy(refused, ({ mapping }) => mapping);
+    super([...byMapping].map(([mapping, assignments]) => describeRefusal(mapping, assignments)).join('\n'));
+    this.variables = refused.flatMap(({ name, source }) => (source === undefined ? [] : { name, path: source.path }));
+  }
+}
+
+function requireConsent(assignments: readonly Assignment[], { hasConsent, isWindows }: VariableOptions): void {
+  const refused = assignments.flatMap((assignment) => {
+    const { name, mapping, source } = assignment;
+    const reservation = findReservation(assignment, isWindows);
+    if (reservation === undefined || isConsent(mapping, reservation)) return [];
+    return source !== undefined && hasConsent?.(name, source.path) === true ? [] : { ...assignment, reservation };
+  });
+  if (refused.length > 0) throw new ReservedVariablesError(refused);
+}
+
+/** A mapping that names a variable is its author's consent. A file's author may be a stranger, and cannot give one. */
+function isConsent({ kind, declaredIn }: Mapping, reservation: Reservation): boolean {
+  if (kind === 'secret') return false;
+  return declaredIn === 'option' || (declaredIn === 'service' && reservation === 'runtime');
+}
+
+function describeRefusal(mapping: Mapping, refused: readonly RefusedAssignment[]): string {
+  const subject = 'path' in mapping ? mapping.path : 'the definition';
+  const problem = `${mapping.origin}: ${subject} would set ${describeReserved(refused.map(({ name }) => name))}`;
+  if (mapping.declaredIn !== 'service') return problem;
+  const allowable = refused.find(({ reservation }) => reservation === 'runtime');
+  if (mapping.kind !== 'secret') return `${problem}; give it a plain word as its value`;
+  if (mapping.name !== undefined) return `${problem}; remove the field, or change the prefix`;
+  if (allowable?.source === undefined) return `${problem}; remove the field`;
+  const { name, source } = allowable;
+  return `${problem}; remove the field, or name it in the service's env, as in ${name}: ${source.path}#${source.field}`;
+}
+
+/** The entries of a service's `env` have no order, so one prefix cannot override another. */
+function requireOrderedSources({ name, mapping, source, overridden }: ResolvedVariable): void {
+  const hasServicePrefix = (one: Mapping): boolean =>
+    one.kind === 'secret' && one.declaredIn === 'service' && one.name !== undefined;
+  if (source === undefined || overridden === undefined) return;
+  if (!hasServicePrefix(mapping) || !hasServicePrefix(overridden.mapping)) return;
+  throw new MappingError(
+    `${mapping.origin}: the field ${JSON.stringify(source.field)} of ${source.path} would set ${name}, as ${overridden.mapping.origin} does; ` +
+      `choose one, for example with ${name}: ${source.path}#${source.field}`,
+  );
+}
+
+function requireValidSize({ name, value, mapping, source }: Assignment): void {
+  if (Buffer.byteLength(`${name}=${value}`) <= variableBytesMax) return;
+  const subject = source === undefined ? name : `the field ${JSON.stringify(source.field)} of ${source.path}`;
+  throw new MappingError(
+    `${mapping.origin}: ${subject} exceeds the 128 KiB that a variable can hold; deliver it as a file`,
+  );
+}
+
+function listAssignments(mapping: Mapping, getFields: GetFields, budget: Budget): readonly Assignment[] {
+  switch (mapping.kind) {
+    case 'secret':
+    case 'field':
+      return listVariables(mapping, getFields(mapping.path)).map(({ name, value, field }) => {
+        return { name, value, mapping, source: { path: mapping.path, field } };
+      });
+    case 'template':
+      return [{ name: mapping.name, value: renderVariable(mapping, getFields, budget), mapping, source: undefined }];
+    case 'value':
+      return [{ name: mapping.name, value: mapping.value, mapping, source: undefined }];
+    case 'required':
+      return [];
+    default:
+      return mapping satisfies never;
+  }
+}
+
+function listVariables(mapping: Extract<Mapping, { readonly path: string }>, fields: JsonObject): readonly Variable[] {
+  const { origin, path } = mapping;
+  try {
+    if (mapping.kind === 'secret') return toVariables(fields, mapping.name);
+    const { name, field } = mapping;
+    const json = Object.hasOwn(fields, field) ? (fields[field] ?? null) : null;
+    if (json !== null) return [{ name, field, value: toVariableValue(field, json) }];
+    const present = Object.keys(fields).filter((key) => fields[key] !== null);
+    throw new FormatError(
+      `the field ${JSON.stringify(field)} is missing or null; the secret has ${JSON.stringify(present)}`,
+    );
+  } catch (error) {
+    throw error instanceof FormatError ? new MappingError(`${origin}: ${path}: ${error.message}`) : error;
+  }
 }
 
 function renderVariable(
@@ -47,51 +196,4 @@ function renderVariable(
     throw error instanceof TemplateError ? new MappingError(`${origin}: ${error.message}`) : error;
   }
   throw new MappingError(`${origin}: a variable holds at most 128 KiB of UTF-8 without NUL; deliver it as a file`);
-}
-
-function mapFields(mappings: readonly Mapping[], getFields: GetFields): Map<string, string> {
-  const explicitNames = new Set(
-    mappings.flatMap(({ kind, name }) => (kind === 'secret' || kind === 'required' ? [] : name)),
-  );
-  const defaults = new Map<string, MappedField>();
-  const chosen = new Map<string, MappedField>();
-  for (const mapping of mappings.filter((one) => 'path' in one)) {
-    const { origin, path, kind } = mapping;
-    const isDefault = kind === 'secret' && mapping.isFromService === true && mapping.name === undefined;
-    for (const variable of listVariables(mapping, getFields(path))) {
-      const { name, field, value } = variable;
-      if (kind === 'secret' && explicitNames.has(name)) continue;
-      const subject = `${origin}: the field ${JSON.stringify(field)} of ${path}`;
-      const choice = `${name}=${path}#${field}`;
-      const other = chosen.get(name)?.path ?? path;
-      if (kind === 'secret' && isReservedVariable(name))
-        throw new MappingError(
-          `${subject} would set ${name}, which is reserved; ${mapping.isFromService ? 'change the prefix or rename the field' : `if you intend that, add --env ${choice}`}`,
-        );
-      if (other !== path || (chosen.get(name)?.field ?? field) !== field)
-        throw new MappingError(
-          `${subject} would set ${name}, as ${other} does; choose one, for example with ${choice}`,
-        );
-      if (Buffer.byteLength(`${name}=${value}`) > variableBytesMax)
-        throw new MappingError(`${subject} exceeds the 128 KiB that a variable can hold; deliver it as a file`);
-      (isDefault ? defaults : chosen).set(name, { ...variable, path });
-    }
-  }
-  return new Map([...defaults, ...chosen].map(([name, { value }]) => [name, value]));
-}
-
-function listVariables(mapping: SecretMapping, fields: JsonObject): readonly Variable[] {
-  const { origin, path } = mapping;
-  try {
-    if (mapping.kind === 'secret') return toVariables(fields, mapping.name);
-    const { name, field } = mapping;
-    const json = Object.hasOwn(fields, field) ? (fields[field] ?? null) : null;
-    if (json !== null) return [{ name, field, value: toVariableValue(field, json) }];
-    const present = Object.keys(fields).filter((key) => fields[key] !== null);
-    throw new FormatError(
-      `the field ${JSON.stringify(field)} is missing or null; the secret has ${JSON.stringify(present)}`,
-    );
-  } catch (error) {
-    throw error instanceof FormatError ? new MappingError(`${origin}: ${path}: ${error.message}`) : error;
-  }
 }

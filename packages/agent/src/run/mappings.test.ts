@@ -1,6 +1,6 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { describe, expect, it } from 'vitest';
-import { buildVariables } from './environment.ts';
+import { buildVariables, type VariableOptions } from './environment.ts';
 import { parseMappings } from './mappings.ts';
 
 const secrets: { readonly [path: string]: JsonObject } = {
@@ -8,12 +8,16 @@ const secrets: { readonly [path: string]: JsonObject } = {
   'kv/other': { user: 'other' },
   'kv/loader': { LD_PRELOAD: '/tmp/x.so' },
   'kv/options': { options: '--require=/tmp/x.js', addr: 'http://127.0.0.2' },
+  'sys/seal-status': { type: 'shamir' },
+  'kv/windows': { Node_Options: 'a', USER: 'upper' },
   'kv/large': { text: 'x'.repeat(131_072) },
 };
 
-function build(options: readonly string[], text = ''): object {
+const reserved = 'which is reserved because it can make a program load other code';
+
+function build(options: readonly string[], text = '', variableOptions: VariableOptions = {}): object {
   const mappings = parseMappings([{ name: 'file', text }], options);
-  return Object.fromEntries(buildVariables(mappings, (path) => secrets[path] ?? {}));
+  return Object.fromEntries(buildVariables(mappings, (path) => secrets[path] ?? {}, variableOptions));
 }
 
 describe('mappings', () => {
@@ -26,6 +30,7 @@ describe('mappings', () => {
     [['kv/loader', 'LD_PRELOAD=kv/loader#LD_PRELOAD'], { LD_PRELOAD: '/tmp/x.so' }],
     [['APP=kv/loader'], { APP_LD_PRELOAD: '/tmp/x.so' }],
     [['APP=kv/empty'], {}],
+    [['DB=kv/db', 'DB=kv/other'], { DB_USER: 'other', DB_A_B: '1' }],
   ])('%j sets %j', (options, variables) => {
     expect(build(options)).toEqual(variables);
   });
@@ -42,9 +47,9 @@ describe('mappings', () => {
     ['A=', 'expected the path of a secret, as in DB=secret/app/db'],
     ['1A=kv/db', 'a name has only letters, digits and underscores, and no leading digit'],
     ['kv/db#user', 'expected a name and a field, as in PGPASSWORD=secret/app/db#password'],
-    ['VAULT_ADDR=kv/options#addr', 'a file cannot set VAULT_ADDR, which is reserved; if you intend that, use --env'],
+    ['VAULT_ADDR=kv/options#addr', `kv/options would set VAULT_ADDR, ${reserved}`],
     // With the value `shamir`, the command would be looked up in that directory of the repository.
-    ['PATH=sys/seal-status#type', 'a file cannot set PATH, which is reserved; if you intend that, use --env'],
+    ['PATH=sys/seal-status#type', `sys/seal-status would set PATH, ${reserved}`],
     ['FIRST=kv/other#user', 'file:1 already sets FIRST'],
     ['A=kv/db#unset', 'kv/db: the field "unset" is missing or null; the secret has ["user","a#b"]'],
     ['A=kv/db#constructor', 'kv/db: the field "constructor" is missing or null; the secret has ["user","a#b"]'],
@@ -57,10 +62,20 @@ describe('mappings', () => {
 
   it.each([
     [['kv/loader'], 'would set LD_PRELOAD, which is reserved'],
-    [['NODE=kv/options'], 'would set NODE_OPTIONS, which is reserved'],
+    [['NODE=kv/options'], 'would set NODE_OPTIONS, NODE_ADDR, which are reserved'],
     [['LOCKSTEP=kv/options'], 'would set LOCKSTEP_ADDR, which is reserved'],
-    [['DB=kv/db', 'DB=kv/other'], 'the field "user" of kv/other would set DB_USER, as kv/db does'],
   ])('rejects %j', (options, message) => {
     expect(() => build(options)).toThrow(message);
+  });
+
+  it('needs no consent for a reserved variable that is preserved', () => {
+    expect(build(['kv/loader', 'kv/other'], '', { preserved: { LD_PRELOAD: '' } })).toEqual({ user: 'other' });
+  });
+
+  it('ignores the case of names on Windows', () => {
+    const isWindows = true;
+    expect(() => build(['kv/windows'], '', { isWindows })).toThrow('would set Node_Options');
+    const preserved = { NODE_OPTIONS: '' };
+    expect(build(['kv/windows', 'kv/other'], '', { isWindows, preserved })).toEqual({ user: 'other' });
   });
 });

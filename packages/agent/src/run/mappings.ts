@@ -1,4 +1,3 @@
-import { isReservedVariable } from '@lockstep/service/delivery/reserved-variables';
 import { variableNamePattern } from '@lockstep/service/delivery/shell-syntax';
 import { mappingsPerFileMax } from './limits.ts';
 import type { Mapping } from '@lockstep/service/delivery/file-spec';
@@ -9,8 +8,8 @@ export class MappingError extends Error {}
 /**
  * Parses the mappings of files and of `--env` options. An option replaces the lines that have the same name or prefix.
  *
- * A file has one mapping per line, and comments that start with `#`. It cannot choose the cluster or set a reserved
- * variable, because it may come from an untrusted repository, while the token and the command are the user's.
+ * A file has one mapping per line, and comments that start with `#`. It cannot choose the cluster or consent to a
+ * reserved variable, because it may come from an untrusted repository, while the token and the command are the user's.
  *
  * @param options - Each is `PATH`, `PREFIX=PATH` or `NAME=PATH#FIELD`.
  * @throws {MappingError} With the option, or the file and line.
@@ -19,7 +18,9 @@ export function parseMappings(
   files: readonly { readonly name: string; readonly text: string }[],
   options: readonly string[],
 ): readonly Mapping[] {
-  const fromOptions = options.map((text) => parseMapping(text, `--env ${/^\w+(?==)/.exec(text)?.[0] ?? text}`));
+  const fromOptions = options.map((text) =>
+    parseMapping(text, `--env ${/^\w+(?==)/.exec(text)?.[0] ?? text}`, 'option'),
+  );
   const fromFiles = files
     .flatMap(({ name, text }) => parseFile(name, text))
     .filter(({ name }) => name === undefined || !fromOptions.some((option) => option.name === name));
@@ -39,17 +40,12 @@ function parseFile(file: string, text: string): readonly Mapping[] {
     if (content === '') return [];
     if (++count > mappingsPerFileMax)
       throw new MappingError(`${file}: a file can have at most ${mappingsPerFileMax} mappings`);
-    const mapping = parseMapping(content, `${file}:${index + 1}`);
-    if (mapping.kind === 'field' && isReservedVariable(mapping.name))
-      throw new MappingError(
-        `${mapping.origin}: a file cannot set ${mapping.name}, which is reserved; if you intend that, use --env`,
-      );
-    return [mapping];
+    return [parseMapping(content, `${file}:${index + 1}`, 'file')];
   });
 }
 
 /** The errors do not quote `text`, because a `.env` file with real values is easily passed by mistake. */
-function parseMapping(text: string, origin: string): Mapping {
+function parseMapping(text: string, origin: string, declaredIn: Mapping['declaredIn']): Mapping {
   const [, given, target = '', field] = /^(?:([^=/#]*)=)?([^#]*)(?:#(.*))?$/s.exec(text) ?? [];
   const name = given?.trim();
   const path = target.trim().replace(/^\/|\/$/g, '');
@@ -57,8 +53,8 @@ function parseMapping(text: string, origin: string): Mapping {
     throw new MappingError(`${origin}: a name has only letters, digits and underscores, and no leading digit`);
   if (!path.includes('/') || path.split('/').some((segment) => /^\.{0,2}$|\p{Cc}/u.test(segment)))
     throw new MappingError(`${origin}: expected the path of a secret, as in DB=secret/app/db`);
-  if (field === undefined) return { kind: 'secret', origin, name, path };
+  if (field === undefined) return { kind: 'secret', origin, declaredIn, name, path };
   if (name === undefined || field === '')
     throw new MappingError(`${origin}: expected a name and a field, as in PGPASSWORD=secret/app/db#password`);
-  return { kind: 'field', origin, name, path, field };
+  return { kind: 'field', origin, declaredIn, name, path, field };
 }

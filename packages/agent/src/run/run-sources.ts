@@ -1,7 +1,8 @@
+import type { JsonObject } from '@lockstep/client/client';
 import { RequestError } from '@lockstep/client/request-error';
 import { SecretSnapshot } from '../changes/secret-snapshot.ts';
 import { openSource, type Source, type SourceClient, type SourceOptions } from '../sources/source.ts';
-import { buildVariables } from './environment.ts';
+import { buildVariables, type ResolvedVariable, resolveVariables, type VariableOptions } from './environment.ts';
 import { listPaths } from '@lockstep/service/delivery/variables';
 import type { Mapping } from '@lockstep/service/delivery/file-spec';
 
@@ -20,14 +21,21 @@ export class RunSources {
   readonly snapshot: SecretSnapshot;
   readonly #sources = new Map<string, Source>();
   readonly #getOptions: (path: string) => SourceOptions;
+  readonly #variableOptions: VariableOptions;
   /** The last mappings for which every source could be read. */
   #mappings: readonly Mapping[] = [];
   /** The last mappings that were asked for. Their sources stay open, so that a retry creates no further lease. */
   #wanted: readonly Mapping[] = [];
 
-  constructor(getOptions: (path: string) => SourceOptions, now: () => number, onChange: () => void) {
+  constructor(
+    getOptions: (path: string) => SourceOptions,
+    now: () => number,
+    onChange: () => void,
+    variableOptions: VariableOptions,
+  ) {
     this.snapshot = new SecretSnapshot(this.#sources, now, onChange);
     this.#getOptions = getOptions;
+    this.#variableOptions = variableOptions;
   }
 
   /** The open sources by path. The map follows later changes. */
@@ -69,6 +77,11 @@ export class RunSources {
     return this.#buildVariables(this.#mappings);
   }
 
+  /** Returns the variables with their sources. Throws like `buildVariables`. */
+  resolveVariables(): readonly ResolvedVariable[] {
+    return resolveVariables(this.#mappings, (path) => this.#getFields(path), this.#variableOptions);
+  }
+
   /** Reports whether a variable is a literal of the definition, and so no secret. */
   isLiteral(variable: string): boolean {
     return this.#mappings.some(({ kind, name }) => kind === 'value' && name === variable);
@@ -93,9 +106,10 @@ export class RunSources {
   }
 
   #buildVariables(mappings: readonly Mapping[]): ReadonlyMap<string, string> {
-    return buildVariables(
-      mappings,
-      (path) => this.snapshot.get(path)?.fields ?? this.#sources.get(path)?.revealFields() ?? {},
-    );
+    return buildVariables(mappings, (path) => this.#getFields(path), this.#variableOptions);
+  }
+
+  #getFields(path: string): JsonObject {
+    return this.snapshot.get(path)?.fields ?? this.#sources.get(path)?.revealFields() ?? {};
   }
 }

@@ -7,6 +7,7 @@ import { type BackgroundError, RefreshLoop } from '@lockstep/client/rotation/ref
 import type { LoginMethod } from '../login/login-methods.ts';
 import type { SourceClient, SourceOptions } from '../sources/source.ts';
 import { CommandProcess, type CommandResult } from './command-process.ts';
+import type { ResolvedVariable, VariableOptions } from './environment.ts';
 import { ignoreSignalsIn, type Inheritance, restoreOpenFilesLimit } from './inheritance.ts';
 import { cleanupTimeoutMs, warningIntervalMs } from './limits.ts';
 import { MappingError } from './mappings.ts';
@@ -44,8 +45,11 @@ export interface RunOptions {
   readonly passesToken?: boolean;
   /** The program and its arguments. */
   readonly command: readonly string[];
-  /** A secret replaces an inherited variable of the same name. */
+  /** A secret replaces an inherited variable of the same name, unless `variableOptions` preserves it. */
   readonly inheritance: Inheritance;
+  readonly variableOptions?: VariableOptions;
+  /** Receives the variables once, before the command starts. If it returns false, the run ends with exit code 0. */
+  readonly reviewVariables?: (variables: readonly ResolvedVariable[]) => boolean;
   /** If set, the command is restarted when a variable changes. */
   readonly restart: { readonly pollIntervalMs: number } | undefined;
   /** Time from SIGTERM to SIGKILL. */
@@ -83,11 +87,7 @@ export async function runWithSecrets(options: RunOptions): Promise<CommandResult
 class Run {
   readonly #options: RunOptions;
   readonly #client: Client;
-  readonly #sources = new RunSources(
-    (path) => this.#buildSourceOptions(path),
-    () => this.#options.now(),
-    () => this.#restartIfChanged(),
-  );
+  readonly #sources: RunSources;
   readonly #startCancelled = new AbortController();
   readonly #requestsCancelled = new AbortController();
   readonly #warnedAtMs = new Map<string, number>();
@@ -105,6 +105,12 @@ class Run {
 
   constructor(options: RunOptions) {
     this.#options = options;
+    this.#sources = new RunSources(
+      (path) => this.#buildSourceOptions(path),
+      options.now,
+      () => this.#restartIfChanged(),
+      options.variableOptions ?? {},
+    );
     const client = openHttpClient(options.connection);
     const connection = { ...options.connection, endpoints: client.endpoints };
     client.endpoints.probeFirst();
@@ -153,7 +159,8 @@ class Run {
 
   /** Runs the command until it ends for a reason other than a restart. */
   async supervise(): Promise<CommandResult> {
-    const { inheritance, restart, log, onValues } = this.#options;
+    const { inheritance, restart, log, onValues, reviewVariables } = this.#options;
+    if (reviewVariables?.(this.#sources.resolveVariables()) === false) return { kind: 'exited', code: 0 };
     const { environment, descriptors } = inheritance;
     const command = ignoreSignalsIn(this.#options.command, inheritance);
     this.#variables = this.#buildVariables();

@@ -1,3 +1,4 @@
+import { listChangedFields, mergeEdit } from '@lockstep/service/field-changes';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { type JsonObject, isJsonObject, parseExactJson } from '../api/fields.ts';
@@ -8,7 +9,7 @@ import { ActionForm } from '../components/forms.tsx';
 import { ErrorMessage } from '../components/notices.tsx';
 import { ImportEnvDialog, mergeEnvFile } from './import-env.tsx';
 import { Warnings } from '../components/response-fields.tsx';
-import { listChangedFields, SecretDiff } from './secret-diff.tsx';
+import { SecretDiff } from './secret-diff.tsx';
 
 interface EditProps {
   readonly mount: KvMount;
@@ -140,7 +141,7 @@ function SaveForm(props: SaveFormProps): JSX.Element {
       {force === undefined ? null : (
         <label class="option">
           <input type="checkbox" checked={force} onChange={() => setForce(!force)} />
-          Save without the required fields
+          Save although this breaks a service
         </label>
       )}
     </ActionForm>
@@ -153,13 +154,7 @@ function mergeChanges(
   edited: JsonObject,
   latest: JsonObject,
 ): { readonly value: JsonObject; readonly message: string } {
-  const ours = new Set(listChangedFields(base, edited));
-  const theirs = listChangedFields(base, latest);
-  const value = Object.fromEntries([
-    ...Object.entries(latest).filter(([key]) => !ours.has(key) || Object.hasOwn(edited, key)),
-    ...Object.entries(edited).filter(([key]) => ours.has(key)),
-  ]);
-  const conflicts = listChangedFields(latest, value).filter((key) => theirs.includes(key));
+  const { fields: value, theirs, conflicts } = mergeEdit(base, edited, latest);
   const outcome =
     conflicts.length === 0
       ? 'The table now has their changes and yours'
@@ -207,17 +202,19 @@ interface RowsProps {
 
 function ImportEnvButton({ rows, onChange }: RowsProps): JSX.Element {
   const [isOpen, setOpen] = useState(false);
+  const [notes, setNotes] = useState<readonly string[]>([]);
+  const importText = (text: string): void => {
+    const merged = mergeEnvFile(rowsToSecret(rows), text);
+    onChange(secretToRows(merged.fields));
+    setNotes(merged.notes);
+  };
   return (
     <>
+      <Warnings warnings={notes} />
       <button type="button" class="quiet" onClick={() => setOpen(true)}>
         Paste .env
       </button>
-      {isOpen ? (
-        <ImportEnvDialog
-          onImport={(text) => onChange(secretToRows(mergeEnvFile(rowsToSecret(rows), text)))}
-          onClose={() => setOpen(false)}
-        />
-      ) : null}
+      {isOpen ? <ImportEnvDialog onImport={importText} onClose={() => setOpen(false)} /> : null}
     </>
   );
 }
@@ -226,12 +223,15 @@ export function SecretRows({ rows, onChange }: RowsProps): JSX.Element {
   const set = (id: number, change: Partial<Row>): void =>
     onChange(rows.map((row) => (row.id === id ? { ...row, ...change } : row)));
   const [errorMessage, setErrorMessage] = useState('');
+  const [notes, setNotes] = useState<readonly string[]>([]);
   const pasteEnvFile = (event: ClipboardEvent): void => {
     const text = event.clipboardData?.getData('text') ?? '';
     if (!text.includes('=')) return;
     event.preventDefault();
     try {
-      onChange(secretToRows(mergeEnvFile(rowsToSecret(rows), text)));
+      const merged = mergeEnvFile(rowsToSecret(rows), text);
+      onChange(secretToRows(merged.fields));
+      setNotes(merged.notes);
       setErrorMessage('');
     } catch (error) {
       setErrorMessage(`Nothing was pasted: ${toApiError(error).message}`);
@@ -276,6 +276,7 @@ export function SecretRows({ rows, onChange }: RowsProps): JSX.Element {
       <button type="button" class="quiet" onClick={() => onChange([...rows, emptyRow(rows)])}>
         Add a field
       </button>
+      <Warnings warnings={notes} />
       <ErrorMessage text={errorMessage} />
     </div>
   );

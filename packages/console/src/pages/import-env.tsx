@@ -1,23 +1,38 @@
-import { parseEnvFile } from '@lockstep/service/env-file';
+import { describeExpansion, type EnvFile, ExpansionError, parseEnvFile } from '@lockstep/service/env-file';
+import { envFileLengthMax } from '@lockstep/service/limits';
 import type { JSX } from 'preact';
 import { ActionForm, Dialog, TextAreaField } from '../components/forms.tsx';
 import type { JsonObject } from '../api/fields.ts';
 
-/** Maximum length of a `.env` file. A secret cannot be larger, and the parser runs on the page's only thread. */
-const envFileLengthMax = 1024 * 1024;
+interface MergedEnvFile {
+  readonly fields: JsonObject;
+  /** Sentences that name the values which may differ from the file's text. */
+  readonly notes: readonly string[];
+}
 
 /**
  * Adds the variables of a `.env` file to a secret's fields. A field that is not a string keeps its type if its text is
  * unchanged.
  */
-export function mergeEnvFile(fields: JsonObject, text: string): JsonObject {
-  if (text.length > envFileLengthMax) throw new Error('A .env file must not exceed 1 MiB.');
-  const variables = [...parseEnvFile(text)];
-  if (variables.length === 0) throw new Error('The text has no line of the form NAME=value.');
-  const changed = variables.filter(
+export function mergeEnvFile(fields: JsonObject, text: string): MergedEnvFile {
+  const file = parsePastedFile(text);
+  if (file.variables.size === 0) throw new Error('The text has no line of the form NAME=value.');
+  const changed = [...file.variables].filter(
     ([name, value]) => typeof fields[name] === 'string' || JSON.stringify(fields[name]) !== value,
   );
-  return { ...fields, ...Object.fromEntries(changed) };
+  return { fields: { ...fields, ...Object.fromEntries(changed) }, notes: describeExpansion(file) };
+}
+
+function parsePastedFile(text: string): EnvFile {
+  // The parser runs on the page's only thread.
+  if (text.length > envFileLengthMax) throw new Error('A .env file must not exceed 1 MiB.');
+  try {
+    return parseEnvFile(text);
+  } catch (cause) {
+    if (!(cause instanceof ExpansionError)) throw cause;
+    const problems = cause.message.replaceAll('\n', '. ');
+    throw new Error(`${problems}. To keep such a value as it is written, put it in single quotes.`, { cause });
+  }
 }
 
 interface ImportEnvProps {

@@ -1,3 +1,4 @@
+import { classifyFieldChange, listChangedFields } from '@lockstep/service/field-changes';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { JsonObject } from '../api/fields.ts';
@@ -56,18 +57,4 @@ export function SecretDiff({ title, headings, before, after }: SecretDiffProps):
       </table>
     </div>
   );
-}
-
-export function listChangedFields(before: JsonObject, after: JsonObject): readonly string[] {
-  return Object.keys({ ...before, ...after }).filter((key) => classifyFieldChange(before, after, key) !== 'same');
-}
-
-export function classifyFieldChange(
-  before: JsonObject,
-  after: JsonObject,
-  key: string,
-): 'added' | 'removed' | 'changed' | 'same' {
-  if (!Object.hasOwn(before, key)) return 'added';
-  if (!Object.hasOwn(after, key)) return 'removed';
-  return JSON.stringify(before[key]) === JSON.stringify(after[key]) ? 'same' : 'changed';
 }

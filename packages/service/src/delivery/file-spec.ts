@@ -83,8 +83,10 @@ export function countFolders(sources: readonly FileSource[]): number {
 export type Mapping = {
   /** The option or the line that declares the mapping, for messages. */
   readonly origin: string;
+  /** Decides whether the mapping may set a reserved variable. */
+  readonly declaredIn: 'option' | 'file' | 'service';
 } /** `name` is the prefix, if any. */ & (
-  | { readonly kind: 'secret'; readonly name: string | undefined; readonly path: string; readonly isFromService?: true }
+  | { readonly kind: 'secret'; readonly name: string | undefined; readonly path: string }
   | { readonly kind: 'field'; readonly name: string; readonly path: string; readonly field: string }
   | {
       readonly kind: 'template';

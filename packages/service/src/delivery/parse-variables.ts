@@ -1,10 +1,10 @@
-// Parses a service's variables. The server and the agent share this code, so both refuse a reserved variable.
+// Parses a service's variables. The server and the agent share this code, so both enforce the same rules.
 import { variableNameLengthMax } from '../limits.ts';
 import type { Mapping } from './file-spec.ts';
 import { requiredVariablesMax, sourcesPerWorkloadMax } from './limits.ts';
 import { listNamedSources } from './parse-files.ts';
 import { parseTemplateSetting } from './parse-template-setting.ts';
-import { isReservedVariable } from './reserved-variables.ts';
+import { findReservation, type VariableAssignment } from './reserved-variables.ts';
 import type { Setting } from './setting.ts';
 import { variableNamePattern } from './shell-syntax.ts';
 import { listPaths, listSuppliers } from './variables.ts';
@@ -36,8 +36,10 @@ export function parseServiceVariables(root: Setting): readonly Mapping[] {
   return [...mappings, ...required.asOptionalList().map((setting) => parseRequirement(setting, mappings))];
 }
 
+const declaredIn = 'service';
+
 function mapSecret(origin: string, name: string | undefined, path: string): Mapping {
-  return { kind: 'secret', origin, name, path, isFromService: true };
+  return { kind: 'secret', origin, declaredIn, name, path };
 }
 
 function parseVariable(name: string, setting: Setting): Mapping {
@@ -47,29 +49,31 @@ function parseVariable(name: string, setting: Setting): Mapping {
     const [target = '', field] = setting.asText(/^[^#]+(#[^#\s\p{Cc}]+)?$/u, 'PATH or PATH#FIELD').split('#');
     const path = parsePath(setting, target, '; write a literal as {value: TEXT}');
     if (field === undefined) return mapSecret(origin, name, path);
-    requireUnreserved(name, setting);
-    return { kind: 'field', origin, name, path, field };
+    requireSettable({ name }, setting);
+    return { kind: 'field', origin, declaredIn, name, path, field };
   }
-  requireUnreserved(name, setting);
+  requireSettable({ name }, setting);
   const value = setting.allowKeys(variableKeys).get('value').optional;
   if (value !== undefined) {
     if (setting.asEntries().length > 1) value.fail('cannot be combined with from, sources or template');
-    return { kind: 'value', origin, name, value: value.asText(/^[^\0]*$/, 'text without a NUL character') };
+    const text = value.asText(/^[^\0]*$/, 'text without a NUL character');
+    requireSettable({ name, value: text }, setting);
+    return { kind: 'value', origin, declaredIn, name, value: text };
   }
   const named = listNamedSources(setting);
   const sourceNames = named?.map(([key]) => key);
   const format = parseTemplateSetting(setting, sourceNames, undefined) ?? setting.fail('needs value or template');
   const sources = named?.map(([, source]) => (source.isText ? source : source.allowKeys(['from']).get('from')));
   const paths = (sources ?? [setting.get('from')]).map((source) => parsePath(source));
-  return { kind: 'template', origin, name, paths, format };
+  return { kind: 'template', origin, declaredIn, name, paths, format };
 }
 
 function parseRequirement(setting: Setting, mappings: readonly Mapping[]): Mapping {
   const name = setting.asText();
   requireVariableName(name, setting);
-  requireUnreserved(name, setting);
+  requireSettable({ name }, setting);
   if (listSuppliers(mappings, name).length === 0) setting.fail(`is ${name}, which no entry of env or env_from can set`);
-  return { kind: 'required', origin: 'require', name };
+  return { kind: 'required', origin: 'require', declaredIn, name };
 }
 
 function parsePath(setting: Setting, path = setting.asText(), advice = ''): string {
@@ -83,7 +87,10 @@ function requireVariableName(name: string, setting: Setting): void {
     setting.fail(`must be named with up to ${variableNameLengthMax} letters, digits and _, and no leading digit`);
 }
 
-function requireUnreserved(name: string, setting: Setting): void {
-  if (isReservedVariable(name))
-    setting.fail('is a reserved variable, because it can make a program load other code; choose another name');
+/** An entry of `env` is the definition's consent to a runtime's variable, such as `JAVA_OPTS`. */
+function requireSettable(assignment: VariableAssignment, setting: Setting): void {
+  if (findReservation(assignment) === 'system')
+    setting.fail(
+      'is a reserved variable that controls every program, which a definition cannot set; set it where the program starts, such as its systemd unit',
+    );
 }

@@ -1,18 +1,49 @@
 import { expect, it } from 'vitest';
-import { isReservedVariable } from './reserved-variables.ts';
+import { findReservation, isReservedInRc2 } from './reserved-variables.ts';
 
 const split = (names: string): readonly string[] => names.split(/\s+/);
 
-it('reserves the variables that make a program load code, write files or trust another server', () => {
-  const names = split(`NODE_COMPILE_CACHE NODE_V8_COVERAGE NODE_REDIRECT_WARNINGS NODE_REPL_EXTERNAL_MODULE NODE_OPTIONS
-    LD_PRELOAD LD_ORIGIN_PATH LOCPATH TMPDIR BASH_ENV OPENSSL_CONF_INCLUDE SSLKEYLOGFILE PYTHONPYCACHEPREFIX PYTHONBREAKPOINT
-    Npm_Config_Script_Shell npm_config_registry PIP_INDEX_URL GEM_HOME JAVA_OPTS GIT_EXTERNAL_DIFF GIT_CONFIG_KEY_0
-    XDG_CACHE_HOME https_proxy REQUESTS_CA_BUNDLE AWS_ENDPOINT_URL_STS VAULT_TLS_SERVER_NAME VAULT_HTTP_PROXY`);
-  expect(names.filter((name) => !isReservedVariable(name))).toEqual([]);
+it.each([
+  [
+    'system',
+    'LD_PRELOAD LD_ORIGIN_PATH LOCPATH TMPDIR PATH BASH_ENV OPENSSL_CONF_INCLUDE XDG_CACHE_HOME VAULT_TLS_SERVER_NAME VAULT_HTTP_PROXY',
+  ],
+  [
+    'runtime',
+    `NODE_COMPILE_CACHE NODE_V8_COVERAGE NODE_REDIRECT_WARNINGS NODE_REPL_EXTERNAL_MODULE NODE_OPTIONS SSLKEYLOGFILE
+    PYTHONPYCACHEPREFIX PYTHONBREAKPOINT PYTHONWARNINGS Npm_Config_Script_Shell npm_config_registry PIP_INDEX_URL GEM_HOME
+    JAVA_OPTS GIT_EXTERNAL_DIFF GIT_CONFIG_KEY_0 GIT_REF_PARANOIA https_proxy REQUESTS_CA_BUNDLE AWS_ENDPOINT_URL_STS`,
+  ],
+])('reserves the %s variables that make a program load code, write files or trust another server', (kind, names) => {
+  expect(split(names).filter((name) => findReservation({ name, value: 'a' }) !== kind)).toEqual([]);
 });
 
 it('allows credentials and ordinary settings, also in a reserved family', () => {
   const names = split(`NODE_ENV NODE_AUTH_TOKEN NODE_NAME LD_SDK_KEY GIT_PASSWORD GITHUB_TOKEN GOOGLE_API_KEY PGPASSWORD
-    AWS_SECRET_ACCESS_KEY VAULT_TOKEN DATABASE_URL DB_PATH APP_NODE_OPTIONS path`);
-  expect(names.filter(isReservedVariable)).toEqual([]);
+    AWS_SECRET_ACCESS_KEY VAULT_TOKEN DATABASE_URL DB_PATH APP_NODE_OPTIONS path TEMP PYTHONUNBUFFERED
+    PYTHONDONTWRITEBYTECODE GIT_COMMIT GIT_COMMIT_SHA GIT_SHA NODE_VERSION`);
+  expect(names.filter((name) => findReservation({ name, value: '/a b' }) !== undefined)).toEqual([]);
+});
+
+it.each([
+  ['ENV', 'production', undefined],
+  ['ENV', 'eu-west_1', undefined],
+  ['ENV', '/tmp/a', 'system'],
+  ['ENV', 'deploy.sh', 'system'],
+  ['ENV', '$(id)', 'system'],
+  ['ENV', 'a\n', 'system'],
+  ['BROWSER', 'none', undefined],
+  ['BROWSER', 'reboot', 'runtime'],
+])('treats %s=%j as %s', (name, value, reservation) => expect(findReservation({ name, value })).toBe(reservation));
+
+it('ignores case on Windows, and reserves its own variables there', () => {
+  const isReserved = (name: string): boolean => findReservation({ name, value: 'a.b' }, true) !== undefined;
+  expect(split('Path node_options env ComSpec PATHEXT COMPLUS_X').filter((name) => !isReserved(name))).toEqual([]);
+  expect(split('node_env PythonUnbuffered').filter(isReserved)).toEqual([]);
+});
+
+it('knows the names that 0.1.0-rc.2 refuses', () => {
+  expect(split('ENV GIT_SHA JAVA_OPTS NODE_ENV LD_SDK_KEY PORT').filter(isReservedInRc2)).toEqual(
+    split('ENV GIT_SHA JAVA_OPTS'),
+  );
 });

@@ -1,34 +1,116 @@
-const matchWhole = (...alternatives: readonly string[]): RegExp => new RegExp(`^(${alternatives.join('|')})$`);
+// Lists the variables that are known to make a program load other code, write files or trust another server. Without
+// these lists, everyone who can add a field to a secret could run code wherever the secret is used. No such list is
+// complete. See "Reserved variables" in docs/delivery/run.md.
 
-const reservedNames = matchWhole(
+/**
+ * Says which programs a reserved variable controls, and so who may consent to it.
+ *
+ * - `system`: every program, through the shell or the C library, or Lockstep's own clients. A privileged script may
+ *   load a service's `env` file, so only the user of `lockstep run` can consent.
+ * - `runtime`: the programs of one language or tool. A service's definition can consent too.
+ */
+export type Reservation = 'system' | 'runtime';
+
+export interface VariableAssignment {
+  readonly name: string;
+  /** If the value is unknown, a variable that has harmless values counts as not reserved. */
+  readonly value?: string | undefined;
+}
+
+/**
+ * Returns the reservation of a variable, or undefined if anyone who writes a secret may set it.
+ *
+ * @param isWindows - Windows ignores the case of names, and reserves some more.
+ */
+export function findReservation({ name, value }: VariableAssignment, isWindows = false): Reservation | undefined {
+  const matches = (list: NameList): boolean => (isWindows ? list.anyCase : list.exact).test(name);
+  const harmlessValue = harmlessValues.get(isWindows ? name.toUpperCase() : name);
+  if (harmlessValue !== undefined && (value === undefined || harmlessValue.test(value))) return undefined;
+  if (matches(systemNames) || (isWindows && matches(windowsNames))) return 'system';
+  if (matches(runtimeNames)) return 'runtime';
+  if (matches(credentialsAndLabels) || matches(harmlessSettings)) return undefined;
+  if (matches(systemFamilies)) return 'system';
+  return matches(runtimeFamilies) || npmSettings.test(name) ? 'runtime' : undefined;
+}
+
+/** Returns a phrase such as `JAVA_OPTS, which is reserved because it can make a program load other code`. */
+export function describeReserved(names: readonly string[]): string {
+  const list = names.slice(0, listedNamesMax).join(', ') + (names.length > listedNamesMax ? ' and more' : '');
+  const clause = names.length === 1 ? 'is reserved because it' : 'are reserved because they';
+  return `${list}, which ${clause} can make a program load other code`;
+}
+
+/** Reports whether 0.1.0-rc.2 refuses a definition that names this variable. */
+export function isReservedInRc2(name: string): boolean {
+  const isListed = [systemNames, runtimeNames].some(({ exact }) => exact.test(name));
+  const isInFamily = [systemFamilies.exact, runtimeFamilies.exact, npmSettings].some((family) => family.test(name));
+  return isListed || (isInFamily && !credentialsAndLabels.exact.test(name));
+}
+
+/** Maximum names in a message. A secret can have thousands. */
+const listedNamesMax = 100;
+
+interface NameList {
+  readonly exact: RegExp;
+  readonly anyCase: RegExp;
+}
+
+function listNames(...alternatives: readonly string[]): NameList {
+  const source = `^(${alternatives.join('|')})$`;
+  return { exact: new RegExp(source), anyCase: new RegExp(source, 'i') };
+}
+
+const systemNames = listNames(
   'PATH|HOME|SHELL|ENV|IFS|CDPATH|FPATH|PS[0-4]|PROMPT_COMMAND|MAILPATH|SHELLOPTS|BASHOPTS|ZDOTDIR|HISTFILE|INPUTRC|TMPDIR',
   // Bash evaluates the value of an integer variable, so `OPTIND='a[$(command)]'` runs a command despite the quotes.
   'OPTIND|S?RANDOM|SECONDS|HISTCMD|MAILCHECK|BASHPID',
-  '(PSQL_|MAN)?(PAGER|EDITOR)|VISUAL|BROWSER|LESS(OPEN|CLOSE)|(SSH|SUDO)_ASKPASS|PSQLRC|WGETRC|TAR_OPTIONS|MAKE(FLAGS|FILES)',
-  'GCONV_PATH|GETCONF_DIR|LOCPATH|NLSPATH|HOSTALIASES|LOCALDOMAIN|RES_OPTIONS|RESOLV_HOST_CONF|MALLOC_TRACE|KRB5_CONFIG',
-  'PHPRC|PHP_INI_SCAN_DIR|CLASSPATH|(MAVEN|GRADLE|CATALINA)_OPTS|BUNDLE_(GEMFILE|PATH)|GO(FLAGS|PROXY|ROOT|TOOLCHAIN|ENV)',
-  'SSL_CERT_(FILE|DIR)|SSLKEYLOGFILE|(AWS|CURL|REQUESTS)_CA_BUNDLE|CURL_HOME|(HTTPS?|ALL)_PROXY|(https?|all)_proxy',
-  'KUBECONFIG|DOCKER_(HOST|CONFIG)|AWS_(CONFIG_FILE|SHARED_CREDENTIALS_FILE|ENDPOINT_URL\\w*)',
+  '(PSQL_|MAN)?(PAGER|EDITOR)|VISUAL|LESS(OPEN|CLOSE)|(SSH|SUDO)_ASKPASS|TAR_OPTIONS',
+  'GCONV_PATH|GETCONF_DIR|LOCPATH|NLSPATH|HOSTALIASES|LOCALDOMAIN|RES_OPTIONS|RESOLV_HOST_CONF|MALLOC_TRACE',
   '(LOCKSTEP|VAULT|BAO)_(\\w*ADDRS?|\\w*PROXY\\w*|CA(CERT\\w*|PATH)|CONTEXT|CONFIG_PATH|SKIP_VERIFY|TLS_SERVER_NAME)',
 );
 
-/** Loaders, runtimes and package managers add variables with each release, so all of their names are reserved. */
-const reservedFamilies = matchWhole(
-  '(LD|DYLD|GLIBC|OPENSSL|BASH|XDG|SYSTEMD|GIT|NODE|BUN|DENO|YARN|COREPACK|PIP|GEM|LUA|ERL|_?JAVA|JDK|DOTNET|CORECLR|COMPlus)_\\w+',
+const windowsNames = listNames(
+  'PATHEXT|COMSPEC|SYSTEM(ROOT|DRIVE)|WINDIR|USERPROFILE|HOME(DRIVE|PATH)|(LOCAL)?APPDATA|PROGRAM(DATA|FILES|W6432)|TE?MP',
+  'PSMODULEPATH|COR_\\w+|__COMPAT_LAYER',
+);
+
+const runtimeNames = listNames(
+  'BROWSER|PSQLRC|WGETRC|MAKE(FLAGS|FILES)|KRB5_CONFIG',
+  'PHPRC|PHP_INI_SCAN_DIR|CLASSPATH|(MAVEN|GRADLE|CATALINA)_OPTS|BUNDLE_(GEMFILE|PATH)|GO(FLAGS|PROXY|ROOT|TOOLCHAIN|ENV)',
+  'SSL_CERT_(FILE|DIR)|SSLKEYLOGFILE|(AWS|CURL|REQUESTS)_CA_BUNDLE|CURL_HOME|(HTTPS?|ALL)_PROXY|(https?|all)_proxy',
+  'KUBECONFIG|DOCKER_(HOST|CONFIG)|AWS_(CONFIG_FILE|SHARED_CREDENTIALS_FILE|ENDPOINT_URL\\w*)',
+);
+
+// Loaders, runtimes and package managers add variables with each release, so all of their names are reserved.
+const systemFamilies = listNames('(LD|DYLD|GLIBC|OPENSSL|BASH|XDG|SYSTEMD)_\\w+');
+const runtimeFamilies = listNames(
+  '(GIT|NODE|BUN|DENO|YARN|COREPACK|PIP|GEM|LUA|ERL|_?JAVA|JDK|DOTNET|CORECLR|COMPlus)_\\w+',
   '(PYTHON|PERL|RUBY)\\w*',
 );
 /** npm reads these names in any letter case. */
 const npmSettings = /^p?npm_config_/i;
+
 /** The names in those families that hold only a credential or a label, such as `NODE_AUTH_TOKEN` and `LD_SDK_KEY`. */
-const familyExceptions = matchWhole(
+const credentialsAndLabels = listNames(
   'NODE_ENV|DOTNET_ENVIRONMENT',
   '\\w+_(TOKEN|PASSWORD|SECRET|KEY|USER|USERNAME|NAME|EMAIL|ID)',
 );
 
-/**
- * Reports whether a variable is known to make a program load other code, write files or trust another server. Without
- * this check, everyone who can add a field to a secret could run code wherever the secret is used.
- * No such list is complete.
- */
-export const isReservedVariable = (name: string): boolean =>
-  reservedNames.test(name) || ((reservedFamilies.test(name) || npmSettings.test(name)) && !familyExceptions.test(name));
+/** Common names in those families that the runtime ignores, or reads as a switch or a number. */
+const harmlessSettings = listNames(
+  '(NODE|BUN|DENO|YARN|PIP|LUA|JAVA|JDK|DOTNET|PYTHON|PERL|RUBY|OPENSSL|GIT)_VERSION',
+  'GIT_(COMMIT|SHA|SHA1|HASH|REV|REVISION|REF|BRANCH|TAG|DESCRIBE|URL|REPO|REPOSITORY)(_(SHA|HASH|SHORT|DATE|TIME|URL))?',
+  'NODE_(HOST|PORT|IP|URL|ROLE|TYPE|APP_INSTANCE|NO_WARNINGS|DISABLE_COLORS)',
+  'PYTHON(UNBUFFERED|DONTWRITEBYTECODE|HASHSEED|FAULTHANDLER|UTF8|IOENCODING|_ENV)',
+  'PIP_(NO_CACHE_DIR|DISABLE_PIP_VERSION_CHECK|DEFAULT_TIMEOUT|ROOT_USER_ACTION)',
+  'RUBY_(YJIT_ENABLE|GC_(HEAP|MALLOC|OLDMALLOC)_\\w+)',
+  'DOTNET_(RUNNING_IN_CONTAINER|NOLOGO|CLI_TELEMETRY_OPTOUT|USE_POLLING_FILE_WATCHER|SYSTEM_GLOBALIZATION_INVARIANT)',
+  'NPM_CONFIG_(LOGLEVEL|PRODUCTION|FUND|UPDATE_NOTIFIER)',
+);
+
+const harmlessValues: ReadonlyMap<string, RegExp> = new Map([
+  // An interactive `sh` expands this value, and runs the file that it names. Most applications mean `production`.
+  ['ENV', /^[\w-]*$/],
+  // Development servers open no browser with this value.
+  ['BROWSER', /^none$/],
+]);

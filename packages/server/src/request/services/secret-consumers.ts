@@ -6,6 +6,7 @@ import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { getServicePath } from '@lockstep/service/names';
 import { createLostFieldFinder } from '@lockstep/service/required-fields';
+import { createReservedFieldFinder } from '@lockstep/service/reserved-fields';
 import { readConsumerNames, readServiceRecord } from '../../apply/services/records.ts';
 import type { PermissionSource } from '../authorize/authenticate.ts';
 import { findGroupAcl } from './owner-access.ts';
@@ -38,6 +39,7 @@ async function findObjection(
 ): Promise<Objection | undefined> {
   const state = secret.runtime.state(secret.scope.mounts.service);
   const listLostFields = createLostFieldFinder(change);
+  const listReservedFields = createReservedFieldFinder(change.written);
   const pacer = { yieldedAtMs: performance.now() };
   const checkedOwners = new Set<string>();
   let first: Objection | undefined;
@@ -47,12 +49,15 @@ async function findObjection(
     const requirement = record?.requirements.find(({ path }) => path === secret.path);
     if (record === undefined || requirement === undefined) continue;
     const definition: ServiceDefinition = JSON.parse(record.definitionJson);
-    const fields = checkedOwners.has(definition.owner) ? [] : listLostFields(requirement, definition);
-    if (fields.length === 0) continue;
+    if (checkedOwners.has(definition.owner)) continue;
+    const fields = listLostFields(requirement, definition);
+    const reservedVariables = [...new Set(listReservedFields(requirement, definition).map((one) => one.variable))];
+    if (fields.length + reservedVariables.length === 0) continue;
     checkedOwners.add(definition.owner);
     const objection = {
       service: describeService([name], caller),
       fields,
+      reservedVariables,
       isBlocking: mayWrite(secret, definition.owner),
     };
     if (objection.isBlocking) return objection;

@@ -40,6 +40,8 @@ import { buildRetirement, requireRoomToRetire } from '../../access/containment/r
 import { deriveServicePrincipal } from '../../../request/services/service-links.ts';
 import { deleteUneditedEntities, requireUneditedEntities } from './service-entity.ts';
 import { createMountFinder } from '../../../request/routing/mount-finder.ts';
+import { requireFactVersion } from '@lockstep/contract/fact-version';
+import { isReservedInRc2 } from '@lockstep/service/delivery/reserved-variables';
 import { listKvRequirements } from '@lockstep/service/required-fields';
 import { findRequestViolation } from './allowed-requests.ts';
 
@@ -50,6 +52,9 @@ interface WriteOptions {
   readonly cas: number | undefined;
   readonly replacesCredentials: boolean;
 }
+
+/** The fact version from which every node accepts a definition that names a variable such as `JAVA_OPTS`. */
+const consentFactVersion = 14;
 
 /**
  * Stores a definition, and makes its derived objects match it. Records nothing if they all do already.
@@ -66,6 +71,9 @@ export async function writeService(
   const requests = new NestedRequests(runtime, call);
   const before = readService(runtime, requests.scope, name);
   requireVersion(name, before, cas);
+  const newlyAllowed = service.variables.find((one) => one.kind !== 'secret' && isReservedInRc2(one.name));
+  if (newlyAllowed !== undefined)
+    requireFactVersion(call, consentFactVersion, `the variable ${newlyAllowed.name} in a definition`);
   requireMembership(runtime, call, name, before?.definition.owner ?? definition.owner);
   requireAllowedOwner(runtime, call, service, before?.definition.owner);
   if (before === undefined && readCounter(call.state.get(serviceCountKey)) >= servicesPerNamespaceMax)

@@ -23,6 +23,7 @@ import { findDenial, openMount, type ServiceContext } from './context.ts';
 import { fieldNamesLengthMax, namedFieldsMax } from './limits.ts';
 import { fail, failOnError, type Finding, pass, restoreDerived, warn } from './step.ts';
 import { listLostFields } from '@lockstep/engine-kv/required-fields';
+import { createReservedFieldFilter } from '@lockstep/service/reserved-fields';
 import { findRequestViolation } from '../allowed-requests.ts';
 
 interface NeedContext extends ServiceContext {
@@ -104,7 +105,7 @@ function checkSecret({ visibility, scope, service }: NeedContext, call: Call, ne
 
 /** A field that has always been empty is not missing, but one that a write has emptied is. */
 function findMissingFields(
-  { requirements, createdMs }: ServiceContext['service'],
+  { requirements, createdMs, definition }: ServiceContext['service'],
   call: Call,
   need: ReadNeed,
   names: readonly string[],
@@ -115,7 +116,8 @@ function findMissingFields(
   const fields = [...new Set([...need.fields, ...(requirement?.fields ?? [])]).difference(present)];
   if (fields.length > 0 || requirement?.requiresAll !== true)
     return { fields, alternative: '', mayBeMisspelled: fields.some((field) => !lost.includes(field)) };
-  return { fields: lost, alternative: '; if the removal was intended, add "require" to the definition' };
+  const required = createReservedFieldFilter(lost)(requirement, definition);
+  return { fields: required, alternative: '; if the removal was intended, add "require" to the definition' };
 }
 
 export function readSecretData(call: Call, path: string): JsonObject | 'missing' | 'deleted' {

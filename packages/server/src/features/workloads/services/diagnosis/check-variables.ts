@@ -4,9 +4,10 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { ServiceCheckStep } from '@lockstep/reports/service-reports';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { Mapping } from '@lockstep/service/delivery/file-spec';
-import { isReservedVariable } from '@lockstep/service/delivery/reserved-variables';
+import { describeReserved, findReservation } from '@lockstep/service/delivery/reserved-variables';
 import { listPaths, listSuppliers, toVariableName } from '@lockstep/service/delivery/variables';
 import { parseDefinition } from '@lockstep/service/parse-definition';
+import { createReservedFieldFinder } from '@lockstep/service/reserved-fields';
 import { ServiceError } from '@lockstep/service/service-error';
 import { listCredentialFields, readSecretData } from './check-needs.ts';
 import { openMount, type ServiceContext } from './context.ts';
@@ -18,7 +19,7 @@ import { fail } from './step.ts';
  */
 export async function checkVariables(context: ServiceContext): Promise<readonly ServiceCheckStep[]> {
   const { definition, variables } = parseDefinition(context.service.name, context.service.definition);
-  const steps: ServiceCheckStep[] = [];
+  const steps = await checkReservedFields(context);
   const supplied = new Map<Mapping, ReadonlyMap<string, boolean>>();
   await mapYielding(
     variables.filter((one) => 'path' in one),
@@ -29,13 +30,6 @@ export async function checkVariables(context: ServiceContext): Promise<readonly 
       const toName = (field: string): string =>
         mapping.kind === 'field' ? mapping.name : toVariableName(field, mapping.name);
       supplied.set(mapping, new Map(fields.map((field) => [toName(field), data[field] !== ''])));
-      const reserved = fields.map(toName).find(isReservedVariable);
-      if (reserved === undefined) return;
-      const finding = fail(
-        `a field would set ${reserved}, which is reserved`,
-        'rename the field, or change the prefix',
-      );
-      steps.push({ kind: 'secret', subject: mapping.path, ...finding });
     },
   );
   for (const name of definition.require ?? []) {
@@ -51,6 +45,22 @@ export async function checkVariables(context: ServiceContext): Promise<readonly 
     steps.push({ kind: 'secret', subject, ...finding });
   }
   return steps;
+}
+
+async function checkReservedFields(context: ServiceContext): Promise<ServiceCheckStep[]> {
+  const steps = await mapYielding(context.requirements, (requirement): readonly ServiceCheckStep[] => {
+    const { path, prefixes } = requirement;
+    const reserved = createReservedFieldFinder(findData(context, path) ?? {})(requirement, context.service.definition);
+    if (reserved.length === 0) return [];
+    const allowable = reserved.find(({ variable }) => findReservation({ name: variable }) === 'runtime');
+    const consent = prefixes.includes('') && allowable && `${allowable.variable}: ${path}#${allowable.field}`;
+    const finding = fail(
+      `the secret would set ${describeReserved([...new Set(reserved.map(({ variable }) => variable))])}`,
+      `remove the field with lockstep kv edit ${path}${consent ? `, or add it to the service's env, as in ${consent}` : ''}`,
+    );
+    return [{ kind: 'secret', subject: path, ...finding }];
+  });
+  return steps.flat();
 }
 
 /** A credential is not issued, so each of its fields has the value `true`. */

@@ -1,0 +1,59 @@
+import { describe, expect, it } from 'vitest';
+import { describeExpansion, parseEnvFile } from './env-file.ts';
+
+const parseValue = (text: string, literal?: readonly string[]): string | undefined =>
+  parseEnvFile(`HOST=web\nEMPTY=\nRAW='\${HOST}'\nV=${text}`, literal).variables.get('V');
+
+describe('references', () => {
+  it.each([
+    ['${HOST}:80', 'web:80'],
+    ['"a ${HOST}\\n"', 'a web\n'],
+    ['http://$HOST/a', 'http://web/a'],
+    ['${EMPTY}', ''],
+    ['${HOST:-other}', 'web'],
+    ['${EMPTY:-other}', 'other'],
+    ['${V:-a b}', 'a b'],
+    ['${UNSET:-}', ''],
+    ['${PATH:-not from the environment}', 'not from the environment'],
+    ['${RAW}', '${HOST}'],
+    ['"\\\\${HOST}"', '\\web'],
+  ])('expands %s to %j', (text, value) => expect(parseValue(text)).toBe(value));
+
+  it.each([
+    ["'${HOST} $(id)'", '${HOST} $(id)'],
+    ['\\${HOST}', '${HOST}'],
+    ['"\\${HOST} \\$(id)"', '${HOST} $(id)'],
+    ['$2y$10$abc', '$2y$10$abc'],
+    ['pa$$HOST$', 'pa$$HOST$'],
+    ['$PATH', '$PATH'],
+  ])('keeps %s as %j', (text, value) => expect(parseValue(text)).toBe(value));
+
+  it.each([
+    ['${PATH}', 'V refers to PATH, which no earlier line of the file sets'],
+    ['${LATER}\nLATER=1', 'V refers to LATER, which no earlier line of the file sets'],
+    ['hun${ter2}', 'V refers to a variable, which no earlier line of the file sets'],
+    ['"$(id)"', 'V has a command, $(…), which is never run'],
+    ...['${HOST-a}', '${HOST:?a}', '${A:-${HOST}}', '$${HOST}', '${HOST', '${}', '${1}', '${{a.b}}'].map((text) => [
+      text,
+      'V has an expression other than ${NAME} or ${NAME:-default}',
+    ]),
+  ])('refuses %s, unless its field is literal', (text, message) => {
+    expect(() => parseValue(text)).toThrow(expect.objectContaining({ message, names: ['V'] }));
+    expect(parseValue(text, ['V'])).toBe(text.split('\n')[0]?.replaceAll('"', ''));
+  });
+
+  it('names every refused field in one error', () => {
+    expect(() => parseEnvFile('A=${X}\nB=1\nC=$(c)')).toThrow(expect.objectContaining({ names: ['A', 'C'] }));
+  });
+
+  it('names the fields that it expanded, and those that other loaders would change', () => {
+    expect(describeExpansion(parseEnvFile("A=1\nB=${A}\nC=$A\nD=pa$word\nE='pa$word'\nF=$1"))).toEqual([
+      'Expanded the references in B, C.',
+      expect.stringContaining('Kept the "$" in D,'),
+    ]);
+  });
+
+  it('limits the growth of values', () => {
+    expect(() => parseEnvFile(`A=a\n${'A=${A}${A}\n'.repeat(64)}`)).toThrow('expand to over 1 MiB');
+  });
+});
