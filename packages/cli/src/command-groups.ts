@@ -129,6 +129,11 @@ export const commandGroups: readonly CommandGroup[] = [
     load: async ({ terminal, exitWith }) => (await import('./commands/run.ts')).buildRunCommand(terminal, exitWith),
   },
   {
+    names: ['consent'],
+    section: 'deliver',
+    load: async ({ terminal }) => (await import('./commands/consent.ts')).buildConsentCommand(terminal),
+  },
+  {
     names: ['kv'],
     section: 'secrets',
     load: async ({ connect }) => (await import('./commands/kv.ts')).buildKvCommand(connect),

@@ -116,7 +116,7 @@ test('kv copy and kv move stay within a mount, and kv put takes -force', async (
 test('kv rollback writes an earlier version again, unless it is deleted or missing', async () => {
   for (const line of ['put team/kv/r a=1', 'put team/kv/r a=2', 'delete team/kv/r']) await succeed(`kv ${line}`);
   for (const version of [2, 9])
-    expect((await lockstep(`kv rollback -version=${version} team/kv/r`)).err).toContain('is deleted or does not exist');
+    expect((await lockstep(`kv rollback -version=${version} team/kv/r`)).err).toMatch(/is deleted|does not exist/);
   expect(await succeed('kv rollback -version=1 team/kv/r')).toMatch(/^version +3$/m);
   expect(await succeed('kv get -field=a team/kv/r')).toBe('1');
 });

@@ -1,28 +1,53 @@
 import { stderr, stdin } from 'node:process';
+import { StringDecoder } from 'node:string_decoder';
 
-const enter = ['\r', '\n', '\u0004'];
 const interrupt = '\u0003';
+const endOfInput = '\u0004';
+const eraseLine = '\u0015';
 const backspace = ['\u007f', '\b'];
 
-/** Prompts on the terminal without echoing the input. Ctrl-C exits with code 130. */
+/** A line end completes the input unless more follows within this time, as it does in a pasted key. */
+const pasteGapMs = 100;
+
+/**
+ * Prompts on the terminal without echoing the input. Ctrl-C exits with code 130.
+ *
+ * @returns One line without its line end, or several pasted lines with theirs.
+ */
 export function promptHidden(prompt: string): Promise<string> {
   return new Promise((resolve) => {
-    let typed = '';
-    const onData = (chunk: Buffer): void => {
-      for (const character of chunk.toString('utf8')) {
-        if (character === interrupt) end(() => process.exit(130));
-        else if (enter.includes(character)) end(() => resolve(typed));
-        else if (backspace.includes(character)) typed = typed.slice(0, -1);
-        else typed += character;
-      }
-    };
-    const end = (then: () => void): void => {
+    const decoder = new StringDecoder();
+    const typed: string[] = [];
+    let timer: NodeJS.Timeout | undefined;
+
+    const restoreTerminal = (): void => {
       stdin.off('data', onData);
       stdin.setRawMode(false);
       stdin.pause();
       stderr.write('\n');
-      then();
     };
+    const finish = (): void => {
+      restoreTerminal();
+      const text = typed.join('').replaceAll(/\r\n?/g, '\n');
+      // The user may press Enter after a paste that has its own line end.
+      const content = text.replace(/\n+$/, '');
+      resolve(content.includes('\n') ? `${content}\n` : content);
+    };
+    const onData = (chunk: Buffer): void => {
+      clearTimeout(timer);
+      for (const character of decoder.write(chunk)) {
+        if (character === endOfInput) return finish();
+        if (character === interrupt) {
+          restoreTerminal();
+          process.exit(130);
+        }
+        if (character === eraseLine) typed.length = 0;
+        else if (backspace.includes(character)) typed.pop();
+        else typed.push(character);
+      }
+      if (/[\r\n]/.test(typed.at(-1) ?? '')) timer = setTimeout(finish, pasteGapMs);
+    };
+
     // Echo must be off before the prompt appears, because a script can answer at once.
     stdin.setRawMode(true);
     stderr.write(prompt);

@@ -32,7 +32,7 @@ function enableCommand(connect: SessionFactory): Command {
       const path = (options.path ?? type).replace(/\/+$/, '');
       const response = await api.call('write', `sys/audit/${path}`, {
         type,
-        options: await parseKeyValues(pairs, terminal.readStdin),
+        options: await parseKeyValues(pairs, terminal),
         description: options.description ?? '',
         local: options.local === true,
       });

@@ -106,7 +106,7 @@ function config(connect: SessionFactory): Command {
     .argument('[key=value...]', 'the settings to change, named as in the output')
     .action(async (args: string[], _options: object, self: Command) => {
       const { api, format, terminal } = connect(self);
-      if (args.length > 0) await api.call('write', configuration, await parseKeyValues(args, terminal.readStdin));
+      if (args.length > 0) await api.call('write', configuration, await parseKeyValues(args, terminal));
       printResponse(terminal, await api.call('read', configuration), { format, done: '' });
     });
 }

@@ -25,7 +25,7 @@ export function buildReadWriteCommands(connect: SessionFactory): readonly Comman
     .option('--field <name>', 'print only this field')
     .action(async (path: string, args: string[], options: FieldOption, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const response = await api.call('read', path, await parseKeyValues(args, terminal.readStdin));
+      const response = await api.call('read', path, await parseKeyValues(args, terminal));
       printResponse(terminal, response, { format, field: options.field, done: '' });
     });
   const write = command('write', 'write any path', [
@@ -42,7 +42,7 @@ export function buildReadWriteCommands(connect: SessionFactory): readonly Comman
       const session = connect(self);
       const { api, format, terminal } = session;
       if (args.length === 0 && options.force !== true) self.error('error: give key=value fields, or --force for none');
-      const fields = await parseKeyValues(args, terminal.readStdin);
+      const fields = await parseKeyValues(args, terminal);
       if (!(await approveWrite(session, { operation: 'replace', path, fields }, options))) return;
       const response = await api.call('write', path, fields);
       printResponse(terminal, response, { format, field: options.field, done: `Success! Data written to: ${path}` });
@@ -69,7 +69,7 @@ function remove(connect: SessionFactory): Command {
     .action(async (path: string, args: string[], options: ImpactOptions, self: Command) => {
       const session = connect(self);
       const { api, format, terminal } = session;
-      const parameters = await parseKeyValues(args, terminal.readStdin);
+      const parameters = await parseKeyValues(args, terminal);
       if (!(await approveChange(session, { operation: 'delete', path }, options))) return;
       const response = await api.call('delete', path, parameters);
       printResponse(terminal, response, { format, done: `Success! Data deleted (if it existed) at: ${path}` });
@@ -86,7 +86,7 @@ function listCommands(connect: SessionFactory): readonly Command[] {
       .action(
         async (path: string, args: string[], { detailed = false }: { readonly detailed?: boolean }, self: Command) => {
           const { api, format, terminal } = connect(self);
-          const response = await api.call(operation, path, await parseKeyValues(args, terminal.readStdin));
+          const response = await api.call(operation, path, await parseKeyValues(args, terminal));
           const data = getObjectField(response.data ?? {}, 'key_info');
           if (detailed && (data !== undefined || format === 'json'))
             printResponse(terminal, { ...response, data }, { format, done: '' });
@@ -115,7 +115,7 @@ function patch(connect: SessionFactory): Command {
     .action(async (path: string, args: string[], options: WriteOptions, self: Command) => {
       const session = connect(self);
       const { api, format, terminal } = session;
-      const fields = await parseKeyValues(args, terminal.readStdin);
+      const fields = await parseKeyValues(args, terminal);
       if (!(await approveWrite(session, { operation: 'write', path, fields }, options))) return;
       const response = await api.call('patch', path, fields);
       printResponse(terminal, response, { format, field: options.field, done: `Success! Data written to: ${path}` });

@@ -35,7 +35,7 @@ function rotateConfig(connect: SessionFactory): Command {
       const response =
         settings.length === 0
           ? await api.call('read', 'sys/rotate/config')
-          : await api.call('write', 'sys/rotate/config', await parseKeyValues(settings, terminal.readStdin));
+          : await api.call('write', 'sys/rotate/config', await parseKeyValues(settings, terminal));
       printResponse(terminal, response, { format, done: 'Success! Updated the key rotation settings.' });
     });
 }

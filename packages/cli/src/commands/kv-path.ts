@@ -13,7 +13,7 @@ export interface KvWriteOptions extends KvMountOption {
   readonly force?: boolean;
 }
 
-export const forceHelp = 'write even if that removes or empties a field that a service requires';
+export const forceHelp = 'write even if that removes a field that a service requires, or adds a reserved one';
 
 /** Returns the `options` member of a write's body, if it needs one. */
 export function formatWriteOptions({ cas, force }: KvWriteOptions): JsonObject {

@@ -29,7 +29,7 @@ test('kv rollback works and kv move fails against OpenBao, and on a mount that i
     const run = (line: string) =>
       runCli(`kv ${line} secret/${name}`, createTerminal(home, { VAULT_ADDR: address, VAULT_TOKEN: token }));
     expect((await run('rollback -version=1 -cas=1')).err, name).toContain('check-and-set');
-    expect((await run('rollback -version=9')).err, name).toContain('is deleted or does not exist');
+    expect((await run('rollback -version=9')).err, name).toContain('does not exist');
     expect(await run('rollback -version=1'), name).toMatchObject({ code: 0 });
     expect((await run('get -field=key')).out, name).toBe('one');
     expect(await run('move secret/other'), name).toMatchObject({ code: 2, out: '' });

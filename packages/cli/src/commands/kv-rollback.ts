@@ -1,5 +1,4 @@
 import type { Command } from 'commander';
-import { getObjectField } from '@lockstep/contract/json';
 import type { CommandSession, SessionFactory } from '../command.ts';
 import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { parseWholeNumber } from '../option-values.ts';
@@ -8,10 +7,12 @@ import {
   createKvSubcommand,
   forceHelp,
   formatWriteOptions,
+  type KvLocation,
   type KvWriteOptions,
   requireKvV2,
   resolveKvLocation,
 } from './kv-path.ts';
+import { readSecretVersion } from './kv-versions.ts';
 
 interface RollbackOptions extends KvWriteOptions {
   readonly version: number;
@@ -36,7 +37,8 @@ export function buildKvRollbackCommand(connect: SessionFactory): Command {
         .catch((error: unknown) => {
           // Vault lacks the route, and a policy that was written for Vault does not grant its path.
           if (!(error instanceof CliError) || ![403, 404, 405].includes(error.status ?? 0)) throw error;
-          return rewriteVersion(session, location.path('data'), options, error);
+          if (error.code === 'not-found') throw error;
+          return rewriteVersion(session, location, options, error);
         });
       printResponse(session.terminal, response, { format: session.format, done: '' });
     });
@@ -45,26 +47,24 @@ export function buildKvRollbackCommand(connect: SessionFactory): Command {
 /** Reads a version and writes it again, as Vault's CLI does. Throws `refusal` if the client may not read it. */
 async function rewriteVersion(
   { api }: CommandSession,
-  path: string,
+  location: KvLocation,
   options: RollbackOptions,
   refusal: CliError,
 ): ReturnType<CommandSession['api']['call']> {
-  const read = (version: number) =>
-    api
-      .forLookup()
-      .call('read', path, { version })
-      .catch((error: unknown) => {
-        if (error instanceof CliError && error.status === 404) return undefined;
-        throw error instanceof CliError && error.status === 403 ? refusal : error;
-      });
+  const read = (version?: number) =>
+    readSecretVersion(api, location, version).catch((error: unknown) => {
+      throw error instanceof CliError && error.status === 403 ? refusal : error;
+    });
   // The check-and-set fails if someone else has written a version since this read.
-  const cas = options.cas ?? getObjectField((await read(0))?.data ?? {}, 'metadata')?.['version'];
-  const data = getObjectField((await read(options.version))?.data ?? {}, 'data');
-  if (data === undefined || typeof cas !== 'number')
+  const cas = options.cas ?? (await read())?.version;
+  const restored = await read(options.version);
+  const path = location.path('');
+  if (restored?.fields === undefined || cas === undefined)
     throw new CliError(
       remoteErrorExitCode,
-      `version ${options.version} of ${path} is deleted or does not exist`,
-      'lockstep kv metadata get shows the versions, and lockstep kv undelete restores a deleted one.',
+      `version ${options.version} of ${path} ${restored === undefined ? 'does not exist, or is no longer kept' : 'is deleted or destroyed'}`,
+      `lockstep kv history ${path} shows the versions${restored === undefined ? '' : ', and lockstep kv undelete restores a deleted one'}.`,
     );
-  return await api.call('write', path, { data, ...formatWriteOptions({ ...options, cas }) });
+  const body = { data: restored.fields, ...formatWriteOptions({ ...options, cas }) };
+  return await api.call('write', location.path('data'), body);
 }

@@ -1,25 +1,16 @@
-import { formatEnvFile } from '@lockstep/agent/format/env-file';
-import { FormatError, toVariables } from '@lockstep/agent/format/variables';
+import { formatEnvFile, listReservedNames } from '@lockstep/agent/format/env-file';
+import { FormatError, toVariables, type Variable } from '@lockstep/agent/format/variables';
 import type { JsonObject } from '@lockstep/client/client';
 import { type Command, Option } from 'commander';
 import { getObjectField, mergePatch } from '@lockstep/contract/json';
-import { isReservedVariable } from '@lockstep/service/delivery/reserved-variables';
-import { toVariableName } from '@lockstep/service/delivery/variables';
+import { describeReserved } from '@lockstep/service/delivery/reserved-variables';
 import type { Change } from '../access/impact.ts';
 import type { NodeResponse } from '../api.ts';
 import { addImpactOptions, approveChange, type ImpactOptions } from '../access/approve-change.ts';
 import { command, type SessionFactory, type CommandSession } from '../command.ts';
+import { createConsentCheck, formatConsentCommand } from '../consents.ts';
 import { CliError, createLocalError } from '../failure.ts';
-import { parseKeyValues, parseSecretFile } from '../key-values.ts';
-import {
-  formatJson,
-  formatPrintable,
-  printResponse,
-  printField,
-  printKeys,
-  toSortedRows,
-  formatTable,
-} from '../output.ts';
+import { formatJson, printResponse, printField, printKeys, toSortedRows, formatTable } from '../output.ts';
 import { collectRepeatedOption, parseVersionList, parseWholeNumber } from '../option-values.ts';
 import type { GlobalOptions } from '../settings.ts';
 import { buildKvMetadataCommand } from './kv-metadata.ts';
@@ -36,6 +27,11 @@ import {
   type KvWriteOptions,
 } from './kv-path.ts';
 import { buildKvCopyCommand } from './kv-copy.ts';
+import { buildKvDiffCommand } from './kv-diff.ts';
+import { buildKvEditCommand } from './kv-edit.ts';
+import { buildKvHistoryCommand } from './kv-history.ts';
+import { createLiteralOption, type LiteralOption, readSecretFields, warnOfReservedFields } from './kv-input.ts';
+import { warnOfRemovedFields } from './kv-removed-fields.ts';
 
 /** Builds the `lockstep kv` command, which reads and writes secrets in KV version 1 and 2 mounts. */
 export function buildKvCommand(connect: SessionFactory): Command {
@@ -47,8 +43,11 @@ export function buildKvCommand(connect: SessionFactory): Command {
     .setProperties({ usesLastOptionValue: true })
     .addCommand(put(connect))
     .addCommand(patch(connect))
+    .addCommand(buildKvEditCommand(connect))
     .addCommand(get(connect))
     .addCommand(list(connect))
+    .addCommand(buildKvHistoryCommand(connect))
+    .addCommand(buildKvDiffCommand(connect))
     .addCommand(addImpactOptions(remove(connect)))
     .addCommand(versionsCommand(connect, 'undelete', 'restore deleted versions'))
     .addCommand(addImpactOptions(versionsCommand(connect, 'destroy', 'permanently remove the data of versions')))
@@ -59,36 +58,44 @@ export function buildKvCommand(connect: SessionFactory): Command {
     .addCommand(enableVersioning(connect));
 }
 
+interface PutOptions extends KvWriteOptions, LiteralOption {
+  readonly field?: string;
+}
+
 function put(connect: SessionFactory): Command {
-  return createKvSubcommand('put', 'write a new version', [
+  return createKvSubcommand('put', 'write a new version, which replaces all fields', [
     'lockstep kv put secret/app/db user=app password=-',
     'lockstep kv put --cas=0 secret/new @value.json',
     'lockstep kv put secret/app @.env',
   ])
     .setProperties({ isSingleRequest: true })
-    .argument('<key=value...>', 'the secret; key=@file, key=- (stdin), or @file or - with JSON or .env text')
+    .argument(
+      '<key=value...>',
+      'the secret; key=@file, key=- (a prompt, or stdin), or @file or - with JSON or .env text',
+    )
     .option('--cas <version>', 'write only if this is the current version (0: only if there is none)', parseWholeNumber)
     .option('--force', forceHelp)
+    .addOption(createLiteralOption())
     .option('--field <name>', 'print only this field of the result')
-    .action(
-      async (path: string, args: string[], options: KvWriteOptions & { readonly field?: string }, self: Command) => {
-        const session = connect(self);
-        const data = await parseKeyValues(args, session.terminal.readStdin, parseSecretFile);
-        const location = await resolveKvLocation(session, path, options);
-        if (options.cas !== undefined) requireKvV2(location);
-        const body = location.hasVersions ? { data, ...formatWriteOptions(options) } : data;
-        const response = await session.api.call('write', location.path('data'), body);
-        const done = location.hasVersions ? '' : `Success! Data written to: ${path}`;
-        printResponse(session.terminal, response, { format: session.format, field: options.field, done });
-        warnOfReservedFields(session, location, data);
-      },
-    );
+    .action(async (path: string, args: string[], options: PutOptions, self: Command) => {
+      const session = connect(self);
+      const data = await readSecretFields(session.terminal, args, options);
+      const location = await resolveKvLocation(session, path, options);
+      if (options.cas !== undefined) requireKvV2(location);
+      const body = location.hasVersions ? { data, ...formatWriteOptions(options) } : data;
+      const response = await session.api.call('write', location.path('data'), body);
+      const done = location.hasVersions ? '' : `Success! Data written to: ${path}`;
+      printResponse(session.terminal, response, { format: session.format, field: options.field, done });
+      const written = { location, fields: data, options: self.optsWithGlobals<GlobalOptions>() };
+      warnOfReservedFields(session, written);
+      const version = Number(response.data?.['version']);
+      if (version > 1) await warnOfRemovedFields(session, { ...written, version });
+    });
 }
 
-interface PatchOptions extends KvWriteOptions {
+interface PatchOptions extends PutOptions {
   readonly removeData?: readonly string[];
   readonly method?: 'patch' | 'rw';
-  readonly field?: string;
 }
 
 function patch(connect: SessionFactory): Command {
@@ -101,6 +108,7 @@ function patch(connect: SessionFactory): Command {
     .option('--remove-data <key>', 'a field to remove; repeatable', collectRepeatedOption)
     .option('--cas <version>', 'only if this is the newest version', parseWholeNumber)
     .option('--force', forceHelp)
+    .addOption(createLiteralOption())
     .addOption(
       new Option('--method <name>', 'rw reads the secret and writes it back (default: patch, or rw if denied)').choices(
         ['patch', 'rw'],
@@ -115,14 +123,14 @@ function patch(connect: SessionFactory): Command {
       if (options.method === 'rw' && session.settings.preview !== undefined)
         throw createLocalError('--method=rw sends two requests, so it cannot be previewed');
       const data = {
-        ...(await parseKeyValues(args, session.terminal.readStdin, parseSecretFile)),
+        ...(await readSecretFields(session.terminal, args, options)),
         ...Object.fromEntries(removeData.map((key) => [key, null])),
       };
       const location = await resolveKvLocation(session, path, options);
       requireKvV2(location);
       const response = await patchSecret(session, location.path('data'), data, options);
       printResponse(session.terminal, response, { format: session.format, field: options.field, done: '' });
-      warnOfReservedFields(session, location, data);
+      warnOfReservedFields(session, { location, fields: data, options: self.optsWithGlobals() });
     });
 }
 
@@ -152,24 +160,9 @@ async function patchSecret(
     });
   const before = getObjectField(latest, 'data');
   const cas = getObjectField(latest, 'metadata')?.['version'];
-  if (before === undefined || typeof cas !== 'number') throw createDeletedVersionError();
+  if (before === undefined || typeof cas !== 'number') throw createDeletedVersionError(latest);
   if ((options.cas ?? cas) !== cas) throw new CliError(2, `check-and-set failed, because the newest version is ${cas}`);
   return await api.call('write', path, { data: mergePatch(before, data), ...formatWriteOptions({ ...options, cas }) });
-}
-
-/** The write succeeds, because a secret need not become variables. */
-function warnOfReservedFields({ terminal }: CommandSession, location: KvLocation, data: JsonObject): void {
-  for (const [field, value] of Object.entries(data)) {
-    const name = toVariableName(field, undefined);
-    const key = formatPrintable(field);
-    const path = location.path('');
-    if (value !== null && isReservedVariable(name))
-      terminal.printError(
-        `Warning: ${name} changes how programs run, so lockstep run and services refuse to set it from a whole secret.
-To use it, add this option to lockstep run: --env ${name}=${path}#${key}
-To remove it, ${location.hasVersions ? `run: lockstep kv patch --remove-data=${key} ${path}` : 'write the secret without it.'}\n`,
-      );
-  }
 }
 
 function get(connect: SessionFactory): Command {
@@ -194,26 +187,53 @@ function get(connect: SessionFactory): Command {
         if (options.version !== undefined) requireKvV2(location);
         const query = options.version === undefined ? {} : { version: options.version };
         const response = await session.api.call('read', location.path('data'), query);
-        if (isEnvFormat) session.terminal.print(formatSecretAsEnv(response, location.hasVersions));
+        if (isEnvFormat) session.terminal.print(formatSecretAsEnv(session, response, location, self.optsWithGlobals()));
         else if (location.hasVersions && response.wrapInfo === undefined) printSecret(session, response, options.field);
         else printResponse(session.terminal, response, { format: session.format, field: options.field, done: '' });
       },
     );
 }
 
-function formatSecretAsEnv({ data, wrapInfo }: NodeResponse, hasVersions: boolean): string {
+/** A shell or a loader may read the text, so reserved variables need the same consent as in `lockstep run`. */
+function formatSecretAsEnv(
+  { terminal, settings }: CommandSession,
+  { data, wrapInfo }: NodeResponse,
+  location: KvLocation,
+  options: GlobalOptions,
+): string {
   if (wrapInfo !== undefined) throw createLocalError('use either --wrap-ttl or --format=env');
-  const secret = hasVersions ? getObjectField(data ?? {}, 'data') : data;
-  if (secret === undefined) throw createDeletedVersionError();
+  const secret = location.hasVersions ? getObjectField(data ?? {}, 'data') : data;
+  if (secret === undefined) throw createDeletedVersionError(data);
+  const variables = convertToVariables(secret);
+  const path = location.path('');
+  const hasConsent = createConsentCheck(terminal.homeDirectory, settings);
+  const refused = listReservedNames(variables, process.platform === 'win32').filter((name) => !hasConsent(name, path));
+  if (refused.length === 0) return formatEnvFile(variables);
+  throw createLocalError(
+    `${path} would set ${describeReserved(refused)}`,
+    `If you trust everyone who can write the secret, consent once: ${formatConsentCommand(options, path, refused)}
+To see the values first, run this command without --format=env.`,
+  );
+}
+
+function convertToVariables(secret: JsonObject): readonly Variable[] {
   try {
-    return formatEnvFile(toVariables(secret));
+    return toVariables(secret);
   } catch (error) {
     throw error instanceof FormatError ? createLocalError(error.message, 'Use --format=json.') : error;
   }
 }
 
-function createDeletedVersionError(): CliError {
-  return new CliError(2, 'this version was deleted', 'Restore it with lockstep kv undelete.');
+/** @param data - The `data` of the response, which has only the version's metadata. */
+function createDeletedVersionError(data: JsonObject = {}): CliError {
+  const { destroyed, version } = getObjectField(data, 'metadata') ?? {};
+  return destroyed === true
+    ? new CliError(2, 'this version was destroyed', 'lockstep kv history shows the other versions.')
+    : new CliError(
+        2,
+        'this version was deleted',
+        `Restore it with lockstep kv undelete --versions=${Number(version)}.`,
+      );
 }
 
 /** Prints the metadata and the data in separate sections, as Vault does. */
@@ -221,7 +241,7 @@ function printSecret({ terminal, format }: CommandSession, response: NodeRespons
   const secret = response.data === undefined ? undefined : getObjectField(response.data, 'data');
   const metadata = response.data === undefined ? undefined : getObjectField(response.data, 'metadata');
   if (field === undefined && format === 'json') terminal.print(formatJson(response.body));
-  else if (secret === undefined) throw createDeletedVersionError();
+  else if (secret === undefined) throw createDeletedVersionError(response.data);
   else if (field !== undefined) printField(terminal, secret, field);
   else terminal.print(`${formatSection('Metadata', metadata ?? {})}\n${formatSection('Data', secret)}`);
 }

@@ -154,10 +154,10 @@ async function readFields(
   input: readonly string[],
   { method, fromEnv = [], prompt = [] }: LoginOptions,
 ): Promise<JsonObject> {
-  const { environment, readStdin } = session.terminal;
+  const { environment } = session.terminal;
   // Vault's CLI reads this variable.
   const githubToken = method === 'github' ? environment['VAULT_AUTH_GITHUB_TOKEN'] : undefined;
-  const fields = { ...(githubToken ? { token: githubToken } : {}), ...(await parseKeyValues(input, readStdin)) };
+  const fields = { ...(githubToken ? { token: githubToken } : {}), ...(await parseKeyValues(input, session.terminal)) };
   const added = fromEnv.map((pair) => {
     const [, name, variable = ''] = /^([\w-]+)=(\w+)$/.exec(pair) ?? [];
     if (name === undefined) throw createLocalError('--from-env must have the form FIELD=VARIABLE');

@@ -34,7 +34,7 @@ export function buildNamespaceQuotaCommand(connect: SessionFactory): Command {
       const { path, pairs } = splitArguments(first, rest);
       const isReset = options.reset === true;
       const entry = getQuotaPath(path, { isDefault: options.default === true, isChange: isReset || pairs.length > 0 });
-      const fields = await parseKeyValues(pairs, terminal.readStdin);
+      const fields = await parseKeyValues(pairs, terminal);
       await changeLimits(api, entry, { fields, known: namespaceQuotaFields, isReset });
       const { data = {} } = await api.call('read', entry);
       terminal.print(format === 'json' ? formatJson(data) : formatQuotas(data));
@@ -86,7 +86,7 @@ export function buildNamespaceAccessCommand(connect: SessionFactory): Command {
       const path = `${api.namespace}${given === undefined ? '' : parseDescendantPath(given)}`;
       const root = api.inNamespace('/');
       const entry = `sys/config/namespace-access/${path}`.replace(/\/$/, '');
-      const fields = await parseKeyValues(pairs, terminal.readStdin);
+      const fields = await parseKeyValues(pairs, terminal);
       await changeLimits(root, entry, { fields, known: namespaceAccessFields, isReset: reset === true });
       printResponse(terminal, await root.call('read', entry), { format, done: '' });
     });

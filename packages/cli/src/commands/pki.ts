@@ -69,7 +69,7 @@ function generateRoot(connect: SessionFactory): Command {
     .option('--field <name>', 'print only this field')
     .action(async (name: string, args: string[], options: PkiOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const fields = { common_name: name, ...(await parseKeyValues(args, terminal.readStdin)) };
+      const fields = { common_name: name, ...(await parseKeyValues(args, terminal)) };
       const response = await api.call('write', `${options.mount}/root/generate/${getKeySource(fields)}`, fields);
       printResponse(terminal, response, { format, field: options.field, done: '' });
     });
@@ -84,11 +84,7 @@ function role(connect: SessionFactory): Command {
     .argument('[key=value...]', "the role's fields")
     .action(async (name: string, args: string[], options: PkiOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const response = await api.call(
-        'write',
-        `${options.mount}/roles/${name}`,
-        await parseKeyValues(args, terminal.readStdin),
-      );
+      const response = await api.call('write', `${options.mount}/roles/${name}`, await parseKeyValues(args, terminal));
       if (format === 'table') terminal.print(`Success! Role written: ${name}\n`);
       printResponse(
         terminal,
@@ -131,11 +127,7 @@ function issue(connect: SessionFactory): Command {
     .option('--field <name>', 'print only this field')
     .action(async (name: string, args: string[], options: PkiOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const response = await api.call(
-        'write',
-        `${options.mount}/issue/${name}`,
-        await parseKeyValues(args, terminal.readStdin),
-      );
+      const response = await api.call('write', `${options.mount}/issue/${name}`, await parseKeyValues(args, terminal));
       printResponse(terminal, response, { format, field: options.field, done: '' });
     });
 }
@@ -150,11 +142,7 @@ function sign(connect: SessionFactory): Command {
     .option('--field <name>', 'print only this field')
     .action(async (name: string, args: string[], options: PkiOptions, self: Command) => {
       const { api, format, terminal } = connect(self);
-      const response = await api.call(
-        'write',
-        `${options.mount}/sign/${name}`,
-        await parseKeyValues(args, terminal.readStdin),
-      );
+      const response = await api.call('write', `${options.mount}/sign/${name}`, await parseKeyValues(args, terminal));
       printResponse(terminal, response, { format, field: options.field, done: '' });
     });
 }

@@ -1,7 +1,8 @@
-import { existsSync, fstatSync } from 'node:fs';
+import { fstatSync } from 'node:fs';
 import { constants } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
 import type { CommandResult } from '@lockstep/agent/run/command-process';
+import { ReservedVariablesError, type ResolvedVariable } from '@lockstep/agent/run/environment';
 import { formatMasks, writeToRunner } from '@lockstep/agent/run/github-masks';
 import { type Environment, parseInheritance } from '@lockstep/agent/run/inheritance';
 import { MappingError, parseMappings } from '@lockstep/agent/run/mappings';
@@ -14,7 +15,9 @@ import { tryParseDuration } from '@lockstep/contract/duration';
 import type { Command } from 'commander';
 import { createApiClient } from '../api.ts';
 import { command } from '../command.ts';
+import { createConsentCheck, formatConsentCommand } from '../consents.ts';
 import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
+import { findMappingFile, mappingFileName } from '../mapping-file.ts';
 import { readClientCertificate } from '../node-selector.ts';
 import { collectRepeatedOption } from '../option-values.ts';
 import { replaceControlCharacters } from '../output.ts';
@@ -31,10 +34,13 @@ import { describeTokenSource, splitAddresses } from '../token-source.ts';
 import { type ClientSettings, resolveClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { readTextFile } from '../text-input.ts';
+import { describeConflicts, formatVariableSources } from '../variable-sources.ts';
 
 interface RunFlags extends LoginFlags {
   readonly env?: readonly string[];
   readonly file?: readonly string[];
+  readonly preserveEnv?: boolean;
+  readonly explain?: boolean;
   readonly restart?: boolean;
   readonly pollInterval?: string;
   readonly stopTimeout?: string;
@@ -43,7 +49,6 @@ interface RunFlags extends LoginFlags {
   readonly learnMembers?: boolean;
 }
 
-const mappingFileDefault = '.lockstep-env';
 /** Attempts per request. They span about three seconds, which is enough for an election. */
 const attemptsMax = 8;
 
@@ -51,6 +56,7 @@ const attemptsMax = 8;
 export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
   return command('run', 'run a command with secrets in its environment', [
     'lockstep run --service shop-orders -- npm start',
+    'lockstep run --env secret/shared --env secret/shop/staging -- npm start',
     'lockstep run --env APP=secret/app/db --env DB=database/creds/orders -- npm start',
     'lockstep run --env PGUSER=database/creds/orders#username --env PGPASSWORD=database/creds/orders#password -- psql',
     'lockstep run --login approle,role_id=web,secret_id_file=secret-id --restart -- ./server',
@@ -59,7 +65,7 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
   ])
     .setProperties({ fixedFormat: 'table' })
     .usage('[options] -- <command...>')
-    .argument('<command...>', 'the program and its arguments')
+    .argument('[command...]', 'the program and its arguments; --explain needs none')
     .option(
       '--service <name>',
       "set the service's variables, and log in as the service in a CI job, in a pod or on an enrolled host",
@@ -67,14 +73,16 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
     .option('--agent-config <file>', `with --service: the file of this host's agent (default: ${agentConfigDefault})`)
     .option(
       '--env <mapping>',
-      'PREFIX=PATH sets PREFIX_FIELD for each field, PATH uses the names of the fields, and NAME=PATH#FIELD sets one variable; repeatable',
+      'PREFIX=PATH sets PREFIX_FIELD for each field, PATH uses the names of the fields, and NAME=PATH#FIELD sets one variable; repeatable, and a later secret overrides an earlier one',
       collectRepeatedOption,
     )
     .option(
       '-f, --file <file>',
-      `a file with one mapping per line; repeatable (default without --env and --service: ${mappingFileDefault})`,
+      `a file with one mapping per line; repeatable (default without --env and --service: the nearest ${mappingFileName} in the Git repository)`,
       collectRepeatedOption,
     )
+    .option('--preserve-env', 'let the variables of your environment override the secrets')
+    .option('--explain', 'show where each variable comes from, without values, and do not start the command')
     .option(
       '--login <method,key=value,...>',
       "log in with a method and the keys of the agent's login, or with github-actions or gitlab",
@@ -96,7 +104,9 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
     .option('--no-mask', 'in GitHub Actions: do not tell the runner to mask the values')
     .option('--no-learn-members', "use only the given addresses, and never those of the cluster's other members")
     .action(async (args: readonly string[], _options: object, self: Command) => {
-      requireIntactCommand(args, self);
+      if (args.length > 0) requireIntactCommand(args, self);
+      else if (self.opts<RunFlags>().explain !== true)
+        throw createLocalError('give a command after --, as in: -- npm start');
       exitWith(finishLike(await runCommand(args, self.optsWithGlobals(), terminal), args[0] ?? ''));
     });
 }
@@ -122,10 +132,19 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
   const passesToken = keepsToken && flags.service !== undefined && login !== undefined;
   const kept = keepsToken ? inherited.environment : removeTokens(inherited.environment, variables);
   const environment = passesToken ? { ...removeTokens(kept), ...toVaultVariables(settings) } : kept;
+  const reviewVariables = (resolved: readonly ResolvedVariable[]): boolean => {
+    if (flags.explain === true) {
+      terminal.print(formatVariableSources(resolved, environment));
+      return false;
+    }
+    const notice = describeConflicts(resolved, environment);
+    if (notice !== undefined && terminal.isInteractive === true) log(notice);
+    return true;
+  };
   try {
     return await runWithSecrets({
       command: args,
-      mappings: await selectMappings(flags, { hasAgent: agent !== undefined, keepsToken, log }),
+      mappings: await selectMappings(flags, terminal, { hasAgent: agent !== undefined, keepsToken, log }),
       restart: parseRestart(flags),
       stopTimeoutMs: parseMs('--stop-timeout', flags.stopTimeout ?? '10s'),
       connection: {
@@ -136,11 +155,19 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
       login,
       passesToken,
       inheritance: { ...inherited, environment },
+      variableOptions: {
+        hasConsent: createConsentCheck(terminal.homeDirectory, settings),
+        preserved: flags.preserveEnv === true ? environment : undefined,
+        isWindows: process.platform === 'win32',
+      },
+      reviewVariables,
       onValues: environment['GITHUB_ACTIONS'] === 'true' ? (values) => mask(values, flags, terminal) : undefined,
       log,
       now: Date.now,
     });
   } catch (error) {
+    if (error instanceof ReservedVariablesError)
+      throw explainConsent(error, agent ? { ...toGlobalOptions(agent), ...flags } : flags);
     throw addServiceHint(toCliError(error, settings), flags, selected, settings.token !== undefined);
   }
 }
@@ -165,22 +192,26 @@ function requireIntactCommand(args: readonly string[], { parent }: Command): voi
 
 async function selectMappings(
   flags: RunFlags,
+  { homeDirectory }: Terminal,
   options: Omit<ServiceMappingsOptions, 'overrides'>,
 ): Promise<RunOptions['mappings']> {
-  const overrides = readMappings(flags);
+  const overrides = readMappings(flags, homeDirectory, options.log);
   if (flags.service === undefined) return overrides;
   const { createServiceMappingsReader } = await import('@lockstep/agent/run/service-mappings');
   return createServiceMappingsReader(flags.service, { ...options, overrides });
 }
 
-function readMappings({ service, env = [], file = [] }: RunFlags): readonly Mapping[] {
-  const usesDefault = service === undefined && env.length === 0 && file.length === 0 && existsSync(mappingFileDefault);
-  const files = (usesDefault ? [mappingFileDefault] : file).map((name) => ({ name, text: readTextFile(name) }));
+function readMappings(flags: RunFlags, home: string, log: (message: string) => void): readonly Mapping[] {
+  const { service, env = [], file = [] } = flags;
+  const usesDefault = service === undefined && env.length === 0 && file.length === 0;
+  const found = usesDefault ? findMappingFile(process.cwd(), home) : undefined;
+  if (found !== undefined) log(`using ${found}`);
+  const files = (found === undefined ? file : [found]).map((name) => ({ name, text: readTextFile(name) }));
   const mappings = parseMappings(files, env);
   if (mappings.length > 0 || service !== undefined) return mappings;
   throw createLocalError(
     'no secrets are mapped',
-    `Add --service NAME or --env PREFIX=PATH, or put such lines in ${mappingFileDefault}.`,
+    `Add --service NAME or --env PREFIX=PATH, or put such lines in ${mappingFileName}.`,
   );
 }
 
@@ -249,6 +280,19 @@ function finishLike(result: CommandResult, program: string): number {
     default:
       return result satisfies never;
   }
+}
+
+function explainConsent({ message, variables }: ReservedVariablesError, flags: RunFlags): CliError {
+  const commands = [...Map.groupBy(variables, ({ path }) => path)].map(([path, refused]) =>
+    formatConsentCommand(
+      flags,
+      path,
+      refused.map(({ name }) => name),
+    ),
+  );
+  const advice =
+    'If you trust everyone who can write the secret, consent once. Otherwise, remove the field with lockstep kv edit.';
+  return createLocalError(message, commands.length === 0 ? undefined : [advice, ...commands].join('\n  '));
 }
 
 function toCliError(error: unknown, settings: ClientSettings): unknown {

@@ -1,0 +1,118 @@
+// Reads the fields that a `kv` command writes, and tells the user where they may not be what she meant.
+import { listReservedNames } from '@lockstep/agent/format/env-file';
+import type { JsonObject } from '@lockstep/client/client';
+import { describeReserved } from '@lockstep/service/delivery/reserved-variables';
+import { toVariableName } from '@lockstep/service/delivery/variables';
+import { describeExpansion, type EnvFile, ExpansionError, parseEnvFile } from '@lockstep/service/env-file';
+import { Option } from 'commander';
+import type { CommandSession } from '../command.ts';
+import { createConsentCheck, formatConsentCommand } from '../consents.ts';
+import { createLocalError } from '../failure.ts';
+import { parseJsonObject, parseKeyValues } from '../key-values.ts';
+import { formatPrintable } from '../output.ts';
+import type { GlobalOptions } from '../settings.ts';
+import { formatSuggestedCommand } from '../suggested-command.ts';
+import type { Terminal } from '../terminal.ts';
+import type { KvLocation } from './kv-path.ts';
+
+export interface LiteralOption {
+  readonly literal?: readonly string[];
+}
+
+export function createLiteralOption(): Option {
+  return new Option(
+    '--literal <fields>',
+    'in .env text, expand no references in these fields; separated by commas',
+  ).argParser<readonly string[] | undefined>((list, before) => [...(before ?? []), ...list.split(',')]);
+}
+
+/** Parses the arguments of `kv put` and `kv patch`. A bare `@FILE` or `-` supplies JSON or `.env` text. */
+export async function readSecretFields(
+  terminal: Terminal,
+  args: readonly string[],
+  { literal = [] }: LiteralOption,
+): Promise<JsonObject> {
+  const parseFile = (text: string, source: string): JsonObject =>
+    source.endsWith('.json') || /^\s*[[{"]/.test(text)
+      ? parseJsonObject(text, source)
+      : parseEnvText(terminal, { text, source, literal });
+  const fields = await parseKeyValues(args, terminal, parseFile);
+  const unknown = literal.find((name) => !Object.hasOwn(fields, name));
+  if (unknown !== undefined) throw createLocalError(`--literal names ${unknown}, which the input does not have`);
+  for (const [, name = '', source = ''] of args.map((arg) => /^([^=]+)=(-|@.+)$/s.exec(arg) ?? []))
+    warnOfLineEnd(terminal, name, source, fields[name]);
+  return fields;
+}
+
+interface EnvText {
+  readonly text: string;
+  /** `-` or `@FILE`. */
+  readonly source: string;
+  readonly literal: readonly string[];
+}
+
+function parseEnvText(terminal: Terminal, { text, source, literal }: EnvText): JsonObject {
+  const name = source === '-' ? 'stdin' : source.slice(1);
+  try {
+    const file = parseEnvFile(text, literal);
+    if (!hasValues(file)) throw new SyntaxError('it has no values');
+    for (const note of describeExpansion(file)) terminal.printError(`${note}\n`);
+    return Object.fromEntries(file.variables);
+  } catch (error) {
+    if (error instanceof ExpansionError)
+      throw createLocalError(
+        `cannot expand the references in ${name}:\n${error.message.replaceAll(/^/gm, '  ')}`,
+        `Nothing was stored. References use only the file, and never your environment.
+Write the values in the file, or store them as they are written with this option: --literal=${error.names.join(',')}`,
+      );
+    if (!(error instanceof SyntaxError)) throw error;
+    throw createLocalError(
+      `${name} is not valid JSON or .env text: ${error.message}`,
+      `To store it as one field, write key=${source}.`,
+    );
+  }
+}
+
+/** Empty input, as from a failed pipeline, would erase the secret. One word in base64 would become a field's name. */
+function hasValues({ variables }: EnvFile): boolean {
+  return variables.size > 1 || [...variables.values()].some((value) => !/^=?$/.test(value));
+}
+
+/** `echo` and editors end a line, and an API key with a line end fails in ways that are hard to diagnose. */
+function warnOfLineEnd({ printError }: Terminal, name: string, source: string, value: unknown): void {
+  if (typeof value !== 'string' || !/^[^\n]*\n$/.test(value)) return;
+  const origin = source === '-' ? 'stdin' : source.slice(1);
+  printError(
+    `Warning: ${formatPrintable(name)} keeps the line end at the end of ${origin}. To store the value without it, pipe it through: tr -d '\\r\\n'\n`,
+  );
+}
+
+interface WrittenSecret {
+  readonly location: KvLocation;
+  readonly fields: JsonObject;
+  /** The command's options, which the suggested commands repeat. */
+  readonly options: GlobalOptions;
+}
+
+/** Warns of the fields that `lockstep run` would refuse. A secret may have them, as it need not become variables. */
+export function warnOfReservedFields(session: CommandSession, { location, fields, options }: WrittenSecret): void {
+  const { terminal, settings } = session;
+  const path = location.path('');
+  const hasConsent = createConsentCheck(terminal.homeDirectory, settings);
+  const reserved = Object.entries(fields).flatMap(([field, json]) => {
+    const variable = { name: toVariableName(field, undefined), value: typeof json === 'string' ? json : '' };
+    const isReserved = json !== null && listReservedNames([variable], process.platform === 'win32').length > 0;
+    return isReserved && !hasConsent(variable.name, path) ? { field, name: variable.name } : [];
+  });
+  if (reserved.length === 0) return;
+  const names = reserved.map(({ name }) => name);
+  const removal = reserved.map(({ field }) => `--remove-data=${formatPrintable(field)}`);
+  const lines = [
+    `Warning: ${path} has ${describeReserved(names)}.`,
+    `If you trust everyone who can write the secret, let lockstep run use it: ${formatConsentCommand(options, path, names)}`,
+    location.hasVersions
+      ? `Otherwise, run: ${formatSuggestedCommand('kv patch', options, [...removal, path])}`
+      : 'Otherwise, write the secret again without such fields.',
+  ];
+  terminal.printError(`${lines.join('\n')}\n`);
+}

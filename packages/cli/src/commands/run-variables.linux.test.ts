@@ -1,0 +1,111 @@
+// What a command receives from `lockstep run`, and what needs a real process or terminal.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chownSync, existsSync, mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+
+const node = await startTestNode({ hasKv: true });
+afterAll(() => node.close());
+const root = node.client;
+const cli = `${process.execPath} ${join(import.meta.dirname, '../../../../scripts/bundle/cli.cjs')}`;
+await root.write('secret/data/shared', { data: { PORT: '1', LOG: 'sesame' } });
+await root.write('secret/data/staging', { data: { PORT: '2', ENV: 'staging', GIT_COMMIT: 'abc' } });
+
+/** Starts a shell script, in which `lockstep` is the CLI. */
+function start(script: string, cwd = node.folder) {
+  const env = { PATH: process.env['PATH'], HOME: node.folder, VAULT_ADDR: node.http, VAULT_TOKEN: node.rootToken };
+  const child = spawn('sh', ['-c', script.replaceAll(/(?<![.\w-])lockstep /g, `${cli} `)], {
+    cwd,
+    env,
+    detached: true,
+  });
+  onTestFinished(() => void child.kill());
+  const output = { out: '', err: '' };
+  child.stdout.on('data', (chunk: Buffer) => (output.out += chunk.toString()));
+  child.stderr.on('data', (chunk: Buffer) => (output.err += chunk.toString()));
+  return { child, output, ended: once(child, 'close').then(([code, signal]) => ({ code: code ?? signal, ...output })) };
+}
+const shell = (script: string, cwd?: string) => start(script, cwd).ended;
+
+describe('layers', () => {
+  const run = 'lockstep run --env secret/shared --env secret/staging';
+
+  test("the later secret wins, and --preserve-env lets the user's own variable win", async () => {
+    expect((await shell(`PORT=3 ${run} -- printenv PORT LOG ENV GIT_COMMIT`)).out).toBe('2\nsesame\nstaging\nabc\n');
+    expect((await shell(`PORT=3 ${run} --preserve-env -- printenv PORT LOG`)).out).toBe('3\nsesame\n');
+  });
+
+  test('--explain shows the sources without values, and starts nothing', async () => {
+    const { code, out } = await shell(`LOG=a ${run} --preserve-env --explain -- echo started`);
+    expect(out).toMatch(/LOG +your environment +secret\/shared\nPORT +secret\/staging +secret\/shared\n$/);
+    expect([code, /sesame|started/.test(out)]).toEqual([0, false]);
+  });
+});
+
+test('one error names all reserved variables, and its commands consent to them for good', async () => {
+  await root.write('secret/data/java', { data: { JAVA_OPTS: '-Xmx1g', CLASSPATH: 'lib' } });
+  await root.write('secret/data/ruby', { data: { RUBYOPT: '-w' } });
+  const run = 'lockstep run --env secret/java --env secret/ruby -- printenv JAVA_OPTS CLASSPATH RUBYOPT';
+  const refusal = await shell(run);
+  expect(refusal).toMatchObject({ code: 1, out: '' });
+  await shell(refusal.err.match(/lockstep consent add .+/g)?.join('; ') ?? '');
+  expect(await shell(run)).toEqual({ code: 0, out: '-Xmx1g\nlib\n-w\n', err: '' });
+
+  await root.write('secret/data/ruby', { data: { JAVA_OPTS: '-javaagent:a.jar' } });
+  expect((await shell(run)).err).toContain('secret/ruby would set JAVA_OPTS, which is reserved');
+});
+
+describe('.lockstep-env', () => {
+  function createProject(): { readonly outer: string; readonly project: string; readonly inner: string } {
+    const outer = mkdtempSync(join(node.folder, 'outer-'));
+    const inner = join(outer, 'project/src/web');
+    mkdirSync(inner, { recursive: true });
+    return { outer, project: join(outer, 'project'), inner };
+  }
+  const run = 'lockstep run -- printenv PORT';
+
+  test("is found from a subfolder, but only up to a repository's root", async () => {
+    const { outer, project, inner } = createProject();
+    writeFileSync(join(outer, '.lockstep-env'), 'secret/shared');
+    expect((await shell(run, inner)).err).toContain('no secrets are mapped');
+    mkdirSync(join(project, '.git'));
+    expect((await shell(run, inner)).err).toContain('no secrets are mapped');
+    writeFileSync(join(project, '.lockstep-env'), 'secret/staging');
+    expect(await shell(run, inner)).toEqual({ code: 0, out: '2\n', err: 'lockstep: using ../../.lockstep-env\n' });
+  });
+
+  test('of another user is read only with the suggested option', async () => {
+    const { project } = createProject();
+    const file = join(project, '.lockstep-env');
+    if (process.getuid?.() === 0) {
+      writeFileSync(file, '');
+      chownSync(file, 65_534, 65_534);
+    } else symlinkSync('/dev/null', file);
+    const { code, err } = await shell(run, project);
+    expect([code, err]).toEqual([1, expect.stringContaining('belongs to another user')]);
+    const option = /-f \S+/.exec(err)?.[0];
+    expect((await shell(`lockstep run ${option} --env secret/shared -- printenv PORT`, project)).out).toBe('1\n');
+  });
+});
+
+test.each([
+  ['sesame\r', 'sesame'],
+  ['wrong\u0015sesamé\u007fe\r', 'sesame'],
+  ['sesame\rsecond\r', 'sesame\nsecond\n'],
+])('KEY=- reads %j from a terminal without echo', async (typed, stored) => {
+  const { child, output, ended } = start(`script -qec 'lockstep kv put secret/typed KEY=-' /dev/null`);
+  await expect.poll(() => output.out).toContain('Value of KEY (will be hidden): ');
+  child.stdin.write(typed);
+  expect(await ended).toMatchObject({ code: 0, out: expect.not.stringMatching(/sesam|Warning/) });
+  expect(await root.read('secret/data/typed', 'data.data.KEY')).toBe(stored);
+});
+
+test.each(['SIGINT', 'SIGTERM', 'SIGHUP'] as const)('kv edit removes its file in memory after %s', async (signal) => {
+  const { child, output, ended } = start(`EDITOR="sh -c 'echo \\$0; exec cat'" exec lockstep kv edit secret/shared`);
+  await expect.poll(() => output.out).toMatch(/^\/dev\/shm\/.*\n/);
+  expect(existsSync(output.out.trim())).toBe(true);
+  child.kill(signal);
+  expect([(await ended).code, existsSync(dirname(output.out))]).toEqual([signal, false]);
+});

@@ -1,0 +1,75 @@
+// Lets the user edit a secret in her own editor, through a file that does not outlive the command.
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createLocalError } from './failure.ts';
+import type { Terminal } from './terminal.ts';
+import { readTextFile } from './text-input.ts';
+
+const endingSignals: readonly NodeJS.Signals[] = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM'];
+
+/**
+ * Opens `text` in the editor that `VISUAL` or `EDITOR` names, and returns what the user saved. The file has a private
+ * folder, which also receives the editor's swap and backup files.
+ *
+ * @param fileName - Its extension selects the editor's highlighting.
+ * @throws {CliError} If the editor fails.
+ */
+export async function editText(terminal: Terminal, fileName: string, text: string): Promise<string> {
+  const { VISUAL, EDITOR } = terminal.environment;
+  const commandLine = VISUAL || EDITOR || (process.platform === 'win32' ? 'notepad' : 'vi');
+  let folder: string | undefined;
+  let editor: ChildProcess | undefined;
+  const cleanUp = (): void => {
+    if (folder !== undefined) rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
+    for (const signal of endingSignals) process.off(signal, onSignal);
+    process.off('exit', cleanUp);
+  };
+  const onSignal = (signal: NodeJS.Signals): void => {
+    cleanUp();
+    editor?.kill(signal);
+    // A core dump would write the secret to disk.
+    process.kill(process.pid, signal === 'SIGQUIT' ? 'SIGTERM' : signal);
+  };
+  for (const signal of endingSignals) process.on(signal, onSignal);
+  process.on('exit', cleanUp);
+
+  try {
+    folder = createPrivateFolder(terminal);
+    const file = join(folder, fileName);
+    writeFileSync(file, text, { mode: 0o600 });
+    editor = startEditor(commandLine, file, terminal);
+    const [code] = await once(editor, 'exit');
+    if (code === 0) return readTextFile(file);
+    throw createLocalError(
+      `the editor "${commandLine}" failed, so nothing was saved`,
+      'To choose another editor, set EDITOR, as in EDITOR=nano or EDITOR="code --wait".',
+    );
+  } finally {
+    cleanUp();
+  }
+}
+
+/** Prefers a folder in memory, from which a deleted file cannot be recovered. */
+function createPrivateFolder({ environment, printError }: Terminal): string {
+  const inMemory = process.platform === 'linux' ? [environment['XDG_RUNTIME_DIR'] || [], '/dev/shm'].flat() : [];
+  for (const parent of inMemory) {
+    try {
+      return mkdtempSync(join(parent, 'lockstep-edit-'));
+    } catch {
+      // The folder is missing or read-only, as in some containers.
+    }
+  }
+  printError(`This system has no folder in memory, so the secret is in ${tmpdir()} while you edit it.\n`);
+  return mkdtempSync(join(tmpdir(), 'lockstep-edit-'));
+}
+
+/** As in Git, a shell reads the editor's command line, so that it can have arguments. */
+function startEditor(commandLine: string, file: string, { environment }: Terminal): ChildProcess {
+  const options = { stdio: 'inherit', env: environment } as const;
+  return process.platform === 'win32'
+    ? spawn(`${commandLine} "${file}"`, { ...options, shell: true })
+    : spawn('/bin/sh', ['-c', `exec ${commandLine} "$1"`, 'sh', file], options);
+}
