@@ -59,6 +59,7 @@ catalog:
   preact: 11.2.0
   uplot: 1.6.32
   dotenv: 18.0.10
+  dotenv-expand: 13.0.0
   vite: 8.3.8
   playwright-core: 1.65.2
   '@fontsource-variable/geist-mono': 5.3.0
