@@ -34,6 +34,11 @@ it.each([
   ['ENV', 'a\n', 'system'],
   ['BROWSER', 'none', undefined],
   ['BROWSER', 'reboot', 'runtime'],
+  ['NODE_MAX_OLD_SPACE_SIZE', '2048', undefined],
+  ['NODE_MAX_OLD_SPACE_SIZE', '2048 --require=a', 'runtime'],
+  ['GIT_CACHE_TTL', '7', undefined],
+  ['NODE_TLS_REJECT_UNAUTHORIZED', '0', 'runtime'],
+  ['LD_MAX_A', '1', 'system'],
 ])('treats %s=%j as %s', (name, value, reservation) => expect(findReservation({ name, value })).toBe(reservation));
 
 it('ignores case on Windows, and reserves its own variables there', () => {

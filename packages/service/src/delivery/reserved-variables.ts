@@ -30,6 +30,7 @@ export function findReservation({ name, value }: VariableAssignment, isWindows =
   if (matches(runtimeNames)) return 'runtime';
   if (matches(credentialsAndLabels) || matches(harmlessSettings)) return undefined;
   if (matches(systemFamilies)) return 'system';
+  if (matches(numericLimits) && (value === undefined || /^\d+$/.test(value))) return undefined;
   return matches(runtimeFamilies) || npmSettings.test(name) ? 'runtime' : undefined;
 }
 
@@ -107,6 +108,12 @@ const harmlessSettings = listNames(
   'DOTNET_(RUNNING_IN_CONTAINER|NOLOGO|CLI_TELEMETRY_OPTOUT|USE_POLLING_FILE_WATCHER|SYSTEM_GLOBALIZATION_INVARIANT)',
   'NPM_CONFIG_(LOGLEVEL|PRODUCTION|FUND|UPDATE_NOTIFIER)',
 );
+
+/**
+ * Applications name their own limits after a runtime, as in `NODE_MAX_OLD_SPACE_SIZE`. Only a number is harmless,
+ * because a start script may insert the value into the runtime's options.
+ */
+const numericLimits = listNames('\\w+_(MAX|TTL)(_\\w+)?');
 
 const harmlessValues: ReadonlyMap<string, RegExp> = new Map([
   // An interactive `sh` expands this value, and runs the file that it names. Most applications mean `production`.
