@@ -57,3 +57,24 @@ describe('references', () => {
     expect(() => parseEnvFile(`A=a\n${'A=${A}${A}\n'.repeat(64)}`)).toThrow('expand to over 1 MiB');
   });
 });
+
+// The expected values are those of python-dotenv, Docker Compose and dotenv.
+describe('syntax', () => {
+  it.each([
+    ['`a', '`a'],
+    ['`a`b', '`a`b'],
+    ['`a\nW=b`c', '`a'],
+    ['\u00A0"a"\u00A0\n\u00A0\n', 'a'],
+    ['"a\\\nb"', 'a\\\nb'],
+  ])('reads %j as %j', (text, value) => expect(parseValue(text)).toBe(value));
+
+  it('ends a line at a carriage return, as python-dotenv and dotenv do', () => {
+    expect(Object.fromEntries(parseEnvFile('A=a\r# note\rB=b\r').variables)).toEqual({ A: 'a', B: 'b' });
+  });
+
+  it('skips a name without a value, and reports only its line, because the text may be a secret', () => {
+    const file = parseEnvFile('A="a\nb"\r\nexport A\r\nFROM_HOST\nB=c');
+    expect(Object.fromEntries(file.variables)).toEqual({ A: 'a\nb', B: 'c' });
+    expect(describeExpansion(file)).toEqual(['Skipped the lines that have no "=": 3, 4.']);
+  });
+});

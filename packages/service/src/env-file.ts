@@ -8,6 +8,8 @@ export interface EnvFile {
   readonly expanded: readonly string[];
   /** The variables that keep a `$` which some loaders would replace, as in `pa$word`. */
   readonly ambiguous: readonly string[];
+  /** The numbers of the lines that have a name without `=`, and so set no variable. */
+  readonly skippedLines: readonly number[];
 }
 
 /** Some values have a `${…}` or `$(…)` that the file alone cannot resolve. The message has a line for each. */
@@ -25,7 +27,7 @@ export class ExpansionError extends SyntaxError {
  * A repeated name keeps its last value.
  *
  * Outside single quotes and backticks, `${NAME}`, `${NAME:-default}` and `$NAME` refer to earlier lines, and never to
- * the environment. `\$` is a dollar sign. Double quotes also allow a shell's other escapes, and `\n` and `\r`.
+ * the environment. `\$` is a dollar sign. Double quotes also allow `\n`, `\r`, `\"`, `\\` and an escaped backtick.
  *
  * @param literalNames - The variables in which nothing is expanded.
  * @throws {ExpansionError} If a reference is undefined or has another form. No error quotes a value.
@@ -38,7 +40,8 @@ export function parseEnvFile(content: string, literalNames: readonly string[] = 
   const problems = new Map<string, string>();
   let insertedLength = 0;
 
-  for (const { name, quote, text } of parseAssignments(content)) {
+  const { assignments, skippedLines } = parseAssignments(content);
+  for (const { name, quote, text } of assignments) {
     const replaceToken = (token: string): string => {
       if (token.startsWith('\\')) return escapedCharacters[token] ?? token.slice(1);
       if (literalNames.includes(name)) return quote === 'double' ? token.replace(escapeSequence, replaceToken) : token;
@@ -55,22 +58,24 @@ export function parseEnvFile(content: string, literalNames: readonly string[] = 
   }
 
   if (problems.size > 0) throw new ExpansionError(problems);
-  return { variables, expanded: [...expanded], ambiguous: [...ambiguous] };
+  return { variables, expanded: [...expanded], ambiguous: [...ambiguous], skippedLines };
 }
 
-/** Returns the sentences that tell the user which values differ, or may differ, from the text of her file. */
-export function describeExpansion({ expanded, ambiguous }: EnvFile): readonly string[] {
+/** Returns the sentences that tell the user where the variables differ, or may differ, from the text of her file. */
+export function describeExpansion({ expanded, ambiguous, skippedLines }: EnvFile): readonly string[] {
   const notes: string[] = [];
   if (expanded.length > 0) notes.push(`Expanded the references in ${expanded.join(', ')}.`);
   if (ambiguous.length > 0)
     notes.push(
       `Kept the "$" in ${ambiguous.join(', ')}, which some .env loaders would replace. If that is right, single quotes avoid this note.`,
     );
+  if (skippedLines.length > 0) notes.push(`Skipped the lines that have no "=": ${skippedLines.join(', ')}.`);
   return notes;
 }
 
-const escapeSequence = /\\["$\\`nr\n]/g;
-const escapedCharacters: { readonly [sequence: string]: string } = { '\\n': '\n', '\\r': '\r', '\\\n': '' };
+/** The loaders keep a backslash before a backtick. It is an escape here, because `quoteForShell` must write one. */
+const escapeSequence = /\\["$\\`nr]/g;
+const escapedCharacters: { readonly [sequence: string]: string } = { '\\n': '\n', '\\r': '\r' };
 /** Matches a reference, or the start of an expression that some loader evaluates. */
 const dollarExpression = /\$(?:\{\w+(?::-[^${}]*)?\}|[A-Za-z_]\w*|\$\{|[{($])/;
 const tokenPatterns = {
@@ -109,39 +114,52 @@ interface Assignment {
   readonly text: string;
 }
 
-const ignoredLine = /[ \t]*(?:#[^\n]*)?(?:\r?\n|$)/y;
-const assignmentStart = /[ \t]*(?:export[ \t]+)?([\w.-]+)[ \t]*=/y;
-const quotedValue = /[ \t]*(?:'([^']*)'|`([^`]*)`|"([^"\\]*(?:\\[^][^"\\]*)*)")/y;
-const unquotedValue = /(?![ \t]*['"`])[^\n]*/y;
+// `[^\S\r\n]` is white space within a line. It includes the no-break spaces of text that was copied from a web page.
+const ignoredLine = /[^\S\r\n]*(?:#[^\r\n]*)?(?:\r\n?|\n|$)/y;
+const assignmentStart = /[^\S\r\n]*(?:export[ \t]+)?([\w.-]+)[^\S\r\n]*=/y;
+/** Docker Compose takes such a variable from its environment. Other text may be the rest of a wrapped value. */
+const nameWithoutValue = /[^\S\r\n]*(?:export[ \t]+)?[A-Z_][A-Z\d_]*[^\S\r\n]*(?:\r\n?|\n|$)/y;
+/** Only dotenv quotes with backticks, so a backtick is an ordinary character unless a pair encloses the value. */
+const quotedValue = /[^\S\r\n]*(?:'([^']*)'|`([^`]*)`(?=[^\S\r\n]*(?:[#\r\n]|$))|"([^"\\]*(?:\\[^][^"\\]*)*)")/y;
+const unquotedValue = /(?![^\S\r\n]*['"])[^\r\n]*/y;
 
-function parseAssignments(content: string): readonly Assignment[] {
+function parseAssignments(content: string): Pick<EnvFile, 'skippedLines'> & { assignments: readonly Assignment[] } {
   // A carriage return is part of a quoted value, unless all lines of the file end with one.
   const text = /(?<!\r)\n/.test(content) ? content : content.replaceAll('\r\n', '\n');
   const assignments: Assignment[] = [];
+  const skippedLines: number[] = [];
+  let line = 1;
   let offset = text.startsWith('\uFEFF') ? 1 : 0;
   const take = (pattern: RegExp): RegExpExecArray | null => {
     const sticky = new RegExp(pattern);
     sticky.lastIndex = offset;
     const match = sticky.exec(text);
     offset += match?.[0].length ?? 0;
+    line += match?.[0].match(/\r\n?|\n/g)?.length ?? 0;
     return match;
   };
   const fail = (problem: string): never => {
-    throw new SyntaxError(`line ${text.slice(0, offset).split('\n').length}: ${problem}`);
+    throw new SyntaxError(`line ${line}: ${problem}`);
   };
 
   while (offset < text.length) {
     if (take(ignoredLine) !== null) continue;
+    const startLine = line;
+    if (take(nameWithoutValue) !== null) {
+      skippedLines.push(startLine);
+      continue;
+    }
     const name = take(assignmentStart)?.[1] ?? fail('expected NAME=value');
-    const unquoted = take(unquotedValue)?.[0];
-    if (unquoted !== undefined) {
+    const quoted = take(quotedValue);
+    if (quoted === null) {
+      const unquoted = take(unquotedValue)?.[0] ?? fail('the quoted value has no closing quote');
       assignments.push({ name, quote: 'none', text: unquoted.replace(/[ \t]#.*/s, '').trim() });
       continue;
     }
-    const [, single, backticks, double] = take(quotedValue) ?? fail('the quoted value has no closing quote');
+    const [, single, backticks, double] = quoted;
     if (take(ignoredLine) === null) fail('text follows the closing quote');
     if (double === undefined) assignments.push({ name, quote: 'single', text: single ?? backticks ?? '' });
     else assignments.push({ name, quote: 'double', text: double });
   }
-  return assignments;
+  return { assignments, skippedLines };
 }
