@@ -15,6 +15,8 @@ export interface FieldChange {
   readonly remaining: ReadonlySet<string>;
   /** Fields that are required only by name: those of a deleted version, or of a mistake that this write corrects. */
   readonly mistaken?: ReadonlySet<string>;
+  /** All fields before the write, with their values. */
+  readonly stored: JsonObject;
   /** The fields that the write adds or changes, with their values. */
   readonly written: JsonObject;
 }

@@ -74,7 +74,7 @@ async function check(call: Call, write: Write, consumers: SecretConsumers): Prom
   const restoresLoss = loss.removed.some((name) => remaining.has(name));
   const mistaken = isDeleted || isUndo ? removed : new Set(restoresLoss ? loss.added : []);
 
-  const objection = await consumers.findObjection({ removed, remaining, mistaken, written }, call.caller);
+  const objection = await consumers.findObjection({ removed, remaining, mistaken, stored, written }, call.caller);
   if (objection === undefined) return { fieldLoss: trimLoss(loss, remaining), reply: {} };
   const { message, advice } = describeObjection(objection);
   if (objection.isBlocking && !write.isForced && !isUndo)

@@ -71,6 +71,7 @@ export function createLostFieldFinder({
   removed,
   remaining,
   mistaken = new Set(),
+  stored,
 }: Omit<FieldChange, 'written'>): (
   requirement: FieldRequirement,
   definition: Pick<ServiceDefinition, 'env' | 'files' | 'require'>,
@@ -83,7 +84,7 @@ export function createLostFieldFinder({
   const plain = indexLostVariables(undefined);
   const prefixed = indexLostVariables('_');
   const all = [...removed.difference(mistaken)];
-  const omitReserved = createReservedFieldFilter(all);
+  const omitReserved = createReservedFieldFilter(all, stored);
   return (requirement, definition) => {
     const { fields, prefixes, requiresAll } = requirement;
     const { env = {}, require = [] } = definition;

@@ -1,13 +1,14 @@
 // Finds the fields of a secret that would set reserved variables in a service, and so keep the service from starting.
 import type { JsonObject } from '@lockstep/contract/json';
 import type { ServiceDefinition } from '@lockstep/reports/service-reports';
-import { findReservation } from './delivery/reserved-variables.ts';
+import { findReservation, type Reservation } from './delivery/reserved-variables.ts';
 import { toVariableName } from './delivery/variables.ts';
 import { reservationChecksMax } from './limits.ts';
 
 export interface ReservedField {
   readonly field: string;
   readonly variable: string;
+  readonly reservation: Reservation;
 }
 
 export type ReservedFieldFinder = (
@@ -30,7 +31,8 @@ export function createReservedFieldFinder(fields: JsonObject): ReservedFieldFind
     const found = entries.flatMap(([field, json]) => {
       const name = toVariableName(field, prefix);
       const value = typeof json === 'string' ? json : undefined;
-      return findReservation({ name, value }) === undefined ? [] : { field, variable: name };
+      const reservation = findReservation({ name, value });
+      return reservation === undefined ? [] : { field, variable: name, reservation };
     });
     byPrefix.set(prefix, found);
     return found;
@@ -54,11 +56,17 @@ export function createReservedFieldFinder(fields: JsonObject): ReservedFieldFind
 /**
  * Returns a function that lists the given fields without the reserved ones. A service cannot start with a reserved
  * field, so it never requires one.
+ *
+ * @param values - The values that the fields had, as far as they are known. An unknown value counts as a path,
+ * which is harmless for no reserved name.
  */
 export function createReservedFieldFilter(
   fields: readonly string[],
+  values: JsonObject = {},
 ): (...service: Parameters<ReservedFieldFinder>) => readonly string[] {
-  const findReserved = createReservedFieldFinder(Object.fromEntries(fields.map((field) => [field, true])));
+  const findReserved = createReservedFieldFinder(
+    Object.fromEntries(fields.map((field) => [field, values[field] ?? '/'])),
+  );
   return (requirement, definition) => {
     const reserved = new Set(findReserved(requirement, definition).map(({ field }) => field));
     return reserved.size === 0 ? fields : fields.filter((field) => !reserved.has(field));

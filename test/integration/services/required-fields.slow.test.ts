@@ -112,24 +112,27 @@ test.each<[string, () => Promise<unknown>]>([
 
 test.each([
   ['unprefixed', { env: {}, env_from: ['secret/unprefixed'] }, 'LD_PRELOAD'],
+  ['by-value', { env: {}, env_from: ['secret/by-value'] }, 'BROWSER'],
   ['prefixed', { env: { LD: 'secret/prefixed' } }, 'preload'],
   ['env-file', { env: {}, files: { a: { from: 'secret/env-file', format: 'env' } } }, 'ld_preload'],
 ])(
   '%s: a reserved field is refused, fails the check when forced, and can be removed',
   async (name, definition, field) => {
+    const variable = name === 'prefixed' ? 'LD_PRELOAD' : field.toUpperCase();
     await declare(name, definition);
     const patch = (data: object, options = {}) => writer.send('PATCH', `secret/data/${name}`, { data, options });
     if (name !== 'prefixed') await patch({ GIT_SHA: 'abc', ENV: 'production' });
-    await expect(patch({ [field]: '' })).rejects.toThrow(/sets the reserved variable LD_PRELOAD, with which service/);
+    await expect(patch({ [field]: '' })).rejects.toThrow(`sets the reserved variable ${variable}, with which`);
     await patch({ [field]: 'a' }, force);
-    expect(await listFailures(name)).toContain('LD_PRELOAD');
+    expect(await listFailures(name)).toContain(variable);
     await patch({ note: 'unrelated' });
     await patch({ [field]: null });
     expect(await listFailures(name)).toBe('');
 
     await patch({ [field]: 'a' }, force);
     await patch({ [field]: null, note: null }, force);
-    expect(await listFailures(name)).toMatch(/^the secret has no field "note"(;|$)/);
+    await patch({ note: 'n' });
+    expect(await listFailures(name)).toBe('');
   },
 );
 

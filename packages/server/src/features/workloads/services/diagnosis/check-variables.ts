@@ -4,7 +4,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import type { ServiceCheckStep } from '@lockstep/reports/service-reports';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { Mapping } from '@lockstep/service/delivery/file-spec';
-import { describeReserved, findReservation } from '@lockstep/service/delivery/reserved-variables';
+import { describeReserved } from '@lockstep/service/delivery/reserved-variables';
 import { listPaths, listSuppliers, toVariableName } from '@lockstep/service/delivery/variables';
 import { parseDefinition } from '@lockstep/service/parse-definition';
 import { createReservedFieldFinder } from '@lockstep/service/reserved-fields';
@@ -52,7 +52,7 @@ async function checkReservedFields(context: ServiceContext): Promise<ServiceChec
     const { path, prefixes } = requirement;
     const reserved = createReservedFieldFinder(findData(context, path) ?? {})(requirement, context.service.definition);
     if (reserved.length === 0) return [];
-    const allowable = reserved.find(({ variable }) => findReservation({ name: variable }) === 'runtime');
+    const allowable = reserved.find(({ reservation }) => reservation === 'runtime');
     const consent = prefixes.includes('') && allowable && `${allowable.variable}: ${path}#${allowable.field}`;
     const finding = fail(
       `the secret would set ${describeReserved([...new Set(reserved.map(({ variable }) => variable))])}`,
