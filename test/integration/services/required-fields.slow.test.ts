@@ -113,15 +113,15 @@ test.each<[string, () => Promise<unknown>]>([
 test.each([
   ['unprefixed', { env: {}, env_from: ['secret/unprefixed'] }, 'LD_PRELOAD'],
   ['by-value', { env: {}, env_from: ['secret/by-value'] }, 'BROWSER'],
-  ['prefixed', { env: { LD: 'secret/prefixed' } }, 'preload'],
+  ['prefixed', { env: { HTTPS: 'secret/prefixed' } }, 'proxy'],
   ['env-file', { env: {}, files: { a: { from: 'secret/env-file', format: 'env' } } }, 'ld_preload'],
 ])(
   '%s: a reserved field is refused, fails the check when forced, and can be removed',
   async (name, definition, field) => {
-    const variable = name === 'prefixed' ? 'LD_PRELOAD' : field.toUpperCase();
+    const variable = name === 'prefixed' ? 'HTTPS_PROXY' : field.toUpperCase();
     await declare(name, definition);
     const patch = (data: object, options = {}) => writer.send('PATCH', `secret/data/${name}`, { data, options });
-    if (name !== 'prefixed') await patch({ GIT_SHA: 'abc', ENV: 'production' });
+    await patch({ GIT_SHA: 'abc', ENV: 'production' });
     await expect(patch({ [field]: '' })).rejects.toThrow(`sets the reserved variable ${variable}, with which`);
     await patch({ [field]: 'a' }, force);
     expect(await listFailures(name)).toContain(variable);
