@@ -31,6 +31,7 @@ import { signLeafCertificate } from './leaf.ts';
 import {
   type ResolvedIssuer,
   getIssuerUrlExtensions,
+  getNameConstraintWarnings,
   requireSigningIssuer,
   getIssuerSigningKey,
 } from '../issuers/load-issuer.ts';
@@ -240,7 +241,8 @@ export interface SignedLeaf {
 /** Returns the reply for a signed certificate and, if the certificate is stored, the fact that records it. */
 export function buildIssuanceDecision(leaf: SignedLeaf, request: OutputFormatParams): Decision<PkiFact> {
   const { certificate, serial, signer, validity, role, names, links } = leaf;
-  const { warnings, notAfterMs } = validity;
+  const { notAfterMs } = validity;
+  const warnings = [...validity.warnings, ...getNameConstraintWarnings(signer.issuer, certificate)];
   const data = formatIssuance({ certificate, serial, ...validity, issuer: signer.issuer, key: leaf.key }, request);
   const reply = warnings.length === 0 ? { data } : { data, warnings };
   if (!leaf.isStored) return { isUntracked: true, reply };

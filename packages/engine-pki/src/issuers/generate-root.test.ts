@@ -175,6 +175,23 @@ describe('a root', () => {
     expect(checked.output).toContain('permitted subtree violation');
   });
 
+  test.each([
+    [
+      { alt_names: 'web.other.test' },
+      '"web.other.test" is outside the name constraints of the CA (permitted: shop.test)',
+    ],
+    [{ alt_names: 'web' }, '"web" is outside'],
+    [{ ip_sans: '127.0.0.2' }, '"127.0.0.2" is outside the name constraints of the CA (excluded: 127.0.0.0/255.0.0.0)'],
+  ])('warns of a certificate with %j, which its name constraints forbid', async (names, warning) => {
+    const root = { permitted_dns_domains: 'shop.test', excluded_ip_ranges: '127.0.0.0/8' };
+    const freshMount = await createTestPkiMount({ root });
+    await freshMount.request('write', 'roles/any', { allow_any_name: true, key_type: 'ec', ttl: '1h' });
+    const issue = async (fields: RawFields) =>
+      (await freshMount.request('write', 'issue/any', { common_name: 'web.shop.test', ...fields })).warnings;
+    expect(await issue(names)).toEqual([expect.stringContaining(warning)]);
+    expect(await issue({})).toBeUndefined();
+  });
+
   test('becomes the default only if it is the first, and is stored by serial number', async () => {
     const freshMount = await createTestPkiMount({ root: { issuer_name: 'first' } });
     const second = getReplyData(

@@ -6,6 +6,7 @@ import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { encode } from '@lockstep/x509/der';
 import { buildAuthorityKeyIdentifier, buildUrlExtensions } from '@lockstep/x509/extensions';
 import { isSelfIssued, type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
+import { describeForbiddenName, hasNameConstraints } from '@lockstep/x509/path/forbidden-name';
 import { encodePem } from '@lockstep/x509/pem';
 import { type KeyKind, type Signer, type SigningKey, loadSigningKey } from '@lockstep/x509/sign-der';
 import { decodeStoredId } from '../apply.ts';
@@ -43,6 +44,8 @@ export interface ParsedIssuer {
   readonly pem: string;
   /** CA chain from this issuer towards its root, limited to the certificates in the mount. */
   readonly chain: readonly CaChainCertificate[];
+  /** The DER certificates of `chain` that have name constraints. */
+  readonly constrainedAuthorities: readonly Uint8Array[];
   /** Encoded authority key identifier extension for the certificates that this issuer signs. */
   readonly authorityKeyId: Buffer;
   /** Encoded AIA and CRL URL extensions, if the issuer has its own URLs and they are not templated. */
@@ -65,18 +68,33 @@ export function parseIssuerRecord(record: Issuer): ParsedIssuer {
     record.manualChain.length === 0 &&
     record.chain.length > 0 &&
     isSelfIssued(certificate);
+  const chain = isCrossSigned ? record.chain : [record.certificate, ...record.chain];
   return {
     record,
     certificate,
     pem: encodePem('CERTIFICATE', record.certificate),
-    chain: (isCrossSigned ? record.chain : [record.certificate, ...record.chain]).map((der) => ({
+    chain: chain.map((der) => ({
       der,
       pem: encodePem('CERTIFICATE', der),
       isRoot: isSelfIssued(parseCertificate(der, 'issuer')),
     })),
+    constrainedAuthorities: chain.filter((der) => hasNameConstraints(parseCertificate(der, 'issuer'))),
     authorityKeyId: encode(buildAuthorityKeyIdentifier(certificate.subjectKeyId)),
     urlExtensions: record.urls === undefined || record.urls.isTemplated ? undefined : encodeUrlExtensions(record.urls),
   };
+}
+
+/** Warns if clients will refuse a certificate that the issuer has signed. Vault signs such a certificate too. */
+export function getNameConstraintWarnings(
+  { constrainedAuthorities }: ParsedIssuer,
+  certificate: Uint8Array,
+): readonly string[] {
+  if (constrainedAuthorities.length === 0) return [];
+  const violation = describeForbiddenName(certificate, constrainedAuthorities);
+  if (violation === undefined) return [];
+  return [
+    `${violation}, so clients will refuse the whole certificate; request it without that name, or from another issuer`,
+  ];
 }
 
 const parseIssuer = memoizeParser((bytes): ParsedIssuer => parseIssuerRecord(issuerCodec.decode(bytes)));

@@ -50,6 +50,7 @@ import {
   type ResolvedIssuer,
   getIssuerUrlExtensions,
   type ParsedIssuer,
+  getNameConstraintWarnings,
   requireSigningIssuer,
   getIssuerSigningKey,
 } from './load-issuer.ts';
@@ -151,7 +152,12 @@ export async function signIntermediate(
         serial_number: formatSerial(serial),
         expiration: notAfterSeconds,
       },
-      [...validity.warnings, ...getCsrWarnings(csr, values, certificate), ...getAiaWarnings(call)],
+      [
+        ...validity.warnings,
+        ...getCsrWarnings(csr, values, certificate),
+        ...getNameConstraintWarnings(found.issuer, certificate),
+        ...getAiaWarnings(call),
+      ],
     ),
   };
 }

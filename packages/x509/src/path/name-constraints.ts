@@ -17,7 +17,8 @@ export interface NameConstraintSubtrees {
   readonly excluded: readonly GeneralName[];
 }
 
-const forms = {
+/** The DER tag of each type of name. */
+export const forms = {
   other: 0xa0,
   email: 0x81,
   dns: 0x82,
