@@ -2,7 +2,7 @@ import { fieldError } from '@lockstep/contract/errors';
 import { type FieldSpec, textField } from '@lockstep/contract/fields';
 import { defineAuditDeviceType, type AuditDeviceType } from '../device-type.ts';
 import { openFileWriter } from './file-writer.ts';
-import { createStdoutWriter } from './standard-output.ts';
+import { createStdoutWriter, findStandardStream } from './standard-output.ts';
 
 /**
  * Permissions of the audit file, in octal. Write permission is allowed only for the owner. Execute permission is not
@@ -27,11 +27,13 @@ export const fileDevice: AuditDeviceType = defineAuditDeviceType({
   },
   target: (options) => {
     const path = getFilePath(options);
-    return path === 'stdout' ? { kind: 'local', name: 'stdout' } : { kind: 'file', path };
+    const stream = findStandardStream(path);
+    return stream === undefined ? { kind: 'file', path } : { kind: 'local', name: stream };
   },
   open: async (options, { rotation, onWarning, ...context }) => {
     const path = getFilePath(options);
-    if (path === 'stdout') return createStdoutWriter(process.stdout);
+    const stream = findStandardStream(path);
+    if (stream !== undefined) return createStdoutWriter(process[stream]);
     return await openFileWriter(path, {
       mode: options.mode,
       onWarning,

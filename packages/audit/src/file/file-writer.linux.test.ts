@@ -109,6 +109,14 @@ describe('a file device', () => {
     await writer.close();
   });
 
+  it.each(['/dev/stdout', '/proc/self/fd/1'])('writes to %s if that is a pipe', (path) => {
+    const child = `
+      import { fileDevice } from ${JSON.stringify(new URL('./file-device.ts', import.meta.url).href)};
+      const writer = await fileDevice.prepare({ file_path: '${path}' }).open({});
+      await writer.write('line');`;
+    expect(execFileSync(process.execPath, ['--input-type=module', '-e', child], { encoding: 'utf8' })).toBe('line');
+  });
+
   it('leaves no partial line after a failed write', () => {
     // A file size limit simulates a full disk: one write is partial, and later writes fail.
     const child = `

@@ -77,7 +77,7 @@ function describeOpenError(cause: unknown): string {
     case 'ENOENT':
       return 'its directory does not exist';
     case 'ELOOP':
-      return 'is a symbolic link';
+      return 'is a symbolic link; name the file itself, or use path: stdout for the standard output';
     case 'EISDIR':
     case 'ENXIO':
       return 'is not a regular file';

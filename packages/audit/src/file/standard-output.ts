@@ -31,3 +31,12 @@ export function createStdoutWriter(output: Writable): AuditDeviceWriter {
     },
   };
 }
+
+/**
+ * Returns the standard stream that an audit device's path names, if any. In a container, such a path is a link to a
+ * pipe or a socket, which cannot be opened as a file.
+ */
+export function findStandardStream(path: string): 'stdout' | 'stderr' | undefined {
+  if (/^(stdout|\/dev\/stdout|\/(dev|proc\/self)\/fd\/1)$/.test(path)) return 'stdout';
+  return /^(\/dev\/stderr|\/(dev|proc\/self)\/fd\/2)$/.test(path) ? 'stderr' : undefined;
+}

@@ -48,6 +48,7 @@ test('node settings override shared settings', () => {
 
 test.each([
   ['{ type: syslog }', [{ type: 'syslog' }, { type: 'file', path: '/var/log/lockstep/audit.log' }]],
+  ['{ type: file, path: /dev/stdout }', [{ type: 'file', path: '/dev/stdout' }]],
   ['{ type: file, path: stdout }', [{ type: 'file', path: 'stdout' }]],
   ['', []],
 ])('keeps the default audit file unless the list has a file device or is empty: [%s]', (devices, audit) => {

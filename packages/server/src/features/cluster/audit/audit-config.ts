@@ -1,5 +1,6 @@
 import { dirname, resolve } from 'node:path';
 import type { AuditRotationRules } from '@lockstep/audit/file/rotation';
+import { findStandardStream } from '@lockstep/audit/file/standard-output';
 import {
   auditFilesTotalBytesDefault,
   devicesMax,
@@ -151,9 +152,10 @@ function readDevice(file: string, given: z.output<typeof deviceSchema>): AuditDe
   if (type === 'file') {
     const path =
       given.path ?? (device.options?.['file_path'] || rejectConfigValue(['path'], 'must be a non-empty string'));
-    if (path === 'stdout' && rotate !== undefined) rejectConfigValue(['rotate'], 'must not be given for stdout');
+    const stream = findStandardStream(path);
+    if (stream !== undefined && rotate !== undefined) rejectConfigValue(['rotate'], `must not be given for ${stream}`);
     device =
-      path === 'stdout'
+      stream !== undefined
         ? { ...device, path }
         : { ...device, path: resolve(dirname(file), path), rotation: resolveRotation(rotate) };
   } else if ((given.path ?? rotate) !== undefined)
