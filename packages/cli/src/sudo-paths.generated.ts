@@ -169,7 +169,6 @@ export const sudoPaths: readonly (readonly [string, string])[] = [
   ['write', 'sys/storage/raft/demote'],
   ['write', 'sys/storage/raft/promote'],
   ['write', 'sys/storage/raft/remove-peer'],
-  ['read', 'sys/storage/raft/snapshot'],
   ['write', 'sys/storage/raft/snapshot'],
   ['write', 'sys/storage/raft/snapshot-force'],
   ['write', 'transit/import/keys/{name}'],

@@ -14,17 +14,17 @@ import { savedSnapshotChunkBytes } from '@lockstep/storage/snapshot-archive/limi
 const path = 'sys/storage/raft/snapshot';
 const canary = 'canary-7d1f-in-a-secret';
 let node: TestNode;
-let noSudoToken: string;
+let deniedToken: string;
 
 beforeAll(async () => {
   node = await startTestNode();
   await node.call('POST', 'sys/mounts/secret', { body: { type: 'kv', options: { version: '2' } } });
   await node.call('POST', `secret/data/${canary}`, { body: { data: { password: canary } } });
-  const policy = `path "${path}" { capabilities = ["read", "update"] }`;
-  await node.call('PUT', 'sys/policies/acl/no-sudo', { body: { policy } });
-  const { body } = await node.call('POST', 'auth/token/create', { body: { policies: ['no-sudo'] } });
+  const policy = `path "${path}" { capabilities = ["update", "sudo"] }`;
+  await node.call('PUT', 'sys/policies/acl/denied', { body: { policy } });
+  const { body } = await node.call('POST', 'auth/token/create', { body: { policies: ['denied'] } });
   const { auth } = body as { auth: { client_token: string } };
-  noSudoToken = auth.client_token;
+  deniedToken = auth.client_token;
 });
 afterAll(() => node.close());
 
@@ -57,11 +57,17 @@ async function overGrpc(token = node.rootToken): Promise<Buffer> {
 }
 
 describe('rejects a snapshot request', () => {
-  test('without a token or without sudo', async () => {
+  test('without a token or without read', async () => {
     expect(await node.client.status('GET', path, { token: '' })).toBe(403);
-    expect(await node.client.status('GET', path, { token: noSudoToken })).toBe(403);
-    await expect(overGrpc(noSudoToken)).rejects.toMatchObject({ code: status.PERMISSION_DENIED });
+    expect(await node.client.status('GET', path, { token: deniedToken })).toBe(403);
+    await expect(overGrpc(deniedToken)).rejects.toMatchObject({ code: status.PERMISSION_DENIED });
   });
+});
+
+test("accepts Vault's usual backup policy, which has no sudo", async () => {
+  await node.client.write('sys/policies/acl/backup', { policy: `path "${path}" { capabilities = ["read"] }` });
+  const backup = await node.client.createToken({ policies: ['backup'] });
+  expect(await backup.status('GET', path)).toBe(200);
 });
 
 describe('a saved snapshot', () => {
@@ -123,7 +129,7 @@ describe('a saved snapshot', () => {
 
 test('reports the time of the last save as a metric, also after a restart', async () => {
   const before = await readLastSaveMs();
-  await node.call('GET', path, { token: noSudoToken });
+  await node.call('GET', path, { token: deniedToken });
   expect(await readLastSaveMs()).toBe(before);
   await node.call('GET', path);
   const savedMs = await readLastSaveMs();

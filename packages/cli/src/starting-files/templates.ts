@@ -50,7 +50,7 @@ auth:
   userpass: { type: userpass, config: { listing_visibility: unauth } }
 policies:
   admin: path "*" { capabilities = ["create", "read", "update", "patch", "delete", "list", "scan", "sudo"] }
-  backup: path "sys/storage/raft/snapshot" { capabilities = ["read", "sudo"] }
+  backup: path "sys/storage/raft/snapshot" { capabilities = ["read"] }
 objects:
   auth/userpass/users/admin: { password: { file: ${secretsFolder}/admin-password }, token_policies: [admin], token_ttl: 1h }
 identity:
