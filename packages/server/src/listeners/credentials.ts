@@ -4,9 +4,9 @@ import { tokenBytesMax } from './limits.ts';
 
 /**
  * Extracts the client token from the `X-Vault-Token` or `Authorization: Bearer` value (HTTP headers or gRPC metadata).
- * Other authorization schemes are ignored, since they may be meant for a proxy.
+ * As in Vault, `X-Vault-Token` takes precedence. `Authorization` is then meant for a proxy, and so is any other scheme.
  *
- * @throws {LockstepError} `invalid-input` if the two tokens differ or the token is malformed.
+ * @throws {LockstepError} `invalid-input` if the token is malformed.
  */
 export function parseClientToken(
   tokenHeader: string | undefined,
@@ -15,8 +15,6 @@ export function parseClientToken(
   const vaultToken = tokenHeader?.trim();
   const bearer =
     authorization !== undefined && /^bearer /i.test(authorization) ? authorization.slice(7).trim() : undefined;
-  if (vaultToken !== undefined && vaultToken !== '' && bearer !== undefined && vaultToken !== bearer)
-    throw new LockstepError('invalid-input', 'conflicting credentials: X-Vault-Token and Authorization differ');
   const token = vaultToken !== undefined && vaultToken !== '' ? vaultToken : bearer;
   if (token === undefined || token === '') return undefined;
   // Allow printable ASCII except the comma, which Node uses to join repeated headers.

@@ -142,13 +142,6 @@ describe('invalid calls', () => {
       kv,
       'Get',
       { path: 'a' },
-      { metadata: { 'x-vault-token': 'a', authorization: 'Bearer b' } },
-      'conflicting credentials: X-Vault-Token and Authorization differ',
-    ],
-    [
-      kv,
-      'Get',
-      { path: 'a' },
       { metadata: { 'idempotency-key': 'k'.repeat(129) } },
       'header idempotency-key is longer than 128 bytes',
     ],

@@ -11,7 +11,8 @@ const cookieAttributes = 'Path=/; HttpOnly; Secure; SameSite=Strict';
 const cookiePattern = new RegExp(`(?:^|; *)${cookieName}=([\\w-]{1,512})(?:;|$)`);
 
 /**
- * Returns the console's mode, and the cookie as the request's token if the request has no other.
+ * Returns the console's mode, and the cookie as the request's token if the request has no `X-Vault-Token`. The
+ * console sends no `Authorization` header, so one beside the cookie is a proxy's.
  *
  * Two checks each prevent cross-site request forgery. Another origin cannot send `X-Lockstep-Console`, because no CORS
  * preflight allows it. Only the browser sets `Sec-Fetch-Site`, which unlike `Host` passes a load balancer unchanged.
@@ -34,7 +35,8 @@ export function parseConsoleSession(
     );
   }
   const cookie = mode === 'session' ? cookiePattern.exec(headers.cookie ?? '')?.[1] : undefined;
-  return { consoleMode: mode, token: token ?? (cookie === undefined ? undefined : toSessionCredential(cookie)) };
+  const usesCookie = cookie !== undefined && !headers['x-vault-token'];
+  return { consoleMode: mode, token: usesCookie ? toSessionCredential(cookie) : token };
 }
 
 /** Returns the header that sets or removes the cookie, as a name and a value, or an empty array. */

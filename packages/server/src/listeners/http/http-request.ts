@@ -129,7 +129,7 @@ function tryParseToken(request: IncomingMessage): ApiRequest['token'] {
   try {
     return parseClientToken(header(request, 'x-vault-token'), request.headers.authorization);
   } catch {
-    // Conflicting or malformed tokens are reported by `parseRequestHead`.
+    // Malformed tokens are reported by `parseRequestHead`.
     return undefined;
   }
 }

@@ -119,14 +119,6 @@ describe('invalid requests', () => {
     ['GET', '/v1/a', { 'X-Vault-Token': 'a,b' }, '', 400, 'malformed token'],
     ['GET', '/v1/a', { 'X-Vault-Token': 'a\xe9' }, '', 400, 'malformed token'],
     ['GET', '/v1/a', { 'X-Vault-Token': 'a'.repeat(tokenBytesMax + 1) }, '', 400, 'malformed token'],
-    [
-      'GET',
-      '/v1/a',
-      { 'X-Vault-Token': 'a', Authorization: 'Bearer b' },
-      '',
-      400,
-      'conflicting credentials: X-Vault-Token and Authorization differ',
-    ],
     ['GET', '/v1/a', { 'X-Vault-Policy-Override': 'x' }, '', 400, 'header x-vault-policy-override is not supported'],
     [
       'GET',
