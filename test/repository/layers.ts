@@ -145,6 +145,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'contract/optional-package',
     'contract/plugin-file',
     'contract/policy-name',
+    'contract/username',
     'contract/secret',
     'contract/standby-rules',
     'contract/temporary-access',

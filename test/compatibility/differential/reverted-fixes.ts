@@ -16,8 +16,8 @@ export const reintroducedBugPatches: readonly RevertedFix[] = [
     patches: [
       patch(
         'auth/src/userpass/users.ts',
-        'username: lowerCaseField(roleNameField)',
-        'username: { ...roleNameField, canonical: undefined }',
+        'username: lowerCaseField(usernameField)',
+        'username: { ...usernameField, canonical: undefined }',
       ),
     ],
   },

@@ -45,13 +45,17 @@ export const workload: Workload = {
         replacePassword: (random, id) => replacePassword(enterNamespace(world, undefined), random, id),
       },
       finish: async () => {
-        const login = 'auth/userpass/login/lee';
-        await accept('lee', await invite('lee'));
-        const changed = await send(`${login}/password`, { password, new_password: 'another-password' });
+        const name = 'lee@example.com';
+        const login = `auth/userpass/login/${name}`;
+        await accept(name, await invite(name));
+        const changed = await send(`${login}/password`, {
+          password: `${password}\n`,
+          new_password: 'another-password',
+        });
         if (!changed.ok) return;
         if ((await send(login, { password })).ok) fail('users/former-password', 'lee');
         const orphan = await call('write', 'people/auth/token/create-orphan', {}, { token: changed.auth.client_token });
-        await remove('lee');
+        await remove(name);
         if (
           orphan.ok &&
           (await call('read', 'people/auth/token/lookup-self', {}, { token: orphan.auth.client_token })).ok

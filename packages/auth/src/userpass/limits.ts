@@ -10,3 +10,6 @@ export const saltBytes = 16;
 export const passwordHashBytes = 32;
 /** Maximum cost of an imported bcrypt hash. Each step doubles the time, and 14 takes about a second. */
 export const bcryptCostMax = 14;
+
+/** A password in a login may be followed by a line end. */
+export const presentedPasswordBytesMax: number = passwordBytesMax + '\r\n'.length;

@@ -30,8 +30,7 @@ export async function logIn(
   call.noteLogin({ user: user?.name });
   const isLocked = isLockedOut(call, fields.username);
   const hadFailed = hasFailedLogins(call.state, fields.username);
-  const argument = { password: fields.password, hash: user?.passwordHash ?? dummyHash };
-  const isCorrect = await call.offload<boolean>({ module: passwordWorkerUrl, exportName: 'verifyPassword', argument });
+  const verified = await findVerifiedPassword(call, fields.password, user?.passwordHash ?? dummyHash);
   // Prevent user enumeration by timing. A wrong password commits a write, so commit a no-op write for an unknown or
   // locked user too.
   if (user === undefined || isLocked)
@@ -41,7 +40,7 @@ export async function logIn(
       refusal: invalidCredentialsError(user === undefined ? 'the user is unknown' : lockedOutReason),
       reply: {},
     };
-  if (!isCorrect)
+  if (verified === undefined)
     return {
       facts: [{ type: 'loginFailed', ...buildFailedLoginRecord(call, user.name) }],
       ignoresConflicts: everyFailureCounts,
@@ -51,7 +50,7 @@ export async function logIn(
   return {
     completionFacts: [
       ...(hadFailed ? [{ type: 'failuresReset', name: user.name } as const] : []),
-      ...(await rehashImportedPassword(call, user, fields.password)),
+      ...(await rehashImportedPassword(call, user, verified)),
     ],
     reply: {},
     login: buildGrant(user),
@@ -76,6 +75,21 @@ export async function changePassword(
   if (user === undefined || decision.login === undefined) return decision;
   const stored = { type: 'userStored', ...user, passwordHash, hasImportedPassword: false } as const;
   return { ...decision, completionFacts: [...(decision.completionFacts ?? []), stored], changesPassword: true };
+}
+
+/**
+ * Returns the password if it matches, with or without its final line end. A file or a pipe adds one, and the stored
+ * password may have come from the same file. A client that tried both forms itself would use two attempts.
+ */
+async function findVerifiedPassword(call: Call, presented: string, hash: string): Promise<string | undefined> {
+  let verified: string | undefined;
+  // Check every form, so that the time does not reveal the correct password of a locked-out user.
+  for (const password of new Set([presented, presented.replace(/\r?\n$/, '')])) {
+    const argument = { password, hash };
+    if (await call.offload<boolean>({ module: passwordWorkerUrl, exportName: 'verifyPassword', argument }))
+      verified ??= password;
+  }
+  return verified;
 }
 
 /** Replaces a bcrypt hash with an Argon2id hash of the verified password. */

@@ -1,6 +1,7 @@
 // The strings that `host invite` and `user invite` print. They are secrets, so no error repeats them.
 import { isObject } from '@lockstep/contract/fields';
 import { type JsonObject, tryParseJsonObject } from '@lockstep/contract/json';
+import { usernamePattern } from '@lockstep/contract/username';
 import { createLocalError } from '../failure.ts';
 
 export interface InvitingCluster {
@@ -59,7 +60,7 @@ export const isUserInvitation = (text: string): boolean => text.includes(userPre
 export function decodeUserInvitation(text: string): UserInvitation {
   const payload = parsePayload(text.trim().split(userPrefix)[1] ?? '');
   const { u: username, e: expiresMs = Infinity } = payload?.rest ?? {};
-  if (payload === undefined || typeof expiresMs !== 'number' || !isText(username, /^\w[\w.-]*$/))
+  if (payload === undefined || typeof expiresMs !== 'number' || !isText(username, usernamePattern))
     throw createLocalError('the invitation is truncated or modified', 'Copy all of it, or ask for a new one.');
   return { ...payload.cluster, username, secret: payload.secret, expiresMs };
 }

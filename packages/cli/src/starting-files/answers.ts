@@ -45,8 +45,8 @@ const rules = {
   ],
   // The entity of an enrolled host is `host-NAME`. As a member, that host would get the team's policy.
   user: [
-    /^(?!host-)[a-z]([a-z\d._-]{0,61}[a-z\d])?$/,
-    'up to 63 lower-case letters, digits and inner . _ -, and start with a letter, but not with host-',
+    /^(?!host-)([a-z]([a-z\d._-]{0,61}[a-z\d])?|[a-z\d][a-z\d._+-]{0,63}@[a-z\d][a-z\d.-]{0,61}[a-z\d])$/,
+    'a mail address in lower case, or up to 63 lower-case letters, digits and inner . _ -, and start with a letter, but not with host-',
   ],
 } as const;
 

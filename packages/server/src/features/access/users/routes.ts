@@ -1,6 +1,6 @@
 // START HERE: the routes under `sys/users`. A user is a login of `auth/userpass` with its entity.
 import { type IdentityFact, identityFacts } from '@lockstep/auth/identity/facts.generated';
-import { roleNameField } from '@lockstep/auth/roles/role-name';
+import { usernameField } from '@lockstep/auth/roles/username';
 import { defineRoutes } from '@lockstep/contract/built-in-route';
 import { lowerCaseField } from '@lockstep/contract/canonical';
 import { createRouteFactory, type Engine } from '@lockstep/contract/engine';
@@ -15,7 +15,7 @@ import { invitationGrantsMax, invitationsPerPageMax, invitationTtlSecondsDefault
 import { removeUser } from './remove-user.ts';
 
 const route = createRouteFactory<IdentityFact>();
-const name = lowerCaseField({ ...roleNameField, description: 'The username' });
+const name = lowerCaseField(usernameField);
 const inviteFields = refuseNulls({
   name,
   groups: listField({ description: 'Names of the groups that the user joins', default: [], max: invitationGrantsMax }),
