@@ -174,7 +174,11 @@ const unusedColumns: Columns<UnusedObject> = {
 export function formatUnusedReport(report: UnusedReport, kind: string | undefined): string {
   const { unused, missing_policies: missing } = report;
   const count = Object.values(unused).reduce((sum, { total }) => sum + total, 0);
-  const objects = `${formatCount(count, 'object')} without a recorded use`;
+  // Other reports show the record of a possible use, or of one before the period.
+  const hasRecord = Object.values(unused).some(({ items }) =>
+    items.some(({ status, last_used: lastUsed }) => status === 'possibly-used' || lastUsed !== null),
+  );
+  const objects = `${formatCount(count, 'object')} ${hasRecord ? 'without a certain use in the period' : 'without a recorded use'}`;
   const references = `${formatCount(missing.total, 'reference')} to a policy that does not exist`;
   const answer = kind === undefined ? `${objects}; ${references}` : kind === 'missing-policy' ? references : objects;
   return [

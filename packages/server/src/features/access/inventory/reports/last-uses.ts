@@ -18,8 +18,8 @@ import { listRequestablePolicies } from './access-rules.ts';
 export interface LastUses {
   /** The time of each object's last use, or of any use within the report's period. */
   readonly certain: Map<string, number>;
-  /** The objects and folders that were possibly used in the period. */
-  readonly possible: Set<string>;
+  /** The objects and folders that were possibly used in the period, with the time of the last such use. */
+  readonly possible: Map<string, number>;
   /** The policies that a caller or a live token has. */
   readonly held: Set<string>;
   /** The objects on which a service, host or access rule depends. A secret ID's key is its accessor. */
@@ -29,7 +29,7 @@ export interface LastUses {
 /** Reads all uses, live tokens and leases of the namespaces. Callers that the client may not see count too. */
 export async function collectLastUses(context: ReportContext, scopes: readonly Scope[]): Promise<LastUses> {
   const { call } = context;
-  const found: LastUses = { certain: new Map(), possible: new Set(), held: new Set(), needed: new Set() };
+  const found: LastUses = { certain: new Map(), possible: new Map(), held: new Set(), needed: new Set() };
   const listKeys = createUseKeyLister(context.runtime);
   const marked = new Set<string>();
   for await (const caller of iterateCallers(context, await listRelatives(context, context.scope)))
@@ -117,7 +117,8 @@ async function addCaller(
     if (!isWithin(use.scope, context.scope.id)) continue;
     const mark = (object: string, isCertain: boolean): void => {
       if (isCertain) markUsed(found, object, use.lastMs);
-      else if (isInPeriod(context, use.lastMs)) found.possible.add(object);
+      else if (isInPeriod(context, use.lastMs))
+        found.possible.set(object, Math.max(use.lastMs, found.possible.get(object) ?? 0));
     };
     for (const object of listUsedObjects(context, use))
       mark(use.scope.path + object, !object.endsWith('/') && !(runsPlan && use.revision !== undefined));

@@ -86,7 +86,10 @@ function formatObject(
 ): Omit<UnusedObject, 'kind'> {
   const { path, key = path, isUncertain = false } = candidate;
   const { name, createdMs } = candidate.describe();
-  const lastMs = uses.certain.get(scope.path + key);
+  const possibleMs = uses.possible.get(scope.path + key);
+  if (possibleMs !== undefined && !path.startsWith('sys/policies/'))
+    context.notes.add('A read counts as a possible use if its caller also read settings, as plan and apply do.');
+  const lastMs = possibleMs ?? uses.certain.get(scope.path + key);
   const findStatus = (): UnusedObject['status'] => {
     if (isUncertain || [key, ...listFolders(key)].some((one) => uses.possible.has(scope.path + one)))
       return 'possibly-used';
