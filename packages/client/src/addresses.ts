@@ -12,20 +12,30 @@ export interface Address {
   readonly port: number;
   readonly isPlain: boolean;
   readonly isIp: boolean;
+  /** The path at which a gateway serves the node, such as `/vault`. Empty if there is none. */
+  readonly pathPrefix: string;
 }
 
 /**
- * Parses `host[:port]`, with an optional `https://` or `http://` prefix.
+ * Parses `host[:port][/path]`, with an optional `https://` or `http://` prefix.
+ *
+ * @param defaultPort - The node's port. An address with a path is a gateway's, so its default port is 443 or 80.
  *
  * @throws {TypeError} If the address is malformed.
  */
 export function parseAddress(text: string, defaultPort: number): Address {
-  const match = /^(?:(https?):\/\/)?(\[[0-9a-fA-F:.]+\]|[^\s/:@[\]]+)(?::(\d{1,5}))?\/?$/.exec(text);
-  const port = match?.[3] === undefined ? defaultPort : Number(match[3]);
+  const match = /^(?:(https?):\/\/)?(\[[0-9a-fA-F:.]+\]|[^\s/:@[\]]+)(?::(\d{1,5}))?((?:\/[\w.~%@+-]+)*)\/?$/.exec(
+    text,
+  );
+  const isPlain = match?.[1] === 'http';
+  const pathPrefix = match?.[4] ?? '';
+  const gatewayPort = isPlain ? 80 : 443;
+  const port = Number(match?.[3] ?? (pathPrefix === '' ? defaultPort : gatewayPort));
+  const hasDotSegment = /\/(\.|%2e){1,2}(\/|$)/i.test(pathPrefix);
   const host = match?.[2]?.replace(/^\[|\]$/g, '');
-  if (match === null || host === undefined || port < 1 || port > 65_535)
+  if (match === null || host === undefined || port < 1 || port > 65_535 || hasDotSegment)
     throw new TypeError(`address must be like node.example:${defaultPort}, not "${text}"`);
-  return { text, host, port, isPlain: match[1] === 'http', isIp: isIP(host) !== 0 };
+  return { text, host, port, isPlain, isIp: isIP(host) !== 0, pathPrefix };
 }
 
 type AddressOptions = Pick<ClientOptions, 'addresses' | 'fallbackAddresses'>;

@@ -2,8 +2,10 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import { createServer as createTcpServer } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import type { Client, ClientOptions } from './client.ts';
+import { EndpointList } from './endpoints/endpoint-list.ts';
 import { EpochTracker } from './epoch-tracker.ts';
-import { openHttpClient, buildRequestTarget } from './http-client.ts';
+import { openHttpClient, buildRequestTarget, loadTlsSettings, openEndpoint } from './http-client.ts';
+import { subscribeToEvents } from './http-events.ts';
 import { openHttpRelay } from './http-relay.ts';
 
 type Handler = (request: IncomingMessage, response: ServerResponse, body: string) => void;
@@ -120,7 +122,11 @@ test('issues a certificate', async () => {
 
 test.each<[string, Handler, object]>([
   ['nothing', (_q, r) => r.writeHead(204).end(), { kind: 'applied', data: {} }],
-  ['a flat body', json(200, { sealed: true }), { kind: 'applied', data: { sealed: true } }],
+  [
+    'a flat body',
+    json(200, { sealed: true }, { 'X-Lockstep-Epoch': 'c:0' }),
+    { kind: 'applied', data: { sealed: true } },
+  ],
   [
     'auth and warnings',
     json(200, { ...envelope, data: null, auth: { client_token: 't' }, warnings: ['w'] }),
@@ -128,7 +134,7 @@ test.each<[string, Handler, object]>([
   ],
   [
     'raw bytes',
-    (_q, r) => r.writeHead(200, { 'Content-Type': 'application/pkix-crl' }).end('CRL'),
+    (_q, r) => r.writeHead(200, { 'Content-Type': 'application/pkix-crl', 'X-Lockstep-Epoch': 'c:0' }).end('CRL'),
     { kind: 'applied', raw: Buffer.from('CRL') },
   ],
   [
@@ -284,7 +290,9 @@ test('relays a write whose response is lost again only with an idempotency key, 
 
 test("relays a request past a sealed node, in the client's namespace unless it names another", async () => {
   const sealed = await startServer(json(503, { errors: ['sealed'] }, { 'X-Lockstep-Error': 'sealed' }));
-  const open = await startServer((request, response) => response.end(request.headers['x-vault-namespace']));
+  const open = await startServer((request, response) =>
+    response.setHeader('X-Lockstep-Epoch', 'c:0').end(request.headers['x-vault-namespace']),
+  );
   const relay = openHttpRelay({ addresses: [sealed, open], namespace: 'shop' });
   opened.push(relay);
   const request = { method: 'PUT', target: '/v1/a', headers: {}, body: '{}' };
@@ -361,4 +369,47 @@ test("stays with a node that misses a caller's short deadline", async () => {
   const client = createClient([first, await startServer(ok)]);
   await client.request('read', 'slow', {}, { deadlineMs: 20 });
   expect(await client.request('read', 'a')).toMatchObject({ address: first });
+});
+
+test.each([
+  ['text/plain', 'Sign in'],
+  ['application/json; charset=utf-8', '{"message":"Sign in"}'],
+  ['text/plain', ''],
+])("neither applies nor relays a proxy's 200 in %s with the body %j", async (type, body) => {
+  const address = await startServer((_, response) => response.writeHead(200, { 'Content-Type': type }).end(body));
+  const failure = { kind: 'unknown', message: expect.stringContaining("not from Lockstep's HTTP API") };
+  expect(await createClient([address], { idempotencyKeys: 'none' }).request('write', 'kv/a', {})).toMatchObject(
+    failure,
+  );
+  const relay = openHttpRelay({ addresses: [address] });
+  opened.push(relay);
+  expect(await relay.send({ method: 'PUT', target: '/v1/kv/a', headers: {}, body: '{}' }, {})).toMatchObject(failure);
+});
+
+test("requests and subscriptions have the gateway's path and headers", async () => {
+  const received: unknown[] = [];
+  const origin = await startServer((request, response, body) => {
+    received.push([request.url, request.headers['proxy-token']]);
+    ok(request, response, body);
+  });
+  const options = { addresses: [`${origin}/vault/`], gatewayHeaders: { 'Proxy-Token': 'a' } };
+  const client = openHttpClient(options);
+  opened.push(client);
+  await client.request('read', 'kv/a');
+  const node = openEndpoint(await client.endpoints.select(), loadTlsSettings(options));
+  const listeners = { onEvent: () => undefined, signal: new AbortController().signal };
+  await subscribeToEvents(node, { target: '/v1/sys/events/subscribe/a', headers: {} }, listeners);
+  expect(received).toEqual([
+    ['/vault/v1/kv/a', 'a'],
+    ['/vault/v1/sys/events/subscribe/a', 'a'],
+  ]);
+});
+
+test.each([
+  [{ addresses: ['https://a'] }, true],
+  [{ addresses: ['https://a/vault'] }, false],
+  [{ addresses: ['https://a'], gatewayHeaders: { 'Proxy-Token': 'a' } }, false],
+])('a client with %j learns addresses: %s', (options, learns) => {
+  const list = new EndpointList({ ...options, caPem: 'ca' }, 'http', () => undefined);
+  expect(list.canLearnFrom(list.configured[0])).toBe(learns);
 });

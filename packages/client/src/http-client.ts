@@ -30,9 +30,11 @@ import { createLookup, type Endpoint } from './endpoints/endpoint.ts';
 import { probeTimeoutMs, silenceMsMax } from './endpoints/limits.ts';
 import { isNodePath } from './endpoints/node-paths.ts';
 import { epochHeader, type EpochTracker } from './epoch-tracker.ts';
+import { hasJsonType, isForeignResponse } from './foreign-response.ts';
 import { combineHttpRequests } from './http-batch.ts';
 import {
   formatTimeout,
+  type HttpHeaders,
   sendHttpRequest,
   type HttpRequestResult,
   type HttpNodeConnectionPool,
@@ -52,6 +54,11 @@ export interface HttpClientOptions extends ClientOptions {
   readonly skipVerify?: boolean | undefined;
   /** By default, the client connects directly. It reads no proxy variables. */
   readonly selectProxy?: SelectProxy | undefined;
+  /**
+   * Headers for a gateway, such as an identity-aware proxy. They go only to the configured addresses, so the client
+   * learns no others.
+   */
+  readonly gatewayHeaders?: HttpHeaders | undefined;
   /** The pool of another open HTTP client with the same addresses and CA. Both clients then move together. */
   readonly endpoints?: EndpointPool;
 }
@@ -211,8 +218,14 @@ function createConnection(
 
 /** Returns the settings for a connection to any of a client's nodes. */
 export function loadTlsSettings(options: HttpClientOptions): TlsSettings {
-  const { serverName, skipVerify = false, selectProxy } = options;
-  return { ...loadTlsMaterial(options), skipVerify, selectProxy, ...(serverName === undefined ? {} : { serverName }) };
+  const { serverName, skipVerify = false, selectProxy, gatewayHeaders } = options;
+  return {
+    ...loadTlsMaterial(options),
+    skipVerify,
+    selectProxy,
+    gatewayHeaders,
+    ...(serverName === undefined ? {} : { serverName }),
+  };
 }
 
 interface RequestParams {
@@ -299,7 +312,7 @@ export function parseResponse<Data>(
   if (result.kind === 'not-sent') return result;
   if (result.kind === 'lost') return { kind: 'unknown', message: result.message };
   const { status, headers, body } = result;
-  const isJson = headers['content-type'] === 'application/json';
+  const isJson = hasJsonType(headers);
   const parsed = isJson && body.length > 0 ? parse<Data>(body) : {};
   if (parsed === undefined) return { kind: 'unknown', message: `${address.text} returned invalid JSON` };
   const code = headers['x-lockstep-error'];
@@ -314,8 +327,11 @@ export function parseResponse<Data>(
   // envelope is a failure, possibly from a proxy.
   if (status >= 300 && !isEnveloped && !(isJson && path === 'sys/health'))
     return parseBareStatus(status, headers, `${address.text} returned status ${status}`);
-  if (isForeignPage(headers))
-    return { kind: 'unknown', message: `${address.text} returned a web page instead of an API response` };
+  if (isForeignResponse(result, path))
+    return {
+      kind: 'unknown',
+      message: `the response of ${address.text} is not from Lockstep's HTTP API; check the address, and any proxy in front of the node`,
+    };
   const warnings = parsed.warnings ?? [headers['x-lockstep-warning'] ?? []].flat();
   return {
     kind: 'applied',
@@ -392,11 +408,6 @@ function parseBareStatus(status: number, headers: IncomingHttpHeaders, message: 
   if (isProxy && [408, 409, 502, 503, 504].includes(status)) return { kind: 'unknown', message };
   const isOutage = isProxy && ['denied', 'not-found', 'invalid-input'].includes(code);
   return toFailedAttempt(isOutage ? 'unavailable' : code, [message], {});
-}
-
-/** A maintenance or sign-in page can have the status 200, and would be read as a secret without fields. */
-function isForeignPage(headers: IncomingHttpHeaders): boolean {
-  return !(epochHeader in headers) && headers['content-type']?.startsWith('text/html') === true;
 }
 
 /** Infers the error code of a response that lacks one, such as a proxy error or an HTTP parse error. */

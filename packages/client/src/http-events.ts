@@ -3,6 +3,7 @@ import type { JudgedResult } from './endpoints/endpoint-pool.ts';
 import { epochHeader, EpochTracker } from './epoch-tracker.ts';
 import { parseResponse } from './http-client.ts';
 import {
+  buildRequestOptions,
   readResponseBody,
   type HttpRequestResult,
   type HttpNodeConnectionPool,
@@ -36,14 +37,15 @@ interface EventListeners {
  * Passes each event to `onEvent` as one line of JSON. Rejects if `onEvent` throws or an event is not valid JSON.
  */
 export function subscribeToEvents(
-  { address, agent }: HttpNodeConnectionPool,
+  node: HttpNodeConnectionPool,
   request: { readonly target: string; readonly headers: { readonly [name: string]: string } },
   { onOpen, onEvent, onMembersChange, onPong, signal, epochs = new EpochTracker() }: EventListeners,
 ): Promise<SubscriptionResult> {
   return new Promise((resolve, reject) => {
-    const { target, headers } = request;
+    const { address, agent } = node;
+    const { path, headers } = buildRequestOptions(node, request.target, request.headers);
     const origin = `${address.isPlain ? 'ws' : 'wss'}://${formatHost(address.host)}:${address.port}`;
-    const socket = new WebSocket(`${origin}${target}`, {
+    const socket = new WebSocket(`${origin}${path}`, {
       agent,
       headers: epochs.text === '' ? headers : { ...headers, [epochHeader]: epochs.text },
       maxPayload: eventBytesMax,

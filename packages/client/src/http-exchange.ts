@@ -1,4 +1,10 @@
-import { Agent as PlainAgent, type IncomingMessage, request as plainRequest } from 'node:http';
+import {
+  Agent as PlainAgent,
+  type IncomingMessage,
+  type OutgoingHttpHeaders,
+  type RequestOptions,
+  request as plainRequest,
+} from 'node:http';
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
 import { isIP, type LookupFunction } from 'node:net';
 import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
@@ -9,7 +15,10 @@ import { type SelectProxy, useProxy } from './proxy-tunnel.ts';
 export interface HttpNodeConnectionPool {
   readonly address: Address;
   readonly agent: PlainAgent;
+  readonly gatewayHeaders?: HttpHeaders | undefined;
 }
+
+export type HttpHeaders = { readonly [name: string]: string };
 
 export interface TlsSettings {
   readonly ca: string | undefined;
@@ -22,6 +31,8 @@ export interface TlsSettings {
   readonly selectProxy?: SelectProxy | undefined;
   /** Resolves the host of a direct connection. */
   readonly lookup?: LookupFunction;
+  /** Headers that every request has, for a gateway in front of the node. */
+  readonly gatewayHeaders?: HttpHeaders | undefined;
 }
 
 /** Creates a keep-alive connection pool for one node. */
@@ -29,7 +40,23 @@ export function openHttpNodeConnectionPool(address: Address, tls: TlsSettings): 
   const agent = createAgent(address, tls);
   const proxy = tls.selectProxy?.(address);
   if (proxy !== undefined) useProxy(agent, address, proxy);
-  return { address, agent };
+  return { address, agent, gatewayHeaders: tls.gatewayHeaders };
+}
+
+/** Returns the options of `http.request`, with the path prefix and the headers that the node's gateway needs. */
+export function buildRequestOptions(
+  { address, agent, gatewayHeaders }: HttpNodeConnectionPool,
+  target: string,
+  headers: OutgoingHttpHeaders,
+): Omit<RequestOptions, 'headers'> & { readonly path: string; readonly headers: OutgoingHttpHeaders } {
+  const { host, port, pathPrefix } = address;
+  return {
+    host,
+    port,
+    agent,
+    path: pathPrefix + target,
+    headers: gatewayHeaders ? { ...gatewayHeaders, ...headers } : headers,
+  };
 }
 
 function createAgent(address: Address, tls: TlsSettings): PlainAgent {
@@ -92,16 +119,17 @@ export type HttpRequestResult =
 
 /** Sends one request and buffers the response. Never rejects. Does not follow redirects, which could leak the token. */
 export function sendHttpRequest(
-  { address, agent }: HttpNodeConnectionPool,
+  node: HttpNodeConnectionPool,
   request: HttpRequest | StreamedHttpRequest,
 ): Promise<HttpRequestResult> {
+  const { address } = node;
   return new Promise((resolve) => {
-    const { method, target: path, body, connectTimeoutMs, isBackground } = request;
+    const { method, body, connectTimeoutMs, isBackground } = request;
     const headers =
       body === undefined || typeof body === 'function'
         ? request.headers
         : { ...request.headers, 'Content-Length': Buffer.byteLength(body) };
-    const target = { host: address.host, port: address.port, method, path, headers, agent, signal: request.signal };
+    const target = { ...buildRequestOptions(node, request.target, headers), method, signal: request.signal };
     const outgoing = address.isPlain ? plainRequest(target) : tlsRequest(target);
     let isConnected = false;
     const timer = setTimeout(() => {

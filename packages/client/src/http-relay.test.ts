@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { openHttpRelay } from './http-relay.ts';
 
 test("drops a response that exceeds the request's limit", async () => {
-  const server = createServer((_, response) => response.end('x'.repeat(100)));
+  const server = createServer((_, response) => response.setHeader('X-Lockstep-Epoch', 'c:0').end('x'.repeat(100)));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const relay = openHttpRelay({ addresses: [`http://127.0.0.1:${(server.address() as AddressInfo).port}`] });
   onTestFinished(() => {

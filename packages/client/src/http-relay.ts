@@ -1,6 +1,7 @@
 import { type RequestAttemptResult, type RequestAttemptSender, RequestRetrier } from './attempts.ts';
 import type { CallOptions, RefusedOutcome, UnknownOutcome } from './client.ts';
 import { isNodePath } from './endpoints/node-paths.ts';
+import { isForeignResponse } from './foreign-response.ts';
 import { buildAttemptHeaders, type HttpClientOptions, openHttpTransport, parseResponse } from './http-client.ts';
 import type { HttpRequest, HttpRequestResult } from './http-exchange.ts';
 
@@ -36,7 +37,8 @@ export function openHttpRelay(clientOptions: HttpClientOptions): HttpRelay {
       const record: (typeof records)[number] = {};
       records.push(record);
       const accepted = await transport.send({ ...request, headers, timeoutMs, signal }, attempt, (response, node) => {
-        if (response.kind !== 'response') return parseResponse(response, node, path);
+        if (response.kind !== 'response' || (response.status < 400 && isForeignResponse(response, path)))
+          return parseResponse(response, node, path);
         // Only an error needs parsing, to decide on a retry.
         const applied = { kind: 'applied', data: {}, address: node.address.text } as const;
         record.response = response;

@@ -1,7 +1,9 @@
 import { type ClientRequest, type IncomingMessage, request as plainRequest } from 'node:http';
 import { request as tlsRequest } from 'node:https';
 import { once } from 'node:events';
+import { hasJsonType, isForeignContent } from './foreign-response.ts';
 import {
+  buildRequestOptions,
   readResponseBody,
   type HttpRequestResult,
   type HttpNodeConnectionPool,
@@ -37,7 +39,7 @@ export async function download(
   outgoing.end();
   const response = await waitForResponse(node, outgoing);
   if ('kind' in response) return response;
-  if (response.statusCode !== 200 || response.headers['content-type'] === 'application/json')
+  if (response.statusCode !== 200 || hasJsonType(response.headers) || isForeignContent(response.headers))
     return await new Promise((resolve) => readResponseBody(response, resolve));
   let bytes = 0;
   const body = response[Symbol.asyncIterator]();
@@ -114,14 +116,14 @@ function waitForDrain(outgoing: ClientRequest): Promise<void> {
 }
 
 function startRequest(
-  { address, agent }: HttpNodeConnectionPool,
+  node: HttpNodeConnectionPool,
   request: StreamRequest,
   extraHeaders: { [name: string]: string },
 ): ClientRequest {
-  const { method, target: path, idleMs } = request;
+  const { method, idleMs } = request;
   const headers = { ...request.headers, ...extraHeaders };
-  const target = { host: address.host, port: address.port, method, path, headers, agent };
-  const outgoing = address.isPlain ? plainRequest(target) : tlsRequest(target);
+  const target = { ...buildRequestOptions(node, request.target, headers), method };
+  const outgoing = node.address.isPlain ? plainRequest(target) : tlsRequest(target);
   outgoing.setTimeout(idleMs, () => outgoing.destroy(new Error(`connection idle for ${Math.round(idleMs / 1000)} s`)));
   return outgoing;
 }

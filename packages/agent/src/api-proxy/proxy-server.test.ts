@@ -16,8 +16,11 @@ async function listen(server: Server): Promise<string> {
 it('runs one request of each workload and 16 others, so that busy workloads block no other', async () => {
   const held: (() => void)[] = [];
   let isHolding = true;
+  const epoch = { 'X-Lockstep-Epoch': 'c:0' };
   const node = createHttpServer(({ url }, response) =>
-    url === '/v1/slow' && isHolding ? held.push(() => response.end()) : response.end(),
+    url === '/v1/slow' && isHolding
+      ? held.push(() => response.writeHead(200, epoch).end())
+      : response.writeHead(200, epoch).end(),
   );
   const connection = { addresses: [await listen(node)] };
   const { client, proxyQueue } = openAgentContext({ connection, now: Date.now, log: () => undefined });

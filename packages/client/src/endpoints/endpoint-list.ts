@@ -1,5 +1,6 @@
 import { type Address, parseAddress } from '../addresses.ts';
 import type { ClientOptions, JsonObject } from '../client.ts';
+import type { HttpHeaders } from '../http-exchange.ts';
 import type { SelectProxy } from '../proxy-tunnel.ts';
 import { createEndpoint, type Endpoint, resolveEndpoint } from './endpoint.ts';
 import { learnedAddressesMax } from './limits.ts';
@@ -7,6 +8,7 @@ import { learnedAddressesMax } from './limits.ts';
 export interface EndpointOptions extends ClientOptions {
   readonly skipVerify?: boolean | undefined;
   readonly selectProxy?: SelectProxy | undefined;
+  readonly gatewayHeaders?: HttpHeaders | undefined;
 }
 
 export type Protocol = 'http' | 'grpc';
@@ -31,6 +33,8 @@ export class EndpointList {
   readonly #byIp = new Map<Endpoint, readonly Endpoint[]>();
   /** Identifies the configured addresses. Members that were saved for others may belong to another cluster. */
   readonly #key: string;
+  /** A learned address would bypass the gateway, and receive its headers. */
+  readonly #usesGateway: boolean;
   #learned: readonly Endpoint[] = [];
   #membersIndex = 0;
   #ownRegion: string | undefined;
@@ -45,6 +49,10 @@ export class EndpointList {
     if (first === undefined) throw new TypeError('a client needs at least one address');
     this.configured = [first, ...others, ...fallbackAddresses.map((text) => create(text, true))];
     this.#options = options;
+    const prefixed = this.configured.find(({ address }) => address.pathPrefix !== '');
+    if (prefixed !== undefined && protocol === 'grpc')
+      throw new TypeError(`a gRPC address cannot have a path; use openHttpClient for "${prefixed.address.text}"`);
+    this.#usesGateway = prefixed !== undefined || options.gatewayHeaders !== undefined;
     this.#protocol = protocol;
     this.#onRemove = onRemove;
     this.#key = [addresses, fallbackAddresses].map((list) => [...list].sort().join(',')).join(';');
@@ -75,6 +83,7 @@ export class EndpointList {
   }
 
   canLearnFrom({ address }: Endpoint): boolean {
+    if (this.#usesGateway) return false;
     const { learnMembers, skipVerify, caPem, caFile } = this.#options;
     return learnMembers !== false && skipVerify !== true && (caPem ?? caFile) !== undefined && !address.isPlain;
   }
