@@ -2,7 +2,8 @@
 import { defineConfig } from 'vite';
 
 export default defineConfig({
-  base: '/ui/',
+  // Relative URLs let a gateway serve the node below a path.
+  base: './',
   build: { outDir: 'dist/site', emptyOutDir: true, assetsInlineLimit: 0, target: 'es2022', modulePreload: false },
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
 });

@@ -16,12 +16,14 @@ import { UnsealPage } from './pages/unseal.tsx';
 import { ApiErrorNotice } from './components/notices.tsx';
 import { useSelectedNamespace } from './router.ts';
 import { useInvitation } from './api/use-invitation.ts';
+import { useHandover } from './api/use-handover.ts';
+import { HandoverPage } from './pages/handover.tsx';
 import { InvitationPage } from './pages/invitation.tsx';
 
 const pollIntervalMs = 3_000;
 
 /**
- * Root component. Renders the unseal page, an invitation, the login page, the OIDC provider's page or the main layout.
+ * Root component. Renders the unseal page, a link's page, the login page, the OIDC provider's page or the main layout.
  */
 export function Console(): JSX.Element {
   const [isWaiting, setWaiting] = useState(false);
@@ -35,6 +37,7 @@ export function Console(): JSX.Element {
   const [authorization] = useState(() => parseAuthorizationRequest(new URL(location.href)));
   const [state, { start, update, end }] = useLogin(isNodeReady, authorization === undefined);
   const [invitation, discardInvitation] = useInvitation();
+  const [handover, discardHandover] = useHandover();
   const selected = useSelectedNamespace();
   const session = useMemo(
     () =>
@@ -59,6 +62,19 @@ export function Console(): JSX.Element {
           discardInvitation();
         }}
         onCancel={discardInvitation}
+      />
+    );
+  if (handover !== undefined)
+    return (
+      <HandoverPage
+        key={handover}
+        handover={handover}
+        clusterName={clusterName}
+        onLogin={(login) => {
+          start(login);
+          discardHandover();
+        }}
+        onCancel={discardHandover}
       />
     );
   if (authorization !== undefined)

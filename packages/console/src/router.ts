@@ -49,6 +49,27 @@ export function useHashRoute(): HashRoute {
   return parseHashRoute(hash);
 }
 
+/** Moves a link of `section` from the URL into memory, because it holds a secret. The returned function discards it. */
+export function useSecretLink<T>(
+  section: string,
+  parse: (route: HashRoute) => T,
+): readonly [T | undefined, () => void] {
+  const [value, setValue] = useState<T>();
+  useLayoutEffect(() => {
+    const take = (): void => {
+      const route = parseHashRoute(location.hash);
+      if (route.section !== section) return;
+      history.replaceState(null, '', buildLink(''));
+      setValue(parse(route));
+    };
+    take();
+    // Opening the link in a tab that already shows the console loads no new page.
+    addEventListener('popstate', take);
+    return () => removeEventListener('popstate', take);
+  }, []);
+  return [value, () => setValue(undefined)];
+}
+
 export function navigate(link: string): void {
   location.hash = link;
 }

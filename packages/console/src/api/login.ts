@@ -81,7 +81,7 @@ export async function extendSession(): Promise<void> {
 }
 
 /**
- * Revokes the token, unless it is a root token, which may be the only one.
+ * Revokes the token, unless it is a root token, which may be the only one. One from `lockstep console` has a parent.
  *
  * @returns A message for the login page, or an empty string.
  * @throws {ApiError} if no node responded, so that the browser still has the cookie.
@@ -89,7 +89,7 @@ export async function extendSession(): Promise<void> {
 export async function logOut(login: Login, tokenNamespace: string): Promise<string> {
   if (!usesCookie(login)) {
     const options = { ...login.credentials, method: 'POST', body: {}, namespace: tokenNamespace } as const;
-    if (!asStringArray(login.self['policies']).includes('root'))
+    if (!asStringArray(login.self['policies']).includes('root') || login.self['display_name'] === 'token-console')
       await callApi('auth/token/revoke-self', options).catch(() => undefined);
     return '';
   }

@@ -1,4 +1,4 @@
-import { callApi, type RequestOptions } from './request.ts';
+import { callApi, nodeUrl, type RequestOptions } from './request.ts';
 import { type JsonObject, asString } from './fields.ts';
 
 const channelName = 'lockstep-login';
@@ -16,7 +16,7 @@ export async function loginWithOidc(
   if (popup === null) throw new Error('the login window was blocked; allow pop-ups for this page');
   try {
     const nonce = crypto.randomUUID();
-    const redirect = buildRedirectUri(location.origin, namespace, mount);
+    const redirect = buildRedirectUri(nodeUrl, namespace, mount);
     const authUrlResponse = await callApi(`auth/${mount}/oidc/auth_url`, {
       method: 'POST',
       namespace,
@@ -95,7 +95,7 @@ export function handleOidcCallback(): boolean {
   const channel = new BroadcastChannel(channelName);
   channel.postMessage(location.href);
   channel.close();
-  history.replaceState(null, '', '/ui/');
+  history.replaceState(null, '', `${nodeUrl}/ui/`);
   document.body.textContent = 'You can close this window and return to the login page.';
   close();
   return true;

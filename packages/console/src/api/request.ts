@@ -52,6 +52,9 @@ export class ApiError extends Error {
   }
 }
 
+/** The node's origin, with a gateway's path prefix. The console's script is `ui/assets/NAME.js` below it. */
+export const nodeUrl: string = import.meta.url.replace(/\/ui\/assets\/[^/]+$/, '');
+
 /** Time for which reads are retried, to cover a leader election or node restart. */
 const retryTimeoutMs = 20_000;
 const retryDelayMs = 400;
@@ -112,7 +115,7 @@ export async function sendRequest(
   const search = new URLSearchParams();
   for (const [name, value] of Object.entries(query ?? {})) if (value !== undefined) search.set(name, String(value));
   const contentType = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
-  const response = await fetch(`/v1/${path}${search.size > 0 ? `?${search}` : ''}`, {
+  const response = await fetch(`${nodeUrl}/v1/${path}${search.size > 0 ? `?${search}` : ''}`, {
     method,
     headers: {
       'X-Vault-Request': 'true',

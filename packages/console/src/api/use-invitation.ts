@@ -1,5 +1,4 @@
-import { useLayoutEffect, useState } from 'preact/hooks';
-import { buildLink, parseHashRoute } from '../router.ts';
+import { useSecretLink } from '../router.ts';
 import { asObject, asString } from './fields.ts';
 import { normalizeNamespace } from './namespace-path.ts';
 
@@ -14,20 +13,7 @@ export interface Invitation {
 
 /** Moves the invitation of `#/invitation/STRING` from the URL into memory. The returned function discards it. */
 export function useInvitation(): readonly [Invitation | 'malformed' | undefined, () => void] {
-  const [invitation, setInvitation] = useState<Invitation | 'malformed'>();
-  useLayoutEffect(() => {
-    const take = (): void => {
-      const { section, parts } = parseHashRoute(location.hash);
-      if (section !== 'invitation') return;
-      history.replaceState(null, '', buildLink(''));
-      setInvitation(parseInvitation(parts[0] ?? ''));
-    };
-    take();
-    // Opening the link in a tab that already shows the console loads no new page.
-    addEventListener('popstate', take);
-    return () => removeEventListener('popstate', take);
-  }, []);
-  return [invitation, () => setInvitation(undefined)];
+  return useSecretLink('invitation', ({ parts }) => parseInvitation(parts[0] ?? ''));
 }
 
 function parseInvitation(text: string): Invitation | 'malformed' {

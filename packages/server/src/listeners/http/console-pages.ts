@@ -71,9 +71,15 @@ export function createConsoleHandler(folder: string): ConsoleHandler {
     // Omit the opener policy in the popup of an OIDC login. The policy would detach the popup from the window that
     // opened it, and the popup could then neither report its result nor close itself.
     if (!mayBePopup) response.setHeader(...openerPolicyHeader);
-    send(request, response, page);
+    send(request, response, page !== undefined && mayBePopup ? relocatePage(page, path) : page);
     return true;
   };
+}
+
+/** Adapts the relative URLs of the index page to a path below `/ui/`. */
+function relocatePage(index: Page, path: string): Page {
+  const up = '../'.repeat(path.slice('/ui/'.length).split('/').length - 1);
+  return { ...index, body: Buffer.from(index.body.toString().replaceAll('="./', `="./${up}`)) };
 }
 
 function readPages(folder: string): ReadonlyMap<string, Page> {

@@ -1,0 +1,43 @@
+import type { JSX } from 'preact';
+import { asString } from '../api/fields.ts';
+import { type Login, loginWithToken } from '../api/login.ts';
+import { callApi, hasStatus } from '../api/request.ts';
+import type { Handover } from '../api/use-handover.ts';
+import { ClusterLogo } from '../components/cluster-logo.tsx';
+import { ActionForm } from '../components/forms.tsx';
+import { useLoginSteps } from './login.tsx';
+
+interface HandoverProps {
+  readonly handover: Handover;
+  readonly clusterName: string;
+  readonly onLogin: (login: Login) => void;
+  readonly onCancel: () => void;
+}
+
+/**
+ * Starts the session of a link from `lockstep console`. It asks first, because someone else's link would log the user
+ * in to that person's account, where she might then store a secret.
+ */
+export function HandoverPage({ handover, clusterName, onLogin, onCancel }: HandoverProps): JSX.Element {
+  const { options, handleAuth } = useLoginSteps(handover.namespace, onLogin);
+  const logIn = async (): Promise<void> => {
+    const request = { method: 'POST', namespace: handover.namespace, token: handover.wrappingToken } as const;
+    const { auth } = await callApi('sys/wrapping/unwrap', request).catch((error: unknown) => {
+      if (!hasStatus(error, 400, 403)) throw error;
+      throw new Error('This link has expired, or was used. Run lockstep console again.');
+    });
+    await handleAuth(await loginWithToken(asString(auth?.['client_token']), options.consoleMode));
+  };
+  return (
+    <main class="auth-page">
+      <ClusterLogo members={[]} />
+      <h1>Open {clusterName || 'Lockstep'}</h1>
+      <ActionForm submitLabel="Continue" onCancel={onCancel} onSubmit={logIn}>
+        <p>
+          Continue only if you have just run <code>lockstep console</code>. A link from someone else logs you in as that
+          person.
+        </p>
+      </ActionForm>
+    </main>
+  );
+}
