@@ -343,3 +343,11 @@ it.for([
     await expect.poll(read, slowly).toMatchObject({ version: { not_read_by: { total: 0 } } });
   },
 );
+
+it('fails a wait for a rollout until a host has a reload command', async ({ expect }) => {
+  await declare('untried');
+  const wait = () => runLockstep(node, 'service rollout --wait=1m untried');
+  expect(await wait()).toMatchObject({ code: 3, out: expect.stringContaining('add reload and health') });
+  await using _machines = await startHosts('untried', 1);
+  await expect.poll(wait, slowly).toMatchObject({ code: 0 });
+});

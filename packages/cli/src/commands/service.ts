@@ -111,7 +111,8 @@ function rollout(connect: SessionFactory): Command {
     .addOption(createWaitOption('the rollout is complete or halted').conflicts('now'))
     .addHelpText(
       'after',
-      '\nWithout --now, exits with 0 if no host waits, 2 if the rollout is halted, 3 if it is in progress, and 1 on an error.',
+      '\nWithout --now, exits with 0 if no host waits, 2 if the rollout is halted, 3 if it is in progress, and 1 on an error.' +
+        '\nWith --wait, a service without a rollout also exits with 3, because nothing has checked the change.',
     )
     .action(async (name: string, options: WaitOptions & { readonly now?: boolean }, self: Command) => {
       const { now } = options;
@@ -131,6 +132,7 @@ function rollout(connect: SessionFactory): Command {
         const done = `Success! All hosts now receive the latest definition and KV secrets of ${name}.\nAfter a change of a database or PKI role, run: lockstep service replace-credentials ${name}\n`;
         printReport(session, report, isSkipped ? done : formatRollout(name, report));
         if (report.state === 'halted') return 'found';
+        if (report.state === 'none' && options.wait !== undefined) return 'unknown';
         return !isSkipped && (report.state === 'in-progress' || !report.has_all_hosts) ? 'unknown' : 'none';
       });
     });

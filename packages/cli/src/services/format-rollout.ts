@@ -8,7 +8,11 @@ const namedHostsMax = 10;
 export function formatRollout(name: string, rollout: RolloutStatus): string {
   const { state, halt } = rollout;
   if (state === 'none')
-    return formatLines([`${name} has no rollout, because no agent delivers it with a reload command.`]);
+    return formatLines([
+      `${name} has no rollout, because no agent delivers it with a reload command. Its changes get no trial.`,
+      "To try each change, add reload and health to the service in its hosts' agent.yaml, and reload the agents.",
+      'See docs/services/change-a-secret.md. For pods and lockstep run, use lockstep access outdated --wait instead.',
+    ]);
   const changes = listRolloutChanges(rollout);
   const undo = changes.map(
     ({ path, from }) => `lockstep ${path === undefined ? 'service' : 'kv'} rollback --version=${from} ${path ?? name}`,
