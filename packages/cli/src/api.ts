@@ -1,6 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { isNodeFault, transientErrorCodes } from '@lockstep/client/attempts';
 import type { JsonObject, Operation } from '@lockstep/client/client';
+import { hasJsonType, isForeignResponse } from '@lockstep/client/foreign-response';
 import { buildListQuery, buildRequestTarget, parseResponse as parseAttempt } from '@lockstep/client/http-client';
 import type { HttpRequest, HttpRequestResult } from '@lockstep/client/http-exchange';
 import type { subscribeToEvents, SubscriptionResult } from '@lockstep/client/http-events';
@@ -17,7 +18,12 @@ import {
 } from './failure.ts';
 import { resolveNamespacePath } from './namespace-path.ts';
 import { type NodeConnection, NodeSelector } from './node-selector.ts';
-import { buildRequestFailure, createConnectionError, createNoResponseError } from './request-failure.ts';
+import {
+  buildRequestFailure,
+  createConnectionError,
+  createForeignResponseError,
+  createNoResponseError,
+} from './request-failure.ts';
 import type { ClientSettings } from './settings.ts';
 import { restrictTokenToAddress } from './token-source.ts';
 
@@ -160,7 +166,7 @@ async function call(
     const { result, settings: used } = await sendWithFailover(nodes, settings, apiPath, request);
     const response = requireResponse(result, { settings: used, takesBody });
     if (retriesLeft === 0 || getHeader(response, 'x-lockstep-subcode') !== 'rate-limit-quota')
-      return parseResponse({ request: `${methods[operation]} ${formatUrl(used, target)}`, settings: used }, response);
+      return parseResponse({ method: request.method, target, settings: used }, response);
     await setTimeout(1000);
   }
 }
@@ -181,12 +187,13 @@ async function sendWithFailover(
     tried.add(node);
     const result = await send({ ...request, timeoutMs: settings.timeoutMs });
     const last = { result, settings: connection.settings };
-    const isApplied = result.kind === 'response' && result.status < 400;
+    const isForeign = result.kind === 'response' && isForeignResponse(result, path);
+    const isApplied = result.kind === 'response' && result.status < 400 && !isForeign;
     const attempt = isApplied ? ({ kind: 'applied' } as const) : parseAttempt(result, node, path);
     record(attempt);
     const isTransient =
       attempt.kind === 'not-sent' || (attempt.kind === 'refused' && transientErrorCodes.has(attempt.code));
-    if (!isTransient && !(request.method === 'GET' && isNodeFault(attempt))) return last;
+    if (!isTransient && !(request.method === 'GET' && (isForeign || isNodeFault(attempt)))) return last;
     connection = await nodes.select(path, settings);
     if (tried.has(connection.node)) return last;
   }
@@ -211,10 +218,7 @@ async function downloadFrom(
   };
   const result = await download(node, request, onChunk);
   if (result.kind === 'streamed') return result.bytes;
-  parseResponse(
-    { request: `GET ${formatUrl(settings, target)}`, settings },
-    requireResponse(result, { settings, takesBody: false }),
-  );
+  parseResponse({ method: 'GET', target, settings }, requireResponse(result, { settings, takesBody: false }));
   throw new CliError(remoteErrorExitCode, `${formatUrl(settings, target)} did not return a file`);
 }
 
@@ -222,10 +226,7 @@ async function uploadTo({ node, settings }: NodeConnection, path: string, body: 
   const target = buildRequestTarget(path, {});
   const headers = { ...buildHeaders(settings, 'read'), ...body.headers, 'Content-Type': 'application/octet-stream' };
   const result = await upload(node, { method: 'POST', target, headers, idleMs: streamIdleMs }, body);
-  return parseResponse(
-    { request: `POST ${formatUrl(settings, target)}`, settings },
-    requireResponse(result, { settings, takesBody: true }),
-  );
+  return parseResponse({ method: 'POST', target, settings }, requireResponse(result, { settings, takesBody: true }));
 }
 
 async function listenTo(
@@ -238,9 +239,8 @@ async function listenTo(
   const result = await events.subscribeToEvents(node, { target, headers: buildHeaders(settings, 'read') }, options);
   if (!options.signal.aborted) record(events.classifySubscription(result, node));
   if (result.kind !== 'response') return result;
-  const request = `GET ${formatUrl(settings, target)}`;
-  parseResponse({ request, settings }, result);
-  throw new CliError(remoteErrorExitCode, `${request} did not return an event stream`);
+  parseResponse({ method: 'GET', target, settings }, result);
+  throw new CliError(remoteErrorExitCode, `GET ${formatUrl(settings, target)} did not return an event stream`);
 }
 
 function formatUrl(settings: ClientSettings, target: string): string {
@@ -276,23 +276,22 @@ export function buildNamespaceHeader({ namespace }: ClientSettings): { readonly 
   return namespace === '' ? {} : { 'X-Vault-Namespace': namespace.slice(0, -1) };
 }
 
-interface RawResponse {
-  readonly status: number;
-  readonly headers: { readonly [name: string]: string | readonly string[] | undefined };
-  readonly body: Buffer;
-}
-
 function parseResponse(
-  { request, settings }: { readonly request: string; readonly settings: ClientSettings },
-  result: RawResponse,
+  { method, target, settings }: Pick<HttpRequest, 'method' | 'target'> & { readonly settings: ClientSettings },
+  result: CompletedExchange,
 ): NodeResponse {
-  const isJson = result.headers['content-type'] === 'application/json';
+  const request = `${method} ${formatUrl(settings, target)}`;
+  const isJson = hasJsonType(result.headers);
+  const [path = ''] = target.slice('/v1/'.length).split('?', 1);
+  // A proxy's error page is reported below, with its status. Its 404 must not pass for an empty list.
+  const isErrorPage = !isJson && result.status >= 400 && result.status !== 404;
+  if (!isErrorPage && isForeignResponse(result, path)) throw createForeignResponseError(request, result.status);
   const text = result.body.toString('utf8');
   const body = isJson && text !== '' ? parseBody(text, request) : undefined;
   // Vault explains an unknown path of a KV mount in a warning.
   const isUnknownPath = result.status === 404 && body?.['data'] === null;
   // A deleted version has status 404 with its metadata. That is the result of a read, but a patch has failed.
-  const isUnpatched = result.status === 404 && request.startsWith(methods.patch);
+  const isUnpatched = result.status === 404 && method === methods.patch;
   const patchErrors = isUnpatched ? ['the latest version is deleted; restore it, or write a new one'] : undefined;
   const errors = body?.['errors'] ?? (isUnknownPath ? body['warnings'] : patchErrors);
   if (Array.isArray(errors) || (result.status >= 400 && body === undefined)) {
@@ -328,7 +327,7 @@ function parseResponse(
   };
 }
 
-function getHeader({ headers }: RawResponse, name: string): string {
+function getHeader({ headers }: CompletedExchange, name: string): string {
   const value = headers[name];
   return typeof value === 'string' ? value : '';
 }

@@ -177,6 +177,11 @@ export const commandGroups: readonly CommandGroup[] = [
     },
   },
   {
+    names: ['console'],
+    section: 'login',
+    load: async ({ connect }) => (await import('./commands/console.ts')).buildConsoleCommand(connect),
+  },
+  {
     names: ['context'],
     section: 'login',
     load: async ({ terminal }) => (await import('./commands/context.ts')).buildContextCommand(terminal),

@@ -1,6 +1,9 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClientOptions } from '@lockstep/client/client';
+import type { HttpHeaders } from '@lockstep/client/http-exchange';
+import { tryParseJsonObject } from '@lockstep/contract/json';
+import { isObject } from '@lockstep/contract/fields';
 import { createLocalError } from './failure.ts';
 import { getConfigFolder, readOptionalFile, writePrivateFile } from './user-files.ts';
 
@@ -16,6 +19,8 @@ export interface NamedContext {
   readonly tlsServerName?: string | undefined;
   readonly namespace?: string | undefined;
   readonly token?: string | undefined;
+  /** The headers for a gateway at `address`. Their values are secrets. */
+  readonly headers?: HttpHeaders | undefined;
   /** The folder of the node, if `lockstep up` maintains this context. */
   readonly upDirectory?: string | undefined;
 }
@@ -31,8 +36,10 @@ export function findContext(home: string, name: string): NamedContext | undefine
   const file = getContextPath(home, name);
   const text = readOptionalFile(file);
   if (text === undefined) return undefined;
-  const { address, ...rest } = parseStrings(text);
-  if (address !== undefined) return { ...rest, name, address };
+  const { headers, ...fields } = tryParseJsonObject(text) ?? {};
+  const { address, ...rest } = isStringMap(fields) ? fields : {};
+  if (address !== undefined && (headers === undefined || isStringMap(headers)))
+    return { ...rest, name, address, ...(headers && { headers }) };
   throw createLocalError(`${file} is not a valid context`, `Delete it: lockstep context delete ${name}`);
 }
 
@@ -85,14 +92,6 @@ function getContextPath(home: string, name: string): string {
   return join(getContextFolder(home), `${name}.json`);
 }
 
-/** Parses a JSON object of strings. Returns an empty object for anything else. */
-function parseStrings(text: string): { readonly [name: string]: string } {
-  try {
-    const entries = Object.entries(JSON.parse(text));
-    const strings = entries.flatMap(([name, value]) => (typeof value === 'string' ? [[name, value] as const] : []));
-    return strings.length === entries.length ? Object.fromEntries(strings) : {};
-  } catch {
-    // The parser's message may quote the token.
-    return {};
-  }
+function isStringMap(raw: unknown): raw is { readonly [name: string]: string } {
+  return isObject(raw) && Object.values(raw).every((value) => typeof value === 'string');
 }

@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander';
 import { getCommandPath } from './command.ts';
 import { getCommandProperties } from './command-properties.ts';
 import { createLocalError } from './failure.ts';
+import { collectRepeatedOption } from './option-values.ts';
 import type { GlobalOptions } from './settings.ts';
 
 /** Adds the options that may appear before or after a command's name. */
@@ -15,6 +16,11 @@ export function addGlobalOptions(program: Command): Command {
     )
     .option('--client-cert <file>', 'the TLS client certificate (LOCKSTEP_CLIENT_CERT, VAULT_CLIENT_CERT)')
     .option('--client-key <file>', 'its private key (LOCKSTEP_CLIENT_KEY, VAULT_CLIENT_KEY)')
+    .option(
+      '--header <name=value>',
+      'a header for a proxy; repeatable (LOCKSTEP_HEADERS, VAULT_HEADERS)',
+      collectRepeatedOption,
+    )
     .option('--namespace <path>', 'the namespace (LOCKSTEP_NAMESPACE, BAO_NAMESPACE, VAULT_NAMESPACE)')
     .option('--ns <path>', 'short for --namespace')
     .option('--tls-skip-verify', "don't check the node's certificate (LOCKSTEP_SKIP_VERIFY, VAULT_SKIP_VERIFY)")

@@ -3,7 +3,7 @@ import { isJsonObject, parseExactJson } from '@lockstep/contract/json';
 import { createLocalError } from './failure.ts';
 import { formatPrintable } from './output.ts';
 import type { Terminal } from './terminal.ts';
-import { readFileOrStdin } from './text-input.ts';
+import { readFieldFile, readFileOrStdin } from './text-input.ts';
 
 /**
  * Parses `key=value` arguments with Vault's syntax. `key=@file` and `key=-` read a file or stdin, and `\@` escapes a
@@ -39,8 +39,8 @@ async function resolveValue(key: string, value: string, { readStdin, promptHidde
     if (typed !== '') return typed;
     throw createLocalError(`you entered no value for ${key}`, `To give it an empty value, write ${key}= instead.`);
   }
-  if (value === '-') return await readFileOrStdin('-', readStdin);
-  if (value.startsWith('@')) return await readFileOrStdin(value.slice(1), readStdin);
+  if (value === '-' || value === '@-') return await readFileOrStdin('-', readStdin);
+  if (value.startsWith('@')) return readFieldFile(key, value.slice(1));
   return value.startsWith('\\@') ? value.slice(1) : value;
 }
 

@@ -20,8 +20,17 @@ const terminal: Terminal = {
   prompt: stdin.isTTY ? prompt : undefined,
   openUrl,
   environment: process.env,
-  homeDirectory: homedir(),
+  homeDirectory: findHomeDirectory(),
 };
+
+/** A container's user may have neither `HOME` nor an entry in /etc/passwd. Docker gives such a user the home `/`. */
+function findHomeDirectory(): string {
+  try {
+    return homedir();
+  } catch {
+    return '/';
+  }
+}
 
 /** Reads one line from the terminal. Returns an empty string at the end of input. */
 async function prompt(question: string): Promise<string> {
@@ -45,7 +54,12 @@ process.on('SIGUSR1', () => undefined);
 if (process.argv.some((arg) => arg.includes('lockstep-user-1.'))) process.title = 'lockstep';
 
 // The bundle is CommonJS, which has no top-level await. A command that never finishes must not exit with 0.
-process.exitCode = 1;
+// The code is not set in advance, because Commander's `help` command would exit with it.
+const failUnfinished = (): void => {
+  process.exitCode = 1;
+};
+process.once('beforeExit', failUnfinished);
 void run(process.argv.slice(2), terminal).then((code) => {
+  process.off('beforeExit', failUnfinished);
   process.exitCode = code;
 });

@@ -18,7 +18,7 @@ async function run(line: string, health: number | 'hung', code = 'sealed') {
       if (url.includes('sys/cluster/members')) {
         memberReads.push(name);
         response.writeHead(400, { 'X-Lockstep-Error': 'invalid-input' }).end();
-      } else if (name === 'second') response.writeHead(200, { 'Content-Type': 'application/json' }).end('{}');
+      } else if (name === 'second') response.writeHead(200, { 'Content-Type': 'application/json' }).end('{"data":{}}');
       else if (code === 'hung' && method === 'PUT') return;
       else if (code === 'hung' && writes.length > 0) response.writeHead(503).end();
       else if (!url.includes('sys/health')) response.writeHead(503, { 'X-Lockstep-Error': code }).end();

@@ -12,6 +12,7 @@ import {
   type TlsSettings,
 } from '@lockstep/client/http-exchange';
 import { CliError, createLocalError } from './failure.ts';
+import { selectGatewayHeaders } from './gateway-headers.ts';
 import type { ClientSettings } from './settings.ts';
 import { readTextFile } from './text-input.ts';
 import { splitAddresses } from './token-source.ts';
@@ -43,14 +44,25 @@ export class NodeSelector {
     const { caFile, skipVerify, selectProxy, serverName, memberStore } = settings;
     const learning = memberStore && caFile ? { memberStore, caFile, skipVerify } : { learnMembers: false };
     const addresses = splitAddresses(settings.address);
+    const gatewayHeaders = selectGatewayHeaders(settings);
     const certificate = readClientCertificate(settings);
     [this.address] = addresses;
     try {
-      this.#pool = new EndpointPool({ addresses, selectProxy, ...learning }, 'http', (endpoint, query) =>
-        readHttpHealth((request) => sendHttpRequest(this.#getNode(endpoint), request), query, this.#pool.epochs),
+      this.#pool = new EndpointPool(
+        { addresses, selectProxy, gatewayHeaders, ...learning },
+        'http',
+        (endpoint, query) =>
+          readHttpHealth((request) => sendHttpRequest(this.#getNode(endpoint), request), query, this.#pool.epochs),
       );
       const ca = caFile === undefined ? undefined : loadCaPem({ caFile });
-      this.#tls = { ca, skipVerify, selectProxy, ...certificate, ...(serverName === undefined ? {} : { serverName }) };
+      this.#tls = {
+        ca,
+        skipVerify,
+        selectProxy,
+        gatewayHeaders,
+        ...certificate,
+        ...(serverName === undefined ? {} : { serverName }),
+      };
       // Reports an invalid proxy variable.
       this.#getNode(this.#pool.configured[0]);
     } catch (error) {

@@ -15,6 +15,7 @@ import {
 import { addGlobalOptions, listGlobalOptions, requireSupportedOptions } from './global-options.ts';
 import { findFormatSetting } from './settings.ts';
 import { shortHelp } from './short-help.ts';
+import { removeUnrelatedSuggestions } from './suggestions.ts';
 import type { Terminal } from './terminal.ts';
 import { withTerminalWidth } from './terminal-width.ts';
 import { requireIntactText } from './text-input.ts';
@@ -139,7 +140,11 @@ function configureCommand(cmd: Command, terminal: Terminal): void {
   const path = cmd.parent === null ? '' : `${getCommandPath(cmd)} `;
   cmd
     .exitOverride()
-    .configureOutput({ writeOut: terminal.print, writeErr: terminal.printError })
+    .configureOutput({
+      writeOut: terminal.print,
+      writeErr: terminal.printError,
+      outputError: (text, write) => write(removeUnrelatedSuggestions(text)),
+    })
     .showHelpAfterError(`(see lockstep ${path}--help)`)
     .configureHelp({
       showGlobalOptions: true,

@@ -46,6 +46,15 @@ export function buildRequestFailure(
   );
 }
 
+/** Builds the error for a response that another server has sent. It omits the body, which may quote the request. */
+export function createForeignResponseError(request: string, status: number): CliError {
+  return new CliError(
+    remoteErrorExitCode,
+    `${request}\nThe response, with status ${status}, is not from Lockstep's HTTP API.`,
+    `Check the address and its path. If a proxy in front of the node needs a login, add --header NAME=VALUE.\n${portHint}`,
+  );
+}
+
 function notFoundText(status: number): string {
   return status === 404 ? '* not found' : '* no reason given';
 }

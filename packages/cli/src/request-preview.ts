@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs';
 import { parseAddress } from '@lockstep/client/addresses';
 import type { Operation } from '@lockstep/client/client';
+import { selectGatewayHeaders } from './gateway-headers.ts';
 import type { ClientSettings } from './settings.ts';
 import { sudoPaths } from './sudo-paths.generated.ts';
 import { defaultPort } from './token-source.ts';
@@ -40,7 +41,7 @@ function matches(template: string, path: string): boolean {
 
 function formatCurlCommand({ method, target, headers, body }: PreviewedRequest, settings: ClientSettings): string {
   const { address, caFile, certFile, keyFile, skipVerify, serverName } = settings;
-  const { isPlain, host, port } = parseAddress(address, defaultPort);
+  const { isPlain, host, port, pathPrefix } = parseAddress(address, defaultPort);
   const ownHost = host.includes(':') ? `[${host}]` : host;
   const urlHost = isPlain ? ownHost : (serverName ?? ownHost);
   const option = (name: string, value: string | undefined): readonly string[] =>
@@ -58,10 +59,16 @@ function formatCurlCommand({ method, target, headers, body }: PreviewedRequest, 
       if (name === 'X-Vault-Token') return ['-H', formatTokenHeader(value, settings)];
       return name === 'X-Lockstep-Timeout' ? [] : option('-H', `${name}: ${value}`);
     }),
+    ...Object.keys(selectGatewayHeaders(settings) ?? {}).flatMap((name) => ['-H', formatGatewayHeader(name)]),
     ...option('-d', body),
-    quoteForShell(`${isPlain ? 'http' : 'https'}://${urlHost}:${port}${target}`),
+    quoteForShell(`${isPlain ? 'http' : 'https'}://${urlHost}:${port}${pathPrefix}${target}`),
   ];
   return `${words.join(' ')}\n`;
+}
+
+/** Leaves the secret value to a variable that is named after the header. */
+function formatGatewayHeader(name: string): string {
+  return `"${name}: $${name.toUpperCase().replaceAll('-', '_')}"`;
 }
 
 /** Lets the shell look up the token, so that the command can be shared. */

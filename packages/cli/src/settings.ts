@@ -2,11 +2,12 @@ import type { ClientOptions } from '@lockstep/client/client';
 import type { SelectProxy } from '@lockstep/client/proxy-tunnel';
 import { type NamedContext, openMemberStore, readContext, readCurrentContextName } from './contexts.ts';
 import { createLocalError } from './failure.ts';
+import { type Gateway, mergeHeaders, parseHeaderOptions, parseHeaderVariable } from './gateway-headers.ts';
 import { parseNamespacePath } from './namespace-path.ts';
 import { selectNodeProxy } from './proxy-variables.ts';
 import type { Terminal } from './terminal.ts';
 import { readTokenFile } from './token-file.ts';
-import { isSameAddress, restrictTokenToAddress, type TokenSource } from './token-source.ts';
+import { includesAddresses, isSameAddress, restrictTokenToAddress, type TokenSource } from './token-source.ts';
 
 /** Options that every command accepts. */
 export interface GlobalOptions {
@@ -16,6 +17,7 @@ export interface GlobalOptions {
   readonly caCert?: string | undefined;
   readonly clientCert?: string;
   readonly clientKey?: string;
+  readonly header?: readonly string[];
   readonly namespace?: string | undefined;
   /** Short form of `namespace`. */
   readonly ns?: string;
@@ -39,6 +41,7 @@ export interface ClientSettings {
   readonly upDirectory?: string | undefined;
   /** The addresses that the context has learned, if an invitation created it. */
   readonly memberStore?: ClientOptions['memberStore'];
+  readonly gateway?: Gateway | undefined;
   readonly token: string | undefined;
   readonly tokenSource: TokenSource;
   /** A file or a folder. */
@@ -72,12 +75,22 @@ export function resolveClientSettings(options: GlobalOptions, terminal: Terminal
   const { context, environment } = selectContext(options, terminal);
   const fromEnvironment = (name: string): string | undefined => environmentValue(environment, name);
   const printed = new Set<string>();
+  const address = options.address ?? context?.address ?? fromEnvironment('ADDR') ?? addressDefault;
+  const headers = mergeHeaders(
+    context !== undefined && includesAddresses(context.address, address) ? context.headers : undefined,
+    // Without an address, the variable may describe another cluster than the context's.
+    context === undefined || fromEnvironment('ADDR') !== undefined
+      ? parseHeaderVariable(fromEnvironment('HEADERS'))
+      : undefined,
+    parseHeaderOptions(options.header),
+  );
   return restrictTokenToAddress({
     onWarning: (warning) => {
       if (!printed.has(warning)) terminal.printError(`WARNING! ${warning}\n`);
       printed.add(warning);
     },
-    address: options.address ?? context?.address ?? fromEnvironment('ADDR') ?? addressDefault,
+    address,
+    gateway: headers && { address, headers },
     context: context?.name,
     upDirectory: options.address === undefined ? context?.upDirectory : undefined,
     memberStore:

@@ -71,6 +71,7 @@ function parseRequest(request: IncomingMessage, body: string): StubRequest {
 function send(response: ServerResponse, { status, body, code, subcode, field }: StubResponse): void {
   const type = typeof body === 'string' ? 'application/x-pem-file' : 'application/json';
   response.writeHead(status, {
+    'X-Lockstep-Epoch': 'stub:0',
     ...(body === undefined ? {} : { 'Content-Type': type }),
     ...(code === undefined ? {} : { 'X-Lockstep-Error': code }),
     ...(subcode === undefined ? {} : { 'X-Lockstep-Subcode': subcode }),

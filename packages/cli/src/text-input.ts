@@ -28,6 +28,20 @@ export function readTextFile(file: string, decode: DecodeText = decodeUtf8): str
   return decode(bytes, `the file ${file}`);
 }
 
+/** Reads the file of `field=@file`. The "file" may be a password that starts with `@`, so no error names it. */
+export function readFieldFile(field: string, file: string): string {
+  let bytes: Buffer;
+  try {
+    bytes = readFileSync(file);
+  } catch (cause) {
+    throw createLocalError(
+      `cannot read the file for the field ${field} (${getErrorCode(cause)})`,
+      `Check the file's name. If the value itself starts with @, write '${field}=\\@…'.`,
+    );
+  }
+  return decodeUtf8(bytes, `the file ${file}`);
+}
+
 /** Returns text that encodes to the same bytes again, including a byte order mark. */
 export function decodeUtf8(bytes: Buffer, source: string): string {
   if (!isUtf8(bytes)) throw createEncodingError(source);

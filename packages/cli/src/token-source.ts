@@ -20,7 +20,8 @@ export const defaultPort = 8200;
 /** Removes a stored token from settings with an address for which it was not stored. */
 export function restrictTokenToAddress<T extends TokenSettings>(settings: T): T {
   const { tokenSource: source, address } = settings;
-  const isAllowed = source.kind !== 'stored' || source.address === undefined || includesAll(source.address, address);
+  const isAllowed =
+    source.kind !== 'stored' || source.address === undefined || includesAddresses(source.address, address);
   return isAllowed ? settings : { ...settings, token: undefined };
 }
 
@@ -31,22 +32,23 @@ export function splitAddresses(list: string): readonly [string, ...string[]] {
 }
 
 /**
- * Compares the schemes, hosts and ports of two lists of addresses, in any order.
+ * Compares the schemes, hosts, ports and paths of two lists of addresses, in any order.
  * A malformed address equals only itself.
  */
 export function isSameAddress(first: string, second: string): boolean {
-  return includesAll(first, second) && includesAll(second, first);
+  return includesAddresses(first, second) && includesAddresses(second, first);
 }
 
-function includesAll(list: string, wanted: string): boolean {
+/** Reports whether one list of addresses has each address of another. */
+export function includesAddresses(list: string, wanted: string): boolean {
   const listed = new Set(splitAddresses(list).map(normalizeAddress));
   return splitAddresses(wanted).every((address) => listed.has(normalizeAddress(address)));
 }
 
 function normalizeAddress(text: string): string {
   try {
-    const { isPlain, host, port } = parseAddress(text, defaultPort);
-    return `${isPlain} ${host.toLowerCase()} ${port}`;
+    const { isPlain, host, port, pathPrefix } = parseAddress(text, defaultPort);
+    return `${isPlain} ${host.toLowerCase()} ${port} ${pathPrefix}`;
   } catch {
     // The client reports a malformed address when it connects.
     return text;

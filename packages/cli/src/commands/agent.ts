@@ -165,7 +165,7 @@ export function buildEnvironment(
       'the agent does not support --client-cert, --client-key or --wrap-ttl',
       'To log in with a certificate, set login in its configuration.',
     );
-  const { address, caFile, namespace, skipVerify, serverName, selectProxy } = resolveClientSettings(
+  const { address, caFile, namespace, skipVerify, serverName, selectProxy, gateway } = resolveClientSettings(
     { caCert: settings.caFile, namespace: settings.namespace, ...options, context: '' },
     terminal,
   );
@@ -178,6 +178,7 @@ export function buildEnvironment(
       skipVerify,
       serverName,
       selectProxy,
+      gatewayHeaders: gateway?.headers,
       ...(caFile === undefined ? {} : { caFile }),
     },
     // systemd sets this variable for `StateDirectory=`, which survives a reboot.

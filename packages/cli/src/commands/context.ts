@@ -12,6 +12,7 @@ import {
   writeCurrentContextName,
 } from '../contexts.ts';
 import { createLocalError } from '../failure.ts';
+import { mergeHeaders, parseHeaderOptions } from '../gateway-headers.ts';
 import { parseNamespacePath } from '../namespace-path.ts';
 import { formatJson } from '../output.ts';
 import { type GlobalOptions, resolveOutputFormat } from '../settings.ts';
@@ -34,10 +35,15 @@ export function buildContextCommand(terminal: Terminal): Command {
 }
 
 function set({ homeDirectory: home, print, printError }: Terminal): Command {
-  return command('set', 'save --address, --namespace and the TLS files as a context; an empty value removes one', [
-    'lockstep context set prod --address=https://lockstep.example.com:8200 --ca-cert=ca.pem',
-    'lockstep context set prod --namespace=shop',
-  ])
+  return command(
+    'set',
+    'save --address, --namespace, --header and the TLS files as a context; an empty value removes one',
+    [
+      'lockstep context set prod --address=https://lockstep.example.com:8200 --ca-cert=ca.pem',
+      'lockstep context set prod --namespace=shop',
+      'lockstep context set prod --header=CF-Access-Token=@proxy-token.txt',
+    ],
+  )
     .setProperties({ usesContext: false, fixedFormat: 'table' })
     .argument('<context>')
     .option('--tls-server-name <name>', "the name in the node's certificate, if it is not that of the address")
@@ -62,11 +68,14 @@ function set({ homeDirectory: home, print, printError }: Terminal): Command {
         tlsServerName: (options.tlsServerName ?? before?.tlsServerName) || undefined,
         namespace: parseNamespacePath(options.ns ?? options.namespace ?? before?.namespace) || undefined,
         token: isMoved ? undefined : before?.token,
+        headers: mergeHeaders(isMoved ? undefined : before?.headers, parseHeaderOptions(options.header)),
       });
       if (isFirst) writeCurrentContextName(home, name);
       print(`Success! Saved ${isFirst ? 'and selected ' : ''}the context: ${name}\n`);
       if (isMoved && before.token !== undefined)
         printError(`WARNING! The token for ${before.address} was deleted, but not revoked. Log in again.\n`);
+      if (isMoved && before.headers !== undefined && options.header === undefined)
+        printError(`WARNING! The headers for ${before.address} were deleted. Set them again with --header.\n`);
     });
 }
 

@@ -19,6 +19,7 @@ import { createApiClient } from '../api.ts';
 import { command } from '../command.ts';
 import { askForConfirmation } from '../confirm.ts';
 import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
+import { parseHeaderVariable } from '../gateway-headers.ts';
 import { readImportSecretsFile } from '../import/supplied-secrets.ts';
 import { createLockoutGuard } from '../import/lockout-guard.ts';
 import { parseNamespacePath } from '../namespace-path.ts';
@@ -243,7 +244,7 @@ interface Connection extends Pick<MigrationContext, 'from' | 'to'> {
 
 async function connect(options: ImportOptions, terminal: Terminal): Promise<Connection> {
   // In this command, these variables describe the Vault server to import from, not the Lockstep cluster.
-  const { VAULT_ADDR, VAULT_TOKEN, VAULT_NAMESPACE, BAO_NAMESPACE, ...others } = terminal.environment;
+  const { VAULT_ADDR, VAULT_TOKEN, VAULT_NAMESPACE, BAO_NAMESPACE, VAULT_HEADERS, ...others } = terminal.environment;
   const { VAULT_CACERT, VAULT_CAPATH, VAULT_PROXY_ADDR, VAULT_HTTP_PROXY, ...environment } = others;
   const sourceNamespace = parseNamespacePath(options.fromNamespace ?? (BAO_NAMESPACE || VAULT_NAMESPACE));
   // A tenant's policies and logins must not reach the root namespace by default: there they would govern the cluster.
@@ -262,7 +263,8 @@ async function connect(options: ImportOptions, terminal: Terminal): Promise<Conn
       : (await readFileOrStdin(options.fromTokenFile, terminal.readStdin)).trim();
   const caFile = options.fromCaCert ?? (VAULT_CACERT || VAULT_CAPATH || undefined);
   const selectProxy = selectNodeProxy({ VAULT_PROXY_ADDR, VAULT_HTTP_PROXY }, environment);
-  const source = { address, token, caFile, selectProxy, serverName: undefined, namespace: sourceNamespace };
+  const gateway = { address, headers: parseHeaderVariable(VAULT_HEADERS || undefined) };
+  const source = { address, gateway, token, caFile, selectProxy, serverName: undefined, namespace: sourceNamespace };
   const from = createClientFromSettings({ ...settings, ...source }, 'VAULT_TOKEN');
   const to = createClientFromSettings(settings, 'LOCKSTEP_TOKEN', localOnlyHeaders);
   if (from.address === to.address)

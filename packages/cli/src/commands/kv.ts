@@ -15,6 +15,7 @@ import { collectRepeatedOption, parseVersionList, parseWholeNumber } from '../op
 import type { GlobalOptions } from '../settings.ts';
 import { buildKvMetadataCommand } from './kv-metadata.ts';
 import { buildKvRollbackCommand } from './kv-rollback.ts';
+import { scanSecrets } from './kv-scan.ts';
 import {
   resolveKvV2Path,
   resolveKvLocation,
@@ -258,14 +259,16 @@ function list(connect: SessionFactory): Command {
     '[path]',
   )
     .setProperties({ isSingleRequest: true })
-    .option('-r, --recursive', 'list recursively (requires the scan capability)')
+    .option('-r, --recursive', 'list recursively')
     .action(
       async (path: string | undefined, options: KvMountOption & { readonly recursive?: boolean }, self: Command) => {
         if ((path ?? options.mount) === undefined) throw createLocalError('give a path, such as secret/, or --mount');
         const session = connect(self);
         const location = await resolveKvLocation(session, path ?? '', options);
-        const operation = options.recursive === true ? 'scan' : 'list';
-        printKeys(session.terminal, await session.api.call(operation, location.path('metadata')), session.format);
+        const folder = location.path('metadata');
+        const listing =
+          options.recursive === true ? scanSecrets(session.api, folder) : session.api.call('list', folder);
+        printKeys(session.terminal, await listing, session.format);
       },
     );
 }

@@ -2,6 +2,8 @@ import type { JsonObject } from '@lockstep/client/client';
 import type { NodeResponse } from '../api.ts';
 import type { CommandSession } from '../command.ts';
 import { createLocalError } from '../failure.ts';
+import { parseKeyValues } from '../key-values.ts';
+import type { Terminal } from '../terminal.ts';
 
 /** The input to a login method, including the command line's `key=value` fields. */
 export interface LoginInput {
@@ -10,6 +12,14 @@ export interface LoginInput {
   readonly mount: string;
   readonly fields: JsonObject;
 }
+
+/** Parses `key=value` arguments. Any other argument may be a password, so the error does not quote it. */
+export async function parseLoginFields(args: readonly string[], terminal: Terminal): Promise<JsonObject> {
+  if (args.some((arg) => !/^(-$|@|[^=]+=)/.test(arg)))
+    throw createLocalError('each field must be of the form key=value', 'For example, write username=NAME.');
+  return await parseKeyValues(args, terminal);
+}
+
 export function getLoginField({ fields }: LoginInput, name: string): string | undefined {
   const value = fields[name];
   if (value === undefined) return undefined;

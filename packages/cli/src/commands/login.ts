@@ -5,11 +5,11 @@ import { remoteErrorExitCode, CliError, createLocalError } from '../failure.ts';
 import { readContext } from '../contexts.ts';
 import { isUserInvitation } from '../hosts/enrollment-token.ts';
 import { acceptInvitation } from '../users/accept-invitation.ts';
-import { parseKeyValues } from '../key-values.ts';
 import { collectRepeatedOption } from '../option-values.ts';
 import { printResponse, printValue } from '../output.ts';
 import { readFileOrStdin } from '../text-input.ts';
 import { describeTokenStore } from '../token-source.ts';
+import { parseLoginFields } from './login-input.ts';
 import { loginWithMethod, promptSecret } from './login-methods.ts';
 import { completeLogin, parseMfaOptions } from './login-mfa.ts';
 import { requireTokenStore, storeToken } from './stored-token.ts';
@@ -157,7 +157,10 @@ async function readFields(
   const { environment } = session.terminal;
   // Vault's CLI reads this variable.
   const githubToken = method === 'github' ? environment['VAULT_AUTH_GITHUB_TOKEN'] : undefined;
-  const fields = { ...(githubToken ? { token: githubToken } : {}), ...(await parseKeyValues(input, session.terminal)) };
+  const fields = {
+    ...(githubToken ? { token: githubToken } : {}),
+    ...(await parseLoginFields(input, session.terminal)),
+  };
   const added = fromEnv.map((pair) => {
     const [, name, variable = ''] = /^([\w-]+)=(\w+)$/.exec(pair) ?? [];
     if (name === undefined) throw createLocalError('--from-env must have the form FIELD=VARIABLE');

@@ -127,6 +127,10 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
   // A closed terminal or pipe must not end this process before it has revoked its leases.
   process.stderr.on('error', () => undefined);
   const log = (message: string): void => terminal.printError(`lockstep: ${replaceControlCharacters(message)}\n`);
+  if (agent !== undefined && flags.restart === true)
+    log(
+      "the command gets each change without a trial, and has its own database accounts; to avoid both, start it with the agent's file env (docs/services/vm.md)",
+    );
   const inherited = parseInheritance(terminal.environment, log);
   const keepsToken = flags.keepToken === true;
   const passesToken = keepsToken && flags.service !== undefined && login !== undefined;
@@ -240,6 +244,7 @@ function toConnection(settings: ClientSettings): HttpClientOptions {
     skipVerify,
     serverName,
     selectProxy,
+    gatewayHeaders: settings.gateway?.headers,
     ...(settings.memberStore && { memberStore: settings.memberStore }),
     ...(token === undefined ? {} : { token }),
     ...(caFile === undefined ? {} : { caFile }),
@@ -255,7 +260,8 @@ function toVaultVariables({ address, namespace, caFile }: ClientSettings): Envir
 }
 
 function removeTokens(environment: Environment, loginVariables: readonly string[] = []): Environment {
-  const isToken = (name: string): boolean => loginVariables.includes(name) || /^(LOCKSTEP|VAULT|BAO)_TOKEN$/.test(name);
+  const isToken = (name: string): boolean =>
+    loginVariables.includes(name) || /^(LOCKSTEP|VAULT|BAO)_(TOKEN|HEADERS)$/.test(name);
   return Object.fromEntries(Object.entries(environment).filter(([name]) => !isToken(name)));
 }
 

@@ -1,4 +1,5 @@
 import { getObjectField } from '@lockstep/contract/json';
+import { usernamePattern, usernameRule } from '@lockstep/contract/username';
 import type { HostInvitation } from '@lockstep/reports/service-reports';
 import type { Command } from 'commander';
 import { decodeReport } from '../access/read-report.ts';
@@ -7,12 +8,12 @@ import { listFolderEntries } from '../declarative/list-resources.ts';
 import { createLocalError } from '../failure.ts';
 import { encodeUserInvitation, type InvitingCluster } from '../hosts/enrollment-token.ts';
 import { requestInvitation } from '../hosts/invitation.ts';
-import { parseKeyValues } from '../key-values.ts';
 import { collectRepeatedOption } from '../option-values.ts';
 import { formatJson, formatPrintable, formatValue, printResponse } from '../output.ts';
 import { formatFittedTable } from '../terminal-width.ts';
 import { readNewPassword } from '../users/new-password.ts';
-import { getLoginField, sendLoginRequest } from './login-input.ts';
+import { buildConsoleUrl } from './console.ts';
+import { getLoginField, parseLoginFields, sendLoginRequest } from './login-input.ts';
 import { promptSecret } from './login-methods.ts';
 import { completeLogin, parseMfaOptions } from './login-mfa.ts';
 import { storeToken } from './stored-token.ts';
@@ -42,7 +43,7 @@ export function buildUserCommand(connect: SessionFactory): Command {
     'lockstep user invite mia --policy developer',
     'lockstep user invite ann    # a member that a team file lists',
   ])
-    .argument('<name>', 'the new username')
+    .argument('<name>', 'the new username, which may be a mail address')
     .option('--policy <name>', 'give the user this policy (repeatable)', collectRepeatedOption)
     .option('--team <name>', 'add the user to this group (repeatable)', collectRepeatedOption)
     .action((name: string, options: UserOptions, cmd: Command) => inviteUser(connect(cmd), name, options));
@@ -124,7 +125,7 @@ function printInvitation(
   const { print, printError } = terminal;
   const { name, groups, policies, expire_time, secret } = response;
   const invitation = encodeUserInvitation({ ...cluster, username: name, secret, expiresMs: Date.parse(expire_time) });
-  const link = `${cluster.regions[0]?.[1][0]}/ui/#/invitation/${invitation}`;
+  const link = `${buildConsoleUrl(cluster.regions[0]?.[1][0] ?? '')}#/invitation/${invitation}`;
   if (format === 'json') return print(formatJson({ name, groups, policies, invitation, link, expire_time }));
   print(`${invitation}\n`);
   printError(
@@ -156,7 +157,7 @@ async function changePassword(outer: CommandSession, pairs: readonly string[], o
   const session = { ...outer, api: outer.api.forLookup() };
   const { api, terminal } = session;
   const codes = parseMfaOptions(options.mfa ?? []);
-  const { username: named, ...fields } = await parseKeyValues(pairs, terminal);
+  const { username: named, ...fields } = await parseLoginFields(pairs, terminal);
   const token = named === undefined ? ((await api.call('read', 'auth/token/lookup-self')).data ?? {}) : {};
   const hadValidToken = named === undefined || (await hasValidToken(session));
   const username = named ?? getObjectField(token, 'meta')?.['username'];
@@ -191,6 +192,6 @@ async function hasValidToken({ api, settings }: CommandSession): Promise<boolean
 }
 
 function requireUsername(name: string): string {
-  if (/^\w[\w.-]*$/.test(name)) return name;
-  throw createLocalError('a username must be ASCII letters, digits, "_", "-" and "."');
+  if (usernamePattern.test(name)) return name;
+  throw createLocalError(`a username ${usernameRule}`, 'Choose a name such as mia or mia@example.com.');
 }

@@ -31,14 +31,22 @@ export async function enroll(terminal: Terminal, options: EnrollOptions, source 
   const token = decodeEnrollmentToken(await readToken(terminal, source));
   const regions = options.address === undefined ? token.regions : [['', splitAddresses(options.address)] as const];
   const addresses = regions.flatMap(([, list]) => list);
-  const settings = resolveClientSettings({ context: '' }, terminal);
+  const settings = resolveClientSettings({ context: '', header: options.header ?? [] }, terminal);
   const parsed = addresses.map((address) => parseAddress(address, defaultPort));
   const caPem = await obtainCaPem(settings, token.trust, parsed);
   const files = { ...token, regions, caPem, configFile: options.config, services: options.service ?? [] };
   requireWritableFiles(files);
   const { serverName, selectProxy } = settings;
+  const gatewayHeaders = settings.gateway?.headers;
   const trust = caPem === undefined ? {} : { caPem };
-  const client = openHttpClient({ addresses, namespace: token.namespace, serverName, selectProxy, ...trust });
+  const client = openHttpClient({
+    addresses,
+    namespace: token.namespace,
+    serverName,
+    selectProxy,
+    gatewayHeaders,
+    ...trust,
+  });
   try {
     const { name, group } = await redeem(client, token.wrappingToken, files);
     terminal.print(

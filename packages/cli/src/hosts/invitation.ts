@@ -25,7 +25,10 @@ export async function requestInvitation<Response extends MemberList>(
   const own = requireAddress(settings.preview === undefined ? await api.selectAddress() : api.address);
   const trust = await describeTrust(settings, own);
   const response = decodeReport<Response>(await api.call('write', path, fields));
-  const regions = given === undefined ? selectRegions(response, own) : [['', given] as const];
+  // The members' own addresses would bypass a gateway.
+  const usesGateway = own.pathPrefix !== '' || settings.gateway !== undefined;
+  const chosen = given ?? (usesGateway ? [own.text] : undefined);
+  const regions = chosen === undefined ? selectRegions(response, own) : [['', chosen] as const];
   return { response, cluster: { regions, namespace: api.namespace.slice(0, -1), trust } };
 }
 

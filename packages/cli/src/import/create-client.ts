@@ -3,6 +3,7 @@ import { type HttpNodeConnectionPool, openHttpNodeConnectionPool } from '@lockst
 import { createMigrationClient, type MigrationClient } from '@lockstep/importer/migration-client';
 import { buildNamespaceHeader } from '../api.ts';
 import { createLocalError } from '../failure.ts';
+import { selectGatewayHeaders } from '../gateway-headers.ts';
 import type { ClientSettings } from '../settings.ts';
 import { defaultPort, splitAddresses } from '../token-source.ts';
 
@@ -22,7 +23,8 @@ export function openConnectionPool(settings: ClientSettings): HttpNodeConnection
   const { address, caFile, skipVerify, serverName, selectProxy } = settings;
   try {
     const ca = caFile === undefined ? undefined : loadCaPem({ caFile });
-    const tls = { ca, skipVerify, selectProxy, ...(serverName === undefined ? {} : { serverName }) };
+    const gatewayHeaders = selectGatewayHeaders(settings);
+    const tls = { ca, skipVerify, selectProxy, gatewayHeaders, ...(serverName === undefined ? {} : { serverName }) };
     return openHttpNodeConnectionPool(parseAddress(splitAddresses(address)[0], defaultPort), tls);
   } catch (error) {
     throw createLocalError(error instanceof Error ? error.message : String(error));

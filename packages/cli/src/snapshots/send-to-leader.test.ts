@@ -9,7 +9,9 @@ import { sendToLeader } from './send-to-leader.ts';
 
 async function serve(body: object): Promise<string> {
   const server = createServer((_request, response) => {
-    response.writeHead(200, { 'Content-Type': 'application/json' }).end(JSON.stringify(body));
+    response
+      .writeHead(200, { 'Content-Type': 'application/json', 'X-Lockstep-Epoch': 'c:0' })
+      .end(JSON.stringify(body));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => server.close().closeAllConnections());

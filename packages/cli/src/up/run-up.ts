@@ -128,7 +128,7 @@ ${context === undefined ? '' : describeContext(terminal, context)}
   Data       ${folder.data}
   Snapshots  ${folder.snapshots} (daily, the last ${snapshotsMax})
   Audit log  ${folder.audit}
-  Console    ${api}/ui/ (log in with: lockstep print token)
+  Console    ${api}/ui/ (open it with: lockstep console)
 
 ${describeBackup(folder, node.sealNames)}
 

@@ -5,6 +5,7 @@ import { createApiClient } from '../api.ts';
 import type { CommandSession } from '../command.ts';
 import { deleteContext, findContext, type NamedContext, writeContext, writeCurrentContextName } from '../contexts.ts';
 import { CliError, createLocalError } from '../failure.ts';
+import { mergeHeaders, parseHeaderOptions } from '../gateway-headers.ts';
 import { decodeUserInvitation } from '../hosts/enrollment-token.ts';
 import { requireAddress, requireNoConnectionOptions } from '../hosts/invitation.ts';
 import { obtainCaPem } from '../hosts/token-trust.ts';
@@ -33,7 +34,10 @@ export async function acceptInvitation(
   const addresses = splitAddresses(address).map(requireAddress);
   const name =
     options.context ||
-    findFreeName(home, `${username.replaceAll('.', '-').slice(0, 16)}.${addresses[0]?.host.slice(-39)}`);
+    findFreeName(
+      home,
+      `${username.replace(/@.*/, '').replaceAll('.', '-').slice(0, 16)}.${addresses[0]?.host.slice(-39)}`,
+    );
   if (findContext(home, name) !== undefined)
     throw createLocalError(`the context "${name}" exists`, 'An invitation creates a context. Choose another name.');
   const caPem = await obtainCaPem(outer.settings, trust, addresses);
@@ -44,7 +48,8 @@ export async function acceptInvitation(
   // Write the files first, so that an unwritable folder does not spend the invitation.
   const caFile = join(getConfigFolder(home), 'contexts', `${name}.pem`);
   if (caPem !== undefined) writePrivateFile(caFile, caPem);
-  const context = { name, address, username, namespace: namespace || undefined, caCert: caPem && caFile };
+  const headers = mergeHeaders(parseHeaderOptions(options.header));
+  const context = { name, address, headers, username, namespace: namespace || undefined, caCert: caPem && caFile };
   const session = openContext(outer, context);
   await session.api.call('write', `sys/users/${username}/accept`, { secret, password }).catch((error: unknown) => {
     if (!(error instanceof CliError)) throw error;
