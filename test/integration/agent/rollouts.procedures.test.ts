@@ -345,9 +345,12 @@ it.for([
 );
 
 it('fails a wait for a rollout until a host has a reload command', async ({ expect }) => {
+  await put('untried', { key: 'one' });
   await declare('untried');
   const wait = () => runLockstep(node, 'service rollout --wait=1m untried');
   expect(await wait()).toMatchObject({ code: 3, out: expect.stringContaining('add reload and health') });
   await using _machines = await startHosts('untried', 1);
   await expect.poll(wait, slowly).toMatchObject({ code: 0 });
+  expect(await runLockstep(node, 'service check --wait=1m')).toMatchObject({ code: 1 });
+  expect(await runLockstep(node, 'service check --wait=1m untried')).toMatchObject({ code: 0 });
 });

@@ -67,11 +67,14 @@ function check(connect: SessionFactory): Command {
     'lockstep service check',
   ])
     .argument('[service]', 'omit it to check all that the token can read, without connecting to databases')
+    .addOption(createWaitOption('the named service passes every step'))
     .addHelpText(
       'after',
       '\nExits with 0 if no step fails, 2 if one does, 3 if a service was not checked or none was found, and 1 on an error.',
     )
-    .action(async (name: string | undefined, _options: object, self: Command) => {
+    .action(async (name: string | undefined, options: WaitOptions, self: Command) => {
+      if (name === undefined && options.wait !== undefined)
+        throw createLocalError('--wait needs a service', 'Add its name. lockstep service list shows the names.');
       const session = connect(self);
       await runCheck(session.exitWith, async () => {
         if (name === undefined) {
@@ -80,7 +83,11 @@ function check(connect: SessionFactory): Command {
           if (health.counts.failed > 0) return 'found';
           return health.counts.unchecked > 0 || health.total === 0 ? 'unknown' : 'none';
         }
-        const report = await checkService(session.api.forLookup(), name);
+        const report = await new Wait(session.terminal, options).read(
+          session.api.forLookup(),
+          (api) => checkService(api, name),
+          ({ ok }) => (ok ? undefined : `a step of ${name} fails`),
+        );
         printReport(session, report, formatCheck(report));
         return report.ok ? 'none' : 'found';
       });

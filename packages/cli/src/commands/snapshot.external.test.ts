@@ -71,7 +71,7 @@ async function lockstep(
 }
 
 function sendJson(response: ServerResponse, status: number, body: object): void {
-  response.writeHead(status, { 'Content-Type': 'application/json' });
+  response.writeHead(status, { 'Content-Type': 'application/json', 'X-Lockstep-Epoch': 'c:0' });
   response.end(JSON.stringify(body));
 }
 
