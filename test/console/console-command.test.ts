@@ -1,6 +1,8 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, request as forward } from 'node:http';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
@@ -29,10 +31,15 @@ afterAll(async () => {
 await node.client.write('sys/namespaces/team', {});
 
 /** Rejects unless the command exits with 0. */
-function runCli(line: string, token: string, namespace = ''): Promise<{ stdout: string; stderr: string }> {
+function runCli(
+  line: string,
+  token: string,
+  namespace = '',
+  variables = {},
+): Promise<{ stdout: string; stderr: string }> {
   const env = { HOME: node.folder, LOCKSTEP_ADDR: address, LOCKSTEP_TOKEN: token, LOCKSTEP_NAMESPACE: namespace };
   return promisify(execFile)(process.execPath, [`${repositoryRoot}/scripts/bundle/cli.cjs`, ...line.split(' ')], {
-    env,
+    env: { ...env, ...variables },
   });
 }
 
@@ -74,10 +81,35 @@ test.for(['', 'team'])(
   },
 );
 
+test('the URL that other local users can read needs the code from the terminal', async ({ skip }) => {
+  if (executable === undefined) return skip('chromium is not installed');
+  const folder = mkdtempSync(join(node.folder, 'opener-'));
+  const urlFile = join(folder, 'url');
+  writeFileSync(join(folder, 'xdg-open'), `#!/bin/sh\necho "$1" > ${urlFile}\n`, { mode: 0o755 });
+  const { stderr } = await runCli('console', node.rootToken, '', { PATH: folder, DISPLAY: ':0' });
+  const code = /opens: (\S+)/.exec(stderr)?.[1] ?? '';
+  await expect.poll(() => readFileSync(urlFile, 'utf8')).toContain('#/handover/');
+  const url = readFileSync(urlFile, 'utf8').trim();
+  expect(url).not.toContain(code);
+
+  const browser = await openBrowser(executable);
+  onTestFinished(() => browser.close());
+  const { page } = await openSeparateConsolePage(browser, address);
+  const enter = async (text: string): Promise<void> => {
+    await page.getByLabel('Code from your terminal').fill(text);
+    await page.getByRole('button', { name: 'Continue' }).click();
+  };
+  await page.goto(url);
+  await enter('AAAAAAAA');
+  await page.getByText('Check the code').waitFor();
+  await enter(code);
+  await page.getByRole('button', { name: 'Log out' }).waitFor();
+});
+
 test('a token that may not create another gets the login page', async () => {
   const { auth } = await node.client.send('POST', 'auth/token/create', { policies: ['default'] });
   expect(await runCli('console --no-open', Object(auth).client_token)).toEqual({
     stdout: `${address}/ui/\n`,
-    stderr: expect.stringContaining('log in on this page'),
+    stderr: expect.stringContaining('log in with your password'),
   });
 });

@@ -8,6 +8,11 @@ import { defaultPort } from '../token-source.ts';
 
 /** Lifetime of the link. It leaves time to accept the browser's warning about the node's certificate. */
 const linkTtl = '2m';
+/**
+ * Other users of the machine can read the browser's arguments, so its URL lacks this many characters of the wrapping
+ * token. They hold 48 bits, which nobody can guess within the link's lifetime.
+ */
+const codeLength = 8;
 /** Lifetime of the session's token: a working day. */
 const sessionTtl = '12h';
 
@@ -24,15 +29,26 @@ export function buildConsoleCommand(connect: SessionFactory): Command {
       if (settings.wrapTtl !== undefined)
         throw createLocalError('console does not support --wrap-ttl', 'Remove it. The link already works only once.');
       const api = createApiClient({ ...settings, wrapTtl: linkTtl });
-      const route = await createHandoverRoute(api);
-      const url = `${buildConsoleUrl(api.address)}${formatQuery(api.namespace.slice(0, -1))}${route ?? ''}`;
+      const page = buildConsoleUrl(api.address) + formatQuery(api.namespace.slice(0, -1));
+      const handover = await createHandover(api);
+      if (handover === undefined) {
+        terminal.printError('Your token cannot create another, so log in with your password or login provider:\n');
+        terminal.print(`${page}\n`);
+        if (open) await terminal.openUrl?.(page);
+        return;
+      }
+
+      const { wrappingToken, namespace } = handover;
+      const code = wrappingToken.slice(-codeLength);
+      const start = `${page}#/handover/${wrappingToken.slice(0, -codeLength)}`;
+      const link = `It works once, within ${linkTtl}:\n`;
       terminal.printError(
-        route === undefined
-          ? 'Your token cannot create another, so log in on this page with your password or login provider:\n'
-          : `If no browser opens, open this link. It works once, within ${linkTtl}:\n`,
+        open
+          ? `Enter this code on the page that opens: ${code}\nIf no browser opens, use this link instead. ${link}`
+          : `Open this link. ${link}`,
       );
-      terminal.print(`${url}\n`);
-      if (open) await terminal.openUrl?.(url);
+      terminal.print(`${start}/${code}${formatQuery(namespace)}\n`);
+      if (open) await terminal.openUrl?.(start + formatQuery(namespace));
     });
 }
 
@@ -44,19 +60,19 @@ export function buildConsoleUrl(address: string): string {
 }
 
 /**
- * Creates a child token, and returns the URL fragment with its wrapping token. A child has the same policies and entity
+ * Creates a child token, and returns its wrapping token and its namespace. A child has the same policies and entity
  * as its parent, and ends with it. Returns undefined if the token may not have a child.
  *
  * @param api - A client that wraps its responses.
  */
-async function createHandoverRoute(api: ApiClient): Promise<string | undefined> {
+async function createHandover(api: ApiClient): Promise<{ wrappingToken: string; namespace: string } | undefined> {
   try {
     const { data = {} } = await api.forLookup().call('read', 'auth/token/lookup-self');
     if (data['type'] === 'batch' || data['num_uses'] !== 0) return undefined;
     const namespace = formatValue(data['namespace_path'] ?? '');
     const fields = { display_name: 'console', ttl: sessionTtl, explicit_max_ttl: sessionTtl };
     const { wrapInfo = {} } = await api.inNamespace(`/${namespace}`).call('write', 'auth/token/create', fields);
-    return `#/handover/${formatValue(wrapInfo['token'])}${formatQuery(namespace)}`;
+    return { wrappingToken: formatValue(wrapInfo['token']), namespace };
   } catch (error) {
     if (error instanceof CliError && error.subcode === 'policy') return undefined;
     throw error;

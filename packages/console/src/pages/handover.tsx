@@ -4,7 +4,7 @@ import { type Login, loginWithToken } from '../api/login.ts';
 import { callApi, hasStatus } from '../api/request.ts';
 import type { Handover } from '../api/use-handover.ts';
 import { ClusterLogo } from '../components/cluster-logo.tsx';
-import { ActionForm } from '../components/forms.tsx';
+import { ActionForm, TextField } from '../components/forms.tsx';
 import { useLoginSteps } from './login.tsx';
 
 interface HandoverProps {
@@ -20,11 +20,13 @@ interface HandoverProps {
  */
 export function HandoverPage({ handover, clusterName, onLogin, onCancel }: HandoverProps): JSX.Element {
   const { options, handleAuth } = useLoginSteps(handover.namespace, onLogin);
-  const logIn = async (): Promise<void> => {
-    const request = { method: 'POST', namespace: handover.namespace, token: handover.wrappingToken } as const;
+  const logIn = async (field: (name: string) => string): Promise<void> => {
+    const token = handover.tokenStart + (handover.code ?? field('code').trim());
+    const request = { method: 'POST', namespace: handover.namespace, token } as const;
     const { auth } = await callApi('sys/wrapping/unwrap', request).catch((error: unknown) => {
       if (!hasStatus(error, 400, 403)) throw error;
-      throw new Error('This link has expired, or was used. Run lockstep console again.');
+      const advice = handover.code === undefined ? 'Check the code. If it is right, this' : 'This';
+      throw new Error(`${advice} link has expired, or was used. Run lockstep console again.`);
     });
     await handleAuth(await loginWithToken(asString(auth?.['client_token']), options.consoleMode));
   };
@@ -37,6 +39,9 @@ export function HandoverPage({ handover, clusterName, onLogin, onCancel }: Hando
           Continue only if you have just run <code>lockstep console</code>. A link from someone else logs you in as that
           person.
         </p>
+        {handover.code === undefined ? (
+          <TextField name="code" label="Code from your terminal" isMono required autoFocus />
+        ) : null}
       </ActionForm>
     </main>
   );
