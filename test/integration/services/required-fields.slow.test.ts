@@ -1,3 +1,4 @@
+import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { openClient } from '@lockstep/client/grpc-client';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
@@ -212,4 +213,38 @@ test('the check applies at the declared path, whichever mount is there', async (
   await expect.poll(() => root.status('POST', 'other/data/remounted', { body: { data: { key: 'a' } } })).toBe(200);
   await expect.poll(() => root.status('POST', 'sys/remount', { body: { from: 'other', to: 'secret' } })).toBe(200);
   await expect.poll(() => put('remounted', { a: 1 })).toMatch(/^400/);
+});
+
+test('a refusal does not tell a client that cannot read whether it has guessed a value', async () => {
+  await declare('guessed', { env: {}, env_from: ['secret/guessed'] });
+  const proxy = (password: string): string => `http://shop:${password}@proxy`;
+  await root.send('PATCH', 'secret/data/guessed', { data: { HTTPS_PROXY: proxy('sesame') }, options: force });
+  // The second reserved field makes each attempt fail, so that no attempt leaves a version.
+  const guess = (password: string): Promise<string> =>
+    put('guessed', { key: 'a', note: 'n', HTTPS_PROXY: proxy(password), LD_PRELOAD: 'a' });
+  expect(await guess('sesame')).toBe(await guess('wrong'));
+});
+
+test.each([
+  ['named-env', { env: { ENV: 'secret/named-env#ENV' } }, 'production.eu'],
+  ['number-env', { env: {}, env_from: ['secret/number-env'] }, 1.5],
+])('%s: a value of ENV with which the service cannot start is refused', async (name, definition, ENV) => {
+  await declare(name, definition);
+  expect.soft(await put(name, { key: 'a', note: 'n', ENV })).toMatch(/^400.*reserved variable ENV/);
+  await put(name, { key: 'a', note: 'n', ENV }, force);
+  expect(await listFailures(name)).toContain('ENV');
+});
+
+test('the check of a write with long field names does not block the node', async () => {
+  const createFields = (start: string): object =>
+    Object.fromEntries(Array.from({ length: 1900 }, (_, index) => [`${start}${index}${'-'.repeat(505)}`, 'a']));
+  const env = Object.fromEntries(Array.from({ length: 30 }, (_, index) => [`P${index}`, 'secret/long']));
+  await declare('long', { env });
+  await put('long', createFields('a'), force);
+  const delay = monitorEventLoopDelay();
+  delay.enable();
+  await put('long', createFields('b'));
+  await root.read('sys/health');
+  delay.disable();
+  expect(delay.max / 1e6).toBeLessThan(1000);
 });
