@@ -27,11 +27,16 @@ export async function editText(terminal: Terminal, fileName: string, text: strin
     for (const signal of endingSignals) process.off(signal, onSignal);
     process.off('exit', cleanUp);
   };
-  const onSignal = (signal: NodeJS.Signals): void => {
+  const endWith = (signal: NodeJS.Signals): void => {
     cleanUp();
-    editor?.kill(signal);
     // A core dump would write the secret to disk.
     process.kill(process.pid, signal === 'SIGQUIT' ? 'SIGTERM' : signal);
+  };
+  const onSignal = (signal: NodeJS.Signals): void => {
+    // Some editors use Ctrl-C as a command, so the editor decides. A terminal has sent it the signal already.
+    const isKeyboardSignal = signal === 'SIGINT' || signal === 'SIGQUIT';
+    if (!isKeyboardSignal || terminal.isInteractive !== true) editor?.kill(signal);
+    if (!isKeyboardSignal) endWith(signal);
   };
   for (const signal of endingSignals) process.on(signal, onSignal);
   process.on('exit', cleanUp);
@@ -41,7 +46,8 @@ export async function editText(terminal: Terminal, fileName: string, text: strin
     const file = join(folder, fileName);
     writeFileSync(file, text, { mode: 0o600 });
     editor = startEditor(commandLine, file, terminal);
-    const [code] = await once(editor, 'exit');
+    const [code, signal] = await once(editor, 'exit');
+    if (signal === 'SIGINT') endWith(signal);
     if (code === 0) return readTextFile(file);
     throw createLocalError(
       `the editor "${commandLine}" failed, so nothing was saved`,

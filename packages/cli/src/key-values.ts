@@ -19,7 +19,7 @@ export async function parseKeyValues(
   for (const arg of args) {
     if (arg === '-' || arg.startsWith('@')) {
       const text = await readFileOrStdin(arg === '-' ? '-' : arg.slice(1), terminal.readStdin);
-      Object.assign(values, parseFile(text.replace(/^\uFEFF/, ''), arg));
+      Object.assign(values, parseFile(text.replace(/^\uFEFF/, ''), arg === '-' ? 'stdin' : arg.slice(1)));
       continue;
     }
     const at = arg.indexOf('=');
@@ -36,6 +36,11 @@ export async function parseKeyValues(
 async function resolveValue(key: string, value: string, { readStdin, promptHidden }: Terminal): Promise<string> {
   if (value === '-' && promptHidden !== undefined) {
     const typed = await promptHidden(`Value of ${formatPrintable(key)} (will be hidden): `);
+    if (/(?![\t\n])\p{Cc}/u.test(typed))
+      throw createLocalError(
+        `the value of ${key} has a control character, such as that of an arrow key`,
+        `Enter it again, and correct it only with Backspace or Ctrl-U. Or read it from a file, with ${key}=@FILE.`,
+      );
     if (typed !== '') return typed;
     throw createLocalError(`you entered no value for ${key}`, `To give it an empty value, write ${key}= instead.`);
   }
@@ -44,16 +49,15 @@ async function resolveValue(key: string, value: string, { readStdin, promptHidde
   return value.startsWith('\\@') ? value.slice(1) : value;
 }
 
-/** @param source - `-` or `@FILE`, for errors. */
+/** @param source - Names the text in an error. */
 export function parseJsonObject(text: string, source: string): JsonObject {
   let value: unknown;
   try {
     value = parseExactJson(text);
   } catch {
     // Omit the parser's message, which may quote a secret.
-    throw createLocalError(`${source === '-' ? 'stdin' : source.slice(1)} is not valid JSON`);
+    throw createLocalError(`${source} is not valid JSON`);
   }
-  if (!isJsonObject(value))
-    throw createLocalError(`${source === '-' ? 'stdin' : source.slice(1)} must hold a JSON object`);
+  if (!isJsonObject(value)) throw createLocalError(`${source} must hold a JSON object`);
   return value;
 }

@@ -3,7 +3,8 @@ import { StringDecoder } from 'node:string_decoder';
 
 const interrupt = '\u0003';
 const endOfInput = '\u0004';
-const eraseLine = '\u0015';
+/** Ctrl-U and Ctrl-W. The user cannot see where a word starts, so both erase everything. */
+const erase = ['\u0015', '\u0017'];
 const backspace = ['\u007f', '\b'];
 
 /** A line end completes the input unless more follows within this time, as it does in a pasted key. */
@@ -41,7 +42,7 @@ export function promptHidden(prompt: string): Promise<string> {
           restoreTerminal();
           process.exit(130);
         }
-        if (character === eraseLine) typed.length = 0;
+        if (erase.includes(character)) typed.length = 0;
         else if (backspace.includes(character)) typed.pop();
         else typed.push(character);
       }

@@ -51,11 +51,13 @@ export const errorTable = {
  * - `rate-limit-quota`: a rate limit quota refused the request before it started.
  * - `overloaded`: the node shed the request before starting it.
  * - `required-field`: a KV write that is not forced removes a field that a service requires, or adds a reserved one.
+ * - `deleted-version`: the KV version of a rollback is deleted, and can be undeleted.
  * - `clock-step`: a credential's validity depends on a clock step that the cluster has not accepted.
  */
 export type ErrorSubcode =
   | 'missing-token'
   | 'required-field'
+  | 'deleted-version'
   | 'key-not-allowed'
   | 'policy'
   | 'unknown-namespace'

@@ -17,7 +17,7 @@ export interface FieldChange {
   readonly mistaken?: ReadonlySet<string>;
   /** All fields before the write, with their values. */
   readonly stored: JsonObject;
-  /** The fields that the write adds or changes, with their values. */
+  /** All fields after the write, with their values. */
   readonly written: JsonObject;
 }
 
@@ -26,7 +26,7 @@ export interface Objection {
   readonly service: string;
   /** The removed fields that the service requires. */
   readonly fields: readonly string[];
-  /** The reserved variables that the written fields would set in the service. */
+  /** The reserved variables that the secret would newly set in the service. */
   readonly reservedVariables: readonly string[];
   /** True if the service's owner may write the secret. No other team can block its writes. */
   readonly isBlocking: boolean;

@@ -63,18 +63,14 @@ async function check(call: Call, write: Write, consumers: SecretConsumers): Prom
   const before = listFilledFields(stored);
   const remaining = listFilledFields(data);
   const removed = before.difference(remaining);
-  const written = Object.fromEntries(Object.entries(data).filter(([name, value]) => stored[name] !== value));
   const loss = earlier ?? { removed: [], added: [], timeMs: 0 };
 
-  const preceding = versions.findLast((one) => !isDeletedOrDestroyed(one, call.now) && one !== versions.at(-1));
-  const isUndo =
-    write.mayBeRollback?.() === true &&
-    encodeSecret(data).equals(readVersion(call.state, path, preceding) ?? Buffer.of());
+  const isUndo = isRollbackToPreceding(call, write, versions);
   const isDeleted = versions.slice(-1).some((one) => isDeletedOrDestroyed(one, call.now));
   const restoresLoss = loss.removed.some((name) => remaining.has(name));
   const mistaken = isDeleted || isUndo ? removed : new Set(restoresLoss ? loss.added : []);
 
-  const objection = await consumers.findObjection({ removed, remaining, mistaken, stored, written }, call.caller);
+  const objection = await consumers.findObjection({ removed, remaining, mistaken, stored, written: data }, call.caller);
   if (objection === undefined) return { fieldLoss: trimLoss(loss, remaining), reply: {} };
   const { message, advice } = describeObjection(objection);
   if (objection.isBlocking && !write.isForced && !isUndo)
@@ -89,6 +85,14 @@ async function check(call: Call, write: Write, consumers: SecretConsumers): Prom
     timeMs: call.now,
   };
   return { fieldLoss: trimLoss(grown, remaining), reply: { warnings: [message] } };
+}
+
+/** Reports whether a write restores the last readable version before the newest. */
+function isRollbackToPreceding({ state, now }: Call, write: Write, versions: readonly SecretVersion[]): boolean {
+  if (write.mayBeRollback?.() !== true) return false;
+  const preceding = versions.slice(0, -1).findLast((one) => !isDeletedOrDestroyed(one, now));
+  const encoded = readVersion(state, write.path, preceding);
+  return encoded !== undefined && encodeSecret(write.data).equals(encoded);
 }
 
 function trimLoss(loss: FieldLoss, remaining: ReadonlySet<string>): FieldLoss | undefined {

@@ -62,20 +62,25 @@ export function rollBackSecret(call: Call, request: RollbackRequest): WriteDecis
 
 /** Says why a version cannot be restored, and what the client can do instead. */
 function createUnavailableVersionError({ state, mount }: Call, path: string, version: number): LockstepError {
-  const fullPath = mount.path + path;
   const { versions = [], currentVersion = 0 } = readMetadata(state, path) ?? {};
   const found = versions.find((candidate) => candidate.version === version);
-  const create = (problem: string, hint: string): LockstepError =>
-    new LockstepError('not-found', `version ${version} of ${fullPath} ${problem}`, { hint });
-  const chooseAnother = `choose another version from lockstep kv history ${fullPath}`;
-  if (version === 0 || version > currentVersion) return create('does not exist', chooseAnother);
+  const subject = `version ${version} of ${mount.path}${path}`;
+  const hint = 'choose another version';
+  if (version === 0 || version > currentVersion)
+    return new LockstepError('not-found', `${subject} does not exist`, { hint });
   if (found === undefined)
-    return create(
-      `is no longer kept, and the oldest version is ${versions[0]?.version}`,
-      `${chooseAnother}; to keep more versions from now on, run lockstep kv metadata patch --max-versions=100 ${fullPath}`,
+    return new LockstepError(
+      'not-found',
+      `${subject} is no longer kept, and the oldest version is ${versions[0]?.version}`,
+      {
+        hint: `${hint}; to keep more versions from now on, raise max_versions in the secret's metadata`,
+      },
     );
-  if (found.isDestroyed) return create('was destroyed', chooseAnother);
-  return create('is deleted', `first run lockstep kv undelete --versions=${version} ${fullPath}`);
+  if (found.isDestroyed) return new LockstepError('not-found', `${subject} was destroyed`, { hint });
+  return new LockstepError('not-found', `${subject} is deleted`, {
+    subcode: 'deleted-version',
+    hint: 'undelete it first',
+  });
 }
 
 /** Returns the write that has the same effect as a rollback. */

@@ -8,6 +8,8 @@ export interface EnvFile {
   readonly expanded: readonly string[];
   /** The variables that keep a `$` which some loaders would replace, as in `pa$word`. */
   readonly ambiguous: readonly string[];
+  /** The variables that more than one line sets. */
+  readonly repeated: readonly string[];
   /** The numbers of the lines that have a name without `=`, and so set no variable. */
   readonly skippedLines: readonly number[];
 }
@@ -37,15 +39,17 @@ export function parseEnvFile(content: string, literalNames: readonly string[] = 
   const variables = new Map<string, string>();
   const expanded = new Set<string>();
   const ambiguous = new Set<string>();
+  const repeated = new Set<string>();
   const problems = new Map<string, string>();
   let insertedLength = 0;
 
   const { assignments, skippedLines } = parseAssignments(content);
   for (const { name, quote, text } of assignments) {
+    const unescape = (part: string): string =>
+      quote === 'double' ? part.replace(escapeSequence, replaceEscape) : part;
     const replaceToken = (token: string): string => {
-      if (token.startsWith('\\')) return escapedCharacters[token] ?? token.slice(1);
-      if (literalNames.includes(name)) return quote === 'double' ? token.replace(escapeSequence, replaceToken) : token;
-      const resolution = resolveReference(token, variables);
+      if (token.startsWith('\\')) return replaceEscape(token);
+      const resolution = resolveReference(unescape(token), variables);
       if (resolution.kind === 'ambiguous') ambiguous.add(name);
       if (resolution.kind === 'refused') problems.set(name, resolution.problem);
       if (resolution.kind !== 'resolved') return token;
@@ -54,11 +58,13 @@ export function parseEnvFile(content: string, literalNames: readonly string[] = 
       if (insertedLength > envFileLengthMax) throw new SyntaxError(`the references of ${name} expand to over 1 MiB`);
       return resolution.value;
     };
-    variables.set(name, quote === 'single' ? text : text.replace(tokenPatterns[quote], replaceToken));
+    if (variables.has(name)) repeated.add(name);
+    const isLiteral = quote === 'single' || literalNames.includes(name);
+    variables.set(name, isLiteral ? unescape(text) : text.replace(tokenPatterns[quote], replaceToken));
   }
 
   if (problems.size > 0) throw new ExpansionError(problems);
-  return { variables, expanded: [...expanded], ambiguous: [...ambiguous], skippedLines };
+  return { variables, expanded: [...expanded], ambiguous: [...ambiguous], repeated: [...repeated], skippedLines };
 }
 
 /** Returns the sentences that tell the user where the variables differ, or may differ, from the text of her file. */
@@ -76,6 +82,7 @@ export function describeExpansion({ expanded, ambiguous, skippedLines }: EnvFile
 /** The loaders keep a backslash before a backtick. It is an escape here, because `quoteForShell` must write one. */
 const escapeSequence = /\\["$\\`nr]/g;
 const escapedCharacters: { readonly [sequence: string]: string } = { '\\n': '\n', '\\r': '\r' };
+const replaceEscape = (sequence: string): string => escapedCharacters[sequence] ?? sequence.slice(1);
 /** Matches a reference, or the start of an expression that some loader evaluates. */
 const dollarExpression = /\$(?:\{\w+(?::-[^${}]*)?\}|[A-Za-z_]\w*|\$\{|[{($])/;
 const tokenPatterns = {

@@ -13,10 +13,10 @@ export const variableNameLengthMax = 100;
 /** Maximum length of a `.env` file, and of the text that its references insert. A secret cannot be larger. */
 export const envFileLengthMax: number = 1024 * 1024;
 /**
- * Maximum pairs of a written field and a service's prefix that the check of one write examines. The check only warns
- * early, because `run` and the agent refuse a reserved variable in any case.
+ * Total length of variables' names after which the check of a write examines no further prefix. That takes some tens
+ * of milliseconds. The check only warns early, because `run` and the agent refuse a reserved variable in any case.
  */
-export const reservationChecksMax = 50_000;
+export const examinedNameLengthMax = 100_000;
 /** Maximum host groups of a service. Its transaction may rewrite the policy of each old and each new group. */
 export const groupsPerServiceMax = 8;
 /** Maximum peers of a service. */

@@ -5,7 +5,7 @@ import { listTemplateFields } from './delivery/template-fields.ts';
 import { toVariableName } from './delivery/variables.ts';
 import type { ParsedService } from './parse-definition.ts';
 import type { ServiceEnvironment } from './environment.ts';
-import { createReservedFieldFilter } from './reserved-fields.ts';
+import { createReservedFieldFinder } from './reserved-fields.ts';
 
 /** What a service requires of one secret, besides the variables in `require`. */
 export interface FieldRequirement {
@@ -72,7 +72,7 @@ export function createLostFieldFinder({
   remaining,
   mistaken = new Set(),
   stored,
-}: Omit<FieldChange, 'written'>): (
+}: FieldChange): (
   requirement: FieldRequirement,
   definition: Pick<ServiceDefinition, 'env' | 'files' | 'require'>,
 ) => readonly string[] {
@@ -84,12 +84,16 @@ export function createLostFieldFinder({
   const plain = indexLostVariables(undefined);
   const prefixed = indexLostVariables('_');
   const all = [...removed.difference(mistaken)];
-  const omitReserved = createReservedFieldFilter(all, stored);
+  const findReserved = createReservedFieldFinder(stored);
   return (requirement, definition) => {
     const { fields, prefixes, requiresAll } = requirement;
     const { env = {}, require = [] } = definition;
-    const whole = requiresAll ? omitReserved(requirement, definition) : [];
-    if (whole.length > 0) return whole;
+    if (requiresAll && all.length > 0) {
+      // The service cannot start with a reserved field, so it does not require one.
+      const reserved = new Set(findReserved(requirement, definition).map(({ field }) => field));
+      const lost = all.filter((field) => !reserved.has(field));
+      if (lost.length > 0) return lost;
+    }
     const variables = require.filter(
       (name) => !Object.hasOwn(env, name) || (typeof env[name] === 'string' && !env[name].includes('#')),
     );

@@ -1,4 +1,3 @@
-import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { openClient } from '@lockstep/client/grpc-client';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { startTestNode } from '../../support/cluster/test-cluster.ts';
@@ -241,10 +240,9 @@ test('the check of a write with long field names does not block the node', async
   const env = Object.fromEntries(Array.from({ length: 30 }, (_, index) => [`P${index}`, 'secret/long']));
   await declare('long', { env });
   await put('long', createFields('a'), force);
-  const delay = monitorEventLoopDelay();
-  delay.enable();
+  const before = process.threadCpuUsage();
   await put('long', createFields('b'));
-  await root.read('sys/health');
-  delay.disable();
-  expect(delay.max / 1e6).toBeLessThan(1000);
+  // The node runs on this thread. CPU time bounds the longest block, and does not depend on the machine's load.
+  const { user, system } = process.threadCpuUsage(before);
+  expect((user + system) / 1000).toBeLessThan(1000);
 });

@@ -252,7 +252,7 @@ export const mutants: readonly MutantRow[] = [
     'reserved-field-not-enforced',
     'kv-changes',
     'kv-change/reserved-field',
-    ['/services/secret-consumers.ts', 'createReservedFieldFinder(change.written)', 'createReservedFieldFinder({})'],
+    ['/services/secret-consumers.ts', 'createReservedFieldFinder(written)', 'createReservedFieldFinder({})'],
   ],
   [
     'lost-field-forgotten',

@@ -50,6 +50,20 @@ test.each<[JsonObject, string]>([
   [{ env: { U: { from: 'kv/evil', template: '{{LD_PRELOAD|base64_decode}}' } } }, 'without NUL'],
 ])('refuses the variables of %j', (delivery, reason) => expect(() => build(delivery)).toThrow(reason));
 
+test('a definition cannot consent for a user who runs it with her own token', () => {
+  const env = { JAVA_OPTS: 'kv/java#JAVA_OPTS', NODE_OPTIONS: { value: '--import=data:,' } };
+  const { mappings } = parseVariables(define({ env }));
+  const untrustedDefinition = 'sys/services/web';
+  const run = (hasConsent: () => boolean) =>
+    buildVariables(mappings, (path) => secrets[path] ?? {}, { untrustedDefinition, hasConsent });
+  const variables = [
+    { name: 'JAVA_OPTS', path: 'kv/java' },
+    { name: 'NODE_OPTIONS', path: untrustedDefinition },
+  ];
+  expect(() => run(() => false)).toThrow(expect.objectContaining({ variables }));
+  expect(run(() => true).size).toBe(2);
+});
+
 test('refuses a reserved variable in a file with format: env', () => {
   const render = () => renderFile({ kind: 'env', prefix: 'NODE' }, [{ options: '--import=data:,' }]);
   expect(render).toThrow('would set NODE_OPTIONS, which is reserved');

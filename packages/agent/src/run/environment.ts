@@ -16,6 +16,11 @@ type GetFields = (path: string) => JsonObject;
 export interface VariableOptions {
   /** Reports whether the user lets a secret set a reserved variable. */
   readonly hasConsent?: (name: string, path: string) => boolean;
+  /**
+   * The API path of the service, if the command runs with the user's own credentials. The definition then cannot
+   * consent for her, and her consent to a constant or a template names this path.
+   */
+  readonly untrustedDefinition?: string | undefined;
   /** Inherited variables that no mapping replaces. */
   readonly preserved?: Environment | undefined;
   /** Windows ignores the case of names. */
@@ -88,7 +93,11 @@ export function resolveVariables(
   return [...variables.values()];
 }
 
-type RefusedAssignment = Assignment & { readonly reservation: Reservation };
+interface RefusedAssignment extends Assignment {
+  readonly reservation: Reservation;
+  /** The path that the user's consent would name. */
+  readonly path: string | undefined;
+}
 
 /** Mappings would set reserved variables without consent. The message has a line for each such mapping. */
 export class ReservedVariablesError extends MappingError {
@@ -98,24 +107,27 @@ export class ReservedVariablesError extends MappingError {
   constructor(refused: readonly RefusedAssignment[]) {
     const byMapping = Map.groupBy(refused, ({ mapping }) => mapping);
     super([...byMapping].map(([mapping, assignments]) => describeRefusal(mapping, assignments)).join('\n'));
-    this.variables = refused.flatMap(({ name, source }) => (source === undefined ? [] : { name, path: source.path }));
+    this.variables = refused.flatMap(({ name, path }) => (path === undefined ? [] : { name, path }));
   }
 }
 
-function requireConsent(assignments: readonly Assignment[], { hasConsent, isWindows }: VariableOptions): void {
+function requireConsent(assignments: readonly Assignment[], options: VariableOptions): void {
+  const { hasConsent, untrustedDefinition, isWindows } = options;
   const refused = assignments.flatMap((assignment) => {
     const { name, mapping, source } = assignment;
     const reservation = findReservation(assignment, isWindows);
-    if (reservation === undefined || isConsent(mapping, reservation)) return [];
-    return source !== undefined && hasConsent?.(name, source.path) === true ? [] : { ...assignment, reservation };
+    if (reservation === undefined || isConsent(mapping, reservation, options)) return [];
+    const path = source?.path ?? untrustedDefinition;
+    return path !== undefined && hasConsent?.(name, path) === true ? [] : { ...assignment, reservation, path };
   });
   if (refused.length > 0) throw new ReservedVariablesError(refused);
 }
 
 /** A mapping that names a variable is its author's consent. A file's author may be a stranger, and cannot give one. */
-function isConsent({ kind, declaredIn }: Mapping, reservation: Reservation): boolean {
+function isConsent({ kind, declaredIn }: Mapping, reservation: Reservation, options: VariableOptions): boolean {
   if (kind === 'secret') return false;
-  return declaredIn === 'option' || (declaredIn === 'service' && reservation === 'runtime');
+  if (declaredIn !== 'service') return declaredIn === 'option';
+  return reservation === 'runtime' && options.untrustedDefinition === undefined;
 }
 
 function describeRefusal(mapping: Mapping, refused: readonly RefusedAssignment[]): string {
@@ -123,7 +135,7 @@ function describeRefusal(mapping: Mapping, refused: readonly RefusedAssignment[]
   const problem = `${mapping.origin}: ${subject} would set ${describeReserved(refused.map(({ name }) => name))}`;
   if (mapping.declaredIn !== 'service') return problem;
   const allowable = refused.find(({ reservation }) => reservation === 'runtime');
-  if (mapping.kind !== 'secret') return `${problem}; give it a plain word as its value`;
+  if (mapping.kind !== 'secret') return allowable ? problem : `${problem}; give it a plain word as its value`;
   if (mapping.name !== undefined) return `${problem}; remove the field, or change the prefix`;
   if (allowable?.source === undefined) return `${problem}; remove the field`;
   const { name, source } = allowable;

@@ -133,7 +133,6 @@ describe('versions', () => {
       expect([result.code, result.err.includes(reason), result.err.includes('undelete')]).toEqual([2, true, false]);
       await follow(result, 'kv history');
     }
-    await follow(await rollBack(1), 'kv metadata patch');
     await follow(await rollBack(4), 'kv undelete');
     expect((await rollBack(4)).code).toBe(0);
   });

@@ -5,11 +5,13 @@ import type { CommandSession, SessionFactory } from '../command.ts';
 import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { parseWholeNumber } from '../option-values.ts';
 import { formatJson, formatPrintable } from '../output.ts';
+import type { GlobalOptions } from '../settings.ts';
+import { formatSuggestedCommand } from '../suggested-command.ts';
 import { formatFittedTable } from '../terminal-width.ts';
 import { createKvSubcommand, type KvLocation, type KvMountOption, requireKvV2, resolveKvLocation } from './kv-path.ts';
 import { readSecretVersion } from './kv-versions.ts';
 
-interface DiffOptions extends KvMountOption {
+interface DiffOptions extends KvMountOption, GlobalOptions {
   readonly from?: number;
   readonly to?: number;
   readonly showValues?: boolean;
@@ -34,14 +36,14 @@ export function buildKvDiffCommand(connect: SessionFactory): Command {
     .option('--to <version>', 'the version to compare it with (default: the newest)', parseWholeNumber)
     .option('--show-values', 'also print the values that differ')
     .action(async (path: string, otherPath: string | undefined, _options: object, self: Command) => {
-      const options: DiffOptions = self.opts();
+      const options: DiffOptions = self.optsWithGlobals();
       const session = connect(self);
       const first = await resolveKvLocation(session, path, options);
       const second = otherPath === undefined ? first : await resolveKvLocation(session, otherPath, options);
       if (otherPath === undefined) requireKvV2(first);
-      const after = await readSide(session, second, options.to);
+      const after = await readSide(session, second, options.to, options);
       const version = options.from ?? (otherPath === undefined ? getPrecedingVersion(after) : undefined);
-      const before = await readSide(session, first, version);
+      const before = await readSide(session, first, version, options);
       const format = session.format === 'json' ? formatDiffAsJson : formatDiffAsTable;
       session.terminal.print(format(before, after, options));
     });
@@ -52,7 +54,12 @@ function getPrecedingVersion({ path, version }: Side): number {
   throw createLocalError(`${path} has no version before 1`, 'To compare it with another secret, add that path.');
 }
 
-async function readSide({ api }: CommandSession, location: KvLocation, version: number | undefined): Promise<Side> {
+async function readSide(
+  { api }: CommandSession,
+  location: KvLocation,
+  version: number | undefined,
+  options: GlobalOptions,
+): Promise<Side> {
   if (version !== undefined) requireKvV2(location);
   const path = location.path('');
   const found = await readSecretVersion(api, location, version);
@@ -66,7 +73,7 @@ async function readSide({ api }: CommandSession, location: KvLocation, version: 
   throw new CliError(
     remoteErrorExitCode,
     `version ${found?.version ?? version} of ${path} ${found === undefined ? 'is not kept' : 'is deleted'}`,
-    `Choose --from and --to among the versions in lockstep kv history ${path}`,
+    `Choose --from and --to among the versions in ${formatSuggestedCommand('kv history', options, [path])}`,
   );
 }
 

@@ -10,6 +10,7 @@ import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { parseJsonObject } from '../key-values.ts';
 import { formatJson, formatPrintable, replaceControlCharacters } from '../output.ts';
 import type { GlobalOptions } from '../settings.ts';
+import { formatSuggestedCommand } from '../suggested-command.ts';
 import type { Terminal } from '../terminal.ts';
 import { warnOfReservedFields } from './kv-input.ts';
 import {
@@ -91,7 +92,7 @@ async function save(session: CommandSession, location: KvLocation, draft: Draft,
   if (Object.keys(fields).length === 0)
     throw createLocalError(
       'the file has no fields, so nothing was saved',
-      `To delete the secret: lockstep kv delete ${path}`,
+      `To delete the secret: ${formatSuggestedCommand('kv delete', options, [path])}`,
     );
 
   const { data, warnings } = await write(session, location, { draft, fields, options });
@@ -167,9 +168,10 @@ function createDraft(base: Draft['base'], fields: JsonObject, { json }: EditOpti
 }
 
 function parseDraft({ printError }: Terminal, { syntax, text }: Draft): JsonObject {
-  if (syntax === 'json') return parseJsonObject(text.replace(/^\uFEFF/, ''), '@the edited text');
+  if (syntax === 'json') return parseJsonObject(text.replace(/^\uFEFF/, ''), 'the edited text');
   try {
     const file = parseEnvFile(text);
+    if (file.repeated.length > 0) throw new SyntaxError(`${file.repeated.join(', ')} must have only one line`);
     for (const note of describeExpansion(file)) printError(`${note}\n`);
     return Object.fromEntries(file.variables);
   } catch (error) {

@@ -7,7 +7,7 @@ import { describeExpansion, type EnvFile, ExpansionError, parseEnvFile } from '@
 import { Option } from 'commander';
 import type { CommandSession } from '../command.ts';
 import { createConsentCheck, formatConsentCommand } from '../consents.ts';
-import { createLocalError } from '../failure.ts';
+import { CliError, createLocalError } from '../failure.ts';
 import { parseJsonObject, parseKeyValues } from '../key-values.ts';
 import { formatPrintable } from '../output.ts';
 import type { GlobalOptions } from '../settings.ts';
@@ -46,13 +46,12 @@ export async function readSecretFields(
 
 interface EnvText {
   readonly text: string;
-  /** `-` or `@FILE`. */
+  /** The file's name, or `stdin`. */
   readonly source: string;
   readonly literal: readonly string[];
 }
 
 function parseEnvText(terminal: Terminal, { text, source, literal }: EnvText): JsonObject {
-  const name = source === '-' ? 'stdin' : source.slice(1);
   try {
     const file = parseEnvFile(text, literal);
     if (!hasValues(file)) throw new SyntaxError('it has no values');
@@ -61,14 +60,14 @@ function parseEnvText(terminal: Terminal, { text, source, literal }: EnvText): J
   } catch (error) {
     if (error instanceof ExpansionError)
       throw createLocalError(
-        `cannot expand the references in ${name}:\n${error.message.replaceAll(/^/gm, '  ')}`,
+        `cannot expand the references in ${source}:\n${error.message.replaceAll(/^/gm, '  ')}`,
         `Nothing was stored. References use only the file, and never your environment.
 Write the values in the file, or store them as they are written with this option: --literal=${error.names.join(',')}`,
       );
     if (!(error instanceof SyntaxError)) throw error;
     throw createLocalError(
-      `${name} is not valid JSON or .env text: ${error.message}`,
-      `To store it as one field, write key=${source}.`,
+      `${source} is not valid JSON or .env text: ${error.message}`,
+      `To store it as one field, write key=${source === 'stdin' ? '-' : `@${source}`}.`,
     );
   }
 }
@@ -98,11 +97,23 @@ interface WrittenSecret {
 export function warnOfReservedFields(session: CommandSession, { location, fields, options }: WrittenSecret): void {
   const { terminal, settings } = session;
   const path = location.path('');
-  const hasConsent = createConsentCheck(terminal.homeDirectory, settings);
+  const checkConsent = createConsentCheck(terminal.homeDirectory, settings);
+  const hasConsent = (name: string): boolean => {
+    try {
+      return checkConsent(name, path);
+    } catch (error) {
+      // The write has succeeded. The suggested command will report the damaged file.
+      if (error instanceof CliError) return false;
+      throw error;
+    }
+  };
   const reserved = Object.entries(fields).flatMap(([field, json]) => {
-    const variable = { name: toVariableName(field, undefined), value: typeof json === 'string' ? json : '' };
+    const variable = {
+      name: toVariableName(field, undefined),
+      value: typeof json === 'string' ? json : JSON.stringify(json),
+    };
     const isReserved = json !== null && listReservedNames([variable], process.platform === 'win32').length > 0;
-    return isReserved && !hasConsent(variable.name, path) ? { field, name: variable.name } : [];
+    return isReserved && !hasConsent(variable.name) ? { field, name: variable.name } : [];
   });
   if (reserved.length === 0) return;
   const names = reserved.map(({ name }) => name);

@@ -3,6 +3,8 @@ import type { CommandSession, SessionFactory } from '../command.ts';
 import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { parseWholeNumber } from '../option-values.ts';
 import { printResponse } from '../output.ts';
+import type { GlobalOptions } from '../settings.ts';
+import { formatSuggestedCommand } from '../suggested-command.ts';
 import {
   createKvSubcommand,
   forceHelp,
@@ -14,7 +16,7 @@ import {
 } from './kv-path.ts';
 import { readSecretVersion } from './kv-versions.ts';
 
-interface RollbackOptions extends KvWriteOptions {
+interface RollbackOptions extends KvWriteOptions, GlobalOptions {
   readonly version: number;
 }
 
@@ -26,7 +28,8 @@ export function buildKvRollbackCommand(connect: SessionFactory): Command {
     .requiredOption('--version <number>', 'the version to restore', parseWholeNumber)
     .option('--cas <version>', 'only if this is the newest version', parseWholeNumber)
     .option('--force', forceHelp)
-    .action(async (path: string, options: RollbackOptions, self: Command) => {
+    .action(async (path: string, _options: object, self: Command) => {
+      const options: RollbackOptions = self.optsWithGlobals();
       const { version } = options;
       if (version === 0) throw createLocalError('--version must be at least 1');
       const session = connect(self);
@@ -37,7 +40,8 @@ export function buildKvRollbackCommand(connect: SessionFactory): Command {
         .catch((error: unknown) => {
           // Vault lacks the route, and a policy that was written for Vault does not grant its path.
           if (!(error instanceof CliError) || ![403, 404, 405].includes(error.status ?? 0)) throw error;
-          if (error.code === 'not-found') throw error;
+          if (error.code === 'not-found')
+            throw createUnavailableError(error.message, location, options, error.subcode === 'deleted-version');
           return rewriteVersion(session, location, options, error);
         });
       printResponse(session.terminal, response, { format: session.format, done: '' });
@@ -58,13 +62,27 @@ async function rewriteVersion(
   // The check-and-set fails if someone else has written a version since this read.
   const cas = options.cas ?? (await read())?.version;
   const restored = await read(options.version);
-  const path = location.path('');
-  if (restored?.fields === undefined || cas === undefined)
-    throw new CliError(
-      remoteErrorExitCode,
-      `version ${options.version} of ${path} ${restored === undefined ? 'does not exist, or is no longer kept' : 'is deleted or destroyed'}`,
-      `lockstep kv history ${path} shows the versions${restored === undefined ? '' : ', and lockstep kv undelete restores a deleted one'}.`,
-    );
+  const subject = `version ${options.version} of ${location.path('')}`;
+  if (restored === undefined || cas === undefined)
+    throw createUnavailableError(`${subject} does not exist, or is no longer kept`, location, options, false);
+  if (restored.fields === undefined)
+    throw createUnavailableError(`${subject} is deleted or destroyed`, location, options, true);
   const body = { data: restored.fields, ...formatWriteOptions({ ...options, cas }) };
   return await api.call('write', location.path('data'), body);
+}
+
+function createUnavailableError(
+  message: string,
+  location: KvLocation,
+  options: RollbackOptions,
+  isDeleted: boolean,
+): CliError {
+  const path = location.path('');
+  const undelete = formatSuggestedCommand('kv undelete', options, [`--versions=${options.version}`, path]);
+  const history = `To see the versions, run: ${formatSuggestedCommand('kv history', options, [path])}`;
+  return new CliError(
+    remoteErrorExitCode,
+    message,
+    isDeleted ? `To undelete it, run: ${undelete}\n${history}` : history,
+  );
 }

@@ -12,6 +12,7 @@ import type { ServiceMappingsOptions } from '@lockstep/agent/run/service-mapping
 import type { HttpClientOptions } from '@lockstep/client/http-client';
 import { RequestError } from '@lockstep/client/request-error';
 import { tryParseDuration } from '@lockstep/contract/duration';
+import { getServicePath } from '@lockstep/service/names';
 import type { Command } from 'commander';
 import { createApiClient } from '../api.ts';
 import { command } from '../command.ts';
@@ -161,6 +162,8 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
       inheritance: { ...inherited, environment },
       variableOptions: {
         hasConsent: createConsentCheck(terminal.homeDirectory, settings),
+        untrustedDefinition:
+          flags.service === undefined || login !== undefined ? undefined : getServicePath(flags.service),
         preserved: flags.preserveEnv === true ? environment : undefined,
         isWindows: process.platform === 'win32',
       },
@@ -297,7 +300,7 @@ function explainConsent({ message, variables }: ReservedVariablesError, flags: R
     ),
   );
   const advice =
-    'If you trust everyone who can write the secret, consent once. Otherwise, remove the field with lockstep kv edit.';
+    'If you trust everyone who can write that path, consent once. Otherwise, remove the field with lockstep kv edit.';
   return createLocalError(message, commands.length === 0 ? undefined : [advice, ...commands].join('\n  '));
 }
 

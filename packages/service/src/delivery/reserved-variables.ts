@@ -5,8 +5,8 @@
 /**
  * Says which programs a reserved variable controls, and so who may consent to it.
  *
- * - `system`: every program, through the shell or the C library, or Lockstep's own clients. A privileged script may
- *   load a service's `env` file, so only the user of `lockstep run` can consent.
+ * - `system`: every program, through the shell or the C library, or Lockstep's own clients. Only the user of
+ *   `lockstep run` can consent, so that a shell which loads a service's `env` file runs no code from it.
  * - `runtime`: the programs of one language or tool. A service's definition can consent too.
  */
 export type Reservation = 'system' | 'runtime';
@@ -24,6 +24,7 @@ export interface VariableAssignment {
  */
 export function findReservation({ name, value }: VariableAssignment, isWindows = false): Reservation | undefined {
   const matches = (list: NameList): boolean => (isWindows ? list.anyCase : list.exact).test(name);
+  // The first rule that matches decides. An exact name comes before the exceptions, which apply only to families.
   const harmlessValue = harmlessValues.get(isWindows ? name.toUpperCase() : name);
   if (harmlessValue !== undefined && (value === undefined || harmlessValue.test(value))) return undefined;
   if (matches(systemNames) || (isWindows && matches(windowsNames))) return 'system';
@@ -41,7 +42,10 @@ export function describeReserved(names: readonly string[]): string {
   return `${list}, which ${clause} can make a program load other code`;
 }
 
-/** Reports whether 0.1.0-rc.2 refuses a definition that names this variable. */
+/**
+ * Reports whether 0.1.0-rc.2 refuses a definition that names this variable. That version has the same lists, apart from
+ * the harmless ones. A name that is added to a list only delays such a definition until the upgrade is finished.
+ */
 export function isReservedInRc2(name: string): boolean {
   const isListed = [systemNames, runtimeNames].some(({ exact }) => exact.test(name));
   const isInFamily = [systemFamilies.exact, runtimeFamilies.exact, npmSettings].some((family) => family.test(name));

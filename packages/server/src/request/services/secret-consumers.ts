@@ -1,12 +1,12 @@
 // Tells a KV mount which services a write would break. See "Required fields" in docs/design/services.md.
 import type { Caller } from '@lockstep/contract/engine';
-import type { Objection, SecretConsumers } from '@lockstep/contract/secret-consumers';
+import type { FieldChange, Objection, SecretConsumers } from '@lockstep/contract/secret-consumers';
 import type { ServiceDefinition } from '@lockstep/reports/service-reports';
 import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
 import { findMountByPath } from '@lockstep/engine-system/mount-table';
 import { getServicePath } from '@lockstep/service/names';
 import { createLostFieldFinder } from '@lockstep/service/required-fields';
-import { createReservedFieldFinder } from '@lockstep/service/reserved-fields';
+import { createReservedFieldFinder, type ReservedFieldFinder } from '@lockstep/service/reserved-fields';
 import { readConsumerNames, readServiceRecord } from '../../apply/services/records.ts';
 import type { PermissionSource } from '../authorize/authenticate.ts';
 import { findGroupAcl } from './owner-access.ts';
@@ -39,7 +39,7 @@ async function findObjection(
 ): Promise<Objection | undefined> {
   const state = secret.runtime.state(secret.scope.mounts.service);
   const listLostFields = createLostFieldFinder(change);
-  const listReservedFields = createReservedFieldFinder(change.written);
+  const listNewReservedVariables = createReservedVariableFinder(change);
   const pacer = { yieldedAtMs: performance.now() };
   const checkedOwners = new Set<string>();
   let first: Objection | undefined;
@@ -51,7 +51,7 @@ async function findObjection(
     const definition: ServiceDefinition = JSON.parse(record.definitionJson);
     if (checkedOwners.has(definition.owner)) continue;
     const fields = listLostFields(requirement, definition);
-    const reservedVariables = [...new Set(listReservedFields(requirement, definition).map((one) => one.variable))];
+    const reservedVariables = listNewReservedVariables(requirement, definition);
     if (fields.length + reservedVariables.length === 0) continue;
     checkedOwners.add(definition.owner);
     const objection = {
@@ -64,6 +64,20 @@ async function findObjection(
     first ??= objection;
   }
   return first;
+}
+
+/** It compares names and not values, so that a refusal cannot confirm a guess of a stored value. */
+function createReservedVariableFinder({
+  stored,
+  written,
+}: FieldChange): (...service: Parameters<ReservedFieldFinder>) => readonly string[] {
+  const findBefore = createReservedFieldFinder(stored);
+  const findAfter = createReservedFieldFinder(written);
+  return (...service) => {
+    const after = new Set(findAfter(...service).map(({ variable }) => variable));
+    if (after.size === 0) return [];
+    return [...after.difference(new Set(findBefore(...service).map(({ variable }) => variable)))];
+  };
 }
 
 function mayWrite({ runtime, scope, path }: UsedSecret, owner: string): boolean {

@@ -23,7 +23,7 @@ import { findDenial, openMount, type ServiceContext } from './context.ts';
 import { fieldNamesLengthMax, namedFieldsMax } from './limits.ts';
 import { fail, failOnError, type Finding, pass, restoreDerived, warn } from './step.ts';
 import { listLostFields } from '@lockstep/engine-kv/required-fields';
-import { createReservedFieldFilter } from '@lockstep/service/reserved-fields';
+import { createReservedFieldFinder } from '@lockstep/service/reserved-fields';
 import { findRequestViolation } from '../allowed-requests.ts';
 
 interface NeedContext extends ServiceContext {
@@ -116,7 +116,10 @@ function findMissingFields(
   const fields = [...new Set([...need.fields, ...(requirement?.fields ?? [])]).difference(present)];
   if (fields.length > 0 || requirement?.requiresAll !== true)
     return { fields, alternative: '', mayBeMisspelled: fields.some((field) => !lost.includes(field)) };
-  const required = createReservedFieldFilter(lost)(requirement, definition);
+  // A reserved field is not required. The lost values are unknown, and a path is harmless for no reserved name.
+  const findReserved = createReservedFieldFinder(Object.fromEntries(lost.map((field) => [field, '/'])));
+  const reserved = findReserved(requirement, definition);
+  const required = lost.filter((field) => !reserved.some((one) => one.field === field));
   return { fields: required, alternative: '; if the removal was intended, add "require" to the definition' };
 }
 
