@@ -127,8 +127,8 @@ describe('a narrow policy', () => {
     await logIn(page, (await write('auth/token/create', { policies: ['app'] })).auth.client_token);
     await page.locator('main code').first().waitFor();
     expect(await page.locator('main code').allInnerTexts()).toEqual([
-      'lockstep run --env SMTP=secret/shared/smtp -- COMMAND',
-      'lockstep run --env NAME=secret/web/NAME -- COMMAND',
+      'lockstep run --env secret/shared/smtp -- COMMAND',
+      'lockstep run --env secret/web/NAME -- COMMAND',
       'lockstep run --env DB=database/creds/orders -- COMMAND',
       'lockstep write pki/issue/web common_name=HOST',
     ]);

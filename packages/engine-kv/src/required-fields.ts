@@ -76,7 +76,7 @@ async function check(call: Call, write: Write, consumers: SecretConsumers): Prom
   if (objection.isBlocking && !write.isForced && !isUndo)
     throw new LockstepError('failed-precondition', message, {
       subcode: 'required-field',
-      hint: `nothing was changed; ${advice}, or add --force (options.force) to write anyway`,
+      hint: `nothing was changed; ${advice}; to write anyway, add --force (options.force)`,
     });
   if (objection.fields.length === 0) return { fieldLoss: trimLoss(loss, remaining), reply: { warnings: [message] } };
   const grown = {
@@ -116,7 +116,9 @@ function describeObjection({ fields, reservedVariables, service }: Objection): {
     problems.push(
       `removes or empties the ${fields.length === 1 ? 'field' : 'fields'} ${list}, which ${service} requires`,
     );
-    steps.push('use kv patch to keep the other fields');
+    steps.push(
+      `to keep the other fields, use kv patch; to remove one, first list the needed variables in the service's "require"`,
+    );
   }
   if (reservedVariables.length > 0) {
     const noun = reservedVariables.length === 1 ? 'variable' : 'variables';

@@ -48,7 +48,7 @@ describe('references', () => {
 
   it('names the fields that it expanded, and those that other loaders would change', () => {
     expect(describeExpansion(parseEnvFile("A=1\nB=${A}\nC=$A\nD=pa$word\nE='pa$word'\nF=$1"))).toEqual([
-      'Expanded the references in B, C.',
+      'Expanded the references in B, C, which will not follow later changes.',
       expect.stringContaining('Kept the "$" in D,'),
     ]);
   });

@@ -70,7 +70,8 @@ export function parseEnvFile(content: string, literalNames: readonly string[] = 
 /** Returns the sentences that tell the user where the variables differ, or may differ, from the text of her file. */
 export function describeExpansion({ expanded, ambiguous, skippedLines }: EnvFile): readonly string[] {
   const notes: string[] = [];
-  if (expanded.length > 0) notes.push(`Expanded the references in ${expanded.join(', ')}.`);
+  if (expanded.length > 0)
+    notes.push(`Expanded the references in ${expanded.join(', ')}, which will not follow later changes.`);
   if (ambiguous.length > 0)
     notes.push(
       `Kept the "$" in ${ambiguous.join(', ')}, which some .env loaders would replace. If that is right, single quotes avoid this note.`,

@@ -44,6 +44,8 @@ function parseFile(file: string, text: string): readonly Mapping[] {
   });
 }
 
+const ownValueAdvice = '; to set a value yourself, write NAME=VALUE before lockstep, and add --preserve-env';
+
 /** The errors do not quote `text`, because a `.env` file with real values is easily passed by mistake. */
 function parseMapping(text: string, origin: string, declaredIn: Mapping['declaredIn']): Mapping {
   const [, given, target = '', field] = /^(?:([^=/#]*)=)?([^#]*)(?:#(.*))?$/s.exec(text) ?? [];
@@ -52,7 +54,9 @@ function parseMapping(text: string, origin: string, declaredIn: Mapping['declare
   if (name !== undefined && !variableNamePattern.test(name))
     throw new MappingError(`${origin}: a name has only letters, digits and underscores, and no leading digit`);
   if (!path.includes('/') || path.split('/').some((segment) => /^\.{0,2}$|\p{Cc}/u.test(segment)))
-    throw new MappingError(`${origin}: expected the path of a secret, as in DB=secret/app/db`);
+    throw new MappingError(
+      `${origin}: expected the path of a secret, as in DB=secret/app/db${declaredIn === 'option' ? ownValueAdvice : ''}`,
+    );
   if (field === undefined) return { kind: 'secret', origin, declaredIn, name, path };
   if (name === undefined || field === '')
     throw new MappingError(`${origin}: expected a name and a field, as in PGPASSWORD=secret/app/db#password`);

@@ -38,7 +38,7 @@ describe('kv put', () => {
   test('expands references from the file alone, and names their fields', async () => {
     const input = withStdin('APP=Shop\nSENDER="${APP}"\nMODE=${MODE:-test}');
     const { err } = await lockstep('kv put secret/expanded -', { ...input, environment: { APP: 'a', MODE: 'a' } });
-    expect(err).toBe('Expanded the references in SENDER, MODE.\n');
+    expect(err).toBe('Expanded the references in SENDER, MODE, which will not follow later changes.\n');
     expect(await readFields('expanded')).toEqual({ APP: 'Shop', SENDER: 'Shop', MODE: 'test' });
   });
 
@@ -90,6 +90,13 @@ describe('kv put', () => {
   });
 });
 
+test('kv patch on a terminal names the fields that still contain a replaced value', async () => {
+  await lockstep('kv put secret/stale -', withStdin('PASSWORD=sesame\nURL=db://a:${PASSWORD}@b\nDEBUG=true\nLOG=true'));
+  expect((await lockstep('kv patch secret/stale PASSWORD=changed DEBUG=false', { isInteractive: true })).err).toBe(
+    'Warning: the previous value of PASSWORD is still in URL. To change it there too, use kv edit.\n',
+  );
+});
+
 describe('reserved variables', () => {
   const fields = 'ENV=test PYTHONUNBUFFERED=1 JAVA_OPTS=-Xmx1g NODE_OPTIONS=--no-warnings';
 
@@ -133,6 +140,13 @@ describe('versions', () => {
       expect([result.code, result.err.includes(reason), result.err.includes('undelete')]).toEqual([2, true, false]);
       await follow(result, 'kv history');
     }
+    expect((await follow(await lockstep('kv get --version=1 secret/old'), 'kv history')).err).toContain(
+      'before 3 are no',
+    );
+    expect(await lockstep('kv undelete --versions=1,3,5 secret/old')).toMatchObject({
+      code: 0,
+      err: expect.stringContaining('not restored, because they are destroyed or not kept: 1, 5.'),
+    });
     await follow(await rollBack(4), 'kv undelete');
     expect((await rollBack(4)).code).toBe(0);
   });

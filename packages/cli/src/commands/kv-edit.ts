@@ -23,6 +23,7 @@ import {
   resolveKvLocation,
 } from './kv-path.ts';
 import { compareFields, describeFieldChanges, readSecretVersion } from './kv-versions.ts';
+import { warnOfStaleCopies } from './kv-write-warnings.ts';
 
 interface EditOptions extends KvMountOption, GlobalOptions {
   readonly json?: boolean;
@@ -98,6 +99,7 @@ async function save(session: CommandSession, location: KvLocation, draft: Draft,
   const { data, warnings } = await write(session, location, { draft, fields, options });
   for (const warning of warnings) terminal.printError(`WARNING! ${replaceControlCharacters(warning)}\n`);
   terminal.print(`Success! Saved version ${formatPrintable(data?.['version'])} of ${path}: ${changes}\n`);
+  warnOfStaleCopies(terminal, draft.base.fields, fields);
   const written = listChangedFields(draft.base.fields, fields).filter((name) => Object.hasOwn(fields, name));
   warnOfReservedFields(session, {
     location,

@@ -50,6 +50,8 @@ export function buildKvHistoryCommand(connect: SessionFactory): Command {
       terminal.print(formatFittedTable(['Version', 'Created', 'Author', 'Changes'], entries.map(formatRow)));
       const hiddenCount = Object.keys(versions).length - entries.length;
       if (hiddenCount > 0) terminal.printError(`To see the ${hiddenCount} earlier versions, raise --limit.\n`);
+      const [oldest] = Object.keys(versions);
+      if (Number(oldest) > 1) terminal.printError(`The versions before ${oldest} are no longer kept.\n`);
     });
 }
 

@@ -9,10 +9,11 @@ import type { NodeResponse } from '../api.ts';
 import { addImpactOptions, approveChange, type ImpactOptions } from '../access/approve-change.ts';
 import { command, type SessionFactory, type CommandSession } from '../command.ts';
 import { createConsentCheck, formatConsentCommand } from '../consents.ts';
-import { CliError, createLocalError } from '../failure.ts';
+import { CliEmptyResultError, CliError, createLocalError } from '../failure.ts';
 import { formatJson, printResponse, printField, printKeys, toSortedRows, formatTable } from '../output.ts';
 import { collectRepeatedOption, parseVersionList, parseWholeNumber } from '../option-values.ts';
 import type { GlobalOptions } from '../settings.ts';
+import { formatSuggestedCommand } from '../suggested-command.ts';
 import { buildKvMetadataCommand } from './kv-metadata.ts';
 import { buildKvRollbackCommand } from './kv-rollback.ts';
 import { scanSecrets } from './kv-scan.ts';
@@ -32,7 +33,7 @@ import { buildKvDiffCommand } from './kv-diff.ts';
 import { buildKvEditCommand } from './kv-edit.ts';
 import { buildKvHistoryCommand } from './kv-history.ts';
 import { createLiteralOption, type LiteralOption, readSecretFields, warnOfReservedFields } from './kv-input.ts';
-import { warnOfRemovedFields } from './kv-removed-fields.ts';
+import { warnOfRemovedFields, warnOfStalePatch, warnOfUnrestoredVersions } from './kv-write-warnings.ts';
 
 /** Builds the `lockstep kv` command, which reads and writes secrets in KV version 1 and 2 mounts. */
 export function buildKvCommand(connect: SessionFactory): Command {
@@ -131,7 +132,10 @@ function patch(connect: SessionFactory): Command {
       requireKvV2(location);
       const response = await patchSecret(session, location.path('data'), data, options);
       printResponse(session.terminal, response, { format: session.format, field: options.field, done: '' });
-      warnOfReservedFields(session, { location, fields: data, options: self.optsWithGlobals() });
+      const written = { location, fields: data, options: self.optsWithGlobals<GlobalOptions>() };
+      warnOfReservedFields(session, written);
+      const version = Number(response.data?.['version']);
+      if (version > 1) await warnOfStalePatch(session, { ...written, version });
     });
 }
 
@@ -187,7 +191,11 @@ function get(connect: SessionFactory): Command {
         const location = await resolveKvLocation(session, path, options);
         if (options.version !== undefined) requireKvV2(location);
         const query = options.version === undefined ? {} : { version: options.version };
-        const response = await session.api.call('read', location.path('data'), query);
+        const response = await session.api.call('read', location.path('data'), query).catch((error: unknown) => {
+          if (!(error instanceof CliEmptyResultError) || !options.version) throw error;
+          const history = formatSuggestedCommand('kv history', self.optsWithGlobals(), [location.path('')]);
+          throw new CliError(error.exitCode, error.message, `To see the versions that are kept, run: ${history}`);
+        });
         if (isEnvFormat) session.terminal.print(formatSecretAsEnv(session, response, location, self.optsWithGlobals()));
         else if (location.hasVersions && response.wrapInfo === undefined) printSecret(session, response, options.field);
         else printResponse(session.terminal, response, { format: session.format, field: options.field, done: '' });
@@ -304,11 +312,14 @@ function versionsCommand(connect: SessionFactory, name: 'undelete' | 'destroy', 
     .requiredOption('--versions <numbers>', 'separated by commas', parseVersionList)
     .action(async (path: string, options: VersionOptions, self: Command) => {
       const session = connect(self);
-      const target = await resolveKvV2Path(session, name, path, options);
+      const location = await resolveKvLocation(session, path, options);
+      requireKvV2(location);
+      const target = location.path(name);
       const change: Change = { operation: 'write', path: target, fields: { versions: options.versions } };
       if (name === 'destroy' && !(await approveChange(session, change, options))) return;
       const response = await session.api.call('write', target, change.fields);
       printResponse(session.terminal, response, { format: session.format, done: `Success! Data written to: ${path}` });
+      if (name === 'undelete') await warnOfUnrestoredVersions(session, location, options.versions ?? []);
     });
 }
 

@@ -30,7 +30,7 @@ export function formatRollout(name: string, rollout: RolloutStatus): string {
     formatHosts('Waiting: ', rollout.waiting),
     rollout.has_all_hosts ? '' : 'Not all hosts were read, so others may be waiting.',
     halt === null && rollout.updating.length === 0 && rollout.waiting.length > 0
-      ? 'If a host keeps waiting, its agent may be down. Start it, or run lockstep host remove.'
+      ? `If a host keeps waiting for over a minute, its agent may be down or unable to read a secret. See lockstep service status ${name}`
       : '',
     ...(halt === null ? [] : remedies),
   ]);

@@ -41,7 +41,7 @@ export const itemLists: readonly ItemList[] = [
     list: async (session, signal) =>
       (await listDatabaseRoles(session, signal)).map(({ mount, action, name }) => {
         const path = `${mount}/${action}/${name}`;
-        return { path, href: buildLink('credentials'), command: buildRunCommand(session.namespace, 'DB', path) };
+        return { path, href: buildLink('credentials'), command: buildRunCommand(session.namespace, `DB=${path}`) };
       }),
   },
   {
@@ -54,8 +54,8 @@ export const itemLists: readonly ItemList[] = [
 
 const withPlaceholder = (path: string): string => path.replace(/\*$/, 'NAME');
 
-function buildRunCommand(namespace: string, variable: string, path: string): string {
-  return formatCommand('run', namespace, ['--env', `${variable}=${withPlaceholder(path)}`, '--', 'COMMAND']);
+function buildRunCommand(namespace: string, mapping: string): string {
+  return formatCommand('run', namespace, ['--env', withPlaceholder(mapping), '--', 'COMMAND']);
 }
 
 /** Lists the first readable secrets, breadth first. */
@@ -70,10 +70,9 @@ async function listSecrets(session: Session, signal: AbortSignal): Promise<reado
   for (const [at, { mount, name: folder }] of folders.entries()) {
     if (at >= foldersMax || secrets.length > visibleItemsMax) break;
     const toItem = (name: string, page = name): Item => {
-      const variable = withPlaceholder(name).toUpperCase().replaceAll(/\W/g, '_').replace(/^\d/, '_$&');
       const path = `${mount.path}/${folder}${name}`;
       const href = buildLink('secrets', [mount.path, ...`${folder}${page}`.split('/')]);
-      return { path, href, command: buildRunCommand(session.namespace, variable, path) };
+      return { path, href, command: buildRunCommand(session.namespace, path) };
     };
     const { names, patterns } = await listSecretFolder(session, mount, folder, { signal, limit: namesPerFolderMax });
     const readable = names.filter((name) => isReadable({ mount, name: folder + name }));

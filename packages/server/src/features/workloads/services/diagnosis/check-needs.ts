@@ -85,7 +85,10 @@ function checkSecret({ visibility, scope, service }: NeedContext, call: Call, ne
   if (data === 'missing') return { ...fail('the secret does not exist', put), ...missing };
   if (data === 'deleted')
     return {
-      ...fail('the latest version is deleted', `restore it with lockstep kv undelete, or run ${put}`),
+      ...fail(
+        'the latest version is deleted',
+        `restore it with lockstep kv undelete; lockstep kv history ${need.path} shows the versions`,
+      ),
       ...missing,
     };
   const paths = [need.apiPath, ...(need.kind === 'kv-v2' ? [`${need.mount}subkeys/${path}`] : [])];
