@@ -12,6 +12,9 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   protos: [],
   contract: [],
 
+  // The differences between operating systems.
+  platform: [],
+
   // Outbound HTTP, connection limits and IP addresses.
   net: [
     'contract/cidr',
@@ -24,7 +27,14 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   ],
 
   // Consensus is independent of secrets management.
-  core: ['contract/backoff', 'contract/ids', 'contract/errors', 'contract/compact-bytes', 'net/bounded-connections'],
+  core: [
+    'contract/backoff',
+    'contract/ids',
+    'contract/errors',
+    'contract/compact-bytes',
+    'net/bounded-connections',
+    'platform/files',
+  ],
 
   // Certificate encoding and parsing.
   x509: ['contract', 'net/ip-address'],
@@ -72,7 +82,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   // The web console uses only the HTTP API.
   console: ['reports', 'service/env-file', 'service/field-changes', 'service/limits'],
 
-  storage: ['contract', 'core', 'net/concurrency-limiter', 'seal'],
+  storage: ['contract', 'core', 'net/concurrency-limiter', 'platform/files', 'seal'],
 
   // Service definitions. The agent uses the same parser, so the server accepts only what an agent can deliver.
   service: ['contract', 'policy', 'reports', 'yaml'],
@@ -85,6 +95,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'core',
     'net',
     'pkcs11',
+    'platform',
     'plugin-host',
     'policy',
     'reports',
@@ -114,6 +125,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'net/concurrency-limiter',
     'net/list-verb',
     'net/lru-cache',
+    'platform',
     'reports',
     'service',
     'x509/der',
@@ -153,6 +165,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'database-plugin',
     'importer',
     'pkcs11/softhsm.fixture',
+    'platform',
     'plugin-host',
     'policy',
     'protos',
@@ -180,6 +193,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'database-plugin',
     'dev-cluster',
     'pkcs11',
+    'platform',
     'plugin-host',
     'policy',
     'reports',

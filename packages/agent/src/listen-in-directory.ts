@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { constants } from 'node:fs';
 import { chmod, open, rename, rm } from 'node:fs/promises';
 import type { Server } from 'node:net';
+import { getOpenDirectoryPath, requireSocketPath } from '@lockstep/platform/files';
 
 /**
  * Makes `server` listen on the Unix socket `name` in `directory`, and atomically replaces a previous socket.
@@ -14,7 +15,7 @@ export async function listenInDirectory(
   { directory, name, mode }: { readonly directory: string; readonly name: string; readonly mode: number },
 ): Promise<() => Promise<void>> {
   const handle = await open(directory, constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW);
-  const prefix = process.platform === 'linux' ? `/proc/self/fd/${handle.fd}` : directory;
+  const prefix = getOpenDirectoryPath(handle.fd, directory);
   // The kubelet ignores names that start with a dot when it looks for plugins.
   const temporary = `${prefix}/.${name}.new`;
   const close = async (): Promise<void> => {
@@ -23,6 +24,7 @@ export async function listenInDirectory(
     await handle.close();
   };
   try {
+    requireSocketPath(temporary);
     await rm(temporary, { force: true });
     await once(server.listen(temporary), 'listening');
     await chmod(temporary, mode);

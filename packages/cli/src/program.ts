@@ -1,4 +1,5 @@
 // Entry point of the CLI. `command-groups.ts` lists the commands, and each has its own file in `commands/`.
+import { describeOldLibraries } from '@lockstep/platform/operating-system';
 import { ImportError } from '@lockstep/importer/import-error';
 import { Command, CommanderError, Help, type Option } from 'commander';
 import { normalizeBooleanOptions } from './boolean-options.ts';
@@ -46,6 +47,11 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
     if (error instanceof RequestPreviewedError) {
       terminal.print(error.message);
       return 0;
+    }
+    const requirement = describeOldLibraries(error);
+    if (requirement !== undefined) {
+      terminal.printError(`Error: ${requirement}\n`);
+      return localErrorExitCode;
     }
     if (!(error instanceof CliError || error instanceof ImportError)) throw error;
     // A message can quote a server, a secret's field names or another team's file.

@@ -1,5 +1,16 @@
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
+import { restrictToUser } from '@lockstep/platform/files';
 import { createLocalError } from './failure.ts';
 
 /** Returns the folder of the user's contexts. */
@@ -22,7 +33,14 @@ export function writePrivateFile(file: string, content: string | Uint8Array): vo
   const temporaryFile = `${file}.${process.pid}`;
   try {
     mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-    writeFileSync(temporaryFile, content, { mode: 0o600, flag: 'wx', flush: true });
+    const descriptor = openSync(temporaryFile, 'wx', 0o600);
+    try {
+      restrictToUser(temporaryFile);
+      writeFileSync(descriptor, content);
+      fsyncSync(descriptor);
+    } finally {
+      closeSync(descriptor);
+    }
     renameSync(temporaryFile, file);
   } catch (cause) {
     if (existsSync(temporaryFile)) rmSync(temporaryFile);

@@ -2,7 +2,7 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { assert, LockstepError } from '@lockstep/contract/errors';
-import { syncPath } from '@lockstep/core/log/sync-path';
+import { syncPath } from '@lockstep/platform/files';
 import { type DigestKeys, DigestVerifier } from './digest-verifier.ts';
 import { invalidSnapshotError, type SnapshotHeader, SnapshotParser } from './snapshot-file.ts';
 import { StateDatabase } from './state-database.ts';

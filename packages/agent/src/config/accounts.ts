@@ -1,6 +1,6 @@
 // Decides which Unix user or group can read a workload's directory.
-import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
+import { type AccountDatabase, queryAccounts } from '@lockstep/platform/accounts';
 import type { DirectoryAccess } from '../directory/workload-directory.ts';
 import type { Setting } from '@lockstep/service/delivery/setting';
 
@@ -13,9 +13,6 @@ export interface Account {
   /** Whether such a user exists, or may exist, and cannot read the files. */
   readonly isUserRefused?: boolean;
 }
-
-/** Time limit for the lookup of a user or group, which may ask a directory server. */
-const lookupTimeoutMs = 10_000;
 
 /**
  * Parses the keys `user` and `group` of a workload. Without either, only the agent's user has access.
@@ -52,9 +49,9 @@ export function findServiceAccount(service: string): Account {
     note: `only the agent's user can read the files, because ${reason}; to change that, set user or group for the service`,
   });
   const entry = queryAccounts('passwd', service);
-  if (entry === 'failed') return refuse(`getent failed to look up the user "${service}"`);
+  if (entry === 'failed') return refuse(`the lookup of the user "${service}" failed`);
   const [name, , userId, groupId = ''] = entry ?? [];
-  // `getent` takes a number for an ID.
+  // The lookup takes a number for an ID.
   if (name !== service) return refuse(`this machine has no user "${service}"`, false);
   // Root can read the files anyway, and its group often has other members.
   if (Number(userId) === 0 || Number(userId) === process.geteuid?.()) return getAgentAccount();
@@ -82,18 +79,7 @@ function isPrivateGroup(user: string, groupId: string): boolean {
 
 const parseAccountName = (setting: Setting): string => setting.asText(/^\w[\w.@$ -]*$/, 'a name or a number');
 
-function lookUp(database: 'passwd' | 'group', key: string): readonly string[] | undefined {
+function lookUp(database: AccountDatabase, key: string): readonly string[] | undefined {
   const entry = queryAccounts(database, key);
   return entry === 'failed' ? undefined : entry;
-}
-
-/** Returns the fields of an entry in `passwd` or `group`, from any source in nsswitch.conf. */
-function queryAccounts(database: 'passwd' | 'group', key: string): readonly string[] | 'failed' | undefined {
-  try {
-    const line = execFileSync('getent', [database, key], { encoding: 'utf8', stdio: 'pipe', timeout: lookupTimeoutMs });
-    return line.trimEnd().split(':');
-  } catch (error) {
-    // getent(1) exits with 2 if the key is not found.
-    return error instanceof Error && 'status' in error && error.status === 2 ? undefined : 'failed';
-  }
 }

@@ -1,3 +1,4 @@
+import { getOperatingSystem } from '@lockstep/platform/operating-system';
 import { workloadsPerAgentMax } from '../limits.ts';
 import { healthTimeoutSeconds } from '../service/limits.ts';
 import type { ApiProxySpec, HealthSpec, ServiceSpec, SpiffeSpec, WorkloadSpec } from '../workload/options.ts';
@@ -163,7 +164,8 @@ function parseLoopback(setting: Setting, { userId }: Account): ApiProxySpec['loo
   const rule = 'a port from 1 to 65535';
   const port = Number(setting.asText(/^[1-9]\d*$/, rule));
   if (port > 65_535) setting.fail(`must be ${rule}`);
-  if (process.platform !== 'linux') setting.fail('needs Linux, which tells the user of a connection; use the socket');
+  if (getOperatingSystem() !== 'linux')
+    setting.fail('needs Linux, which tells the user of a connection; use the socket');
   return { port, userId: userId ?? setting.fail('needs user instead of group, because the port serves one Unix user') };
 }
 

@@ -16,6 +16,7 @@ import {
 } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { promisify } from 'node:util';
+import { getOpenDirectoryPath } from '@lockstep/platform/files';
 
 export interface Permissions {
   readonly mode: number;
@@ -41,7 +42,7 @@ export class OpenDirectory {
 
   private constructor(descriptor: number, path: string) {
     this.#descriptor = descriptor;
-    this.path = process.platform === 'linux' ? `/proc/self/fd/${descriptor}` : path;
+    this.path = getOpenDirectoryPath(descriptor, path);
   }
 
   /** @throws If `path` is a symbolic link, or belongs to another user. */

@@ -1,7 +1,6 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { setTimeout as pause } from 'node:timers/promises';
-import { exitPollIntervalMs } from './limits.ts';
-import { isRunning, listDescendants, type ProcessIdentity } from './process-table.ts';
+import type { ChildProcess } from 'node:child_process';
+import { spawnProgram } from '@lockstep/platform/spawn-program';
+import { forwardSignal, stopProcessTree } from '@lockstep/platform/stop-process';
 import type { Environment } from './inheritance.ts';
 
 export type CommandResult =
@@ -22,7 +21,7 @@ export class CommandProcess {
       descriptor <= 2 || descriptors.includes(descriptor) ? descriptor : 'ignore',
     );
     this.result = new Promise<CommandResult>((resolve, reject) => {
-      const child = spawn(program, args, { env, stdio });
+      const child = spawnProgram(program, args, { env, stdio });
       this.#child = child;
       // An error of a running process only means that a signal could not be sent.
       child.on('error', (error) => child.pid === undefined && reject(error));
@@ -34,36 +33,12 @@ export class CommandProcess {
   }
 
   send(signal: NodeJS.Signals): void {
-    if (this.#child?.pid !== undefined) this.#child.kill(signal);
+    if (this.#child !== undefined) forwardSignal(this.#child, signal);
   }
 
-  /**
-   * Sends SIGTERM, and SIGKILL after `timeoutMs`, to the command and its descendants. A shell does not pass signals on,
-   * so a server that it has started would otherwise keep its port.
-   */
+  /** Stops the command and its descendants, and kills those that still run after `timeoutMs`. */
   async stop(timeoutMs: number): Promise<void> {
-    const deadline = performance.now() + timeoutMs;
-    const descendants = this.#sendToAll('SIGTERM', []);
-    while ((this.#isRunning() || descendants.some(isRunning)) && performance.now() < deadline)
-      await pause(exitPollIntervalMs);
-    this.#sendToAll('SIGKILL', descendants);
+    if (this.#child !== undefined) await stopProcessTree(this.#child, timeoutMs);
     await this.result;
-  }
-
-  #isRunning(): boolean {
-    return this.#child?.pid !== undefined && this.#child.exitCode === null && this.#child.signalCode === null;
-  }
-
-  #sendToAll(signal: NodeJS.Signals, known: readonly ProcessIdentity[]): readonly ProcessIdentity[] {
-    const pid = this.#child?.pid;
-    const descendants = [...known, ...(pid !== undefined && this.#isRunning() ? listDescendants(pid) : [])];
-    this.send(signal);
-    for (const descendant of descendants.filter(isRunning))
-      try {
-        process.kill(descendant.pid, signal);
-      } catch {
-        // The process has just exited, or belongs to another user.
-      }
-    return descendants;
   }
 }

@@ -1,7 +1,7 @@
 // GitHub's runner masks the values that a step prints in `add-mask` commands.
 // Any other reader of those commands gets the secrets.
 import { closeSync, constants, fstatSync, openSync, readdirSync, readlinkSync, writeFileSync } from 'node:fs';
-import { findAncestor } from './process-table.ts';
+import { findAncestor } from '@lockstep/platform/process-table';
 
 /**
  * Returns the commands that mask each line of the values. The runner would log a command that does not start a line.

@@ -4,8 +4,6 @@ export const cleanupTimeoutMs = 10_000;
 export const warningIntervalMs = 60_000;
 /** Maximum size of `NAME=value`. Linux refuses to start a program with a longer variable (MAX_ARG_STRLEN). */
 export const variableBytesMax: number = 128 * 1_024 - 1;
-/** Interval between checks of whether the processes of a stopped command have exited. */
-export const exitPollIntervalMs = 25;
 /** Maximum mappings in a file, which may come from an untrusted repository. Each can cause a request. */
 export const mappingsPerFileMax = 1_000;
 /** Interval between checks of whether the token was revoked. With restarts, the poll interval applies instead. */

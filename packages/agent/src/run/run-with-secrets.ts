@@ -4,6 +4,7 @@ import type { Client, ClientOptions } from '@lockstep/client/client';
 import { openHttpClient } from '@lockstep/client/http-client';
 import { RequestError } from '@lockstep/client/request-error';
 import { type BackgroundError, RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
+import { hasTerminal, isInForeground } from '@lockstep/platform/process-table';
 import type { LoginMethod } from '../login/login-methods.ts';
 import type { SourceClient, SourceOptions } from '../sources/source.ts';
 import { CommandProcess, type CommandResult } from './command-process.ts';
@@ -14,7 +15,6 @@ import { MappingError } from './mappings.ts';
 import type { Mapping } from '@lockstep/service/delivery/file-spec';
 import { RunSession } from './run-session.ts';
 import { type ReadMappings, RunSources } from './run-sources.ts';
-import { hasTerminal, isInForeground } from './process-table.ts';
 
 /** Omits the signals that report a fault of this process or an event of its children. launch.sh has the same list. */
 const forwardedSignals: readonly NodeJS.Signals[] = [
@@ -33,6 +33,8 @@ const forwardedSignals: readonly NodeJS.Signals[] = [
   'SIGPWR',
   'SIGURG',
   'SIGXCPU',
+  // Ctrl-Break, which only Windows has.
+  'SIGBREAK',
 ];
 const jobControlSignals: readonly NodeJS.Signals[] = ['SIGTSTP', 'SIGCONT', 'SIGTTIN', 'SIGTTOU'];
 
@@ -303,5 +305,7 @@ function isFromTerminal(signal: NodeJS.Signals): boolean {
 
 /** Returns whether the command is not started, or not started again, after a signal. */
 function isStopSignal(signal: NodeJS.Signals, { hasStarted }: { readonly hasStarted: boolean }): boolean {
-  return ['SIGINT', 'SIGQUIT', 'SIGTERM', ...(hasStarted ? [] : ['SIGHUP', 'SIGALRM', 'SIGABRT'])].includes(signal);
+  return ['SIGINT', 'SIGQUIT', 'SIGBREAK', 'SIGTERM', ...(hasStarted ? [] : ['SIGHUP', 'SIGALRM', 'SIGABRT'])].includes(
+    signal,
+  );
 }

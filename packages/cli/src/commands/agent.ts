@@ -1,4 +1,5 @@
 import { setFlagsFromString } from 'node:v8';
+import { getOperatingSystem } from '@lockstep/platform/operating-system';
 import {
   type AgentSettings,
   readAgentConfig,
@@ -130,6 +131,11 @@ function withOptions(
 }
 
 async function runAgent(terminal: Terminal, options: AgentOptions): Promise<void> {
+  if (getOperatingSystem() === 'windows')
+    throw createLocalError(
+      'the agent needs Linux or macOS',
+      'On Windows, use lockstep run, or start the agent in WSL.',
+    );
   // The agent is mostly idle, so V8 should not keep the heap that the burst at the start needs.
   setFlagsFromString('--semi-space-growth-factor=1');
   setFlagsFromString('--optimize-for-size');

@@ -1,4 +1,3 @@
-import { fstatSync } from 'node:fs';
 import { constants } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
 import type { CommandResult } from '@lockstep/agent/run/command-process';
@@ -13,6 +12,8 @@ import type { HttpClientOptions } from '@lockstep/client/http-client';
 import { RequestError } from '@lockstep/client/request-error';
 import { tryParseDuration } from '@lockstep/contract/duration';
 import { getServicePath } from '@lockstep/service/names';
+import { isPipe } from '@lockstep/platform/files';
+import { batchArgumentErrorCode } from '@lockstep/platform/spawn-program';
 import type { Command } from 'commander';
 import { createApiClient } from '../api.ts';
 import { command } from '../command.ts';
@@ -183,8 +184,7 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
 function mask(values: readonly string[], flags: RunFlags, { printError }: Terminal): void {
   const commands = formatMasks(values);
   if (flags.mask === false || writeToRunner(commands)) return;
-  const stderr = fstatSync(2);
-  if (flags.mask === true && (stderr.isFIFO() || stderr.isSocket())) return printError(commands);
+  if (flags.mask === true && isPipe(2)) return printError(commands);
   printError(
     "lockstep: the values are not masked, because GitHub's runner was not found; use --mask, and do not redirect stderr\n",
   );
@@ -285,6 +285,12 @@ function finishLike(result: CommandResult, program: string): number {
           : undefined;
         throw new CliError(127, `${program}: command not found`, hint);
       }
+      if (result.errorCode === batchArgumentErrorCode)
+        throw new CliError(
+          126,
+          `${program} is a batch file, so its path and arguments cannot contain % or a line break`,
+          'Pass the value in a variable, or start the program itself, as in: node server.js',
+        );
       throw new CliError(126, `cannot execute ${program} (${result.errorCode})`);
     default:
       return result satisfies never;

@@ -2,6 +2,7 @@ import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
+import { syncPath } from '@lockstep/platform/files';
 import type { HardState, Membership } from '../raft/types.ts';
 import { LevelDbLogStore } from './level-log-store.ts';
 import { getRootCauseMessage, isLevelDbCorruption } from './leveldb-error.ts';
@@ -29,7 +30,6 @@ import type { LogSizeIndex } from './log-sizes.ts';
 import type { LogStore, StoredLog } from './log-store.ts';
 import { type SyncedLogState, SyncedLogStateFile } from './synced-log-state-file.ts';
 import { scanLevelDb } from './scan-leveldb.ts';
-import { syncPath } from './sync-path.ts';
 
 export interface LevelLogOptions {
   /** Directory used only by this log. It is created if missing. */

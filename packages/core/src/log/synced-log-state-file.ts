@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { isMissingFileError } from '@lockstep/contract/errors';
 import { LogIndex, NodeId, Term } from '@lockstep/contract/ids';
+import { syncPath } from '@lockstep/platform/files';
 import { createCorruptionError } from './log-records.ts';
-import { syncPath } from './sync-path.ts';
 
 /**
  * The term, vote and last log index that are known to be synced to disk. A log recovered after a crash must be at least

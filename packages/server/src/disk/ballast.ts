@@ -3,7 +3,7 @@ import { open, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isMissingFileError } from '@lockstep/contract/errors';
 import type { DiskSpace } from '@lockstep/core/disk/free-space';
-import { syncPath } from '@lockstep/core/log/sync-path';
+import { syncPath } from '@lockstep/platform/files';
 import type { DiskBudget, DiskReservation } from '@lockstep/storage/disk-budget';
 import type { Logger } from '../telemetry/log.ts';
 import { ballastFileChunkBytes, freeSpaceToBallastSizeRatioMin } from './limits.ts';

@@ -3,7 +3,7 @@ import { mkdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { NodeId } from '@lockstep/contract/ids';
-import { syncPath } from '@lockstep/core/log/sync-path';
+import { syncPath } from '@lockstep/platform/files';
 import { peerLogPositionFileName } from './high-water-mark-file.ts';
 import { quarantineFileName } from './quarantine-file.ts';
 import { unsavedUsesFileName } from './unsaved-uses-file.ts';

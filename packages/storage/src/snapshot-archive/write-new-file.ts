@@ -1,7 +1,7 @@
 import { access, type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
-import { syncPath } from '@lockstep/core/log/sync-path';
+import { syncPath } from '@lockstep/platform/files';
 
 export const partialFileSuffix = '.part';
 

@@ -2,7 +2,7 @@ import { createReadStream, statSync } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LockstepError } from '@lockstep/contract/errors';
-import { syncPath } from '@lockstep/core/log/sync-path';
+import { syncPath } from '@lockstep/platform/files';
 import { savedSnapshotChunkBytes } from '@lockstep/storage/snapshot-archive/limits';
 import { SavedSnapshotParser } from '@lockstep/storage/snapshot-archive/saved-file';
 import type { SavedSnapshot } from '@lockstep/contract/log.generated';

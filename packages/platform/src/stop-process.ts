@@ -1,0 +1,62 @@
+import { type ChildProcess, spawnSync } from 'node:child_process';
+import { setTimeout as pause } from 'node:timers/promises';
+import { exitPollIntervalMs, systemProgramTimeoutMs } from './limits.ts';
+import { getOperatingSystem, getWindowsProgram, type OperatingSystem } from './operating-system.ts';
+import { listDescendants, type ProcessIdentity, selectRunning } from './process-table.ts';
+
+/**
+ * Sends SIGTERM, and SIGKILL after `timeoutMs`, to a process and its descendants. A shell does not pass signals on, so
+ * a server that it has started would otherwise keep its port. Windows has no SIGTERM, and ends the processes at once.
+ */
+export async function stopProcessTree(
+  child: ChildProcess,
+  timeoutMs: number,
+  system = getOperatingSystem(),
+): Promise<void> {
+  if (system === 'windows') return terminateTree(child);
+  const deadline = performance.now() + timeoutMs;
+  const descendants = signalTree(child, 'SIGTERM', [], system);
+  while ((isRunning(child) || selectRunning(descendants, system).length > 0) && performance.now() < deadline)
+    await pause(exitPollIntervalMs);
+  signalTree(child, 'SIGKILL', descendants, system);
+}
+
+/**
+ * Passes on a signal that this process has received. On Windows, every signal is an event of the console, which the
+ * child has received too, and sending it would end the child without its cleanup.
+ */
+export function forwardSignal(child: ChildProcess, signal: NodeJS.Signals): void {
+  if (isRunning(child) && getOperatingSystem() !== 'windows') child.kill(signal);
+}
+
+function isRunning(child: ChildProcess): child is ChildProcess & { readonly pid: number } {
+  return child.pid !== undefined && child.exitCode === null && child.signalCode === null;
+}
+
+/** Signals a child, its descendants, and the `known` ones that may have lost their parent. Returns the descendants. */
+function signalTree(
+  child: ChildProcess,
+  signal: NodeJS.Signals,
+  known: readonly ProcessIdentity[],
+  system: OperatingSystem,
+): readonly ProcessIdentity[] {
+  const descendants = [
+    ...selectRunning(known, system),
+    ...(isRunning(child) ? listDescendants(child.pid, system) : []),
+  ];
+  if (isRunning(child)) child.kill(signal);
+  for (const { pid } of descendants)
+    try {
+      process.kill(pid, signal);
+    } catch {
+      // The process has just exited, or belongs to another user.
+    }
+  return descendants;
+}
+
+function terminateTree(child: ChildProcess): void {
+  if (!isRunning(child)) return;
+  const options = { stdio: 'ignore', timeout: systemProgramTimeoutMs, windowsHide: true } as const;
+  const { status } = spawnSync(getWindowsProgram('taskkill'), ['/t', '/f', '/pid', String(child.pid)], options);
+  if (status !== 0) child.kill();
+}
