@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
 /** Maximum wait for another process. Allows for an uncached install on a slow connection. */
@@ -28,6 +28,8 @@ function tryLock(folder) {
   const draft = mkdtempSync(`${folder}-`);
   writeFileSync(join(draft, String(process.pid)), '');
   try {
+    // Windows never replaces a folder. It refuses to delete one that is not empty.
+    if (process.platform === 'win32' && existsSync(folder)) rmdirSync(folder);
     // A rename replaces a folder only if that folder is empty.
     renameSync(draft, folder);
     return true;

@@ -140,7 +140,9 @@ async function main(): Promise<number> {
   process.chdir(root);
   const { hasChecks, isIsolated, runnerArgs, workers } = parseCommandLine();
   if (isIsolated) isolateNetwork();
-  const temporary = mkdtempSync(join(tmpdir(), 'lockstep-test-'));
+  // The temporary folder of macOS is too long for a socket's path, and lies behind a symbolic link.
+  const parent = process.platform === 'darwin' ? '/private/tmp' : tmpdir();
+  const temporary = mkdtempSync(join(parent, 'lockstep-test-'));
   // Make the directory world-writable, like /tmp. When the tests run as root, the test databases run as another user.
   chmodSync(temporary, 0o1777);
   stopOnSignal(temporary);

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { repositoryRoot } from '../source-tree.ts';
 import { createArchive } from './archive.ts';
-import { buildCliPackage } from './build-cli.ts';
+import { buildCliPackages } from './build-cli.ts';
 import { buildProtosArchive } from './build-protos.ts';
 import { buildServerArchives } from './build-server.ts';
 import { readReleaseVersion } from './manifests.ts';
@@ -43,8 +43,8 @@ export async function buildRelease(
   report(isNative ? 'Building the chart' : 'Building the protos and the chart');
   if (!isNative) buildProtosArchive(out, goModule);
   buildChart(out, image);
-  report('Building the CLI package');
-  await buildCliPackage(out);
+  report('Building the CLI packages');
+  await buildCliPackages(out);
   report('Building the libraries');
   for (const library of ['client', 'database-plugin'])
     execFileSync('npm', ['pack', '--silent', '--pack-destination', out], {

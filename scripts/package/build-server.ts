@@ -16,6 +16,7 @@ import { findPackageJSON, stripTypeScriptTypes } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { buildBundle, writeCodeCaches } from '../bundle/build-bundle.ts';
+import { patchRocksDb } from '../patch-rocksdb.mjs';
 import { listFilesByExtension, listImports, isTestFile, repositoryRoot, parseSourceFile } from '../source-tree.ts';
 import { createArchive } from './archive.ts';
 import { copyDocs } from './copy-docs.ts';
@@ -43,6 +44,15 @@ export interface ServerArchiveOptions {
   readonly isMinimal: boolean;
 }
 
+/** The machines whose native modules are installed, as values of `process.platform` and `process.arch`. */
+export interface BuildTarget {
+  readonly platform: string;
+  readonly architectures: readonly string[];
+}
+
+/** The archives share one directory. */
+const archiveTarget: BuildTarget = { platform: 'linux', architectures: ['x64', 'arm64'] };
+
 /** Writes one Linux archive for each architecture to `out`, and the SBOM that they share. */
 export async function buildServerArchives(
   out: string,
@@ -50,7 +60,7 @@ export async function buildServerArchives(
 ): Promise<void> {
   using work = mkdtempDisposableSync(join(tmpdir(), 'lockstep-server-'));
   const folder = join(work.path, 'lockstep');
-  await buildProgramDirectory(folder, isMinimal);
+  await buildProgramDirectory(folder, archiveTarget, isMinimal);
   copyDocs(folder);
   const base = `lockstep-${readManifest(folder).version}${isMinimal ? '-minimal' : ''}`;
   cpSync(join(folder, 'sbom.cdx.json'), join(out, `${base}.cdx.json`));
@@ -72,7 +82,7 @@ export async function buildServerArchives(
  * documentation.
  */
 export async function buildLocalProgram(folder: string): Promise<void> {
-  await buildProgramDirectory(folder, false);
+  await buildProgramDirectory(folder, { platform: process.platform, architectures: [process.arch] }, false);
   cpSync(process.execPath, join(folder, 'node/bin/node'));
   cpSync(join(repositoryRoot, 'deploy/systemd'), join(folder, 'deploy/systemd'), { recursive: true });
   await writeCodeCaches(join(folder, bundlePath));
@@ -102,10 +112,10 @@ function installLockedPackage(name: string, folder: string, downloads: string, p
  * Builds a directory with `bin/lockstep`, an SBOM and a symlink-free `node_modules` with locked dependency versions.
  * The dependencies' install scripts are not run.
  */
-async function buildProgramDirectory(folder: string, isMinimal: boolean): Promise<void> {
+async function buildProgramDirectory(folder: string, buildTarget: BuildTarget, isMinimal: boolean): Promise<void> {
   mkdirSync(folder);
   const workspace = join(folder, 'workspace');
-  installDependencies(workspace, isMinimal);
+  installDependencies(workspace, buildTarget, isMinimal);
   renameSync(join(workspace, 'node_modules'), join(folder, 'node_modules'));
   for (const member of listRequiredPackages()) {
     const { name } = readManifest(join(repositoryRoot, member));
@@ -138,7 +148,7 @@ async function buildProgramDirectory(folder: string, isMinimal: boolean): Promis
     dependencies: { '@lockstep/cli': version },
     bundleDependencies: ['@lockstep/cli'],
   });
-  writeSbom(folder);
+  writeSbom(folder, buildTarget);
 }
 
 /**
@@ -163,18 +173,19 @@ function requireLockedModules(modules: readonly string[], folder: string): void 
 /**
  * Lists the installed packages and Node.js. `npm sbom` also fails if a dependency is missing or has the wrong version.
  */
-function writeSbom(folder: string): void {
+function writeSbom(folder: string, { platform }: BuildTarget): void {
   const args = ['sbom', '--sbom-format', 'cyclonedx', '--sbom-type', 'application'];
   const sbom: { readonly components: object[] } = JSON.parse(
     execFileSync('npm', args, { cwd: folder, maxBuffer: 2 ** 26, encoding: 'utf8' }),
   );
-  const version = readNodeVersion();
+  const version = platform === 'linux' ? readNodeVersion() : process.versions.node;
   const cpe = `cpe:2.3:a:nodejs:node.js:${version}:*:*:*:*:*:*:*`;
   sbom.components.push({ type: 'application', name: 'node', version, purl: `pkg:generic/node@${version}`, cpe });
   writeFileSync(join(folder, 'sbom.cdx.json'), JSON.stringify(sbom, undefined, 2));
 }
 
-function installDependencies(workspace: string, isMinimal: boolean): void {
+/** Installs the server's locked dependencies in the new directory `workspace`, without Node.js. */
+export function installDependencies(workspace: string, target: BuildTarget, isMinimal: boolean): void {
   const manifests = globSync(['package.json', 'pnpm-*.yaml', '{packages/*,protos,benchmarks,test}/package.json'], {
     cwd: repositoryRoot,
   });
@@ -183,16 +194,22 @@ function installDependencies(workspace: string, isMinimal: boolean): void {
   // Make pnpm copy files instead of hard-linking them. The build edits the installed package.json files, and those
   // edits must not reach pnpm's shared store.
   const layout = ['--config.node-linker=hoisted', '--config.package-import-method=copy'];
-  // koffi has one package for each platform, and the archives share this directory.
-  const optional = isMinimal ? ['--no-optional'] : ['--os=linux', '--cpu=x64', '--cpu=arm64'];
+  const machines = [`--os=${target.platform}`, ...target.architectures.map((architecture) => `--cpu=${architecture}`)];
+  const optional = isMinimal ? ['--no-optional'] : machines;
   execFileSync('npx', [...pnpm, ...install, ...layout, ...optional], {
     cwd: workspace,
     stdio: ['ignore', 'ignore', 'inherit'],
   });
-  for (const path of globSync('**/node_modules/{.*,@lockstep,node-linux-*}', { cwd: workspace }))
+  const nodePackages = Object.keys(readManifest(repositoryRoot).optionalDependencies ?? {});
+  for (const path of globSync(`**/node_modules/{.*,@lockstep,${nodePackages.join(',')}}`, { cwd: workspace }))
     rmSync(join(workspace, path), { recursive: true, force: true });
-  if (!isMinimal) return;
-  // The RocksDB binding needs a binary, but declares all of them as optional dependencies.
+  if (isMinimal) installRocksDbBinaries(workspace);
+  for (const file of globSync('node_modules/@harperfast/*-glibc/rocksdb-js.node', { cwd: workspace }))
+    patchRocksDb(join(workspace, file));
+}
+
+/** The RocksDB binding needs a binary, but declares all of them as optional dependencies. */
+function installRocksDbBinaries(workspace: string): void {
   const { name, version } = readManifest(join(workspace, 'node_modules/@harperfast/rocksdb-js'));
   for (const binary of [`${name}-linux-x64-glibc`, `${name}-linux-arm64-glibc`])
     installLockedPackage(`${binary}@${version}`, join(workspace, 'node_modules', binary), workspace);

@@ -1,4 +1,4 @@
-import { join, relative } from 'node:path';
+import { isAbsolute, join, relative, sep } from 'node:path';
 import compat from 'core-js-compat';
 import type { Plugin } from 'rolldown';
 import { generateChunks } from '../bundle/build-bundle.ts';
@@ -15,7 +15,7 @@ const source = join(repositoryRoot, 'packages/cli/src');
  * Bundles the CLI with all its dependencies and without server code, as `main.cjs` in `folder`.
  * A Node.js version before 24 must load `polyfills.cjs` first.
  *
- * @returns The absolute paths of the bundled source files.
+ * @returns The absolute paths of the bundled source files, with forward slashes.
  */
 export async function bundleStandaloneCli(folder: string): Promise<readonly string[]> {
   const chunks = await generateChunks({
@@ -26,18 +26,22 @@ export async function bundleStandaloneCli(folder: string): Promise<readonly stri
     transform: { target: `node${cliNodeVersionMin}` },
     output: { dir: folder },
   });
-  const files = chunks.flatMap((chunk) => chunk.moduleIds).filter((id) => id.startsWith('/'));
-  const forbidden = files.filter((file) => isServerCode(relative(repositoryRoot, file)) || file.endsWith('.node'));
+  const files = chunks.flatMap((chunk) => chunk.moduleIds).filter(isAbsolute);
+  const forbidden = files.filter(
+    (file) => isServerCode(toForwardSlashes(relative(repositoryRoot, file))) || file.endsWith('.node'),
+  );
   if (forbidden.length > 0) throw new Error(`the CLI package must not contain ${forbidden.join(', ')}`);
-  return files;
+  return files.map(toForwardSlashes);
 }
+
+const toForwardSlashes = (path: string): string => path.replaceAll(sep, '/');
 
 /** Replaces each module of the server with one that throws an error, which says what to install. */
 function replaceServerCode(): Plugin {
   const id = '\0server-code.cjs';
   const error = [
     'this command needs the Lockstep server, and this is the CLI package',
-    `Install the server archive, lockstep-${readManifest(repositoryRoot).version}-linux-ARCH.tar.gz, and run its bin/lockstep, or use the container image.`,
+    `Install the server archive, lockstep-${readManifest(repositoryRoot).version}-linux-ARCH.tar.gz, or run npm run install:user in a checkout. On Windows, do that in WSL.`,
   ];
   const code = `throw new (require(${JSON.stringify(join(source, 'failure.ts'))}).CliServerMissingError)(...${JSON.stringify(error)});`;
   return {

@@ -2,6 +2,11 @@
 # Starts Lockstep with the archive's Node.js. The container image has its Node.js on the PATH instead.
 self=$(readlink -f "$0")
 . "${self%/*}/launch.sh"
+refuse_system() {
+  libc=$(getconf GNU_LIBC_VERSION 2>/dev/null) || libc='no glibc'
+  echo "lockstep: the server needs glibc 2.34 or later, as in RHEL 9, Debian 12 and Ubuntu 22.04, but this system ($(uname -sm)) has $libc" >&2
+  exit 1
+}
 here=${self%/*}/..
 node=$here/node/bin/node
 if [ ! -x "$node" ]; then
@@ -11,11 +16,15 @@ if [ ! -x "$node" ]; then
   v24.2[1-9].* | v24.[3-9][0-9].* | v2[6-9].* | v[3-9][0-9].*) ;;
   *) echo 'lockstep: Node 24.21 or later (but not 25) is required, and none was found' >&2 && exit 1 ;;
   esac
+elif ! "$node" --version >/dev/null 2>&1; then
+  refuse_system
 fi
 set -- "$here/node_modules/@lockstep/cli/lib/cli-main.cjs" "$@"
 # Only nodes get these settings. V8 options slow down the start, and `lockstep run` would pass the variable to its child.
 case ${2-} in
 server | dev | up)
+  # The other commands run wherever Node.js does.
+  case $(getconf GNU_LIBC_VERSION 2>/dev/null) in 'glibc 2.'[12]? | 'glibc 2.3'[0-3]) refuse_system ;; esac
   export UV_THREADPOOL_SIZE="${UV_THREADPOOL_SIZE:-16}"
   # The options of development nodes and benchmarks; see runtime-options.ts in packages/dev-cluster.
   set -- --initial-old-space-size=128 --max-semi-space-size=16 --report-exclude-env "$@"

@@ -9,6 +9,7 @@ export type DependencyVersions = { readonly [name: string]: string };
 export interface PackageManifest {
   readonly name: string;
   readonly version: string;
+  readonly bin?: { readonly [command: string]: string };
   readonly exports?: { readonly [subpath: string]: string };
   readonly dependencies?: DependencyVersions;
   readonly optionalDependencies?: DependencyVersions;

@@ -17,6 +17,7 @@ const matchedMessages: { readonly [path: string]: string } = {
   'database-plugin/src/vault/vault-database.ts': "a Vault plugin's",
   'engine-database/src/redis/redis.ts': "Redis's",
   'engine-database/src/redis/sessions.ts': "Redis's",
+  'platform/src/operating-system.ts': "the dynamic linker's",
   'server/src/features/api/migration/forward-request.ts': "Node's",
   'server/src/listeners/json-body.ts': "V8's",
   'server/src/node/config/config-file.ts': "V8's",
@@ -31,6 +32,11 @@ export const tidyExceptions: readonly TidyException[] = [
     path: `packages/${path}`,
     because,
   })),
+  {
+    rule: 'environment',
+    path: 'packages/platform/src/operating-system.ts',
+    because: 'SystemRoot is the folder of Windows, and not a setting',
+  },
   {
     rule: 'mocks',
     path: 'test/integration/hosts/fleet-start.test.ts',
@@ -247,7 +253,9 @@ export const entryPoints: readonly { readonly path: RegExp; readonly because: st
     path: /^packages\/database-plugin\/src\/example\/ledger\.ts$/,
     because: 'a node loads it as a plugin, and `lockstep plugin new` copies it',
   },
-  { path: /^scripts\/(run|setup)\.mjs$/, because: 'package.json starts it with the system Node' },
+  { path: /^scripts\/(run|setup|install-cli|uninstall)\.mjs$/, because: 'package.json starts it with the system Node' },
+  { path: /^scripts\/package\/install-cli\.ts$/, because: 'scripts/install-cli.mjs starts it' },
+  { path: /^test\/platforms\/windows-checks\.ts$/, because: 'the hosted workflow starts it' },
   {
     path: /^scripts\/(test|test-system|fix|generate|generate-demo-picture|install|release|pack-library|new)\.ts$/,
     because: 'package.json starts it',

@@ -2,7 +2,7 @@ import { globSync, mkdirSync, mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { newestFactVersion } from '@lockstep/contract/fact-version';
-import { buildCliPackage } from '../../scripts/package/build-cli.ts';
+import { buildCliPackages } from '../../scripts/package/build-cli.ts';
 import { provideServerArchive, replaceConstant } from '../support/server-archive.ts';
 import { readManifest, readReleaseVersion, writeManifest } from '../../scripts/package/manifests.ts';
 import { bash } from '../install/release.fixture.ts';
@@ -19,7 +19,7 @@ export async function buildReleases(folder: string): Promise<void> {
   const current = join(folder, 'lockstep-release');
   const next = join(folder, 'lockstep-next');
   for (const path of [current, next]) mkdirSync(path, { recursive: true });
-  await buildCliPackage(current);
+  await buildCliPackages(current);
   await provideServerArchive(current, 'full');
   for (const name of globSync('*gz', { cwd: current }))
     await buildNextArchive(join(current, name), join(next, name.replace(version, nextVersion)));

@@ -27,7 +27,7 @@ function installLaunchers(): void {
     ['lockstep.sh', 'archive/bin/lockstep'],
     ['launch.sh', 'archive/bin/launch.sh'],
     ['lockstep.cjs.txt', 'npm/bin/lockstep.cjs'],
-    ['lockstep-node.cjs.txt', 'npm/bin/lockstep-node.cjs'],
+    ['start.cjs.txt', 'npm/bin/start.cjs'],
     ['launch.sh', 'npm/bin/launch.sh'],
   ] as const) {
     cpSync(join(repositoryRoot, 'scripts/package', source), join(folder, target));

@@ -1,0 +1,1 @@
+export function patchRocksDb(file: string): void;

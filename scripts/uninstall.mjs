@@ -1,0 +1,45 @@
+// `npm run uninstall:user` removes what `install:user` or `install:cli` installed. It deletes no data.
+import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { fail } from './toolchain.mjs';
+
+const home = homedir();
+const builds = join(home, '.local/lib/lockstep');
+const command = join(home, '.local/bin/lockstep');
+const nodeFolder = resolve(home, process.env.XDG_DATA_HOME || '.local/share', 'lockstep');
+const dataDescriptions = [
+  [nodeFolder, 'the secrets, seal key and backups of lockstep up'],
+  [join(home, '.config/lockstep'), 'your contexts, with their tokens'],
+  [join(home, '.vault-token'), "a token, which Vault's CLI also uses"],
+];
+
+/** Reports whether an installation wrote a command. Another program, such as npm, may use the same path. */
+function isOurs(path) {
+  const status = lstatSync(path, { throwIfNoEntry: false });
+  if (status === undefined) return false;
+  const target = status.isSymbolicLink() ? readlinkSync(path) : readFileSync(path, 'latin1');
+  return /lib.lockstep.\d{17}/.test(target);
+}
+
+/** The node of `lockstep up --systemd` would fail when it next loads code. */
+function requireNoUnit() {
+  const folder = join(home, '.config/systemd/user');
+  const units = existsSync(folder) ? readdirSync(folder).filter((name) => /^lockstep.*\.service$/.test(name)) : [];
+  const unit = units.find((name) => readFileSync(join(folder, name), 'utf8').includes(builds));
+  if (unit !== undefined)
+    fail(`${unit} uses the program; first run: systemctl --user disable --now ${unit} && rm '${join(folder, unit)}'`);
+}
+
+if (process.argv.length > 2) fail('this command takes no arguments; it removes the program, and keeps your data');
+requireNoUnit();
+const removed = [...[command, `${command}.cmd`].filter(isOurs), ...[builds].filter(existsSync)];
+for (const path of removed) {
+  rmSync(path, { recursive: true });
+  console.log(`Removed ${path}`);
+}
+if (removed.length === 0) console.log(`Lockstep is not installed in ${builds}.`);
+const remaining = dataDescriptions.filter(([path]) => existsSync(path));
+console.log(remaining.length > 0 ? 'This data remains:' : 'No data remains in the default folders.');
+for (const [path, description] of remaining) console.log(`  ${path}: ${description}`);
+if (process.platform !== 'win32') console.log('Any folder that you gave to lockstep up --dir also remains.');
