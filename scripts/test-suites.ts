@@ -26,11 +26,14 @@ export function listSuiteTestFiles(suites: readonly string[]): readonly string[]
 }
 
 /**
- * Reports whether a test file must run in a network namespace, because its suite starts plugins or cloud SDKs.
- * The tests of the database engine start neither, and must be able to reach a container's port.
+ * Reports whether a test file must run in a network namespace, because its suite starts plugins, cloud SDKs or wine.
+ * The tests of the database engine start none of them, and must be able to reach a container's port.
  */
 export function needsNetworkNamespace(file: string): boolean {
-  return ['external', 'docs', 'console'].includes(getSuiteName(file)) && !file.startsWith('packages/engine-database/');
+  return (
+    ['external', 'docs', 'console', 'wine'].includes(getSuiteName(file)) &&
+    !file.startsWith('packages/engine-database/')
+  );
 }
 
 /** Returns the temporary folder to which the nodes of a test file write their logs. `file` is an absolute path. */

@@ -4,12 +4,20 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { waitTimeoutMs } from '../support/wait.ts';
 import { docCommandEnv, getBlockScript, listBlocks, type PageBlock } from './page-commands.ts';
 import { addSampleCheck, quote } from './sample-output.ts';
+
+/** An installation has a new home directory, but reuses the packages that npm and pnpm have downloaded. */
+export const packageCaches: NodeJS.ProcessEnv = {
+  npm_config_userconfig: join(homedir(), '.npmrc'),
+  npm_config_cache: join(homedir(), '.npm'),
+  XDG_CACHE_HOME: join(homedir(), '.cache'),
+  XDG_DATA_HOME: join(homedir(), '.local/share'),
+};
 
 /** A terminal is a process group with a log file. */
 const terminalFunctions = `exec 2>&1

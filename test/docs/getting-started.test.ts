@@ -1,20 +1,12 @@
 import { execFile } from 'node:child_process';
 import { mkdtempDisposableSync, readdirSync } from 'node:fs';
-import { homedir, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
-import { followGuides, readGuides } from './getting-started.fixture.ts';
+import { followGuides, packageCaches, readGuides } from './getting-started.fixture.ts';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
-
-/** The installation has a new home directory, but reuses the packages that npm and pnpm have downloaded. */
-const packageCaches = {
-  npm_config_userconfig: join(homedir(), '.npmrc'),
-  npm_config_cache: join(homedir(), '.npm'),
-  XDG_CACHE_HOME: join(homedir(), '.cache'),
-  XDG_DATA_HOME: join(homedir(), '.local/share'),
-};
 
 test('the guides in docs/start work in order, and print their samples', async () => {
   const pages = readGuides(repositoryRoot);
