@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repositoryRoot } from '../../../scripts/source-tree.ts';
+import { extractShellScript } from '../../docs/page-commands.ts';
 import { startBackgroundProgram } from '../../support/background-program.ts';
 import { TestCluster } from '../../support/cluster/test-cluster.ts';
 import {
@@ -16,16 +17,21 @@ import {
 import { setUpPki } from '../../support/pki-cluster.ts';
 import { waitUntil } from '../../support/wait.ts';
 
+/** Writes the files that the guide shows, runs its commands, and checks their output. */
 function runGuideCommands({ first, caFile, rootToken, directory }: TestCluster): void {
   const guide = readFileSync(join(repositoryRoot, 'docs/delivery/grpc.md'), 'utf8');
+  for (const [, text = '', name = ''] of guide.matchAll(/^```(?:python|go)\n((?:#|\/\/) (\S+)\n.*?)^```/gms))
+    writeFileSync(join(directory, name), text);
   const env = {
+    ...process.env,
     PATH: `${join(repositoryRoot, 'scripts')}:${process.env['PATH']}`,
-    HOME: directory,
     LOCKSTEP_ADDR: first.http,
     LOCKSTEP_CACERT: caFile,
     LOCKSTEP_TOKEN: rootToken,
+    VAULT_ADDR: first.http,
+    VAULT_CACERT: caFile,
   };
-  execFileSync('sh', ['-ec', /```sh\n(.*?)```/s.exec(guide)?.[1] ?? 'false'], { cwd: directory, env });
+  execFileSync('bash', ['-c', extractShellScript(guide)], { cwd: directory, env, stdio: 'inherit' });
 }
 
 async function checkExample(language: ExampleLanguage, cluster: TestCluster, ca: X509Certificate): Promise<void> {
@@ -50,7 +56,7 @@ async function checkExample(language: ExampleLanguage, cluster: TestCluster, ca:
 
 async function main(): Promise<void> {
   buildExamples();
-  await using cluster = await TestCluster.start({ hasTls: true });
+  await using cluster = await TestCluster.start({ hasTls: true, hasKv: true });
   const ca = new X509Certificate(await setUpPki(cluster));
   const role = { allowed_domains: 'example.com', allow_subdomains: true, key_type: 'ec', ttl: '1h' };
   await cluster.first.data('POST', 'pki/roles/web', role);
