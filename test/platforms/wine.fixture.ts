@@ -12,6 +12,12 @@ export interface WindowsResult {
   readonly output: string;
 }
 
+/**
+ * The arguments of `env` that start wine. The path of loopback-only.mjs is invalid on Windows, and the suite's network
+ * namespace takes its place. With address randomization, the heap sometimes covers an address that wine needs.
+ */
+const wine = ['-u', 'NODE_OPTIONS', 'setarch', '--addr-no-randomize', 'wine'];
+
 /** Wine shows the root directory as the drive Z. */
 export const toWindowsPath = (path: string): string => `Z:${path.replaceAll('/', '\\')}`;
 
@@ -42,7 +48,7 @@ export class WineMachine {
     };
     // Without a server that stays, each command would start wine's services again.
     spawnSync('wineserver', ['--persistent=120'], { env: this.#env, stdio: 'ignore' });
-    assert.equal(spawnSync('wine', ['winecfg', '-v', 'win10'], { env: this.#env, stdio: 'ignore' }).status, 0);
+    assert.equal(spawnSync('env', [...wine, 'winecfg', '-v', 'win10'], { env: this.#env, stdio: 'ignore' }).status, 0);
     mkdirSync(this.directory);
   }
 
@@ -55,8 +61,7 @@ export class WineMachine {
     const file = join(this.#folder, `output-${this.#runCount++}`);
     const descriptor = openSync(file, 'a+');
     const env = { ...this.#env, ...variables };
-    // The path of loopback-only.mjs is invalid on Windows. The suite's network namespace takes its place.
-    const child = spawn('env', ['-u', 'NODE_OPTIONS', 'wine', ...command], {
+    const child = spawn('env', [...wine, ...command], {
       cwd: this.directory,
       env,
       stdio: [descriptor, descriptor, descriptor],
