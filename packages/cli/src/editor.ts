@@ -4,6 +4,8 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { restrictToUser } from '@lockstep/platform/files';
+import { getOperatingSystem } from '@lockstep/platform/operating-system';
 import { createLocalError } from './failure.ts';
 import type { Terminal } from './terminal.ts';
 import { readTextFile } from './text-input.ts';
@@ -19,7 +21,7 @@ const endingSignals: readonly NodeJS.Signals[] = ['SIGHUP', 'SIGINT', 'SIGQUIT',
  */
 export async function editText(terminal: Terminal, fileName: string, text: string): Promise<string> {
   const { VISUAL, EDITOR } = terminal.environment;
-  const commandLine = VISUAL || EDITOR || (process.platform === 'win32' ? 'notepad' : 'vi');
+  const commandLine = VISUAL || EDITOR || (getOperatingSystem() === 'windows' ? 'notepad' : 'vi');
   let folder: string | undefined;
   let editor: ChildProcess | undefined;
   const cleanUp = (): void => {
@@ -43,6 +45,7 @@ export async function editText(terminal: Terminal, fileName: string, text: strin
 
   try {
     folder = createPrivateFolder(terminal);
+    restrictToUser(folder);
     const file = join(folder, fileName);
     writeFileSync(file, text, { mode: 0o600 });
     editor = startEditor(commandLine, file, terminal);
@@ -60,7 +63,7 @@ export async function editText(terminal: Terminal, fileName: string, text: strin
 
 /** Prefers a folder in memory, from which a deleted file cannot be recovered. */
 function createPrivateFolder({ environment, printError }: Terminal): string {
-  const inMemory = process.platform === 'linux' ? [environment['XDG_RUNTIME_DIR'] || [], '/dev/shm'].flat() : [];
+  const inMemory = getOperatingSystem() === 'linux' ? [environment['XDG_RUNTIME_DIR'] || [], '/dev/shm'].flat() : [];
   for (const parent of inMemory) {
     try {
       return mkdtempSync(join(parent, 'lockstep-edit-'));
@@ -75,7 +78,7 @@ function createPrivateFolder({ environment, printError }: Terminal): string {
 /** As in Git, a shell reads the editor's command line, so that it can have arguments. */
 function startEditor(commandLine: string, file: string, { environment }: Terminal): ChildProcess {
   const options = { stdio: 'inherit', env: environment } as const;
-  return process.platform === 'win32'
+  return getOperatingSystem() === 'windows'
     ? spawn(`${commandLine} "${file}"`, { ...options, shell: true })
     : spawn('/bin/sh', ['-c', `exec ${commandLine} "$1"`, 'sh', file], options);
 }

@@ -6,3 +6,5 @@ export const systemProgramTimeoutMs = 10_000;
 export const processListBytesMax: number = 16 * 1_024 * 1_024;
 /** Maximum length of a Unix socket's path on macOS, whose `sun_path` has 104 bytes. Linux allows 107. */
 export const socketPathBytesMax = 103;
+/** Maximum searches for new descendants of a command. One of another user cannot be suspended, and may keep forking. */
+export const suspendRoundsMax = 10;

@@ -25,4 +25,15 @@ describe.for(['linux', 'macos'] as const)('with the process table of %s', (syste
     await Promise.all([once(shell, 'close'), stopProcessTree(shell, timeoutMs, system)]);
     expect(output.trim().split('\n').at(-1)).toBe(last);
   });
+
+  test('stops a descendant that starts while the others are listed', async (context) => {
+    context.skip(system === 'linux' && getOperatingSystem() !== 'linux', 'needs the /proc of Linux');
+    const script = 'echo ready; for i in $(seq 300); do (sleep 5; echo survived) & done; wait';
+    const shell = spawn('sh', ['-c', script]);
+    let output = '';
+    shell.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
+    await once(shell.stdout, 'data');
+    await Promise.all([once(shell, 'close'), stopProcessTree(shell, 600_000, system)]);
+    expect(output).toBe('ready\n');
+  });
 });

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawnSync } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
-import { exitPollIntervalMs, systemProgramTimeoutMs } from './limits.ts';
+import { exitPollIntervalMs, suspendRoundsMax, systemProgramTimeoutMs } from './limits.ts';
 import { getOperatingSystem, getWindowsProgram, type OperatingSystem } from './operating-system.ts';
 import { listDescendants, type ProcessIdentity, selectRunning } from './process-table.ts';
 
@@ -40,18 +40,42 @@ function signalTree(
   known: readonly ProcessIdentity[],
   system: OperatingSystem,
 ): readonly ProcessIdentity[] {
-  const descendants = [
-    ...selectRunning(known, system),
-    ...(isRunning(child) ? listDescendants(child.pid, system) : []),
-  ];
-  if (isRunning(child)) child.kill(signal);
-  for (const { pid } of descendants)
+  const processes = suspendTree(child, selectRunning(known, system), system);
+  for (const next of [signal, 'SIGCONT'] as const) {
+    if (isRunning(child)) child.kill(next);
+    signalAll(processes, next);
+  }
+  return processes;
+}
+
+/**
+ * Suspends a child and its descendants, and returns the descendants. A running process could start another after the
+ * list was read, as `npm start` does in its first second, and that one would lose its parent and survive.
+ */
+function suspendTree(
+  child: ChildProcess,
+  known: readonly ProcessIdentity[],
+  system: OperatingSystem,
+): readonly ProcessIdentity[] {
+  const found = new Map(known.map((one) => [one.pid, one]));
+  if (!isRunning(child)) return known;
+  child.kill('SIGSTOP');
+  for (let round = 0; round < suspendRoundsMax; round++) {
+    const added = listDescendants(child.pid, system).filter(({ pid }) => !found.has(pid));
+    if (added.length === 0) break;
+    signalAll(added, 'SIGSTOP');
+    for (const one of added) found.set(one.pid, one);
+  }
+  return [...found.values()];
+}
+
+function signalAll(processes: readonly ProcessIdentity[], signal: NodeJS.Signals): void {
+  for (const { pid } of processes)
     try {
       process.kill(pid, signal);
     } catch {
       // The process has just exited, or belongs to another user.
     }
-  return descendants;
 }
 
 function terminateTree(child: ChildProcess): void {

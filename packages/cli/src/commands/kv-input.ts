@@ -1,6 +1,7 @@
 // Reads the fields that a `kv` command writes, and tells the user where they may not be what she meant.
 import { listReservedNames } from '@lockstep/agent/format/env-file';
 import type { JsonObject } from '@lockstep/client/client';
+import { getOperatingSystem } from '@lockstep/platform/operating-system';
 import { describeReserved } from '@lockstep/service/delivery/reserved-variables';
 import { toVariableName } from '@lockstep/service/delivery/variables';
 import { describeExpansion, type EnvFile, ExpansionError, parseEnvFile } from '@lockstep/service/env-file';
@@ -112,7 +113,7 @@ export function warnOfReservedFields(session: CommandSession, { location, fields
       name: toVariableName(field, undefined),
       value: typeof json === 'string' ? json : JSON.stringify(json),
     };
-    const isReserved = json !== null && listReservedNames([variable], process.platform === 'win32').length > 0;
+    const isReserved = json !== null && listReservedNames([variable], getOperatingSystem() === 'windows').length > 0;
     return isReserved && !hasConsent(variable.name) ? { field, name: variable.name } : [];
   });
   if (reserved.length === 0) return;

@@ -3,6 +3,7 @@ import { FormatError, toVariables, type Variable } from '@lockstep/agent/format/
 import type { JsonObject } from '@lockstep/client/client';
 import { type Command, Option } from 'commander';
 import { getObjectField, mergePatch } from '@lockstep/contract/json';
+import { getOperatingSystem } from '@lockstep/platform/operating-system';
 import { describeReserved } from '@lockstep/service/delivery/reserved-variables';
 import type { Change } from '../access/impact.ts';
 import type { NodeResponse } from '../api.ts';
@@ -216,7 +217,9 @@ function formatSecretAsEnv(
   const variables = convertToVariables(secret);
   const path = location.path('');
   const hasConsent = createConsentCheck(terminal.homeDirectory, settings);
-  const refused = listReservedNames(variables, process.platform === 'win32').filter((name) => !hasConsent(name, path));
+  const refused = listReservedNames(variables, getOperatingSystem() === 'windows').filter(
+    (name) => !hasConsent(name, path),
+  );
   if (refused.length === 0) return formatEnvFile(variables);
   throw createLocalError(
     `${path} would set ${describeReserved(refused)}`,

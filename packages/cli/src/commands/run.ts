@@ -13,6 +13,7 @@ import { RequestError } from '@lockstep/client/request-error';
 import { tryParseDuration } from '@lockstep/contract/duration';
 import { getServicePath } from '@lockstep/service/names';
 import { isPipe } from '@lockstep/platform/files';
+import { getOperatingSystem } from '@lockstep/platform/operating-system';
 import { batchArgumentErrorCode } from '@lockstep/platform/spawn-program';
 import type { Command } from 'commander';
 import { createApiClient } from '../api.ts';
@@ -166,7 +167,7 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
         untrustedDefinition:
           flags.service === undefined || login !== undefined ? undefined : getServicePath(flags.service),
         preserved: flags.preserveEnv === true ? environment : undefined,
-        isWindows: process.platform === 'win32',
+        isWindows: getOperatingSystem() === 'windows',
       },
       reviewVariables,
       onValues: environment['GITHUB_ACTIONS'] === 'true' ? (values) => mask(values, flags, terminal) : undefined,
@@ -263,8 +264,9 @@ function toVaultVariables({ address, namespace, caFile }: ClientSettings): Envir
 }
 
 function removeTokens(environment: Environment, loginVariables: readonly string[] = []): Environment {
+  // Windows ignores the case of names.
   const isToken = (name: string): boolean =>
-    loginVariables.includes(name) || /^(LOCKSTEP|VAULT|BAO)_(TOKEN|HEADERS)$/.test(name);
+    loginVariables.includes(name) || /^(LOCKSTEP|VAULT|BAO)_(TOKEN|HEADERS)$/i.test(name);
   return Object.fromEntries(Object.entries(environment).filter(([name]) => !isToken(name)));
 }
 
