@@ -115,3 +115,39 @@ test.each(['X-Vault-Token=hunter2', 'Content-Length=hunter2', 'A: hunter2', 'A: 
     expect(err).not.toContain('hunter2');
   },
 );
+
+test('run --login sends the headers of the variable, and keeps them from its command', async () => {
+  await node.data('POST', 'sys/auth/approle', { type: 'approle' });
+  await node.data('PUT', 'sys/policies/acl/job', { policy: 'path "secret/*" { capabilities = ["read"] }' });
+  await node.data('POST', 'auth/approle/role/job', { token_policies: 'job', role_id: 'job' });
+  await node.data('POST', 'secret/data/job', { data: { KEY: 'one' } });
+  const file = join(node.folder, 'secret-id');
+  writeFileSync(file, String((await node.data('POST', 'auth/approle/role/job/secret-id', {}))['secret_id']));
+  const LOCKSTEP_HEADERS = JSON.stringify({ Authorization: 'Bearer gateway-secret' });
+  const shell = createShell({ LOCKSTEP_ADDR: await startGateway(), LOCKSTEP_HEADERS });
+  const line = `run --login approle,role_id=job,secret_id_file=${file} --env secret/job -- sh -c`;
+  expect(await shell(line, 'test "$KEY$LOCKSTEP_HEADERS" = one')).toMatchObject({ code: 0, err: '' });
+});
+
+test('an invitation that the gateway stops names --header, and leaves no context', async () => {
+  const admin = createShell({ VAULT_ADDR: await startGateway(), VAULT_TOKEN: node.rootToken });
+  const { invitation } = JSON.parse((await admin('user invite ann --format=json --header', header)).out);
+  const ann = createShell();
+  expect.soft((await ann('login', invitation, 'password=first-one')).err).toContain('--header');
+  expect((await ann('context list')).out).not.toContain('ann.');
+});
+
+test.each([
+  'write secret/data/acme/db a=b',
+  'write sys/policies/acl/acme-admin a=b',
+  'operator init',
+  'operator unseal a',
+])("%s fails on a proxy's JSON", async (line) => {
+  const address = await listen((_, response) =>
+    response.writeHead(200, { 'Content-Type': 'application/json' }).end('{"message":"Sign in"}'),
+  );
+  const shell = createShell({ LOCKSTEP_ADDR: address, LOCKSTEP_TOKEN: 'token', LOCKSTEP_IMPACT: 'off' });
+  const { code, err } = await shell(line);
+  expect(code).not.toBe(0);
+  expect(err).toContain("not from Lockstep's HTTP API");
+});

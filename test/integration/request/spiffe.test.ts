@@ -228,3 +228,8 @@ test.each<[string, (serial: string) => readonly [string, { readonly [name: strin
   await write(`${name}/${path}`, fields);
   expect(await logInAgain()).toMatchObject({ status: 400 });
 });
+
+test('a login takes the JWT-SVID from Authorization, also beside X-Vault-Token', async () => {
+  const headers = { authorization: `Bearer ${await mintJwt('renewing')}`, 'x-vault-token': node.rootToken };
+  expect(await logIn(new Agent({ ca: readFileSync(node.caFile) }), undefined, headers)).toMatchObject({ status: 200 });
+});

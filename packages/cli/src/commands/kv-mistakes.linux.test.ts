@@ -103,3 +103,11 @@ test('a default in double quotes has the escapes of double quotes', async () => 
   await shell(`printf '%s' "$TEXT" | lockstep kv put secret/default -`, { TEXT: 'A="${X:-a\\"b\\nc}"' });
   expect(await readFields('default')).toEqual({ A: 'a"b\nc' });
 });
+
+test('the undelete that kv get suggests restores the version', async () => {
+  await root.write('team/secret/data/gone', { data: { A: '1' } });
+  await root.send('DELETE', 'team/secret/data/gone');
+  const { err } = await shell('lockstep kv get --namespace=team secret/gone');
+  await shell(/lockstep kv undelete .+/.exec(err)?.[0] ?? '');
+  expect(await root.status('GET', 'team/secret/data/gone')).toBe(200);
+});

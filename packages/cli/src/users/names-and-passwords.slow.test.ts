@@ -82,3 +82,9 @@ test('a member whose name is a mail address joins a team, lists its folder, and 
   expect(await admin(`user remove ${name}`)).toMatchObject({ code: 0 });
   expect(await ann('token lookup')).toMatchObject({ code: 2 });
 });
+
+test('a line end does not pass for the empty password of an imported hash', async () => {
+  const password_hash = '$2b$05$.iPIHVZVcdyiveCJfrybjOjk6EXPKfFf3GgF791aB5.51kv4DAJJG';
+  await node.data('POST', 'auth/userpass/users/unset', { password_hash });
+  expect((await logIn('unset', '\n')).err).toContain('invalid username or password');
+});
