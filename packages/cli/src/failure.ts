@@ -40,6 +40,9 @@ export class CliError extends Error {
 /** A 404 response without a reason, which is how a node reports an empty list. */
 export class CliEmptyResultError extends CliError {}
 
+/** A response from another server than the node, such as a proxy's login page. */
+export class CliForeignResponseError extends CliError {}
+
 /** A failure to connect to the node. The request was not sent. */
 export class CliConnectionError extends CliError {}
 

@@ -1,4 +1,11 @@
-import { CliConnectionError, CliEmptyResultError, CliError, CliTlsError, remoteErrorExitCode } from './failure.ts';
+import {
+  CliConnectionError,
+  CliEmptyResultError,
+  CliError,
+  CliForeignResponseError,
+  CliTlsError,
+  remoteErrorExitCode,
+} from './failure.ts';
 import { replaceControlCharacters } from './output.ts';
 import type { ClientSettings } from './settings.ts';
 import { describeTokenSource } from './token-source.ts';
@@ -48,7 +55,7 @@ export function buildRequestFailure(
 
 /** Builds the error for a response that another server has sent. It omits the body, which may quote the request. */
 export function createForeignResponseError(request: string, status: number): CliError {
-  return new CliError(
+  return new CliForeignResponseError(
     remoteErrorExitCode,
     `${request}\nThe response, with status ${status}, is not from Lockstep's HTTP API.`,
     `Check the address and its path. If a proxy in front of the node needs a login, add --header NAME=VALUE.\n${portHint}`,

@@ -7,6 +7,7 @@ import { readSavedMembers } from '@lockstep/agent/workload/saved-cluster';
 import { workloadNamePattern, workloadNameRule } from '@lockstep/agent/workload/workload-name';
 import { shuffleAddresses } from '@lockstep/client/addresses';
 import type { ClientOptions } from '@lockstep/client/client';
+import { serviceRolePrefix } from '@lockstep/service/names';
 import { CliError, createLocalError } from './failure.ts';
 import { selectStandardProxy } from './proxy-variables.ts';
 import type { GlobalOptions } from './settings.ts';
@@ -44,6 +45,12 @@ export async function selectLogin(flags: LoginFlags, { environment }: Terminal):
   } catch (error) {
     throw error instanceof Error ? createLocalError(error.message) : error;
   }
+}
+
+/** Reports whether a login is the service's own. With `--login`, a user can also give her own credentials. */
+export function isServiceIdentity(selected: ServiceLogin, service: string): boolean {
+  if (selected.kind !== 'place') return selected.kind === 'agent';
+  return 'role' in selected.login && selected.login.role === serviceRolePrefix + service;
 }
 
 /**

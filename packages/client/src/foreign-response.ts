@@ -13,8 +13,10 @@ interface Response {
 
 /** A JSON response has one of these fields, except at `bareJsonPaths`. */
 const envelopeFields = ['request_id', 'data', 'auth', 'wrap_info', 'warnings', 'errors', 'help'];
+/** The responses of `sys/init`, `sys/seal-status` and `sys/unseal` have one of these fields instead. */
+const sealFields = ['initialized', 'sealed', 'root_token'];
 const bareJsonPaths =
-  /(^|\/)(sys\/(health|init|leader|seal-status|unseal|generate-root|rekey|rotate|metrics|internal\/specs|storage\/raft\/join)|\.well-known|acme|oidc\/provider|oidc\/introspect|trust_bundle)\b/;
+  /(^|\/)(sys\/(health|leader|generate-root|rekey|rotate|metrics|internal\/specs|storage\/raft\/join)|\.well-known|acme\/directory|oidc\/provider|oidc\/introspect|trust_bundle)\b/;
 /** The paths that return certificates, CRLs, keys, metrics, logs and snapshots as they are. */
 const rawPaths =
   /\/(ca|ca_chain|crl|unified-crl|delta|pem|der|raw|public_key)$|(^|\/)(ocsp|trust_bundle|sys\/(metrics|monitor|pprof|storage\/raft\/snapshot))\b/;
@@ -28,7 +30,7 @@ export function isForeignResponse({ status, headers, body }: Response, path: str
   if (epochHeader in headers || 'x-lockstep-error' in headers || status === 204 || status === 304) return false;
   if (!hasJsonType(headers)) return status !== 200 || isForeignContent(headers) || !rawPaths.test(path);
   const fields = parseObject(body.toString('utf8'));
-  if (envelopeFields.some((name) => name in fields)) return false;
+  if ([...envelopeFields, ...sealFields].some((name) => name in fields)) return false;
   // sys/health reports the node's state with its status.
   return status === 200 ? !bareJsonPaths.test(path) : path !== 'sys/health';
 }

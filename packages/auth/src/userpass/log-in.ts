@@ -83,8 +83,9 @@ export async function changePassword(
  */
 async function findVerifiedPassword(call: Call, presented: string, hash: string): Promise<string | undefined> {
   let verified: string | undefined;
+  // A line end alone is kept, because an empty password never logs in.
   // Check every form, so that the time does not reveal the correct password of a locked-out user.
-  for (const password of new Set([presented, presented.replace(/\r?\n$/, '')])) {
+  for (const password of new Set([presented, presented.replace(/\r?\n$/, '') || presented])) {
     const argument = { password, hash };
     if (await call.offload<boolean>({ module: passwordWorkerUrl, exportName: 'verifyPassword', argument }))
       verified ??= password;

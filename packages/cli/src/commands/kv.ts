@@ -131,7 +131,7 @@ function patch(connect: SessionFactory): Command {
       };
       const location = await resolveKvLocation(session, path, options);
       requireKvV2(location);
-      const response = await patchSecret(session, location.path('data'), data, options);
+      const response = await patchSecret(session, location, data, self.optsWithGlobals());
       printResponse(session.terminal, response, { format: session.format, field: options.field, done: '' });
       const written = { location, fields: data, options: self.optsWithGlobals<GlobalOptions>() };
       warnOfReservedFields(session, written);
@@ -146,10 +146,11 @@ function patch(connect: SessionFactory): Command {
  */
 async function patchSecret(
   { api }: CommandSession,
-  path: string,
+  location: KvLocation,
   data: JsonObject,
-  options: PatchOptions,
+  options: PatchOptions & GlobalOptions,
 ): Promise<NodeResponse> {
+  const path = location.path('data');
   const isDenial = (error: unknown): boolean => error instanceof CliError && error.status === 403;
   let denial: unknown;
   try {
@@ -166,7 +167,7 @@ async function patchSecret(
     });
   const before = getObjectField(latest, 'data');
   const cas = getObjectField(latest, 'metadata')?.['version'];
-  if (before === undefined || typeof cas !== 'number') throw createDeletedVersionError(latest);
+  if (before === undefined || typeof cas !== 'number') throw createDeletedVersionError(location, options, latest);
   if ((options.cas ?? cas) !== cas) throw new CliError(2, `check-and-set failed, because the newest version is ${cas}`);
   return await api.call('write', path, { data: mergePatch(before, data), ...formatWriteOptions({ ...options, cas }) });
 }
@@ -198,7 +199,8 @@ function get(connect: SessionFactory): Command {
           throw new CliError(error.exitCode, error.message, `To see the versions that are kept, run: ${history}`);
         });
         if (isEnvFormat) session.terminal.print(formatSecretAsEnv(session, response, location, self.optsWithGlobals()));
-        else if (location.hasVersions && response.wrapInfo === undefined) printSecret(session, response, options.field);
+        else if (location.hasVersions && response.wrapInfo === undefined)
+          printSecret(session, response, location, self.optsWithGlobals());
         else printResponse(session.terminal, response, { format: session.format, field: options.field, done: '' });
       },
     );
@@ -213,7 +215,7 @@ function formatSecretAsEnv(
 ): string {
   if (wrapInfo !== undefined) throw createLocalError('use either --wrap-ttl or --format=env');
   const secret = location.hasVersions ? getObjectField(data ?? {}, 'data') : data;
-  if (secret === undefined) throw createDeletedVersionError(data);
+  if (secret === undefined) throw createDeletedVersionError(location, options, data);
   const variables = convertToVariables(secret);
   const path = location.path('');
   const hasConsent = createConsentCheck(terminal.homeDirectory, settings);
@@ -237,23 +239,34 @@ function convertToVariables(secret: JsonObject): readonly Variable[] {
 }
 
 /** @param data - The `data` of the response, which has only the version's metadata. */
-function createDeletedVersionError(data: JsonObject = {}): CliError {
+function createDeletedVersionError(location: KvLocation, options: GlobalOptions, data: JsonObject = {}): CliError {
+  const path = location.path('');
   const { destroyed, version } = getObjectField(data, 'metadata') ?? {};
   return destroyed === true
-    ? new CliError(2, 'this version was destroyed', 'lockstep kv history shows the other versions.')
+    ? new CliError(
+        2,
+        'this version was destroyed',
+        `To see the other versions: ${formatSuggestedCommand('kv history', options, [path])}`,
+      )
     : new CliError(
         2,
         'this version was deleted',
-        `Restore it with lockstep kv undelete --versions=${Number(version)}.`,
+        `To restore it: ${formatSuggestedCommand('kv undelete', options, [`--versions=${Number(version)}`, path])}`,
       );
 }
 
 /** Prints the metadata and the data in separate sections, as Vault does. */
-function printSecret({ terminal, format }: CommandSession, response: NodeResponse, field: string | undefined): void {
+function printSecret(
+  { terminal, format }: CommandSession,
+  response: NodeResponse,
+  location: KvLocation,
+  options: GlobalOptions & { readonly field?: string },
+): void {
+  const { field } = options;
   const secret = response.data === undefined ? undefined : getObjectField(response.data, 'data');
   const metadata = response.data === undefined ? undefined : getObjectField(response.data, 'metadata');
   if (field === undefined && format === 'json') terminal.print(formatJson(response.body));
-  else if (secret === undefined) throw createDeletedVersionError(response.data);
+  else if (secret === undefined) throw createDeletedVersionError(location, options, response.data);
   else if (field !== undefined) printField(terminal, secret, field);
   else terminal.print(`${formatSection('Metadata', metadata ?? {})}\n${formatSection('Data', secret)}`);
 }

@@ -28,6 +28,7 @@ import { createConnectionError } from '../request-failure.ts';
 import {
   addServiceHint,
   agentConfigDefault,
+  isServiceIdentity,
   listAgentAddresses,
   type LoginFlags,
   selectLogin,
@@ -54,6 +55,8 @@ interface RunFlags extends LoginFlags {
 
 /** Attempts per request. They span about three seconds, which is enough for an election. */
 const attemptsMax = 8;
+const tokenVariables = ['LOCKSTEP_TOKEN', 'VAULT_TOKEN', 'BAO_TOKEN'];
+const headerVariables = ['LOCKSTEP_HEADERS', 'VAULT_HEADERS', 'BAO_HEADERS'];
 
 /** Builds the `lockstep run` command, which runs a program with secrets in its environment. */
 export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => void): Command {
@@ -122,7 +125,7 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
   const agent = selected.kind === 'agent' ? (selected.settings ?? {}) : undefined;
   const given = resolveClientSettings(
     agent === undefined ? flags : { ...toGlobalOptions(agent), ...flags },
-    login ? { ...terminal, environment: removeTokens(terminal.environment) } : terminal,
+    login ? { ...terminal, environment: removeVariables(terminal.environment, tokenVariables) } : terminal,
   );
   const settings: ClientSettings = login ? { ...given, token: undefined, tokenSource: { kind: 'command' } } : given;
   if (selected.kind === 'none' && selected.missing !== undefined && settings.token === undefined)
@@ -137,8 +140,10 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
   const inherited = parseInheritance(terminal.environment, log);
   const keepsToken = flags.keepToken === true;
   const passesToken = keepsToken && flags.service !== undefined && login !== undefined;
-  const kept = keepsToken ? inherited.environment : removeTokens(inherited.environment, variables);
-  const environment = passesToken ? { ...removeTokens(kept), ...toVaultVariables(settings) } : kept;
+  const kept = keepsToken
+    ? inherited.environment
+    : removeVariables(inherited.environment, [...tokenVariables, ...headerVariables, ...(variables ?? [])]);
+  const environment = passesToken ? { ...removeVariables(kept, tokenVariables), ...toVaultVariables(settings) } : kept;
   const reviewVariables = (resolved: readonly ResolvedVariable[]): boolean => {
     if (flags.explain === true) {
       terminal.print(formatVariableSources(resolved, environment));
@@ -165,7 +170,9 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
       variableOptions: {
         hasConsent: createConsentCheck(terminal.homeDirectory, settings),
         untrustedDefinition:
-          flags.service === undefined || login !== undefined ? undefined : getServicePath(flags.service),
+          flags.service === undefined || isServiceIdentity(selected, flags.service)
+            ? undefined
+            : getServicePath(flags.service),
         preserved: flags.preserveEnv === true ? environment : undefined,
         isWindows: getOperatingSystem() === 'windows',
       },
@@ -263,11 +270,10 @@ function toVaultVariables({ address, namespace, caFile }: ClientSettings): Envir
   return { VAULT_ADDR: first, VAULT_NAMESPACE: namespace || undefined, ...(caFile && { VAULT_CACERT: caFile }) };
 }
 
-function removeTokens(environment: Environment, loginVariables: readonly string[] = []): Environment {
-  // Windows ignores the case of names.
-  const isToken = (name: string): boolean =>
-    loginVariables.includes(name) || /^(LOCKSTEP|VAULT|BAO)_(TOKEN|HEADERS)$/i.test(name);
-  return Object.fromEntries(Object.entries(environment).filter(([name]) => !isToken(name)));
+/** It ignores the case of names, as Windows does. */
+function removeVariables(environment: Environment, names: readonly string[]): Environment {
+  const removed = new Set(names.map((name) => name.toUpperCase()));
+  return Object.fromEntries(Object.entries(environment).filter(([name]) => !removed.has(name.toUpperCase())));
 }
 
 /** Returns the exit code that a shell would report for the command, or ends this process with the command's signal. */

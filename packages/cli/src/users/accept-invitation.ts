@@ -4,7 +4,7 @@ import type { JsonObject } from '@lockstep/client/client';
 import { createApiClient } from '../api.ts';
 import type { CommandSession } from '../command.ts';
 import { deleteContext, findContext, type NamedContext, writeContext, writeCurrentContextName } from '../contexts.ts';
-import { CliError, createLocalError } from '../failure.ts';
+import { CliError, CliForeignResponseError, createLocalError } from '../failure.ts';
 import { mergeHeaders, parseHeaderOptions } from '../gateway-headers.ts';
 import { decodeUserInvitation } from '../hosts/enrollment-token.ts';
 import { requireAddress, requireNoConnectionOptions } from '../hosts/invitation.ts';
@@ -53,7 +53,8 @@ export async function acceptInvitation(
   const session = openContext(outer, context);
   await session.api.call('write', `sys/users/${username}/accept`, { secret, password }).catch((error: unknown) => {
     if (!(error instanceof CliError)) throw error;
-    if (error.status === undefined || error.status === 409 || error.status >= 500) {
+    const isUnknown = error.status === undefined || error.status === 409 || error.status >= 500;
+    if (isUnknown && !(error instanceof CliForeignResponseError)) {
       const hint = `If lockstep login --context=${name} refuses your new password, use the invitation again.`;
       throw new CliError(error.exitCode, error.message, hint);
     }

@@ -149,7 +149,8 @@ export class NetworkOrigin implements RequestNetworkOrigin {
   }
 }
 
-/** Returns the token of a request's `Authorization: Bearer` header. */
-export function findBearerToken({ token, headerValues }: ApiRequest): Secret | undefined {
-  return /^bearer /i.test(headerValues?.('authorization')?.[0] ?? '') ? token : undefined;
+/** Returns the token of a request's `Authorization: Bearer` header, which may differ from its `token`. */
+export function findBearerToken({ headerValues }: ApiRequest): Secret | undefined {
+  const [, value] = /^bearer +(\S.*)/i.exec(headerValues?.('authorization')?.[0] ?? '') ?? [];
+  return value === undefined ? undefined : Secret.fromText(value.trim());
 }
