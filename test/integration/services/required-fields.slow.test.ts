@@ -246,3 +246,15 @@ test('the check of a write with long field names does not block the node', async
   const { user, system } = process.threadCpuUsage(before);
   expect((user + system) / 1000).toBeLessThan(1000);
 });
+
+test('the check of a large field that many variables name does not block the node', async () => {
+  // Lone surrogates are the slowest text to serialize.
+  const key = Array.from({ length: 30_000 }, () => '\ud800'.repeat(5));
+  const env = Object.fromEntries(Array.from({ length: 48 }, (_, index) => [`V${index}`, 'secret/large#key']));
+  await declare('large', { env, env_from: ['secret/large'] });
+  expect(await put('large', { key, note: 'n' }, force)).toMatch(/^200/);
+  const before = process.threadCpuUsage();
+  await put('large', { key, LD_PRELOAD: 'a' });
+  const { user, system } = process.threadCpuUsage(before);
+  expect((user + system) / 1000).toBeLessThan(1000);
+});
