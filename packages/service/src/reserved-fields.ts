@@ -1,5 +1,5 @@
 // Finds the fields of a secret that would set reserved variables in a service, and so keep the service from starting.
-import type { Json, JsonObject } from '@lockstep/contract/json';
+import { isJsonObject, type Json, type JsonObject } from '@lockstep/contract/json';
 import type { ServiceDefinition } from '@lockstep/reports/service-reports';
 import { findReservation, type Reservation } from './delivery/reserved-variables.ts';
 import { toVariableName } from './delivery/variables.ts';
@@ -56,7 +56,9 @@ export function createReservedFieldFinder(fields: JsonObject): ReservedFieldFind
 
 function examineField(field: string, variable: string, json: Json | undefined): readonly ReservedField[] {
   if (json === null || json === undefined) return [];
-  const value = typeof json === 'string' ? json : JSON.stringify(json);
+  // No object or array is a harmless value, and one that many variables name would be slow to serialize.
+  const isNested = Array.isArray(json) || isJsonObject(json);
+  const value = typeof json === 'string' ? json : JSON.stringify(isNested ? {} : json);
   const reservation = findReservation({ name: variable, value });
   return reservation === undefined ? [] : [{ field, variable, reservation }];
 }
