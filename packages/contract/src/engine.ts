@@ -1,3 +1,4 @@
+import { encodeExternalPasswords, type ExternalPasswords } from './external-passwords.ts';
 import type { PasswordPolicy } from './generate-password.ts';
 import type { Fields, FieldValues } from './fields.ts';
 import type { FormHints } from './form-hints.ts';
@@ -556,6 +557,8 @@ export interface EngineSpec<Fact>
    * pruned.
    */
   readonly irreplaceableLists?: { readonly [path: string]: string } | undefined;
+  /** For an engine that rotates the passwords of another system's accounts, which a restore would revert. */
+  readonly externalPasswords?: ExternalPasswords<Call, Fact> | undefined;
   /** Which writes wait for the standby region. */
   readonly standby?: StandbyRules<Fact>;
   /** How to treat fields of Vault's API that the routes do not declare. Any other unknown field causes a warning. */
@@ -638,6 +641,7 @@ export function defineEngine<Fact>(spec: EngineSpec<Fact>): Engine {
     standby,
     hasSecretBodies: spec.hasSecretBodies ?? false,
     irreplaceableLists: spec.irreplaceableLists,
+    externalPasswords: spec.externalPasswords && encodeExternalPasswords(spec.externalPasswords, spec.facts.encode),
     routes: spec.routes.map((definition) => ({
       ...definition,
       waitsForStandby: isRestrictingWrite(standby, definition),

@@ -11,6 +11,7 @@ import {
 } from './facts.generated.ts';
 import { resolveDatabaseUsername } from './credentials/resolve-username.ts';
 import {
+  accountMarkerStorageKey,
   connectionStorageKey,
   countedUserMarkerStorageKey,
   deletedConnectionStoragePrefix,
@@ -22,7 +23,7 @@ import {
   orphanedAccountScanJobPrefix,
   leasedUserStorageKey,
 } from './keys.ts';
-import { orphanedAccountScanIntervalMs, rotationRetryDelayMs } from './limits.ts';
+import { accountMarkerFactVersion, orphanedAccountScanIntervalMs, rotationRetryDelayMs } from './limits.ts';
 import { findConnection } from './connections/find-connection.ts';
 import { findStaticRole } from './roles/find-role.ts';
 
@@ -48,6 +49,7 @@ export function apply(state: WritableState, fact: DatabaseFact, at: FactApplyCon
     case 'roleDeleted':
       return deleteRecord(state, roleStorageKey(fact.name));
     case 'staticRoleWritten':
+      markAccounts(state, fact, at);
       return putStaticRole(state, fact, at);
     case 'staticRoleDeleted':
       return deleteStaticRole(state, fact, at);
@@ -144,6 +146,12 @@ function putConnection(state: WritableState, changed: Connection, at: FactApplyC
     rotateAtMs: isRotationDisabled || changed.isRotatedBySource ? 0 : rotateAtMs,
     at,
   });
+}
+
+/** Makes the concurrent creation of another static role for these accounts conflict with this one. */
+function markAccounts(state: WritableState, { username, secondUsername }: StaticRole, at: FactApplyContext): void {
+  if (at.factVersion < accountMarkerFactVersion) return;
+  for (const name of [username, secondUsername]) if (name !== '') state.put(accountMarkerStorageKey(name), emptyValue);
 }
 
 function putStaticRole(state: WritableState, changed: StaticRole, at: FactApplyContext): undefined {

@@ -52,3 +52,11 @@ export function leaseCountStorageKey(connection: string): string {
 export function countedUserMarkerStorageKey(username: string): string {
   return `counted-user/${username}`;
 }
+
+/**
+ * Returns the storage key of a marker that changes whenever a static role with this username is written. Usernames
+ * share 256 markers, so no marker ever needs to be deleted.
+ */
+export function accountMarkerStorageKey(username: string): string {
+  return `account-marker/${Buffer.from(username).reduce((sum, byte) => (31 * sum + byte) % 256, 0)}`;
+}

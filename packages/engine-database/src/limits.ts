@@ -128,3 +128,6 @@ export const pooledProbeTimeoutMs = 1_000;
 export const probeTimeoutMs = 30_000;
 /** Time after the start of a probe during which calls wait for it, so that a recovered database is used at once. */
 export const probeWaitMs = 1_000;
+
+/** The fact version from which a static role's write changes the markers of its accounts. */
+export const accountMarkerFactVersion = 14;

@@ -492,3 +492,8 @@ export const invitationMembersMax = 16;
  * They take about a millisecond.
  */
 export const auditLinesWithoutYieldMax = 32;
+
+/** Time limit for all test logins after a restore. A system that has not answered by then counts as unreachable. */
+export const passwordTestsTimeoutMs = 5_000;
+/** Maximum concurrent test logins after a restore, which stays far below a database's limit of connections. */
+export const passwordTestsInFlightMax = 8;

@@ -74,6 +74,12 @@ export const mutants: readonly MutantRow[] = [
     ['/engine-database/src/apply.ts', 'current: { ...next,', 'current: { ...next, ...before.current,'],
   ],
   [
+    'static-account-not-marked',
+    'database',
+    'database/shared-account',
+    ['/engine-database/src/apply.ts', 'markAccounts(state, fact, at);', ''],
+  ],
+  [
     'root-password-not-stored',
     'database',
     'database/stops-rotating',

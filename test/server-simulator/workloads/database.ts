@@ -47,6 +47,7 @@ export const workload: Workload = {
     return {
       operations: {
         createAccount: (random) => world.read(`db/creds/${random.pick(ttlsSeconds)}`),
+        contestAccount: (_random, id) => contestAccount(world, database, id),
         containHolder: () => containHolder(world, database),
         change: (random) => {
           const [path, data] = random.pick(changes);
@@ -57,7 +58,7 @@ export const workload: Workload = {
       eachRound: { runScript: scripts.run },
       check: async () => {
         await Promise.all(pending);
-        // A restore brings back old passwords, which the operator must replace.
+        // A restore can bring back old passwords, which the operator must replace.
         if (world.rollbacks.slice(checkedRollbacks).some(({ kind }) => kind === 'restore'))
           await world.eventually(() => replacePasswords(world, database));
         checkedRollbacks = world.rollbacks.length;
@@ -89,6 +90,23 @@ function createAccountsAfterRollbacks({ events, call }: World): readonly Promise
     if (ok && path === 'sys/leases/resume') pending.push(call('read', 'db/creds/600', {}, { machine }));
   });
   return pending;
+}
+
+/** Creates two static roles for one account at the same time. The account must get at most one. */
+async function contestAccount(world: World, { passwords }: SimulatedDatabase, id: number): Promise<void> {
+  const username = `contested-${id}`;
+  const paths = [`db/static-roles/${username}-a`, `db/static-roles/${username}-b`];
+  const role = { db_name: 'pg', username, rotation_period: '700h', password: 'known', last_rotation_ms: 1 };
+  passwords.set(username, role.password);
+  try {
+    const responses = await Promise.all(
+      paths.map((path) => world.call('write', path.replace('db/', 'db/import/'), role)),
+    );
+    if (responses.every((response) => response.ok && isDurable(world, response))) world.fail('database/shared-account');
+  } finally {
+    passwords.delete(username);
+    for (const path of paths) await world.call('delete', path);
+  }
 }
 
 /** Contains a token whose account cannot be dropped. The state must be `ending` until the lease is deleted by force. */

@@ -120,7 +120,7 @@ function resume(connect: SessionFactory): Command {
     'lockstep lease resume',
   ])
     .setProperties({ isSingleRequest: true })
-    .option('--dry-run', 'only show which leases would be revoked')
+    .option('--dry-run', 'only show which leases would be revoked, and which stored passwords no longer work')
     .action(async (options: { readonly dryRun?: boolean }, self: Command) => {
       const { api, format, terminal } = connect(self);
       const request = options.dryRun === true ? { dry_run: true } : {};

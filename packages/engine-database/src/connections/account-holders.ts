@@ -6,7 +6,12 @@ import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { Secret } from '@lockstep/contract/secret';
 import { mapYielding } from '@lockstep/contract/work-budget';
 import type { Connection, StaticRole } from '../facts.generated.ts';
-import { connectionStoragePrefix, deletedConnectionStoragePrefix, staticRoleStoragePrefix } from '../keys.ts';
+import {
+  accountMarkerStorageKey,
+  connectionStoragePrefix,
+  deletedConnectionStoragePrefix,
+  staticRoleStoragePrefix,
+} from '../keys.ts';
 import { namesPerListResponseMax } from '../limits.ts';
 import { findStaticRole } from '../roles/find-role.ts';
 import { hasAutomaticRotation } from '../rotations/rotation-plan.ts';
@@ -48,7 +53,10 @@ export async function requireUnmanagedAccounts(
   role: Omit<StaticRole, 'next' | 'rotateAtMs'>,
   connection: Connection,
 ): Promise<void> {
-  for (const holder of await listAccountHolders(call, connection, [role.username, role.secondUsername])) {
+  const usernames = [role.username, role.secondUsername].filter((name) => name !== '');
+  // The list causes no conflict if another role is added before the commit, but the marker does.
+  for (const name of usernames) call.state.version(accountMarkerStorageKey(name));
+  for (const holder of await listAccountHolders(call, connection, usernames)) {
     if (holder.kind === 'static role') {
       // Allow two roles to share an account if their credential types or custom rotation statements differ. They may
       // manage separate credentials, such as a Snowflake user's two keys.

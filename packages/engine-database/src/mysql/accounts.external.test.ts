@@ -208,3 +208,33 @@ test.for([
   await connect(await engine.readStaticLogin());
   await engine.request('write', 'config/db');
 });
+
+test.for([
+  ['trigger', '', 'CREATE TRIGGER fill BEFORE INSERT ON items FOR EACH ROW SET NEW.n = 1', 'SELECT n FROM items'],
+  ['view', drop, 'CREATE VIEW fill AS SELECT 1 AS n', 'SELECT n FROM fill'],
+  [
+    'function',
+    `REVOKE ALL, GRANT OPTION FROM '{{name}}'@'%'; ${drop}`,
+    'CREATE FUNCTION fill() RETURNS INT NO SQL RETURN 1',
+    'SELECT fill() AS n',
+  ],
+] as const)(
+  'keeps the definer of a %s locked until the object is gone',
+  async ([kind, revocation, definition, query]) => {
+    const schema = `definer_${kind}`;
+    await server.query(`CREATE DATABASE ${schema}`);
+    const engine = await setUp();
+    const login = await engine.issue(`${create()}; GRANT ALL ON ${schema}.* TO '{{name}}'@'%'`, revocation);
+    const session = await connect(login);
+    for (const statement of [`USE ${schema}`, 'CREATE TABLE items (n INT)', definition]) await session.query(statement);
+    await expect(engine.revokeAll()).rejects.toThrow(`is the definer of the ${kind} ${schema}.fill`);
+    await expectNoAccess(login, session);
+
+    const next = await connect({ user: server.admin.username, password: server.admin.password });
+    for (const statement of [`USE ${schema}`, 'INSERT INTO items VALUES (0)']) await next.query(statement);
+    expect((await next.query(query))[0]).toEqual([{ n: 1 }]);
+    await next.query(`DROP ${kind} fill`);
+    await engine.revokeAll();
+    await expectDropped(login);
+  },
+);

@@ -20,6 +20,7 @@ import {
   splitStatements,
   type StatementPlaceholderValues,
 } from '../statements/bind-statement.ts';
+import type { SqlSession } from '../statements/sql-session.ts';
 import { isRejectedByDatabase } from '../connections/is-rejection.ts';
 import {
   dropAccounts,
@@ -29,6 +30,7 @@ import {
   lockAccounts,
   readAccountLoginRestrictions,
 } from './accounts.ts';
+import { removesPrivilegesPattern, requireNoDefinedObjects } from './definers.ts';
 import { parseConnectionUrl } from './server-address.ts';
 import { MysqlSessionPool } from './sessions.ts';
 
@@ -132,8 +134,11 @@ class MysqlDatabase implements Database {
       return found;
     });
     try {
-      if (statements.length === 0) await this.#sessions.use(signal, (session) => dropAccounts(session, accounts));
-      else await this.#run(signal, { statements, credential: undefined, values: buildUsernameValues(username) });
+      await this.#sessions.use(signal, async (session) => {
+        if (statements.length > 0) return await runRevocationStatements(session, username, statements);
+        await requireNoDefinedObjects(session, username);
+        await dropAccounts(session, accounts);
+      });
     } catch (error) {
       if (!isRejectedByDatabase(error)) throw error;
       // Succeed if the account does not exist. Trying to lock it detects that, even without access to mysql.user.
@@ -187,9 +192,7 @@ class MysqlDatabase implements Database {
     const password = credential?.type === 'password' ? credential.password.revealText() : undefined;
     const subject = credential?.type === 'client_certificate' ? { subject: credential.subject } : {};
     const values = { ...options.values, ...subject, ...(password === undefined ? {} : { password }) };
-    const bound = options.statements
-      .flatMap((text) => splitStatements(text, 'mysql'))
-      .map((statement) => bindStatement(statement, values, 'mysql'));
+    const bound = bindStatements(options.statements, values);
     await this.#sessions.use(
       signal,
       async (connection) => {
@@ -198,6 +201,26 @@ class MysqlDatabase implements Database {
       [password ?? ''],
     );
   }
+}
+
+/** The statements before the first that removes privileges may drop the account's objects, or give them away. */
+async function runRevocationStatements(
+  session: SqlSession,
+  username: string,
+  statements: readonly string[],
+): Promise<void> {
+  const bound = bindStatements(statements, buildUsernameValues(username));
+  const firstRemoval = bound.findIndex((statement) => removesPrivilegesPattern.test(statement));
+  for (const [index, statement] of bound.entries()) {
+    if (index === firstRemoval) await requireNoDefinedObjects(session, username);
+    await session.query(statement);
+  }
+}
+
+function bindStatements(statements: readonly string[], values: StatementPlaceholderValues): readonly string[] {
+  return statements
+    .flatMap((text) => splitStatements(text, 'mysql'))
+    .map((statement) => bindStatement(statement, values, 'mysql'));
 }
 
 function revealPassword(credential: Credential): string {

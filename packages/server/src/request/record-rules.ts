@@ -37,7 +37,7 @@ type NamespacePurge = (runtime: RecordReader, id: NamespaceId, limit: number) =>
  * Runs while the leader holds back all transactions, and returns fields of the restore's log entry, which is not
  * encrypted.
  */
-export type RestoreCapture = () => Promise<Pick<Restore, 'containments'>>;
+export type RestoreCapture = () => Promise<Partial<Pick<Restore, 'containments'>>>;
 
 /** Saves records, calls `restore` once, and writes the records back. */
 export type Carryover = (

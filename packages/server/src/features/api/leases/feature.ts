@@ -1,6 +1,7 @@
 import type { FactRecord } from '../../../apply/transaction.ts';
 import type { Feature } from '../../feature.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
+import { carryExternalPasswords } from './external-passwords.ts';
 import { forwardPrefixRevocation } from '../migration/revocation.ts';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
 import { leaseFacts } from '@lockstep/engine-system/leases/facts.generated';
@@ -12,7 +13,12 @@ import { tokenRecords } from '../cleanup/token-records.ts';
 export const leasesFeature: Feature = {
   records: [
     { mount: 'lease', afterRestore: 'reverted', afterPromotion: selectRevocations, afterNamespaceDeletion: 'deleted' },
-    { mount: 'internal', afterRestore: 'reverted', afterPromotion: 'ignored', afterNamespaceDeletion: 'kept' },
+    {
+      mount: 'internal',
+      afterRestore: ({ runtime }) => carryExternalPasswords(runtime),
+      afterPromotion: 'ignored',
+      afterNamespaceDeletion: 'kept',
+    },
     tokenRecords,
   ],
   routes: ({ runtime, use }) => {

@@ -11,14 +11,15 @@ import type { LeaseFact } from '@lockstep/engine-system/leases/facts.generated';
 import { jobDeferredCodec, hostFacts } from '../../../apply/facts.generated.ts';
 import { jobRetryStoragePrefix, listDueJobs } from '@lockstep/storage/schedule-index';
 import { failingMountsPerListMax, leasesPerListOrRevokeBatchMax, requestDeadlineMs } from '../../../limits.ts';
-import type { LogWriter, StateReader } from '../../../request/runtime-interfaces.ts';
+import type { EngineRunner, StateReader } from '../../../request/runtime-interfaces.ts';
 import { internalMountId, getSiblingMounts } from '@lockstep/storage/mounts';
 import { type Scope, findScope, getCallScope } from '../../../request/scope.ts';
+import { testExternalPasswords } from './external-passwords.ts';
 
 const route = createBuiltInRouteFactory<LeaseFact>();
 
 /** Returns the routes that list irrevocable leases, count leases and resume external calls after a restore. */
-export function leaseMaintenanceRoutes(runtime: LogWriter): readonly Route<LeaseFact>[] {
+export function leaseMaintenanceRoutes(runtime: EngineRunner): readonly Route<LeaseFact>[] {
   const type = textField({
     description: 'Set to irrevocable to include only leases whose revocation failed',
     default: '',
@@ -85,7 +86,7 @@ const tidyRoute = route.reviewed({
   }),
 });
 
-function resumeRoute(runtime: LogWriter): Route<LeaseFact> {
+function resumeRoute(runtime: EngineRunner): Route<LeaseFact> {
   return route.reviewed({
     operation: 'write',
     path: 'leases/resume',
@@ -102,18 +103,17 @@ function resumeRoute(runtime: LogWriter): Route<LeaseFact> {
         .filter(({ mount }) => mount === getSiblingMounts(mount).lease)
         .map(({ key }) => key.slice(leasePrefix.length));
       const isWaiting = !runtime.areExternalCallsAllowed();
+      const passwords = isWaiting ? await testExternalPasswords(runtime, call.now) : { rejected: [], warnings: [] };
       if (isWaiting && !fields.dry_run) {
         const { rollback, clusterId, factVersion } = runtime;
         const fact = hostFacts.encode({ type: 'externalCallsAllowed', restoredIndex: rollback.index, clusterId });
         const facts = [{ mount: internalMountId, factVersion, fact }];
         await runtime.recordFacts({ facts, expects: [] }, performance.now() + requestDeadlineMs);
       }
-      return {
-        reply: {
-          data: { was_waiting: isWaiting, leases_due: leases, work_due: due.length },
-          ...warnAtLeaseLimit(due.length),
-        },
-      };
+      const stale = passwords.rejected.length === 0 ? {} : { stale_passwords: passwords.rejected };
+      const data = { was_waiting: isWaiting, leases_due: leases, work_due: due.length, ...stale };
+      const warnings = [...passwords.warnings, ...(warnAtLeaseLimit(due.length).warnings ?? [])];
+      return { reply: warnings.length === 0 ? { data } : { data, warnings } };
     },
   });
 }

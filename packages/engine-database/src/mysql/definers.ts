@@ -1,0 +1,34 @@
+// A trigger, event, view or routine runs with the privileges of its definer, the account that created it. MariaDB drops
+// such an account without a warning, as MySQL does for a privileged administrator, and each use then fails with 1449.
+import { LockstepError } from '@lockstep/contract/errors';
+import type { SqlSession } from '../statements/sql-session.ts';
+
+/** Matches a statement after which the account's objects would fail. */
+export const removesPrivilegesPattern: RegExp = /^\s*(DROP\s+USER|REVOKE)\b/i;
+
+/**
+ * Throws `failed-precondition` if an object needs one of the username's accounts. The catalog shows only the objects
+ * on which the administrator has privileges, which includes those that its grants let the account create.
+ */
+export async function requireNoDefinedObjects(session: SqlSession, username: string): Promise<void> {
+  const [found] = await session.query(findDefinedObjectSql, [username]);
+  if (found === undefined) return;
+  throw new LockstepError(
+    'failed-precondition',
+    `the account "${username}" is the definer of the ${String(found['kind'])} ${String(found['name'])}, ` +
+      'so it was locked but not dropped: create the object again with a permanent DEFINER, or drop it',
+  );
+}
+
+// A definer has the form USER@HOST, and only the user can contain an "@".
+const findDefinedObjectSql = `
+  SELECT kind, name FROM (
+    SELECT 'trigger' AS kind, CONCAT(TRIGGER_SCHEMA, '.', TRIGGER_NAME) AS name, DEFINER AS definer
+      FROM information_schema.TRIGGERS
+    UNION ALL SELECT 'event', CONCAT(EVENT_SCHEMA, '.', EVENT_NAME), DEFINER FROM information_schema.EVENTS
+    UNION ALL SELECT 'view', CONCAT(TABLE_SCHEMA, '.', TABLE_NAME), DEFINER
+      FROM information_schema.VIEWS WHERE SECURITY_TYPE = 'DEFINER'
+    UNION ALL SELECT LOWER(ROUTINE_TYPE), CONCAT(ROUTINE_SCHEMA, '.', ROUTINE_NAME), DEFINER
+      FROM information_schema.ROUTINES WHERE SECURITY_TYPE = 'DEFINER'
+  ) AS objects
+  WHERE CAST(definer AS BINARY) = CAST(CONCAT(?, '@', SUBSTRING_INDEX(definer, '@', -1)) AS BINARY) LIMIT 1`;

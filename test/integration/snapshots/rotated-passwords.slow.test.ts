@@ -1,0 +1,83 @@
+// A snapshot has the passwords of its time, while a real PostgreSQL server has the latest ones.
+import { afterAll, expect, test } from 'vitest';
+import { SecretsCluster } from '../agent/secrets-cluster.fixture.ts';
+
+const cluster = await SecretsCluster.start();
+afterAll(() => cluster.close());
+const { client: root } = cluster.node;
+const { admin, connectionUrl } = cluster.postgresql;
+await root.write('sys/config/namespace-access', { allowed_addresses: ['127.0.0.1'] });
+const creation_statements = `CREATE ROLE "{{name}}" LOGIN PASSWORD '{{password}}'`;
+
+/** Creates a namespace with the connection `db/config/pg`, which has an account of its own, and a role. */
+async function connect(name: string): Promise<void> {
+  await cluster.postgresql.query(`CREATE ROLE ${name} LOGIN SUPERUSER PASSWORD 'first'`);
+  await root.write(`sys/namespaces/${name}`, {});
+  await root.write(`${name}/sys/mounts/db`, { type: 'database' });
+  const plugin = { plugin_name: 'postgresql-database-plugin', connection_url: connectionUrl };
+  await root.write(`${name}/db/config/pg`, { ...plugin, username: name, password: 'first', allowed_roles: '*' });
+  await root.write(`${name}/db/roles/app`, { db_name: 'pg', creation_statements });
+}
+
+const save = async (): Promise<Buffer> => (await root.call('GET', 'sys/storage/raft/snapshot')).bytes;
+async function restore(snapshot: Buffer): Promise<string> {
+  const { status, text } = await root.call('POST', 'sys/storage/raft/snapshot', { body: snapshot });
+  expect(status, text).toBeLessThan(300);
+  return text;
+}
+const resume = (body = {}) => root.send('POST', 'sys/leases/resume', body);
+
+test('a restore keeps a root password that was rotated after the snapshot, and names a stale static role', async () => {
+  await connect('rotated');
+  await cluster.postgresql.query('CREATE ROLE fixed LOGIN');
+  await root.write('rotated/db/static-roles/fixed', { db_name: 'pg', username: 'fixed', rotation_period: '24h' });
+  const snapshot = await save();
+  await root.write('rotated/db/rotate-root/pg', {});
+  await root.write('rotated/db/rotate-role/fixed', {});
+
+  expect(await restore(snapshot)).toContain('rotated/db/config/pg has changed since the snapshot');
+  expect(await resume({ dry_run: true })).toMatchObject({
+    data: { stale_passwords: ['rotated/db/static-roles/fixed'] },
+    warnings: [expect.stringContaining('write to db/rotate-role/fixed')],
+  });
+  await resume();
+  await cluster.query(await root.read('rotated/db/creds/app'));
+  await root.write('rotated/db/rotate-role/fixed', {});
+  await cluster.query(await root.read('rotated/db/static-creds/fixed'));
+});
+
+test("a restore uses the snapshot's password if the database has that one again", async () => {
+  await connect('reverted');
+  const snapshot = await save();
+  await root.write('reverted/db/rotate-root/pg', {});
+  await cluster.postgresql.query(`ALTER ROLE reverted PASSWORD 'first'`);
+  expect(await restore(snapshot)).not.toContain('reverted/');
+  expect((await resume())['data']).not.toHaveProperty('stale_passwords');
+  await cluster.query(await root.read('reverted/db/creds/app'));
+});
+
+test("a restore keeps no password of another account, and resume says how to repair the connection's", async () => {
+  await connect('moved');
+  const snapshot = await save();
+  await root.write('moved/db/rotate-root/pg', {});
+  await root.write('moved/db/config/pg', admin);
+  expect(await restore(snapshot)).not.toContain('moved/');
+  expect(await resume()).toMatchObject({
+    data: { stale_passwords: ['moved/db/config/pg'] },
+    warnings: [expect.stringContaining('set a new password for its account in the database')],
+  });
+  await cluster.postgresql.query(`ALTER ROLE moved PASSWORD 'repaired'`);
+  await root.write('moved/db/config/pg', { password: 'repaired' });
+  await cluster.query(await root.read('moved/db/creds/app'));
+});
+
+test('only one of several static roles that are created at once gets an account', async () => {
+  await connect('raced');
+  await cluster.postgresql.query('CREATE ROLE contested LOGIN');
+  const body = { db_name: 'pg', username: 'contested', rotation_period: '24h' };
+  const statuses = await Promise.all(
+    ['a', 'b', 'c', 'd'].map((name) => root.status('POST', `raced/db/static-roles/${name}`, { body })),
+  );
+  expect(statuses.filter((status) => status < 300)).toHaveLength(1);
+  expect(await root.read('raced/db/static-roles?list=true', 'data.keys')).toHaveLength(1);
+});
