@@ -47,13 +47,13 @@ export function isSameConsent(a: Consent, b: Consent): boolean {
   return hasSameSubject && isSameAddress(a.address, b.address);
 }
 
-/** Returns a function that reports whether a secret may set a variable. It reads the file at its first call. */
+/**
+ * Returns a function that reports whether a secret may set a variable. Each call reads the file, so that
+ * `run --restart` notices a later consent.
+ */
 export function createConsentCheck(home: string, cluster: Cluster): (variable: string, path: string) => boolean {
-  let consents: readonly Consent[] | undefined;
-  return (variable, path) => {
-    consents ??= readConsents(home);
-    return consents.some((consent) => isSameConsent(consent, createConsent(cluster, path, variable)));
-  };
+  return (variable, path) =>
+    readConsents(home).some((consent) => isSameConsent(consent, createConsent(cluster, path, variable)));
 }
 
 /** Returns the command that gives a consent, for the cluster and namespace that `options` select. */

@@ -54,7 +54,7 @@ export async function editText(terminal: Terminal, fileName: string, text: strin
     if (code === 0) return readTextFile(file);
     throw createLocalError(
       `the editor "${commandLine}" failed, so nothing was saved`,
-      'To choose another editor, set EDITOR, as in EDITOR=nano or EDITOR="code --wait".',
+      'To choose another editor, set EDITOR to an installed program, with any arguments, as in EDITOR="code --wait".',
     );
   } finally {
     cleanUp();

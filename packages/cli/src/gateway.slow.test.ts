@@ -2,10 +2,12 @@
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { createServer, type RequestListener, request as forward } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
 import { join } from 'node:path';
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { decodeUserInvitation } from './hosts/enrollment-token.ts';
+import { decodeUserInvitation, encodeUserInvitation } from './hosts/enrollment-token.ts';
+import { resolveHeadersFor } from './settings.ts';
 import { createTerminal, runCli } from './run-cli.fixture.ts';
 
 const node = await startTestNode();
@@ -104,6 +106,44 @@ test("an invitation keeps the gateway's address, and its context keeps the heade
   const mia = createShell();
   expect(await mia('login', invitation, 'password=first-one', '--header', header)).toMatchObject({ code: 0 });
   expect(await mia('token lookup')).toMatchObject({ code: 0 });
+});
+
+test('an invitation passes a proxy that has its own certificate, with the suggested --ca-cert', async () => {
+  await node.client.write('sys/mounts/proxy-ca', { type: 'pki' });
+  await node.client.write('proxy-ca/root/generate/internal', { common_name: 'Proxy CA', key_type: 'ec' });
+  await node.client.write('proxy-ca/roles/proxy', { allow_any_name: true, key_type: 'ec', ttl: '1h' });
+  const issued = await node.client.write('proxy-ca/issue/proxy', { common_name: 'proxy', ip_sans: '127.0.0.1' });
+  const tls = { cert: String(issued['certificate']), key: String(issued['private_key']) };
+  const proxy = createTlsServer(tls, (request, response) => {
+    const { url, method, headers } = request;
+    const outgoing = forward(`${node.http}${url}`, { method, headers }, (answer) =>
+      answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers)),
+    );
+    request.pipe(outgoing);
+  }).listen(0, '127.0.0.1');
+  await once(proxy, 'listening');
+  onTestFinished(() => proxy.close().closeAllConnections());
+  const address = `https://127.0.0.1:${Object(proxy.address()).port}`;
+
+  const admin = createShell({ VAULT_ADDR: node.http, VAULT_TOKEN: node.rootToken });
+  const { out } = await admin(`user invite tls --user-address=${address}`);
+  const invitation = encodeUserInvitation({
+    ...decodeUserInvitation(out),
+    trust: { kind: 'hash', value: 'a'.repeat(64) },
+  });
+  const user = createShell();
+  expect((await user('login', invitation, 'password=first-one')).err).toContain('add --ca-cert=FILE');
+  expect((await user('login', invitation, 'password=first-one', '--ca-cert=')).code).toBe(2);
+  const caFile = join(node.folder, 'proxy-ca.pem');
+  writeFileSync(caFile, String(issued['issuing_ca']));
+  expect(await user('login', invitation, 'password=first-one', `--ca-cert=${caFile}`)).toMatchObject({ code: 0 });
+  expect(await user('token lookup')).toMatchObject({ code: 0 });
+});
+
+test("an agent sends the header variable only to the address variable's server", () => {
+  const resolve = (VAULT_ADDR?: string) =>
+    resolveHeadersFor(['https://127.0.0.1'], {}, createTerminal('/', { VAULT_ADDR, VAULT_HEADERS: '{"A":"b"}' }));
+  expect([undefined, '127.0.0.1', '127.0.0.2'].map(resolve)).toEqual([{ a: 'b' }, { a: 'b' }, undefined]);
 });
 
 test.each(['X-Vault-Token=hunter2', 'Content-Length=hunter2', 'A: hunter2', 'A: hunter2=', 'A=hunter2\r\nB: c'])(

@@ -23,7 +23,11 @@ export async function parseKeyValues(
       continue;
     }
     const at = arg.indexOf('=');
-    if (at < 1) throw createLocalError(`"${arg}" must be of the form key=value, @file.json or -`);
+    if (at < 1)
+      throw createLocalError(
+        `"${arg}" must be of the form key=value, @file.json or -`,
+        'To read a file, put @ before its name.',
+      );
     const key = arg.slice(0, at);
     const value = await resolveValue(key, arg.slice(at + 1), terminal);
     const before = Object.hasOwn(values, key) ? values[key] : undefined;

@@ -114,6 +114,8 @@ function refusalHint(
   if (status === 403) return denialHint(subcode, settings);
   if (subcode === 'clock-step')
     return "On a node's machine, compare the clocks with lockstep time accept -f CLUSTER_FILE --dry-run. It needs no token; see docs/operations/clock.md.";
+  if (code === '' && [502, 503, 504].includes(status))
+    return "This response is not from Lockstep's HTTP API. A proxy in front of the node may be unable to reach it.";
   if (code === 'sealed') return 'Unseal the node: lockstep unseal.';
   if (code === 'namespace-locked') return 'Unlock it with its key: lockstep namespace unlock.';
   if (code === 'not-initialized')

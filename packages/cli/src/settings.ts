@@ -98,7 +98,8 @@ export function resolveClientSettings(options: GlobalOptions, terminal: Terminal
         ? openMemberStore(terminal.homeDirectory, context.name)
         : undefined,
     ...resolveToken(context, { ...terminal, environment }),
-    caFile: options.caCert ?? fromEnvironment('CACERT') ?? fromEnvironment('CAPATH') ?? context?.caCert,
+    // An empty option selects the system's CAs.
+    caFile: (options.caCert ?? fromEnvironment('CACERT') ?? fromEnvironment('CAPATH') ?? context?.caCert) || undefined,
     certFile: options.clientCert ?? fromEnvironment('CLIENT_CERT') ?? context?.clientCert,
     keyFile: options.clientKey ?? fromEnvironment('CLIENT_KEY') ?? context?.clientKey,
     namespace: parseNamespacePath(findNamespaceSetting(options, terminal)),
@@ -109,6 +110,23 @@ export function resolveClientSettings(options: GlobalOptions, terminal: Terminal
     wrapTtl: options.wrapTtl ?? environmentValue(terminal.environment, 'WRAP_TTL'),
     preview: options.outputPolicy === true ? 'policy' : options.outputCurlString === true ? 'curl' : undefined,
   });
+}
+
+/**
+ * Returns a gateway's headers for addresses that come from a file or a token. The header variable does not apply if an
+ * address variable beside it names another server.
+ */
+export function resolveHeadersFor(
+  addresses: readonly string[],
+  options: GlobalOptions,
+  { environment }: Terminal,
+): Gateway['headers'] | undefined {
+  const address = options.address ?? environmentValue(environment, 'ADDR');
+  const isSameServer = address === undefined || includesAddresses(address, addresses.join());
+  return mergeHeaders(
+    isSameServer ? parseHeaderVariable(environmentValue(environment, 'HEADERS')) : undefined,
+    parseHeaderOptions(options.header),
+  );
 }
 
 type Environment = Terminal['environment'];

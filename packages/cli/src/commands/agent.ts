@@ -19,7 +19,7 @@ import type { CommandContext } from '../command-groups.ts';
 import { CliError, createLocalError, localErrorExitCode, remoteErrorExitCode } from '../failure.ts';
 import { collectRepeatedOption } from '../option-values.ts';
 import { formatJson, replaceControlCharacters } from '../output.ts';
-import { type GlobalOptions, resolveClientSettings, resolveOutputFormat } from '../settings.ts';
+import { type GlobalOptions, resolveClientSettings, resolveHeadersFor, resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { splitAddresses } from '../token-source.ts';
 import { readVersion } from '../version.ts';
@@ -171,7 +171,7 @@ export function buildEnvironment(
       'the agent does not support --client-cert, --client-key or --wrap-ttl',
       'To log in with a certificate, set login in its configuration.',
     );
-  const { address, caFile, namespace, skipVerify, serverName, selectProxy, gateway } = resolveClientSettings(
+  const { address, caFile, namespace, skipVerify, serverName, selectProxy } = resolveClientSettings(
     { caCert: settings.caFile, namespace: settings.namespace, ...options, context: '' },
     terminal,
   );
@@ -184,7 +184,7 @@ export function buildEnvironment(
       skipVerify,
       serverName,
       selectProxy,
-      gatewayHeaders: gateway?.headers,
+      gatewayHeaders: resolveHeadersFor(addresses, options, terminal),
       ...(caFile === undefined ? {} : { caFile }),
     },
     // systemd sets this variable for `StateDirectory=`, which survives a reboot.

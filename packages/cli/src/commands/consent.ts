@@ -29,7 +29,7 @@ function add(terminal: Terminal): Command {
     .action((path: string, variables: readonly string[], _options: object, self: Command) => {
       const added = parseConsents(terminal, self, path, variables);
       writeConsents(terminal.homeDirectory, [...listOtherConsents(terminal, added), ...added]);
-      terminal.print(`Success! ${path} may set ${variables.join(', ')} in the commands that you run.\n`);
+      terminal.print(`Success! ${path} may set ${variables.join(', ')} in the commands that you start from now on.\n`);
     });
 }
 

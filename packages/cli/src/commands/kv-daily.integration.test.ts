@@ -97,6 +97,16 @@ test('kv patch on a terminal names the fields that still contain a replaced valu
   );
 });
 
+test('kv list -r names a denied subfolder, and lists the others', async () => {
+  for (const name of ['tree/open/a', 'tree/closed/b']) await writeFields(name, { A: '1' });
+  const lister = await createReader('tree', { 'metadata/tree/*': 'list', 'metadata/tree/closed/*': 'deny' });
+  expect(await lockstep('kv list -r secret/tree', lister)).toEqual({
+    code: 0,
+    out: 'Keys\n----\nopen/a\n',
+    err: expect.stringContaining('omits secret/metadata/tree/closed/'),
+  });
+});
+
 describe('reserved variables', () => {
   const fields = 'ENV=test PYTHONUNBUFFERED=1 JAVA_OPTS=-Xmx1g NODE_OPTIONS=--no-warnings';
 
@@ -147,6 +157,7 @@ describe('versions', () => {
       code: 0,
       err: expect.stringContaining('not restored, because they are destroyed or not kept: 1, 5.'),
     });
+    expect((await lockstep('kv undelete --versions=1 secret/typo')).err).toContain('not restored');
     await follow(await rollBack(4), 'kv undelete');
     expect((await rollBack(4)).code).toBe(0);
   });
@@ -161,7 +172,13 @@ describe('versions', () => {
         .replaceAll(/ +\S+Z +\S+ +/g, ' ')
         .split('\n')
         .slice(-5),
-    ).toEqual(['4 none', '3 added C; changed A; removed B (since version 1)', '2 (deleted)', '1 added A, B', '']);
+    ).toEqual([
+      '4 none',
+      '3 added C; changed A; removed B (since version 1)',
+      '2 (this version was deleted later)',
+      '1 added A, B',
+      '',
+    ]);
     expect(JSON.parse((await lockstep('kv history --limit=1 --format=json secret/history')).out)).toMatchObject([
       { version: 4, compared_with: 3, changes: { changed: [] } },
     ]);

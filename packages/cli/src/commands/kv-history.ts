@@ -47,7 +47,7 @@ export function buildKvHistoryCommand(connect: SessionFactory): Command {
       const entries = (await readHistory(session.api, location, versions, limit + 1)).slice(0, limit);
       if (session.format === 'json') return terminal.print(formatJson(entries));
 
-      terminal.print(formatFittedTable(['Version', 'Created', 'Author', 'Changes'], entries.map(formatRow)));
+      terminal.print(formatFittedTable(['Version', 'Created', 'Written by', 'Changes'], entries.map(formatRow)));
       const hiddenCount = Object.keys(versions).length - entries.length;
       if (hiddenCount > 0) terminal.printError(`To see the ${hiddenCount} earlier versions, raise --limit.\n`);
       const [oldest] = Object.keys(versions);
@@ -103,7 +103,7 @@ function formatRow(entry: HistoryEntry): readonly string[] {
 
 function describeEntry({ version, state, changes, compared_with: base }: HistoryEntry): string {
   if (state === 'denied') return '(you may not read the fields)';
-  if (state !== 'readable') return `(${state})`;
+  if (state !== 'readable') return `(this version was ${state} later)`;
   if (changes === null) return '(no earlier version to compare with)';
   const since = base === null || base === version - 1 ? '' : ` (since version ${base})`;
   return (describeFieldChanges(changes) || 'none') + since;

@@ -114,6 +114,8 @@ function remove(connect: SessionFactory): Command {
     .action(async (path: string, options: KvMountOption & ImpactOptions, self: Command) => {
       const session = connect(self);
       const target = await resolveKvV2Path(session, 'metadata', path, options);
+      if (session.terminal.isInteractive === true && options.dryRun !== true)
+        session.terminal.printError('This deletes every version for good. Unlike kv delete, it cannot be undone.\n');
       if (!(await approveChange(session, { operation: 'delete', path: target }, options))) return;
       const response = await session.api.call('delete', target);
       printResponse(session.terminal, response, {

@@ -1,6 +1,7 @@
 import { getStringArrayField } from '@lockstep/contract/json';
 import { type ApiClient, listIfAny, type NodeResponse } from '../api.ts';
 import { CliError, createLocalError } from '../failure.ts';
+import { formatPrintable } from '../output.ts';
 
 /**
  * Lists the secrets below a folder recursively. Most policies grant `list` but not `scan`, so a denied scan is replaced
@@ -23,8 +24,21 @@ export async function scanSecrets(api: ApiClient, path: string): Promise<NodeRes
 async function expandFolders(api: ApiClient, folder: string, listing: NodeResponse | undefined): Promise<string[]> {
   const names: string[] = [];
   for (const key of getStringArrayField(listing?.data ?? {}, 'keys')) {
-    const inner = key.endsWith('/') ? await expandFolders(api, folder + key, await listIfAny(api, folder + key)) : [''];
+    const inner = key.endsWith('/')
+      ? await expandFolders(api, folder + key, await listSubfolder(api, folder + key))
+      : [''];
     for (const name of inner) names.push(key + name);
   }
   return names;
+}
+
+/** A denied subfolder must not hide the others. */
+async function listSubfolder(api: ApiClient, folder: string): Promise<NodeResponse | undefined> {
+  try {
+    return await listIfAny(api, folder);
+  } catch (error) {
+    if (!(error instanceof CliError) || error.subcode !== 'policy') throw error;
+    api.warn(`the list omits ${formatPrintable(folder)}, which your policies do not let you list`);
+    return undefined;
+  }
 }

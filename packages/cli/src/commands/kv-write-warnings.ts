@@ -3,7 +3,7 @@
 import type { JsonObject } from '@lockstep/client/client';
 import { getObjectField, getStringArrayField } from '@lockstep/contract/json';
 import type { CommandSession } from '../command.ts';
-import { CliError } from '../failure.ts';
+import { CliEmptyResultError, CliError } from '../failure.ts';
 import { formatPrintable } from '../output.ts';
 import type { GlobalOptions } from '../settings.ts';
 import { formatSuggestedCommand } from '../suggested-command.ts';
@@ -26,7 +26,7 @@ export async function warnOfRemovedFields(session: CommandSession, written: Writ
   const { location, version, fields, options } = written;
   const preceding = version - 1;
   // The route `subkeys` returns no values.
-  const response = await readIfAllowed(session, [location.path('subkeys'), location.path('data')], preceding);
+  const response = (await readIfAllowed(session, [location.path('subkeys'), location.path('data')], preceding)) ?? {};
   const before = getObjectField(response, 'subkeys') ?? getObjectField(response, 'data') ?? {};
   const removed = Object.keys(before).filter((name) => !Object.hasOwn(fields, name));
   if (removed.length === 0) return;
@@ -43,7 +43,7 @@ export async function warnOfRemovedFields(session: CommandSession, written: Writ
 export async function warnOfStalePatch(session: CommandSession, written: WrittenVersion): Promise<void> {
   if (session.terminal.isInteractive !== true) return;
   const response = await readIfAllowed(session, [written.location.path('data')], written.version - 1);
-  const before = getObjectField(response, 'data') ?? {};
+  const before = getObjectField(response ?? {}, 'data') ?? {};
   warnOfStaleCopies(session.terminal, before, { ...before, ...written.fields });
 }
 
@@ -70,8 +70,9 @@ export async function warnOfUnrestoredVersions(
   location: KvLocation,
   versions: readonly number[],
 ): Promise<void> {
-  const kept = getObjectField(await readIfAllowed(session, [location.path('metadata')]), 'versions');
-  if (kept === undefined) return;
+  const metadata = await readIfAllowed(session, [location.path('metadata')]);
+  if (metadata === undefined) return;
+  const kept = getObjectField(metadata, 'versions') ?? {};
   const lost = versions.filter((version) => getObjectField(kept, String(version))?.['destroyed'] !== false);
   if (lost.length === 0) return;
   session.terminal.printError(
@@ -80,19 +81,25 @@ export async function warnOfUnrestoredVersions(
 }
 
 /**
- * Reads the first of `paths` that the client may read, and returns the response's data, or an empty object. It asks for
- * the capabilities first, so that a client that only writes causes no denied request.
+ * Reads the first of `paths` that the client may read, and returns the response's data. It asks for the
+ * capabilities first, so that a client that only writes causes no denied request.
+ *
+ * @returns An empty object if the path does not exist, and undefined if it cannot be read.
  */
-async function readIfAllowed(session: CommandSession, paths: readonly string[], version?: number): Promise<JsonObject> {
+async function readIfAllowed(
+  session: CommandSession,
+  paths: readonly string[],
+  version?: number,
+): Promise<JsonObject | undefined> {
   const api = session.api.forLookup();
   try {
     const { data: granted } = await api.call('write', 'sys/capabilities-self', { paths });
     const path = paths.find((one) =>
       getStringArrayField(granted, one).some((name) => name === 'read' || name === 'root'),
     );
-    return path === undefined ? {} : ((await api.call('read', path, version ? { version } : {})).data ?? {});
+    return path === undefined ? undefined : ((await api.call('read', path, version ? { version } : {})).data ?? {});
   } catch (error) {
-    if (error instanceof CliError) return {};
+    if (error instanceof CliError) return error instanceof CliEmptyResultError ? {} : undefined;
     throw error;
   }
 }

@@ -22,6 +22,7 @@ import { type UnsealMethod, withRestoredNode } from '../snapshots/temporary-node
 import { startProgress } from '../snapshots/progress.ts';
 import { sendToLeader } from '../snapshots/send-to-leader.ts';
 import { restorePaths } from '../snapshots/restore-paths.ts';
+import { locateFolder } from '../up/node-folder.ts';
 import type { Terminal } from '../terminal.ts';
 import { readFileChunks } from '../snapshots/read-file-chunks.ts';
 import { requireConfirmation } from '../confirm.ts';
@@ -282,7 +283,7 @@ async function verifyFile(terminal: Terminal, file: string): Promise<string> {
 }
 
 async function restoreSelectedPaths(
-  { terminal, format, exitWith }: CommandSession,
+  { terminal, format, exitWith, settings: { upDirectory } }: CommandSession,
   request: {
     readonly file: string;
     readonly options: RestoreOptions;
@@ -290,7 +291,9 @@ async function restoreSelectedPaths(
     readonly paths: readonly string[];
   },
 ): Promise<void> {
-  const { force, config, dryRun: isDryRun = false, overwrite: overwrites = false } = request.options;
+  const { force, dryRun: isDryRun = false, overwrite: overwrites = false } = request.options;
+  // A node of `lockstep up` has a seal key, and no key shares.
+  const config = request.options.config ?? (upDirectory && locateFolder(terminal, upDirectory).config);
   if (force === true) throw createLocalError("--force replaces the whole state and can't be combined with --path");
   const opener: UnsealMethod =
     config === undefined

@@ -5,7 +5,7 @@ import { isTransientFailure, requireText } from '@lockstep/client/rotation/respo
 import type { HostCredentials } from '@lockstep/reports/service-reports';
 import { CliError, remoteErrorExitCode } from '../failure.ts';
 import { replaceControlCharacters } from '../output.ts';
-import { type GlobalOptions, resolveClientSettings } from '../settings.ts';
+import { type GlobalOptions, resolveClientSettings, resolveHeadersFor } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { readFileOrStdin } from '../text-input.ts';
 import { defaultPort, splitAddresses } from '../token-source.ts';
@@ -13,7 +13,7 @@ import { readVersion } from '../version.ts';
 import { type AgentFiles, requireWritableFiles, writeAgentFiles } from './agent-files.ts';
 import { decodeEnrollmentToken } from './enrollment-token.ts';
 import { requireNoConnectionOptions } from './invitation.ts';
-import { obtainCaPem } from './token-trust.ts';
+import { obtainCaPem, overrideTrust } from './token-trust.ts';
 
 export interface EnrollOptions extends GlobalOptions {
   readonly config: string;
@@ -31,13 +31,13 @@ export async function enroll(terminal: Terminal, options: EnrollOptions, source 
   const token = decodeEnrollmentToken(await readToken(terminal, source));
   const regions = options.address === undefined ? token.regions : [['', splitAddresses(options.address)] as const];
   const addresses = regions.flatMap(([, list]) => list);
-  const settings = resolveClientSettings({ context: '', header: options.header ?? [] }, terminal);
+  const settings = resolveClientSettings({ context: '' }, terminal);
   const parsed = addresses.map((address) => parseAddress(address, defaultPort));
-  const caPem = await obtainCaPem(settings, token.trust, parsed);
+  const caPem = await obtainCaPem(settings, overrideTrust(token.trust, options.caCert), parsed);
   const files = { ...token, regions, caPem, configFile: options.config, services: options.service ?? [] };
   requireWritableFiles(files);
   const { serverName, selectProxy } = settings;
-  const gatewayHeaders = settings.gateway?.headers;
+  const gatewayHeaders = resolveHeadersFor(addresses, options, terminal);
   const trust = caPem === undefined ? {} : { caPem };
   const client = openHttpClient({
     addresses,

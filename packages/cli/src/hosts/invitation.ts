@@ -55,10 +55,10 @@ export function requireAddress(text: string): Address {
 }
 
 export function requireNoConnectionOptions(commandName: string, options: GlobalOptions): void {
-  const { caCert, namespace, ns, tlsSkipVerify, clientCert, clientKey, wrapTtl } = options;
-  if (tlsSkipVerify === true || (caCert ?? namespace ?? ns ?? clientCert ?? clientKey ?? wrapTtl) !== undefined)
+  const { namespace, ns, tlsSkipVerify, clientCert, clientKey, wrapTtl } = options;
+  if (tlsSkipVerify === true || (namespace ?? ns ?? clientCert ?? clientKey ?? wrapTtl) !== undefined)
     throw createLocalError(
       `${commandName} takes its connection settings from the invitation`,
-      'Only --address can replace one.',
+      'Only --address and --ca-cert can replace them.',
     );
 }

@@ -5,6 +5,7 @@ import { describeNetworkError } from '@lockstep/client/http-exchange';
 import { fetchPresentedCertificates } from '@lockstep/client/presented-certificates';
 import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
 import type { ClientSettings } from '../settings.ts';
+import { readTextFile } from '../text-input.ts';
 import { enrollmentTokenLengthMax, type TokenTrust } from './enrollment-token.ts';
 
 /** Describes the CAs with which this client verifies `address`. */
@@ -17,8 +18,7 @@ export async function describeTrust(settings: ClientSettings, address: Address):
     );
   const { caFile } = settings;
   if (caFile === undefined) return { kind: 'system' };
-  // The file may also have a private key.
-  const blocks = loadCaPem({ caFile })?.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
+  const blocks = listCertificateBlocks(loadCaPem({ caFile }) ?? '');
   const pem = `${blocks.join('\n')}\n`;
   if (blocks.length === 0 || pem.length > enrollmentTokenLengthMax / 2)
     throw createLocalError(
@@ -31,6 +31,23 @@ export async function describeTrust(settings: ClientSettings, address: Address):
   return presented.some((one) => hashCertificate(one) === value)
     ? { kind: 'hash', value }
     : { kind: 'pem', value: pem };
+}
+
+/**
+ * Applies the recipient's `--ca-cert`, for a proxy that has a certificate of its own. An empty value selects the
+ * system's CAs.
+ */
+export function overrideTrust(trust: TokenTrust, caCert: string | undefined): TokenTrust {
+  if (caCert === undefined) return trust;
+  if (caCert === '') return { kind: 'system' };
+  const blocks = listCertificateBlocks(readTextFile(caCert));
+  if (blocks.length === 0) throw createLocalError(`${caCert} has no certificate`, "Give the proxy's CA, in PEM.");
+  return { kind: 'pem', value: `${blocks.join('\n')}\n` };
+}
+
+/** A file of certificates may also have a private key. */
+function listCertificateBlocks(text: string): readonly string[] {
+  return text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
 }
 
 /**
@@ -61,7 +78,8 @@ export async function obtainCaPem(
   throw new CliError(
     remoteErrorExitCode,
     failures.join('; '),
-    'The token was not sent, and is still valid. If this machine reaches the cluster at another address, set --address.',
+    `The token was not sent, and is still valid. If this machine reaches the cluster at another address, set --address.
+If a proxy there has a certificate of its own, add --ca-cert=FILE, or --ca-cert= for a public CA.`,
   );
 }
 

@@ -245,6 +245,20 @@ test('grows to three nodes under its new address, which serve without the first'
   for (const up of others) await up.kill();
 });
 
+test('restores one secret without naming the seal', async () => {
+  const up = await spawnUp('solo', `--port=${port + 40}`).ready();
+  const file = join(root, 'solo', 'saved.snapshot');
+  for (const line of ['kv put secret/example GREETING=hello', `snapshot save ${file}`, 'kv delete secret/example'])
+    expect(await cli('solo', line)).toMatchObject({ code: 0 });
+  const { stderr } = await promisify(execFile)(
+    process.execPath,
+    [program, 'snapshot', 'restore', '--overwrite', '--path=secret/example', file],
+    { env: getEnvironment('solo') },
+  );
+  expect(await readSecret('solo'), stderr).toMatchObject(found);
+  await up.kill();
+});
+
 test('restores a daily snapshot with the seal key and the old CA, and never starts empty instead', async () => {
   cpSync(getFile('b', 'snapshots'), getFile('new', 'snapshots'), { recursive: true });
   const [name] = readdirSync(getFile('new', 'snapshots'));

@@ -4,11 +4,11 @@ import type { JsonObject } from '@lockstep/client/client';
 import { createApiClient } from '../api.ts';
 import type { CommandSession } from '../command.ts';
 import { deleteContext, findContext, type NamedContext, writeContext, writeCurrentContextName } from '../contexts.ts';
-import { CliError, CliForeignResponseError, createLocalError } from '../failure.ts';
+import { CliConnectionError, CliError, CliForeignResponseError, createLocalError } from '../failure.ts';
 import { mergeHeaders, parseHeaderOptions } from '../gateway-headers.ts';
 import { decodeUserInvitation } from '../hosts/enrollment-token.ts';
 import { requireAddress, requireNoConnectionOptions } from '../hosts/invitation.ts';
-import { obtainCaPem } from '../hosts/token-trust.ts';
+import { obtainCaPem, overrideTrust } from '../hosts/token-trust.ts';
 import { type GlobalOptions, resolveClientSettings } from '../settings.ts';
 import { splitAddresses } from '../token-source.ts';
 import { getConfigFolder, writePrivateFile } from '../user-files.ts';
@@ -40,7 +40,7 @@ export async function acceptInvitation(
     );
   if (findContext(home, name) !== undefined)
     throw createLocalError(`the context "${name}" exists`, 'An invitation creates a context. Choose another name.');
-  const caPem = await obtainCaPem(outer.settings, trust, addresses);
+  const caPem = await obtainCaPem(outer.settings, overrideTrust(trust, options.caCert), addresses);
   printError(`You are invited to ${address}${namespace && `, namespace ${namespace},`} as ${username}.\n`);
   if (addresses.some(({ isPlain }) => isPlain))
     printError('WARNING! With http://, your password is sent unencrypted.\n');
@@ -54,7 +54,8 @@ export async function acceptInvitation(
   await session.api.call('write', `sys/users/${username}/accept`, { secret, password }).catch((error: unknown) => {
     if (!(error instanceof CliError)) throw error;
     const isUnknown = error.status === undefined || error.status === 409 || error.status >= 500;
-    if (isUnknown && !(error instanceof CliForeignResponseError)) {
+    const hasMissedNode = error instanceof CliForeignResponseError || error instanceof CliConnectionError;
+    if (isUnknown && !hasMissedNode) {
       const hint = `If lockstep login --context=${name} refuses your new password, use the invitation again.`;
       throw new CliError(error.exitCode, error.message, hint);
     }
