@@ -1,10 +1,10 @@
 // Runs the CLI's package for Windows under wine, against a node on Linux. The tests run in order.
 // Wine 8 enforces no access control lists, and its taskkill cannot stop descendants: see windows-checks.ts.
 import { execFile } from 'node:child_process';
-import { existsSync, globSync, readFileSync } from 'node:fs';
+import { copyFileSync, existsSync, globSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { buildCliFolder, buildCliPackages } from '../../scripts/package/build-cli.ts';
 import { installBuild } from '../../scripts/package/install-build.ts';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
@@ -81,6 +81,21 @@ test('does not search the current folder for a bare name', async () => {
   expect(await runWithSecret('print')).toEqual({ status: 127, output: 'Error: print: command not found\n' });
 });
 
+test('the command lockstep does not start a node.exe of the current folder', async () => {
+  const planted = join(windows.directory, 'node.exe');
+  copyFileSync(join(windows.directory, '../windows/system32/hostname.exe'), planted);
+  onTestFinished(() => rmSync(planted));
+  expect(await windows.type('lockstep version')).toMatch(/^Lockstep /);
+});
+
+test('kv edit starts the editor of the PATH, and not one of the current folder', async () => {
+  windows.writeFile('editor.cmd', '@exit /b 1\r\n');
+  windows.writeFile('../users/editor.cmd', '@echo ADDED=yes>>%1\r\n');
+  const variables = { EDITOR: 'editor', WINEPATH: `C:\\users;${windows.path}` };
+  expect(await runCli(['kv', 'edit', 'secret/shop/edited'], variables)).toMatchObject({ status: 0 });
+  expect(await node.client.read('secret/data/shop/edited', 'data.data.ADDED')).toBe('yes');
+});
+
 test("returns a batch file's exit code", async () => {
   windows.writeFile('fail.cmd', '@exit /b 7\r\n');
   expect(await runWithSecret('.\\fail.cmd')).toMatchObject({ status: 7 });
@@ -91,6 +106,21 @@ test.each(['Path', 'node_options'])('refuses the field %s, because names ignore 
   const { status, output } = await runCli(['run', '--env', 'secret/shop/reserved', '--', 'node', 'app.cjs']);
   expect(output).toContain('which is reserved');
   expect(status).toBe(1);
+});
+
+test('a secret replaces an inherited variable whose name differs in case', async () => {
+  await node.client.write('secret/data/shop/lower', { data: { payment_key: 'current' } });
+  const run = (...args: readonly string[]): Promise<WindowsResult> =>
+    runCli(['run', '--env', 'secret/shop/lower', ...args], { PAYMENT_KEY: 'stale' });
+  expect(await run('--', 'node', 'app.cjs')).toEqual({ status: 0, output: 'key: current\n' });
+  expect((await run('--explain')).output).toContain('your environment');
+});
+
+test("the command does not get the login's password, in whichever case its variable is named", async () => {
+  const login = ['--login', 'generic,mount=userpass,path=login/ann,env.password=ann_password'];
+  const command = ['node', '-p', 'process.env.ANN_PASSWORD'];
+  const args = ['run', ...login, '--env', 'secret/shop/staging', '--', ...command];
+  expect(await runCli(args, { ANN_PASSWORD: 'example-password' })).toEqual({ status: 0, output: 'undefined\n' });
 });
 
 test('restarts a program when its secret changes', async () => {

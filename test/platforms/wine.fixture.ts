@@ -29,15 +29,18 @@ export class WineMachine {
   /** The working directory of every command. */
   readonly directory: string = join(this.#folder, 'drive_c/my project');
   readonly home: string = join(this.#folder, 'drive_c/users', userInfo().username);
+  /** The folders that wine adds to the PATH. */
+  readonly path: string;
 
   constructor() {
     const nodeFolder = findTool('../share/windows-node') ?? assert.fail('run .ci/run setup wine');
+    this.path = [nodeFolder, join(this.home, '.local/bin')].map(toWindowsPath).join(';');
     this.#env = {
       PATH: process.env['PATH'],
       LANG: 'C.UTF-8',
       HOME: this.#folder,
       WINEPREFIX: this.#folder,
-      WINEPATH: [nodeFolder, join(this.home, '.local/bin')].map(toWindowsPath).join(';'),
+      WINEPATH: this.path,
       WINEDEBUG: '-all',
       // Wine would offer to download .NET and a browser engine.
       WINEDLLOVERRIDES: 'mscoree,mshtml=',
