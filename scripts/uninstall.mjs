@@ -22,18 +22,27 @@ function isOurs(path) {
   return /lib.lockstep.\d{17}/.test(target);
 }
 
+/** Returns the folder of the builds, or only the builds if that folder has other content, such as a node's data. */
+function listBuildPaths() {
+  if (!existsSync(builds)) return [];
+  const names = readdirSync(builds);
+  const ours = names.filter((name) => /^(\d{17}|\.build-\w{6})$/.test(name));
+  return ours.length === names.length ? [builds] : ours.map((name) => join(builds, name));
+}
+
 /** The node of `lockstep up --systemd` would fail when it next loads code. */
 function requireNoUnit() {
   const folder = join(home, '.config/systemd/user');
   const units = existsSync(folder) ? readdirSync(folder).filter((name) => /^lockstep.*\.service$/.test(name)) : [];
-  const unit = units.find((name) => readFileSync(join(folder, name), 'utf8').includes(builds));
+  // A unit has the program's real path, which does not start with `builds` if that has a symbolic link.
+  const unit = units.find((name) => /\/lib\/lockstep\/\d+\//.test(readFileSync(join(folder, name), 'utf8')));
   if (unit !== undefined)
     fail(`${unit} uses the program; first run: systemctl --user disable --now ${unit} && rm '${join(folder, unit)}'`);
 }
 
 if (process.argv.length > 2) fail('this command takes no arguments; it removes the program, and keeps your data');
 requireNoUnit();
-const removed = [...[command, `${command}.cmd`].filter(isOurs), ...[builds].filter(existsSync)];
+const removed = [...[command, `${command}.cmd`].filter(isOurs), ...listBuildPaths()];
 for (const path of removed) {
   rmSync(path, { recursive: true });
   console.log(`Removed ${path}`);
