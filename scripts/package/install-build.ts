@@ -34,12 +34,26 @@ export async function installBuild(
   if (family === 'unix') symlinkSync(join(prefix, launcher), command);
   else {
     // cmd.exe and PowerShell find the first file, and Git Bash the second.
-    writeFileSync(`${command}.cmd`, `@node.exe "%~dp0..\\${launcher.replaceAll('/', '\\')}" %*\r\n`);
+    writeFileSync(`${command}.cmd`, formatBatchFile(launcher));
     writeFileSync(command, `#!/bin/sh\nexec node "$(dirname "$0")/../${launcher}" "$@"\n`);
   }
   console.log(`Installed ${command}`);
   if (process.env['PATH']?.split(delimiter).includes(bin) !== true) console.log(describePathChange(bin, family));
   return earlier.map((other) => join(builds, other));
+}
+
+/**
+ * Searches only the PATH for Node.js. cmd.exe would prefer a node.exe in the current folder, which may be a stranger's
+ * repository. `lockstep run` passes no `LOCKSTEP_LAUNCH_` variable on to its command.
+ */
+function formatBatchFile(launcher: string): string {
+  return [
+    '@setlocal',
+    '@for %%i in (node.exe) do @set "LOCKSTEP_LAUNCH_NODE=%%~$PATH:i"',
+    '@if not defined LOCKSTEP_LAUNCH_NODE (echo lockstep: node.exe is not on the PATH>&2& exit /b 1)',
+    `@"%LOCKSTEP_LAUNCH_NODE%" "%~dp0..\\${launcher.replaceAll('/', '\\')}" %*`,
+    '',
+  ].join('\r\n');
 }
 
 function describePathChange(bin: string, family: SystemFamily): string {

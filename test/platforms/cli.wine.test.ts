@@ -99,6 +99,8 @@ test('kv edit starts the editor of the PATH, and not one of the current folder',
 test("returns a batch file's exit code", async () => {
   windows.writeFile('fail.cmd', '@exit /b 7\r\n');
   expect(await runWithSecret('.\\fail.cmd')).toMatchObject({ status: 7 });
+  const line = 'lockstep run --env secret/shop/staging -- .\\fail.cmd';
+  expect(await windows.run(['cmd', '/c', line])).toMatchObject({ status: 7 });
 });
 
 test.each(['Path', 'node_options'])('refuses the field %s, because names ignore case', async (field) => {

@@ -76,9 +76,10 @@ function createPrivateFolder({ environment, printError }: Terminal): string {
 }
 
 /** As in Git, a shell reads the editor's command line, so that it can have arguments. */
-function startEditor(commandLine: string, file: string, { environment }: Terminal): ChildProcess {
+function startEditor(commandLine: string, file: string, { environment, homeDirectory }: Terminal): ChildProcess {
   const options = { stdio: 'inherit', env: environment } as const;
+  // cmd.exe searches its current folder first, where a cloned repository could have a notepad.cmd.
   return getOperatingSystem() === 'windows'
-    ? spawn(`${commandLine} "${file}"`, { ...options, shell: true })
+    ? spawn(`${commandLine} "${file}"`, { ...options, shell: true, cwd: homeDirectory })
     : spawn('/bin/sh', ['-c', `exec ${commandLine} "$1"`, 'sh', file], options);
 }

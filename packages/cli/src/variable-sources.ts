@@ -1,6 +1,7 @@
 // Tells the user of `lockstep run` where her command's variables come from. No text contains a value.
 import type { Assignment, ResolvedVariable } from '@lockstep/agent/run/environment';
 import type { Environment } from '@lockstep/agent/run/inheritance';
+import { isSameVariable } from '@lockstep/platform/operating-system';
 import { formatPrintable } from './output.ts';
 import { formatFittedTable } from './terminal-width.ts';
 
@@ -18,7 +19,7 @@ export function formatVariableSources(variables: readonly ResolvedVariable[], in
 
 /** Returns a notice if the inherited variables and the secrets differ, with the side that wins. */
 export function describeConflicts(variables: readonly ResolvedVariable[], inherited: Environment): string | undefined {
-  const conflicts = variables.filter(({ name, value }) => (inherited[name] ?? value) !== value);
+  const conflicts = variables.filter(({ name, value }) => (findValue(inherited, name) ?? value) !== value);
   if (conflicts.length === 0) return undefined;
   const names = conflicts.map(({ name }) => name).join(', ');
   return conflicts.some(({ preservedValue }) => preservedValue !== undefined)
@@ -32,7 +33,11 @@ function listSources(variable: ResolvedVariable, inherited: Environment): readon
   for (let layer: ResolvedVariable | undefined = variable; layer !== undefined; layer = layer.overridden)
     sources.push(describeSource(layer));
   if (variable.preservedValue !== undefined) return [inheritedSource, ...sources];
-  return inherited[variable.name] === undefined ? sources : [...sources, inheritedSource];
+  return findValue(inherited, variable.name) === undefined ? sources : [...sources, inheritedSource];
+}
+
+function findValue(environment: Environment, name: string): string | undefined {
+  return Object.entries(environment).find(([other]) => isSameVariable(name, other))?.[1];
 }
 
 function describeSource({ name, mapping, source }: Assignment): string {

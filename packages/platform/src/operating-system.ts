@@ -10,6 +10,11 @@ export function getOperatingSystem(): OperatingSystem {
   return process.platform === 'win32' ? 'windows' : 'other';
 }
 
+/** Reports whether two names denote the same environment variable. Windows ignores their case. */
+export function isSameVariable(a: string, b: string): boolean {
+  return getOperatingSystem() === 'windows' ? a.toUpperCase() === b.toUpperCase() : a === b;
+}
+
 /** Returns the path of a program that comes with Windows. A search by name would begin in the current folder. */
 export function getWindowsProgram(name: string): string {
   return join(process.env['SystemRoot'] ?? 'C:\\Windows', 'System32', `${name}.exe`);

@@ -1,9 +1,10 @@
 import { type ChildProcess, spawn, type StdioOptions } from 'node:child_process';
-import { statSync } from 'node:fs';
+import { lstatSync } from 'node:fs';
 import { extname, resolve } from 'node:path';
 import { getOperatingSystem, getWindowsProgram } from './operating-system.ts';
 
 export interface SpawnOptions {
+  /** On Windows, the last of several names that differ only in case wins. */
   readonly env: NodeJS.ProcessEnv;
   readonly stdio: StdioOptions;
 }
@@ -22,17 +23,19 @@ const windowsExtensions: readonly string[] = ['.com', '.exe', '.bat', '.cmd'];
  */
 export function spawnProgram(program: string, args: readonly string[], options: SpawnOptions): ChildProcess {
   if (getOperatingSystem() !== 'windows') return spawn(program, args, options);
-  const file = findWindowsProgram(program, options.env);
+  // Node.js would keep the name that sorts first, so an inherited `KEY` would win over a secret's `key`.
+  const variables = new Map(Object.entries(options.env).map((entry) => [entry[0].toUpperCase(), entry]));
+  const env = Object.fromEntries(variables.values());
+  const file = findWindowsProgram(program, variables.get('PATH')?.[1] ?? '');
   if (file === undefined) throw Object.assign(new Error('the program was not found'), { code: 'ENOENT' });
-  if (!/\.(bat|cmd)$/i.test(file)) return spawn(file, args, options);
+  if (!/\.(bat|cmd)$/i.test(file)) return spawn(file, args, { ...options, env });
   // These options turn off AutoRun commands and the expansion of `!NAME!`, whatever the registry says.
   const cmdArgs = ['/d', '/e:on', '/v:off', '/s', '/c', `"${formatBatchCommand(file, args)}"`];
-  return spawn(getWindowsProgram('cmd'), cmdArgs, { ...options, windowsVerbatimArguments: true });
+  return spawn(getWindowsProgram('cmd'), cmdArgs, { ...options, env, windowsVerbatimArguments: true });
 }
 
 /** Like a Unix shell and PowerShell, this searches the current folder only for a name such as `.\start`. */
-function findWindowsProgram(program: string, env: NodeJS.ProcessEnv): string | undefined {
-  const path = Object.entries(env).findLast(([name]) => name.toUpperCase() === 'PATH')?.[1] ?? '';
+function findWindowsProgram(program: string, path: string): string | undefined {
   const folders = /[\\/:]/.test(program) ? ['.'] : path.replaceAll('"', '').split(';').filter(Boolean);
   const extensions = windowsExtensions.includes(extname(program).toLowerCase()) ? [''] : windowsExtensions;
   return folders.flatMap((folder) => extensions.map((extension) => resolve(folder, program + extension))).find(isFile);
@@ -40,7 +43,8 @@ function findWindowsProgram(program: string, env: NodeJS.ProcessEnv): string | u
 
 function isFile(path: string): boolean {
   try {
-    return statSync(path).isFile();
+    // `stat` fails for an app execution alias, such as the Microsoft Store's python.exe (nodejs/node#36790).
+    return !lstatSync(path).isDirectory();
   } catch {
     // The PATH may name a folder that is missing or unreadable.
     return false;
