@@ -77,11 +77,6 @@ describe('readAgentConfig', () => {
     [workload('api_proxy: true'), '4: workloads.a.api_proxy needs spiffe'],
     [workload('spiffe: s/role/r\napi_proxy: { port: 0.0.0.0:80 }'), '5: workloads.a.api_proxy.port must be a port'],
     [workload('spiffe: s/role/r\napi_proxy: { port: 65536 }'), '5: workloads.a.api_proxy.port must be a port'],
-    [workload('spiffe: s/role/r\napi_proxy: { port: 80 }\ngroup: 0'), '5: workloads.a.api_proxy.port needs user'],
-    [
-      `${login}workloads:\n  a: { spiffe: s/role/r, api_proxy: { port: 80 } }\n  b: { spiffe: s/role/r, api_proxy: { port: 80 } }`,
-      '4: workloads.b.api_proxy.port is also the port of a',
-    ],
     [workload('reload: systemctl reload a'), '4: workloads.a.reload must be a list'],
     [workload('reload: [./reload.sh]'), '4: workloads.a.reload.0 must be an absolute path'],
     [workload('user: no-such-user'), '4: workloads.a.user is not a user of this machine'],
@@ -132,6 +127,17 @@ describe('readAgentConfig', () => {
   ])('names the line of the error in %j, and quotes no value', (text, message) => {
     expect(() => parse(text)).toThrow(`${file}:${message}`);
     expect(() => parse(text)).not.toThrow('hunter2');
+  });
+
+  it.for([
+    [workload('spiffe: s/role/r\napi_proxy: { port: 80 }\ngroup: 0'), '5: workloads.a.api_proxy.port needs user'],
+    [
+      `${login}workloads:\n  a: { spiffe: s/role/r, api_proxy: { port: 80 } }\n  b: { spiffe: s/role/r, api_proxy: { port: 80 } }`,
+      '4: workloads.b.api_proxy.port is also the port of a',
+    ],
+  ] as const)("names the line of the error in the proxy's port of %j", ([text, message], context) => {
+    context.skip(process.platform !== 'linux', 'only Linux tells the user of a TCP connection');
+    expect(() => parse(text)).toThrow(`${file}:${message}`);
   });
 
   it('names enroll if the file does not exist', () => {
