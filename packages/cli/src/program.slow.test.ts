@@ -77,7 +77,8 @@ async function lockstep(
     environment: { VAULT_ADDR: `http://${node.address}`, VAULT_TOKEN: 'hvs.x', ...environment },
     homeDirectory: home,
   });
-  const last = requests.at(-1);
+  // Some commands follow their request with lookups for a warning.
+  const last = requests.findLast(({ path }) => path !== 'sys/capabilities-self') ?? requests.at(-1);
   return {
     code,
     out,

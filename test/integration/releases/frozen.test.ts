@@ -33,6 +33,9 @@ it("describes an operation's access, and its fields' allowed and default values"
   expect(build.operations['post sys/services/{name}']).toContain(' dry_run?=false');
 });
 
+/** Changes of access that the changelog announces. They break no request that used to succeed. */
+const announcedChanges = ['get sys/storage/raft/snapshot had (sudo)!'];
+
 describe.each(releases)('release $version', ({ factVersion, recordingHash, operations }) => {
   it('has a supported fact version, and its original recording', () => {
     expect(oldestFactVersion).toBeLessThanOrEqual(factVersion);
@@ -40,7 +43,8 @@ describe.each(releases)('release $version', ({ factVersion, recordingHash, opera
   });
 
   it('has no operation or request field that this build lacks', () => {
-    expect(findIncompatibleOperations(operations, build.operations)).toEqual([]);
+    const changes = findIncompatibleOperations(operations, build.operations);
+    expect(changes.filter((change) => !announcedChanges.includes(change))).toEqual([]);
   });
 
   it('has a snapshot whose token, secret and CA work in a new cluster 20 years later', async () => {

@@ -69,7 +69,6 @@ const sensitiveRoutes = [
   'list sys/cluster/invites',
   'read sys/diagnostics/bundle/:node',
   'read sys/login-failures',
-  'read sys/storage/raft/snapshot',
   'write sys/policies/explain',
   'read sys/rekey/backup',
   'read sys/rotate/root/backup',

@@ -129,7 +129,7 @@ export class EndpointList {
   #toEndpoint(member: JsonObject | null): Endpoint | undefined {
     const text = member?.[this.#protocol === 'http' ? 'api_address' : 'grpc_address'];
     const address = typeof text === 'string' ? tryParseAddress(text, defaultPorts[this.#protocol]) : undefined;
-    if (address === undefined || address.isPlain) return undefined;
+    if (address === undefined || address.isPlain || address.pathPrefix !== '') return undefined;
     const isFallback = (member?.['region'] ?? '') !== this.#ownRegion;
     const isSame = ({ address: { host, port } }: Endpoint): boolean => host === address.host && port === address.port;
     // A client without fallback addresses stays in its region.

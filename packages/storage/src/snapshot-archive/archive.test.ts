@@ -36,7 +36,8 @@ test.each([0, 1, 511, 512, 65_023, 65_535, 200_000, archiveEntryBytes, 2 * archi
 test('tar extracts a file of several entries, and its checksum matches', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-archive-'));
   writeFileSync(join(folder, 'a.snapshot'), await buildArchive(randomBytes(2.5 * archiveEntryBytes)));
-  const script = 'tar -xzf a.snapshot && tar -xzOf a.snapshot state.lockstep | sha256sum -c SHA256SUMS';
+  const checksum = process.platform === 'darwin' ? 'shasum -a 256' : 'sha256sum';
+  const script = `tar -xzf a.snapshot && tar -xzOf a.snapshot state.lockstep | ${checksum} -c SHA256SUMS`;
   expect(execFileSync('sh', ['-c', script], { cwd: folder, encoding: 'utf8' })).toBe('-: OK\n');
   expect(readFileSync(join(folder, 'SHA256SUMS.sealed')).length).toBeGreaterThan(0);
   rmSync(folder, { recursive: true });

@@ -96,10 +96,10 @@ test('returns handler errors on streaming calls', async () => {
 
 test('rejects and reports a call with invalid metadata', async () => {
   refused.length = 0;
-  const twoTokens = token();
-  twoTokens.set('authorization', 'Bearer other');
-  await expect(download(twoTokens)).rejects.toMatchObject({ code: status.INVALID_ARGUMENT });
-  await expect(upload([], twoTokens)).rejects.toMatchObject({ code: status.INVALID_ARGUMENT });
+  const malformed = token();
+  malformed.set('x-vault-token', 'first,second');
+  await expect(download(malformed)).rejects.toMatchObject({ code: status.INVALID_ARGUMENT });
+  await expect(upload([], malformed)).rejects.toMatchObject({ code: status.INVALID_ARGUMENT });
   expect(refused).toEqual(['sys/storage/raft/snapshot', 'lockstep.sys.v1.SysService/RestoreSnapshot']);
 });
 

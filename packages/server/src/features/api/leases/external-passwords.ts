@@ -82,7 +82,7 @@ async function writeCapturedPasswords(
     );
 }
 
-/** Logs in with each stored password. Returns the paths of the rejected ones, and warnings that say how to repair them. */
+/** Logs in with each stored password. Returns the paths of the rejected ones, and warnings that name the repairs. */
 export async function testExternalPasswords(
   runtime: EngineRunner,
   now: TimeMs,
