@@ -193,9 +193,8 @@ function mask(values: readonly string[], flags: RunFlags, { printError }: Termin
   const commands = formatMasks(values);
   if (flags.mask === false || writeToRunner(commands)) return;
   if (flags.mask === true && isPipe(2)) return printError(commands);
-  printError(
-    "lockstep: the values are not masked, because GitHub's runner was not found; use --mask, and do not redirect stderr\n",
-  );
+  const advice = flags.mask === true ? 'do not redirect stderr to a file' : 'use --mask, and do not redirect stderr';
+  printError(`lockstep: the values are not masked, because GitHub's runner was not found; ${advice}\n`);
 }
 
 /** Without `--`, the parser would take an argument such as `--namespace` away from the command. */
