@@ -312,6 +312,9 @@ importers:
       '@lockstep/contract':
         specifier: workspace:*
         version: link:../contract
+      '@lockstep/database-connection':
+        specifier: workspace:*
+        version: link:../database-connection
       '@lockstep/net':
         specifier: workspace:*
         version: link:../net
@@ -333,6 +336,9 @@ importers:
       liquidjs:
         specifier: 'catalog:'
         version: 10.31.1
+      pg:
+        specifier: 'catalog:'
+        version: 8.23.1
     devDependencies:
       dotenv:
         specifier: 'catalog:'
@@ -556,6 +562,15 @@ importers:
         specifier: 'catalog:'
         version: 10.0.0
 
+  packages/database-connection:
+    dependencies:
+      '@lockstep/contract':
+        specifier: workspace:*
+        version: link:../contract
+      '@lockstep/net':
+        specifier: workspace:*
+        version: link:../net
+
   packages/database-plugin:
     dependencies:
       '@grpc/grpc-js':
@@ -603,6 +618,9 @@ importers:
       '@lockstep/contract':
         specifier: workspace:*
         version: link:../contract
+      '@lockstep/database-connection':
+        specifier: workspace:*
+        version: link:../database-connection
       '@lockstep/database-plugin':
         specifier: workspace:*
         version: link:../database-plugin

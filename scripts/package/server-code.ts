@@ -1,6 +1,6 @@
 /** The workspace code that the CLI package may contain, by path below `packages/`. */
 const clientCode: readonly RegExp[] = [
-  /^(agent|audit|cli|client|contract|importer|net|platform|policy|reports|service|spiffe|x509|yaml)\//,
+  /^(agent|audit|cli|client|contract|database-connection|importer|net|platform|policy|reports|service|spiffe|x509|yaml)\//,
   // The `snapshot` commands store and read snapshot files. `debug` also needs the tar encoder.
   /^server\/src\/disk\/limits\.ts$/,
   /^aws-api\/src\/(client-config|limits)\.ts$/,

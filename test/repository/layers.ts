@@ -51,6 +51,9 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   // The names of generated accounts.
   'username-template': ['contract'],
 
+  // How the database engine and the relay reach a database.
+  'database-connection': ['contract', 'net/upgrade-to-tls'],
+
   // YAML with bounded work.
   yaml: [],
 
@@ -72,7 +75,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
   'engine-ssh': ['contract', 'net', 'protos', 'x509'],
   'engine-spiffe': ['contract', 'protos', 'spiffe', 'x509'],
   'engine-totp': ['contract', 'otp', 'protos'],
-  'engine-database': ['contract', 'protos', 'database-plugin', 'net', 'plugin-host', 'x509', 'username-template'],
+  'engine-database': ['contract', 'protos', 'database-connection', 'database-plugin', 'net', 'plugin-host', 'x509', 'username-template'],
   'engine-aws': ['aws-api', 'contract', 'protos', 'username-template'],
   // The database plugin interface, which third-party plugins also use.
   'database-plugin': ['contract', 'plugin-host'],
@@ -119,12 +122,17 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'client',
     'contract/cpu-time.fixture',
     'contract/duration',
+    'contract/json',
+    'contract/outbound-network',
     'contract/secret',
     'contract/secret-fields',
+    'contract/until-aborted',
     'contract/wire',
+    'database-connection',
     'net/concurrency-limiter',
     'net/list-verb',
     'net/lru-cache',
+    'net/upgrade-to-tls',
     'platform',
     'reports',
     'service',

@@ -16,8 +16,6 @@ export const statementLengthMax: number = 64 * 1024;
 export const statementListLengthMax: number = 128 * 1024;
 /** Maximum length of `connection_url`, enough for a URL with several hosts. */
 export const connectionUrlLengthMax = 4096;
-/** Maximum hosts in `connection_url`. They are tried in turn, and share the connect timeout by default. */
-export const connectionHostsMax = 16;
 /** Maximum characters in a connection's settings as JSON, including certificates. */
 export const connectionDetailsLengthMax: number = 640 * 1024;
 /** Maximum length of a username template. */
@@ -26,8 +24,6 @@ export const usernameTemplateLengthMax = 1024;
 export const accountExpiryGracePeriodMs = 60_000;
 /** Server-side statement timeout, so that a statement cannot take effect long after its request has ended. */
 export const statementTimeoutMs = 30_000;
-/** Timeout for connecting to a database. A healthy server needs far less. */
-export const connectTimeoutMs = 10_000;
 /** Maximum size of a database response, enough for a list of 100,000 usernames. */
 export const databaseResponseBytesMax: number = 8 * 1024 * 1024;
 /** Maximum rows times columns in the response to one SQL query, and maximum array elements in one Redis reply. */

@@ -1,7 +1,7 @@
 import type { Database } from '@lockstep/database-plugin/database';
 import { pooledProbeTimeoutMs, probeTimeoutMs } from '../limits.ts';
 import { CircuitBreaker } from './circuit-breaker.ts';
-import { withConnectTimeout } from './connect-timeout.ts';
+import { withConnectTimeout } from '@lockstep/database-connection/connect-timeout';
 
 /** A database with the circuit breaker that watches its calls. */
 export interface MonitoredDatabase {

@@ -1,7 +1,7 @@
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { untilAborted } from '@lockstep/contract/until-aborted';
-import { withConnectTimeout } from '../connections/connect-timeout.ts';
+import { withConnectTimeout } from '@lockstep/database-connection/connect-timeout';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { withDatabase } from '../connections/open-databases.ts';
 import type { Role } from '../facts.generated.ts';

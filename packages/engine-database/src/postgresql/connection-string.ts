@@ -1,5 +1,5 @@
 import { fieldError } from '@lockstep/contract/errors';
-import { percentDecode, splitHostAndPort } from '../connections/url-parts.ts';
+import { percentDecode, splitHostAndPort } from '@lockstep/database-connection/url-parts';
 
 /**
  * Parses a libpq connection string into parameters (PostgreSQL manual, "Connection Strings"). Several hosts become

@@ -1,9 +1,9 @@
-import { isIP, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import type { ResponseBudget } from '@lockstep/contract/outbound-network';
 import { TLSSocket } from 'node:tls';
 import { Client, type QueryResult, types } from 'pg';
 import { untilAborted } from '@lockstep/contract/until-aborted';
-import { upgradeToTls } from '@lockstep/net/upgrade-to-tls';
+import { negotiateTls } from '@lockstep/database-connection/negotiate-tls';
 import { type PooledConnection } from '../connections/connection-pool.ts';
 import { ResultSizeLimit } from '../connections/limit-result-size.ts';
 import { openSocket } from '../connections/open-socket.ts';
@@ -180,40 +180,5 @@ async function openStream(
 ): Promise<Socket> {
   const isLocal = host.startsWith('/');
   const socket = await openSocket(network, isLocal ? { path: `${host}/.s.PGSQL.${port}` } : { host, port }, signal);
-  if (isLocal || tls.kind === 'off') return socket;
-  try {
-    if (tls.kind !== 'direct' && !(await requestTls(socket, signal))) {
-      if (tls.kind === 'preferred') return socket;
-      throw new Error('the server does not support TLS, which sslmode requires');
-    }
-    return await upgradeToTls(
-      socket,
-      { host: serverName, ...(isIP(serverName) === 0 ? { servername: serverName } : {}), ...tls.options },
-      signal,
-      network.budget,
-    );
-  } catch (error) {
-    socket.destroy();
-    throw error;
-  }
-}
-
-/** The SSLRequest message of the PostgreSQL protocol. */
-const tlsRequest = Buffer.from([0, 0, 0, 8, 4, 210, 22, 47]);
-
-async function requestTls(socket: Socket, signal: AbortSignal): Promise<boolean> {
-  const { promise, resolve, reject } = Promise.withResolvers<Buffer>();
-  const onClose = (): void => reject(new Error('the connection was closed'));
-  socket.once('data', resolve).once('close', onClose);
-  socket.write(tlsRequest);
-  try {
-    const response = (await untilAborted(promise, signal)).toString('latin1');
-    // Accept only a one-byte response to the TLS request. Extra bytes could be plaintext that an attacker injected
-    // before the TLS handshake.
-    if (response === 'S' || response === 'N') return response === 'S';
-    throw new Error('the server sent an unexpected response to the TLS request');
-  } finally {
-    socket.pause();
-    socket.off('data', resolve).off('close', onClose);
-  }
+  return isLocal ? socket : await negotiateTls(socket, { tls, serverName, budget: network.budget }, signal);
 }

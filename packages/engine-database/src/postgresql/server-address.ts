@@ -2,10 +2,10 @@ import { unescape } from 'node:querystring';
 import { fieldError } from '@lockstep/contract/errors';
 import type { OutboundNetwork } from '@lockstep/contract/outbound-network';
 import { fillPlaceholder, rejectPasswordPlaceholder } from '../connections/placeholders.ts';
-import { parsePort, readEnumUrlParameter, throwUnsupportedUrlParameter } from '../connections/url-parts.ts';
-import { type AuthenticationPolicy, parseAuthenticationPolicy } from './authentication.ts';
+import { parsePort, readEnumUrlParameter, throwUnsupportedUrlParameter } from '@lockstep/database-connection/url-parts';
+import { type AuthenticationPolicy, parseAuthenticationPolicy } from '@lockstep/database-connection/authentication-policy';
 import { isConnectionUri, parseConnectionString } from './connection-string.ts';
-import { parseTlsMode, type TlsFields, type TlsMode } from './tls-mode.ts';
+import { parseTlsMode, type TlsFields, type TlsMode } from '@lockstep/database-connection/tls-mode';
 
 /** Addresses, TLS settings and credentials for a PostgreSQL server and its replicas. */
 export interface ServerAddress {

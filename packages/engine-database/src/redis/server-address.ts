@@ -4,7 +4,7 @@ import type { JsonObject } from '@lockstep/contract/json';
 import { checkTlsCertificates, checkTlsPrivateKey } from '@lockstep/x509/untrusted-key';
 import { readBooleanSetting, readIntegerSetting, readStringSetting } from '../connections/detail-fields.ts';
 import { fillPlaceholder, rejectPasswordPlaceholder } from '../connections/placeholders.ts';
-import { parsePort, percentDecode } from '../connections/url-parts.ts';
+import { parsePort, percentDecode } from '@lockstep/database-connection/url-parts';
 import type { RedisAddress, RedisLogin } from './open-session.ts';
 
 interface RedisSettings {

@@ -5,7 +5,7 @@ import { LoginRefused } from '@lockstep/database-plugin/login-refused';
 import { truncateText } from '@lockstep/contract/truncate-text';
 import { explainUntrustedCertificate } from '@lockstep/contract/untrusted-certificate';
 import { ConnectionPool, type ConnectionPoolLimits } from '../connections/connection-pool.ts';
-import { isTimeout, withConnectTimeout } from '../connections/connect-timeout.ts';
+import { isTimeout, withConnectTimeout } from '@lockstep/database-connection/connect-timeout';
 import { markUnsent } from '../connections/unsent-error.ts';
 import { RedisReplyError } from './resp.ts';
 import { openSession, type RedisSession, type RedisAddress, type RedisLogin } from './open-session.ts';

@@ -1,5 +1,5 @@
 import { fieldError } from '@lockstep/contract/errors';
-import { connectionHostsMax, connectTimeoutMs } from '../limits.ts';
+import { connectionHostsMax, connectTimeoutMs } from './limits.ts';
 import { withConnectTimeout } from './connect-timeout.ts';
 
 /**

@@ -1,6 +1,6 @@
 import type { ConnectionOptions } from 'node:tls';
 import { fieldError } from '@lockstep/contract/errors';
-import { readEnumUrlParameter } from '../connections/url-parts.ts';
+import { readEnumUrlParameter } from './url-parts.ts';
 
 /**
  * TLS policy of a connection. `preferred` falls back to plaintext if the server does not support TLS. `direct` starts

@@ -1,4 +1,4 @@
-import { connectTimeoutMs } from '../limits.ts';
+import { connectTimeoutMs } from './limits.ts';
 
 /** Returns a signal that aborts when `signal` does or when the connect timeout expires. */
 export function withConnectTimeout(signal: AbortSignal, timeoutMs: number = connectTimeoutMs): AbortSignal {
