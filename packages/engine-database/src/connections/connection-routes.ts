@@ -33,6 +33,7 @@ const connectionSettings = {
   connection_url: describeText(
     'PostgreSQL and MySQL: address of the database, with {{username}} and {{password}} placeholders',
   ),
+  client_url: describeText('PostgreSQL and MySQL: address at which relays reach the database, if it differs'),
   username: describeText('Account that creates and drops the other accounts'),
   password: describeText('Password of that account', { sensitive: true }),
   host: describeText('Redis and Valkey: host name'),

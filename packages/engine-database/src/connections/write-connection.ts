@@ -12,6 +12,7 @@ import { connectionDetailsLengthMax, usernameHmacKeyBytes, connectionUrlLengthMa
 import { checkUsernameTemplate, findTemplateWarning } from '../credentials/username.ts';
 import { type connectionFields, commonConnectionFieldNames } from './connection-fields.ts';
 import { readStringSetting } from './detail-fields.ts';
+import { checkClientUrl } from './endpoint.ts';
 import { findConnection, findDeletedConnection } from './find-connection.ts';
 import { findPasswordInUrl } from './password-in-url.ts';
 import { requireRotatableRootPassword, hasEscapedLogin } from './rotate-root.ts';
@@ -96,6 +97,7 @@ export async function writeConnection(
   if (before !== undefined) requireStaticRoleStillRotates(before, changed);
   if (hasAutomaticRotation(plan)) requireRotatableRootPassword(changed);
   checkUsernameTemplate(readStringSetting(details, 'username_template'));
+  checkClientUrl(requireDatabaseKind(call, changed), details);
   // A pending password must not hide that the provided one is wrong.
   const nextPassword = provided === '' ? changed.nextPassword : undefined;
   await validateConnection(call, { ...changed, nextPassword }, fields.verify_connection);

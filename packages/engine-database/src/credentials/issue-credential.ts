@@ -1,3 +1,4 @@
+import { capTtlByAccessGrants } from '@lockstep/contract/access-grant-links';
 import {
   type Call,
   createRouteFactory,
@@ -6,6 +7,8 @@ import {
   type Route,
 } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
+import type { JsonObject } from '@lockstep/contract/json';
+import { describeEndpoint, endpointField } from '../connections/endpoint.ts';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { requireDatabaseAvailable, withDatabase } from '../connections/open-databases.ts';
 import { isUnsent } from '../connections/unsent-error.ts';
@@ -22,14 +25,20 @@ export const issueRoute: Route<DatabaseFact> = route.harmless({
   path: 'creds/:name',
   uses: { name: { kind: 'engine-role', folder: 'roles/' } },
   summary: 'Generate leased database credentials',
-  fields: { name: nameField },
+  fields: { name: nameField, endpoint: endpointField },
   handle: issueCredential,
 });
 
 /** Issues a leased credential. The account is created only after the lease is recorded, so it can always be revoked. */
-async function issueCredential(call: Call, { name }: { readonly name: string }): Promise<Decision<DatabaseFact>> {
+async function issueCredential(
+  call: Call,
+  { name, endpoint }: { readonly name: string; readonly endpoint: boolean },
+): Promise<Decision<DatabaseFact>> {
   const role = requireRoleForCredentialRequest(findRole(call.state, name), name);
   const connection = requireConnectionForRole(call, role);
+  const relayFields = endpoint
+    ? { endpoint: describeEndpoint(call, connection, role.credentialType), max_ttl: getMaxTtlSeconds(call, role) }
+    : {};
   await requireDatabaseAvailable(call, connection);
   const user = await generateUser(call, { role, connection });
   const { payload, fact } = user;
@@ -37,14 +46,27 @@ async function issueCredential(call: Call, { name }: { readonly name: string }):
     facts: [fact],
     lease: { ttlSeconds: role.defaultTtlSeconds, maxTtlSeconds: role.maxTtlSeconds, isRenewable: true, payload },
     reply: {},
-    effect: (during) => createAccount(during, { role, connection, user }),
+    effect: (during) => createAccount(during, { role, connection, user, relayFields }),
   };
+}
+
+/** Returns how long renewals can keep a new lease valid, unless its token ends earlier. */
+function getMaxTtlSeconds(call: Call, role: Role): number {
+  return capTtlByAccessGrants(call, Math.min(role.maxTtlSeconds || Infinity, call.mount.maxLeaseTtlSeconds));
+}
+
+interface NewAccount {
+  readonly role: Role;
+  readonly connection: Connection;
+  readonly user: GeneratedUser;
+  /** What `endpoint=true` adds to the response. */
+  readonly relayFields: JsonObject;
 }
 
 /** Creates the account. If that fails before any statement is sent, cancels the lease, which has nothing to revoke. */
 async function createAccount(
   call: Call,
-  { role, connection, user }: { readonly role: Role; readonly connection: Connection; readonly user: GeneratedUser },
+  { role, connection, user, relayFields }: NewAccount,
 ): Promise<EffectDecision<DatabaseFact>> {
   const { username, drawn: generated } = user;
   const expiresMs = requireLease(call).expiresMs + accountExpiryGracePeriodMs;
@@ -66,7 +88,7 @@ async function createAccount(
     return {
       facts: actualUsername === username ? [] : [{ type: 'userRenamed', username, actualUsername }],
       ignoresConflicts: 'the database has already changed',
-      reply: { data: { username: actualUsername, ...generated.reply() } },
+      reply: { data: { username: actualUsername, ...generated.reply(), ...relayFields } },
     };
   } catch (error) {
     if (sentAttempts > 0 || !(error instanceof LockstepError)) throw error;

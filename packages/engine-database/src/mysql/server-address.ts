@@ -5,7 +5,12 @@ import { outboundCiphers } from '@lockstep/contract/outbound-tls';
 import { fieldError } from '@lockstep/contract/errors';
 import type { SslOptions } from 'mysql2/promise';
 import { fillPlaceholder, rejectPasswordPlaceholder } from '../connections/placeholders.ts';
-import { parsePort, percentDecode, throwUnsupportedUrlParameter, splitHostAndPort } from '@lockstep/database-connection/url-parts';
+import {
+  parsePort,
+  percentDecode,
+  throwUnsupportedUrlParameter,
+  splitHostAndPort,
+} from '@lockstep/database-connection/url-parts';
 
 interface Login {
   readonly username: string;

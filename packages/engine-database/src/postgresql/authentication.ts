@@ -1,5 +1,9 @@
 import type { EventEmitter } from 'node:events';
-import { type AuthenticationPolicy, requireAllowedMethod, scramMethod } from '@lockstep/database-connection/authentication-policy';
+import {
+  type AuthenticationPolicy,
+  requireAllowedMethod,
+  scramMethod,
+} from '@lockstep/database-connection/authentication-policy';
 
 /**
  * Observes the authentication messages of a `pg` connection. Call `checkRequest` before sending the password, and
@@ -31,7 +35,8 @@ export function enforceAuthenticationPolicy(
     checkRequest,
     checkCompletion: () => {
       checkRequest();
-      if (methods.has(scramMethod) && !hasServerProof) throw new Error('the server did not complete the SCRAM exchange');
+      if (methods.has(scramMethod) && !hasServerProof)
+        throw new Error('the server did not complete the SCRAM exchange');
     },
   };
 }

@@ -3,7 +3,10 @@ import { fieldError } from '@lockstep/contract/errors';
 import type { OutboundNetwork } from '@lockstep/contract/outbound-network';
 import { fillPlaceholder, rejectPasswordPlaceholder } from '../connections/placeholders.ts';
 import { parsePort, readEnumUrlParameter, throwUnsupportedUrlParameter } from '@lockstep/database-connection/url-parts';
-import { type AuthenticationPolicy, parseAuthenticationPolicy } from '@lockstep/database-connection/authentication-policy';
+import {
+  type AuthenticationPolicy,
+  parseAuthenticationPolicy,
+} from '@lockstep/database-connection/authentication-policy';
 import { isConnectionUri, parseConnectionString } from './connection-string.ts';
 import { parseTlsMode, type TlsFields, type TlsMode } from '@lockstep/database-connection/tls-mode';
 

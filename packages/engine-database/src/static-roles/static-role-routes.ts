@@ -8,6 +8,7 @@ import { buildDeletion } from '@lockstep/contract/read-set';
 import { offerChoicesFrom } from '@lockstep/contract/form-hints';
 import { secretField } from '@lockstep/contract/secret-fields';
 import { withRotationDelay } from '@lockstep/contract/scheduled-job';
+import { describeEndpoint, endpointField } from '../connections/endpoint.ts';
 import { requireConnectionForRole } from '../connections/find-connection.ts';
 import { requireUnmanagedAccounts } from '../connections/account-holders.ts';
 import { parseCredentialConfig, formatCredentialConfig } from '../credentials/credential-config.ts';
@@ -114,7 +115,7 @@ export const staticRoleRoutes: readonly Route<DatabaseFact>[] = [
     uses: { name: { kind: 'engine-role', folder: 'static-roles/' } },
     exposes: { kind: 'static-account', field: 'name', prefix: staticRoleStoragePrefix, countRotations },
     summary: "Read a static role's current credentials",
-    fields: named,
+    fields: { ...named, endpoint: endpointField },
     handle: readCredential,
   }),
   route.reviewed({
@@ -253,7 +254,10 @@ function deleteStaticRole(call: Call, { name }: { readonly name: string }): Deci
   return buildDeletion([{ type: 'staticRoleDeleted', name, isRejected: false }]);
 }
 
-async function readCredential(call: Call, { name }: { readonly name: string }): Promise<Decision<DatabaseFact>> {
+async function readCredential(
+  call: Call,
+  { name, endpoint }: { readonly name: string; readonly endpoint: boolean },
+): Promise<Decision<DatabaseFact>> {
   const role = requireRoleForCredentialRequest(findStaticRole(call.state, name), name);
   const { credential: current, ...warnings } = await selectWorkingStaticCredential(call, role);
   const isOverdue = role.isRotatedBySource && role.rotateAtMs <= call.now;
@@ -268,6 +272,9 @@ async function readCredential(call: Call, { name }: { readonly name: string }): 
         ...buildCredentialFromSecret(role.credentialType, new Secret(Buffer.from(current.secret))).reply(),
         ttl: Math.max(0, Math.floor((role.rotateAtMs - call.now) / 1_000)),
         ...formatRotationStatus({ ...role, current }),
+        ...(endpoint && {
+          endpoint: describeEndpoint(call, requireConnectionForRole(call, role), role.credentialType),
+        }),
       },
     },
   };

@@ -4,6 +4,7 @@ import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { createPool } from 'mysql2/promise';
 import { findFreePort, startServer } from './server-process.fixture.ts';
+import { type ServerTls, writeTlsFiles } from './test-ca.fixture.ts';
 
 export interface MysqlTestServer {
   readonly port: number;
@@ -14,7 +15,7 @@ export interface MysqlTestServer {
 }
 
 /** Starts the `mysqld` on the PATH with temporary data and default settings. Throws unless it is Oracle's MySQL. */
-export async function startMysql(): Promise<MysqlTestServer> {
+export async function startMysql(tls?: ServerTls): Promise<MysqlTestServer> {
   const { status, stdout } = spawnSync('mysqld', ['--version'], { encoding: 'utf8' });
   if (status !== 0 || stdout.includes('MariaDB'))
     throw new Error("put MySQL's mysqld first on the PATH, for example from conda-forge's mysql-server");
@@ -23,6 +24,7 @@ export async function startMysql(): Promise<MysqlTestServer> {
   execFileSync('mysqld', [...common, '--initialize-insecure'], { stdio: 'pipe' });
   const port = await findFreePort();
   const socketPath = join(folder, 'socket');
+  const [ca, certificate, key] = tls === undefined ? [] : writeTlsFiles(folder, tls);
   const server = await startServer({
     command: [
       'mysqld',
@@ -31,6 +33,7 @@ export async function startMysql(): Promise<MysqlTestServer> {
       `--port=${port}`,
       `--socket=${socketPath}`,
       '--mysqlx=OFF',
+      ...(tls === undefined ? [] : [`--ssl-ca=${ca}`, `--ssl-cert=${certificate}`, `--ssl-key=${key}`]),
     ],
     ready: 'ready for connections',
   });
