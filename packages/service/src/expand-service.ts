@@ -145,7 +145,8 @@ function selectIdentity(
 ): { readonly identity?: ServiceIdentity } {
   if (!('hosts' in place)) return {};
   const isNeeded = {
-    svid: peers !== undefined || sources.some(({ source }) => source.kind === 'svid'),
+    // A relay logs in with a JWT-SVID.
+    svid: peers !== undefined || sources.some(({ source, isRelayed }) => source.kind === 'svid' || isRelayed),
     token: needs.some(({ kind }) => kind !== 'kv-v1' && kind !== 'kv-v2'),
   };
   return { identity: (['svid', 'token'] as const).filter((kind) => isNeeded[kind] || identity.includes(kind)) };

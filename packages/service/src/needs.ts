@@ -98,6 +98,8 @@ function resolveNeed(
       ? { ...common, kind: 'certificate', capability: 'update', role, requests }
       : 'which is a PKI role; request a certificate in files, with common_name or alt_names';
   if (requests.length > 0) return 'which is not a role of a PKI mount';
+  if (mount.type !== 'database' && entries.some(({ isRelayed }) => isRelayed))
+    return 'which is not in a database mount, and so cannot be relayed';
   const fields = [...new Set(entries.flatMap(({ field }) => field ?? []))];
   const read = { ...common, capability: 'read', fields } as const;
   if (mount.type === 'kv-v2')

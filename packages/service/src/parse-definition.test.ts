@@ -68,7 +68,7 @@ test.each<[object, string, string]>([
   [{ runs_on: { github: { repository: 'a/b', environment: '*' } } }, 'runs_on.github.environment', 'wildcard'],
   [{ env: { PATH: { value: 'a' } } }, 'env.PATH', 'reserved'],
   [{ env: { A: { value: 'a', from: 'kv/a' } } }, 'env.A.value', 'cannot be combined'],
-  [{ env: { A: { from: 'kv/a' } } }, 'env.A', 'needs value or template'],
+  [{ env: { A: { from: 'kv/a' } } }, 'env.A', 'needs value, template or relay'],
   [{ env: { A: { sources: { a: 'kv/*' }, template: 'a' } } }, 'env.A', 'must name one secret'],
   [{ env_from: ['sys/a'] }, 'env_from', 'below sys/'],
   [{ env: { A: 'kv/a' }, require: ['A_key'] }, 'require.0', 'no entry'],

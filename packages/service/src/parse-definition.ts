@@ -4,6 +4,7 @@ import { fileKeys, parseFiles } from './delivery/parse-files.ts';
 import { ConfigError, parseSettings, type Setting, SettingError } from './delivery/setting.ts';
 import { untrustedCertificatesMax } from './delivery/limits.ts';
 import type { CertificateRequest, FileSource, FileSpec, Mapping } from './delivery/file-spec.ts';
+import { relaysFileName } from './delivery/parse-relay.ts';
 import { parseServiceVariables } from './delivery/parse-variables.ts';
 import type { ServiceDefinition, ServiceFile, ServiceIdentity, ServicePlace } from '@lockstep/reports/service-reports';
 import { definitionBytesMax, entriesMax, peersMax } from './limits.ts';
@@ -33,6 +34,8 @@ export interface DeclaredSource {
   readonly source: FileSource;
   /** The field that the entry selects, if any. */
   readonly field: string | undefined;
+  /** Set if a relay reads the path, so that the program does not receive its fields. */
+  readonly isRelayed?: true;
 }
 
 const dnsNamePattern = /^(?=.{1,253}$)(\*\.)?([a-z\d_]([\w-]*[a-z\d_])?\.)*(?!\d+$)[a-z\d]([\w-]*[a-z\d])?$/i;
@@ -133,6 +136,10 @@ function listVariableSources(mapping: Mapping, index: number, root: Setting): re
   const { name } = mapping;
   const setting = name === undefined ? root.get('env_from') : root.get('env').get(name);
   const entry = name === undefined ? ['env_from', index] : ['env', name];
+  if (mapping.kind === 'relay') {
+    const path = requireExactPath(mapping.rolePath, setting);
+    return [{ keyPath: entry, path, source: { kind: 'secret', path }, field: undefined, isRelayed: true }];
+  }
   return (mapping.kind === 'template' ? mapping.paths : [mapping.path]).map((path, at) => {
     const sourceName = mapping.kind === 'template' ? mapping.format.sourceNames?.[at] : undefined;
     return {
@@ -157,9 +164,10 @@ function parseRollout(rollout: Setting): NonNullable<ServiceDefinition['rollout'
   return { max_parallel: limit.asText(/^([1-9]\d{0,3}|([1-9]\d?|100)%)$/, 'from 1 to 9999, or from 1% to 100%') };
 }
 
-/** An agent writes `env`, `peers`, and a file for each prefix. */
+/** An agent writes `env`, `peers`, `relays`, and a file for each prefix. */
 function requireDistinctFiles(env: ReturnType<Setting['asEntries']>, files: ReturnType<Setting['asEntries']>): void {
   const taken = new Set(['env', 'peers']);
+  if (env.some(([, value]) => value.isMapping && value.get('relay').optional)) taken.add(relaysFileName);
   for (const [prefix, setting] of env.filter(([, value]) => value.isText && !value.asText().includes('#'))) {
     const file = `${prefix.toLowerCase()}.env`;
     if (taken.has(file)) setting.fail(`differs from another prefix only in case, and both would write ${file}`);

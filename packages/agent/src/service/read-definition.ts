@@ -6,6 +6,7 @@ import { parseFiles, requireFewCertificates } from '@lockstep/service/delivery/p
 import { parseSpiffeRolePath } from '../config/parse-workloads.ts';
 import { ConfigError, parseJsonSettings, type Setting } from '@lockstep/service/delivery/setting';
 import { type FileSpec, type Mapping } from '@lockstep/service/delivery/file-spec';
+import { relaysFileName } from '@lockstep/service/delivery/parse-relay';
 import { parseServiceVariables } from '@lockstep/service/delivery/parse-variables';
 import { listPaths, listSuppliers } from '@lockstep/service/delivery/variables';
 import type { Requester, SpiffeSpec } from '../workload/options.ts';
@@ -60,8 +61,10 @@ export function parseDelivery(definition: Definition, newest: Definition = defin
   const hasSpiffe = spiffe !== undefined && identity.includes('svid');
   const declared = parseFiles(delivery.get('files'), { hasSpiffe, hasTokenFile: true });
   requireFewCertificates(declared);
+  const variables = parseServiceVariables(delivery);
   const files = [
-    ...listVariableFiles(parseServiceVariables(delivery)),
+    ...listVariableFiles(omitRelayRequirements(variables)),
+    ...listRelaysFile(variables),
     ...(spiffe
       ? [
           buildPeersFile(
@@ -132,6 +135,20 @@ function listVariableFiles(mappings: readonly Mapping[]): readonly FileSpec[] {
       : [],
   );
   return [...prefixFiles, buildFile('env', mappings)];
+}
+
+/** The file `env` lacks the variables of relays, so it cannot meet a requirement for one. */
+function omitRelayRequirements(mappings: readonly Mapping[]): readonly Mapping[] {
+  const isRelayed = (name: string): boolean => listSuppliers(mappings, name).some(({ kind }) => kind === 'relay');
+  return mappings.filter((one) => one.kind !== 'required' || !isRelayed(one.name));
+}
+
+/** The file says that the program needs relays, and its change makes the agent reload the program. */
+function listRelaysFile(mappings: readonly Mapping[]): readonly FileSpec[] {
+  const relays = mappings.filter((one) => one.kind === 'relay');
+  const entries = relays.map(({ name, rolePath, format }) => [name, { relay: rolePath, template: format?.text }]);
+  const text = `${JSON.stringify(Object.fromEntries(entries))}\n`;
+  return relays.length === 0 ? [] : [{ name: relaysFileName, sources: [], format: { kind: 'text', text } }];
 }
 
 /** The file exists also without peers, so that a program that enforces it refuses everyone. */

@@ -177,7 +177,7 @@ function listSources({
   ];
 }
 
-function listFileSources(entry: string, { from, sources, field }: ServiceFile): readonly Source[] {
+function listFileSources(entry: string, { relay, from = relay, sources, field }: ServiceFile): readonly Source[] {
   return Object.entries(isJsonObject(sources) ? sources : { from }).flatMap(([name, source]) => {
     const path = isJsonObject(source) ? source['from'] : source;
     if (typeof path !== 'string') return [];

@@ -95,6 +95,13 @@ export type Mapping = {
       readonly format: TemplateFormat;
     }
   | { readonly kind: 'value'; readonly name: string; readonly value: string }
+  /** The address of a relay for the database role at `rolePath`. Without a format, the variable is the relay's URL. */
+  | {
+      readonly kind: 'relay';
+      readonly name: string;
+      readonly rolePath: string;
+      readonly format: TemplateFormat | undefined;
+    }
   /** Another mapping must give the variable a value that is not empty. */
   | { readonly kind: 'required'; readonly name: string }
 );

@@ -3,6 +3,7 @@ import { variableNameLengthMax } from '../limits.ts';
 import type { Mapping } from './file-spec.ts';
 import { requiredVariablesMax, sourcesPerWorkloadMax } from './limits.ts';
 import { listNamedSources } from './parse-files.ts';
+import { parseRelayVariable } from './parse-relay.ts';
 import { parseTemplateSetting } from './parse-template-setting.ts';
 import { findReservation, type VariableAssignment } from './reserved-variables.ts';
 import type { Setting } from './setting.ts';
@@ -10,7 +11,7 @@ import { variableNamePattern } from './shell-syntax.ts';
 import { listPaths, listSuppliers } from './variables.ts';
 
 /** The settings of a variable that is not written as `PATH#FIELD`. */
-export const variableKeys: readonly string[] = ['value', 'from', 'sources', 'template'];
+export const variableKeys: readonly string[] = ['value', 'from', 'sources', 'template', 'relay'];
 
 /**
  * Parses `env_from`, `env` and `require` of a definition or a delivery, and returns their mappings in that order.
@@ -53,6 +54,7 @@ function parseVariable(name: string, setting: Setting): Mapping {
     return { kind: 'field', origin, declaredIn, name, path, field };
   }
   requireSettable({ name }, setting);
+  if (setting.get('relay').optional !== undefined) return parseRelayVariable(name, setting);
   const value = setting.allowKeys(variableKeys).get('value').optional;
   if (value !== undefined) {
     if (setting.asEntries().length > 1) value.fail('cannot be combined with from, sources or template');
@@ -62,7 +64,8 @@ function parseVariable(name: string, setting: Setting): Mapping {
   }
   const named = listNamedSources(setting);
   const sourceNames = named?.map(([key]) => key);
-  const format = parseTemplateSetting(setting, sourceNames, undefined) ?? setting.fail('needs value or template');
+  const format =
+    parseTemplateSetting(setting, sourceNames, undefined) ?? setting.fail('needs value, template or relay');
   const sources = named?.map(([, source]) => (source.isText ? source : source.allowKeys(['from']).get('from')));
   const paths = (sources ?? [setting.get('from')]).map((source) => parsePath(source));
   return { kind: 'template', origin, declaredIn, name, paths, format };
