@@ -261,6 +261,8 @@ export const entryPoints: readonly { readonly path: RegExp; readonly because: st
     because: 'package.json starts it',
   },
   { path: /^test\/compatibility\/clients\//, because: 'test/compatibility/clients/main.ts starts it' },
+  { path: /^test\/relay\/pools\//, because: 'test/relay/pools.test.ts starts it' },
+  { path: /\.d\.ts$/, because: 'the compiler reads it' },
   { path: /^packages\/console\/vite\.config\.ts$/, because: 'vite reads it' },
   { path: /^scripts\/postgresql\.ts$/, because: 'npm start, the demo and chaos start it as a process of its own' },
   { path: /^scripts\/unit-tests\.ts$/, because: 'scripts/test.ts starts it as a process of its own' },

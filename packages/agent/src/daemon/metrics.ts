@@ -38,7 +38,7 @@ export async function serveMetrics(
   return () => server.close().closeAllConnections();
 }
 
-type Sample = readonly [labels: string, value: number];
+export type Sample = readonly [labels: string, value: number];
 
 function formatMetrics(status: AgentStatus): string {
   const items = [{ name: '', items: status.items }, ...status.workloads].flatMap(({ name, items }) =>
@@ -71,7 +71,8 @@ function formatMetrics(status: AgentStatus): string {
   ].join('');
 }
 
-function formatFamily(name: string, help: string, samples: readonly Sample[]): string {
+/** Formats the samples of one metric. A name that ends with `_total` is a counter, and any other a gauge. */
+export function formatFamily(name: string, help: string, samples: readonly Sample[]): string {
   const lines = samples.map(([labels, value]) => `${name}${labels} ${value}\n`);
   return `# HELP ${name} ${help}\n# TYPE ${name} ${name.endsWith('_total') ? 'counter' : 'gauge'}\n${lines.join('')}`;
 }

@@ -23,7 +23,7 @@ export function addUnwrapping(client: Requester, login: LoginMethod): LoginMetho
     if (last?.token.equals(token) !== true) last = { token, secretId: await unwrap(client, token, wrappingPath) };
     return last.secretId.revealText();
   };
-  return { ...login, secretId };
+  return { ...login, secretId, wrappingPath: undefined };
 }
 
 /** Checks the creation path first, because whoever intercepts a secret ID can wrap it again at `sys/wrapping/wrap`. */
