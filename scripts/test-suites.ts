@@ -26,12 +26,12 @@ export function listSuiteTestFiles(suites: readonly string[]): readonly string[]
 }
 
 /**
- * Reports whether a test file must run in a network namespace, because its suite starts plugins, cloud SDKs or wine.
+ * Reports whether a test file must run in a network namespace, because its suite starts plugins, SDKs, Miniflux or wine.
  * The tests of the database engine start none of them, and must be able to reach a container's port.
  */
 export function needsNetworkNamespace(file: string): boolean {
   return (
-    ['external', 'docs', 'console', 'wine'].includes(getSuiteName(file)) &&
+    ['external', 'docs', 'console', 'relay', 'wine'].includes(getSuiteName(file)) &&
     !file.startsWith('packages/engine-database/')
   );
 }
