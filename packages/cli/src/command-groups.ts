@@ -134,6 +134,11 @@ export const commandGroups: readonly CommandGroup[] = [
     load: async ({ terminal }) => (await import('./commands/consent.ts')).buildConsentCommand(terminal),
   },
   {
+    names: ['relay'],
+    section: 'deliver',
+    load: async ({ terminal }) => (await import('./commands/relay.ts')).buildRelayCommand(terminal),
+  },
+  {
     names: ['kv'],
     section: 'secrets',
     load: async ({ connect }) => (await import('./commands/kv.ts')).buildKvCommand(connect),

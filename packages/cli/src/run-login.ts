@@ -2,6 +2,7 @@
 // they are imported only for `--login` and `--service`.
 import { existsSync } from 'node:fs';
 import type { AgentSettings } from '@lockstep/agent/config/agent-config';
+import type { LoginMethod } from '@lockstep/agent/login/login-methods';
 import type { ServiceLogin } from '@lockstep/agent/run/service-login';
 import { readSavedMembers } from '@lockstep/agent/workload/saved-cluster';
 import { workloadNamePattern, workloadNameRule } from '@lockstep/agent/workload/workload-name';
@@ -51,6 +52,12 @@ export async function selectLogin(flags: LoginFlags, { environment }: Terminal):
 export function isServiceIdentity(selected: ServiceLogin, service: string): boolean {
   if (selected.kind !== 'place') return selected.kind === 'agent';
   return 'role' in selected.login && selected.login.role === serviceRolePrefix + service;
+}
+
+/** Returns the login with which a relay gets a token for each account. Without one, it uses the user's token. */
+export function getRelayLogin(selected: ServiceLogin): LoginMethod | undefined {
+  if (selected.kind === 'none') return undefined;
+  return selected.kind === 'agent' ? selected.relayLogin : selected.login;
 }
 
 /**

@@ -43,5 +43,6 @@ function findValue(environment: Environment, name: string): string | undefined {
 function describeSource({ name, mapping, source }: Assignment): string {
   if (source !== undefined)
     return formatPrintable(source.field === name ? source.path : `${source.path}#${source.field}`);
+  if (mapping.kind === 'relay') return `a relay for ${mapping.rolePath}`;
   return mapping.kind === 'template' ? `a template of ${mapping.paths.join(' and ')}` : "the service's definition";
 }

@@ -20,6 +20,8 @@ export const replicationLagMsMax = 3_000;
 /** Delay before such a login is repeated. */
 export const loginRetryDelayMs = 250;
 
+/** Random bytes in a relay's own password. */
+export const generatedPasswordBytes = 16;
 /** Time limit for a client's authentication to the relay, and again for the relay's login to the database. */
 export const loginTimeoutMs = 15_000;
 /** Maximum clients that have not yet sent the password. A further one closes the oldest. */

@@ -2,6 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import type { JsonObject } from '@lockstep/client/client';
 import { describeReserved, findReservation, type Reservation } from '@lockstep/service/delivery/reserved-variables';
 import { FormatError, toVariables, toVariableValue, type Variable } from '../format/variables.ts';
+import { type RelayAddress, revealAddressFields, revealUrl } from '../relay/address.ts';
 import type { Environment } from './inheritance.ts';
 import { variableBytesMax } from './limits.ts';
 import { MappingError } from './mappings.ts';
@@ -25,6 +26,8 @@ export interface VariableOptions {
   readonly preserved?: Environment | undefined;
   /** Windows ignores the case of names. */
   readonly isWindows?: boolean;
+  /** Returns the address of a role's relay. Without one, the mappings of that relay set nothing. */
+  readonly getRelayAddress?: (rolePath: string) => RelayAddress | undefined;
 }
 
 /** A value that a mapping gives to a variable. */
@@ -73,7 +76,8 @@ export function resolveVariables(
   const whole = mappings.filter(({ kind }) => kind === 'secret');
   const budget = new Budget();
   const variables = new Map<string, ResolvedVariable>();
-  for (const assignment of [...whole, ...named].flatMap((mapping) => listAssignments(mapping, getFields, budget))) {
+  const assignments = [...whole, ...named].flatMap((mapping) => listAssignments(mapping, getFields, budget, options));
+  for (const assignment of assignments) {
     const key = toKey(assignment.name);
     variables.set(key, { ...assignment, overridden: variables.get(key), preservedValue: preserved.get(key) });
   }
@@ -162,7 +166,12 @@ function requireValidSize({ name, value, mapping, source }: Assignment): void {
   );
 }
 
-function listAssignments(mapping: Mapping, getFields: GetFields, budget: Budget): readonly Assignment[] {
+function listAssignments(
+  mapping: Mapping,
+  getFields: GetFields,
+  budget: Budget,
+  { getRelayAddress }: VariableOptions,
+): readonly Assignment[] {
   switch (mapping.kind) {
     case 'secret':
     case 'field':
@@ -173,6 +182,11 @@ function listAssignments(mapping: Mapping, getFields: GetFields, budget: Budget)
       return [{ name: mapping.name, value: renderVariable(mapping, getFields, budget), mapping, source: undefined }];
     case 'value':
       return [{ name: mapping.name, value: mapping.value, mapping, source: undefined }];
+    case 'relay': {
+      const address = getRelayAddress?.(mapping.rolePath);
+      if (address === undefined) return [];
+      return [{ name: mapping.name, value: renderRelayVariable(mapping, address, budget), mapping, source: undefined }];
+    }
     case 'required':
       return [];
     default:
@@ -208,4 +222,14 @@ function renderVariable(
     throw error instanceof TemplateError ? new MappingError(`${origin}: ${error.message}`) : error;
   }
   throw new MappingError(`${origin}: a variable holds at most 128 KiB of UTF-8 without NUL; deliver it as a file`);
+}
+
+function renderRelayVariable(
+  { format, rolePath, ...mapping }: Extract<Mapping, { readonly kind: 'relay' }>,
+  address: RelayAddress,
+  budget: Budget,
+): string {
+  if (format === undefined) return revealUrl(address);
+  const template = { ...mapping, kind: 'template', paths: [rolePath], format } as const;
+  return renderVariable(template, () => revealAddressFields(address), budget);
 }

@@ -61,6 +61,14 @@ export function restoreOpenFilesLimit({ openFilesMax }: Inheritance): void {
     spawnSync('/usr/bin/prlimit', [`--pid=${process.pid}`, `--nofile=${openFilesMax}:`], { stdio: 'ignore' });
 }
 
+/** Undoes `restoreOpenFilesLimit` after the command's start. A relay needs two descriptors for each connection. */
+export function raiseOpenFilesLimit({ openFilesMax }: Inheritance): void {
+  if (openFilesMax === undefined) return;
+  const pid = `--pid=${process.pid}`;
+  const { stdout } = spawnSync('/usr/bin/prlimit', [pid, '--nofile', '--noheadings', '--output=HARD']);
+  if (stdout) spawnSync('/usr/bin/prlimit', [pid, `--nofile=${stdout.toString().trim()}:`], { stdio: 'ignore' });
+}
+
 /** Returns a command line that executes `command` with the inherited signals ignored, which `spawn` cannot do. */
 export function ignoreSignalsIn(command: readonly string[], { ignoredSignals }: Inheritance): readonly string[] {
   if (ignoredSignals.length === 0) return command;

@@ -79,3 +79,10 @@ describe('mappings', () => {
     expect(build(['kv/windows', 'kv/other'], '', { isWindows, preserved })).toEqual({ user: 'other' });
   });
 });
+
+it('accepts a template in an option, but not in a file, which could send a password to another host', () => {
+  const mapping = 'URL=database/creds/app#postgresql://app:{{ password | url_encode }}@db/app';
+  expect(parseMappings([], [mapping])).toMatchObject([{ kind: 'template', paths: ['database/creds/app'] }]);
+  expect(() => parseMappings([{ name: 'file', text: mapping }], [])).toThrow('file:1: a file cannot have a template');
+  expect(() => parseMappings([], ['URL=database/creds/app#{{ password'])).toThrow('--env URL: the template is invalid');
+});

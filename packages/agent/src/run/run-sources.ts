@@ -43,6 +43,11 @@ export class RunSources {
     return this.#sources;
   }
 
+  /** The mappings that are in use, and those that were asked for since. */
+  get mappings(): readonly Mapping[] {
+    return [...this.#mappings, ...this.#wanted];
+  }
+
   /**
    * Opens the sources that `mappings` add, and then uses the mappings. Calls must not overlap.
    *
@@ -89,7 +94,7 @@ export class RunSources {
 
   /** Revokes the leases that the result of `buildVariables` does not have. Call it when the command has that result. */
   async revokeReplaced(): Promise<void> {
-    const used = listPaths([...this.#mappings, ...this.#wanted]);
+    const used = listPaths(this.mappings);
     await Promise.all(
       [...this.#sources].map(([path, source]) => {
         if (used.includes(path)) return source.revokeReplaced();

@@ -6,15 +6,18 @@ import { RequestError } from '@lockstep/client/request-error';
 import { type BackgroundError, RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import { hasTerminal, isInForeground } from '@lockstep/platform/process-table';
 import type { LoginMethod } from '../login/login-methods.ts';
+import { addUnwrapping } from '../login/wrapped-secret-id.ts';
+import { RelaySet, type RelaySetOptions } from '../relay/relay-set.ts';
 import type { SourceClient, SourceOptions } from '../sources/source.ts';
 import { CommandProcess, type CommandResult } from './command-process.ts';
 import type { ResolvedVariable, VariableOptions } from './environment.ts';
-import { ignoreSignalsIn, type Inheritance, restoreOpenFilesLimit } from './inheritance.ts';
-import { cleanupTimeoutMs, warningIntervalMs } from './limits.ts';
+import { ignoreSignalsIn, type Inheritance, raiseOpenFilesLimit, restoreOpenFilesLimit } from './inheritance.ts';
+import { cleanupTimeoutMs } from './limits.ts';
 import { MappingError } from './mappings.ts';
 import type { Mapping } from '@lockstep/service/delivery/file-spec';
 import { RunSession } from './run-session.ts';
 import { type ReadMappings, RunSources } from './run-sources.ts';
+import { createWarner } from './warnings.ts';
 
 /** Omits the signals that report a fault of this process or an event of its children. launch.sh has the same list. */
 const forwardedSignals: readonly NodeJS.Signals[] = [
@@ -42,6 +45,9 @@ export interface RunOptions {
   readonly connection: ClientOptions;
   /** If set, `connection` must have no token. */
   readonly login: LoginMethod | undefined;
+  /** The login of the relays, if it differs. */
+  readonly relayLogin?: LoginMethod | undefined;
+  readonly relayStatusAddress?: RelaySetOptions['statusAddress'];
   readonly mappings: readonly Mapping[] | ReadMappings;
   /** If true, `VAULT_TOKEN` is a variable with the token of the run. */
   readonly passesToken?: boolean;
@@ -92,8 +98,9 @@ class Run {
   readonly #sources: RunSources;
   readonly #startCancelled = new AbortController();
   readonly #requestsCancelled = new AbortController();
-  readonly #warnedAtMs = new Map<string, number>();
   readonly #session: RunSession;
+  readonly #relays: RelaySet;
+  #warn: (error: BackgroundError) => void;
   #mappingsPoll: RefreshLoop | undefined;
   #process: CommandProcess | undefined;
   #variables: ReadonlyMap<string, string> = new Map();
@@ -107,11 +114,12 @@ class Run {
 
   constructor(options: RunOptions) {
     this.#options = options;
+    this.#warn = createWarner(options.log);
     this.#sources = new RunSources(
       (path) => this.#buildSourceOptions(path),
       options.now,
       () => this.#restartIfChanged(),
-      options.variableOptions ?? {},
+      { ...options.variableOptions, getRelayAddress: (path) => this.#relays.getAddress(path) },
     );
     const client = openHttpClient(options.connection);
     const connection = { ...options.connection, endpoints: client.endpoints };
@@ -122,13 +130,28 @@ class Run {
       request: (operation, path, data, given) =>
         client.request(operation, path, data, { ...given, signal: given?.signal ?? signal }),
     };
+    // The session and the relays share the secret ID, because a wrapping token works only once.
+    const login = options.login && addUnwrapping(this.#client, options.login);
     this.#session = new RunSession(this.#client, {
       ...options,
       connection,
+      login,
       onError: (error) => (this.#hasEnded && error.action !== 'revoke the token' ? undefined : this.#warn(error)),
       onToken: options.passesToken === true ? () => this.#restartIfChanged() : undefined,
       onEnd: (reason) => this.#stopForExpiry(reason),
     });
+    this.#relays = new RelaySet(
+      {
+        client: this.#client,
+        connection,
+        login: options.relayLogin ?? login,
+        now: options.now,
+        log: options.log,
+        onError: (error) => this.#warn(error),
+        onEnd: (reason) => this.#stopForExpiry(reason),
+      },
+      { statusAddress: options.relayStatusAddress },
+    );
   }
 
   handleSignal(signal: NodeJS.Signals): void {
@@ -149,7 +172,7 @@ class Run {
     try {
       const client = await this.#session.open();
       const isFixed = typeof mappings !== 'function';
-      await this.#sources.use(client, isFixed ? mappings : await mappings(client, this.#startCancelled.signal));
+      await this.#use(client, isFixed ? mappings : await mappings(client, this.#startCancelled.signal));
       await this.#session.watch(this.#sources.byPath);
       await this.#sources.snapshot.prepareFirstStart(this.#startCancelled.signal);
       if (!isFixed && restart !== undefined) this.#followMappings(client, mappings, restart.pollIntervalMs);
@@ -168,14 +191,15 @@ class Run {
     this.#variables = this.#buildVariables();
     for (const [path, source] of this.#sources.byPath)
       if (Object.values(source.revealFields()).every((value) => value === null)) log(`${path} has no fields`);
-    restoreOpenFilesLimit(inheritance);
     while (this.#expiry === undefined) {
+      restoreOpenFilesLimit(inheritance);
       onValues?.([...this.#variables].flatMap(([name, value]) => (this.#sources.isLiteral(name) ? [] : value)));
       this.#process = new CommandProcess(
         command,
         { ...environment, ...Object.fromEntries(this.#variables) },
         descriptors,
       );
+      if (!this.#relays.isEmpty) raiseOpenFilesLimit(inheritance);
       // The other end of a pipe must see it close when the command closes it.
       if (restart === undefined) for (const descriptor of descriptors) closeSync(descriptor);
       const result = await this.#process.result;
@@ -195,16 +219,22 @@ class Run {
 
   async close(): Promise<void> {
     this.#hasEnded = true;
-    this.#warnedAtMs.clear();
+    // A failure to revoke is printed even if the same action has just failed.
+    this.#warn = createWarner(this.#options.log);
     this.#cancelRequestsLater();
     this.#startCancelled.abort();
     await this.#mappingsPoll?.stop();
     // Leases end with their token.
-    await this.#sources.close({ revoke: !this.#session.hasTokenEnded });
+    await Promise.all([this.#sources.close({ revoke: !this.#session.hasTokenEnded }), this.#relays.close()]);
     await this.#background;
     await this.#session.close();
     this.#requestsCancelled.abort();
     this.#client.close();
+  }
+
+  async #use(client: SourceClient, mappings: readonly Mapping[]): Promise<void> {
+    await this.#relays.start(mappings);
+    await this.#sources.use(client, mappings);
   }
 
   #buildVariables(): ReadonlyMap<string, string> {
@@ -236,7 +266,7 @@ class Run {
 
   #followMappings(client: SourceClient, readMappings: ReadMappings, intervalMs: number): void {
     const run = async (signal: AbortSignal): Promise<number> => {
-      await this.#sources.use(client, await readMappings(client, signal));
+      await this.#use(client, await readMappings(client, signal));
       this.#restartIfChanged();
       return intervalMs;
     };
@@ -245,7 +275,8 @@ class Run {
   }
 
   #revokeReplaced(): void {
-    this.#background = Promise.all([this.#background, this.#sources.revokeReplaced()]).then(() => undefined);
+    const revocations = [this.#sources.revokeReplaced(), this.#relays.closeOthers(this.#sources.mappings)];
+    this.#background = Promise.all([this.#background, ...revocations]).then(() => undefined);
   }
 
   #cancelRequestsLater(): void {
@@ -253,7 +284,7 @@ class Run {
   }
 
   #stopForExpiry(reason: string): void {
-    if (this.#hasEnded) return;
+    if (this.#hasEnded || this.#expiry !== undefined) return;
     this.#expiry = { reason, stopping: this.#restarting ?? this.#process?.stop(this.#options.stopTimeoutMs) };
   }
 
@@ -284,12 +315,6 @@ class Run {
     }
     const names = new Set([...before.keys(), ...this.#variables.keys()]);
     return [...names].filter((name) => before.get(name) !== this.#variables.get(name));
-  }
-
-  #warn({ action, message }: BackgroundError): void {
-    if (performance.now() - (this.#warnedAtMs.get(action) ?? -Infinity) < warningIntervalMs) return;
-    this.#warnedAtMs.set(action, performance.now());
-    this.#options.log(message);
   }
 }
 

@@ -1,12 +1,13 @@
 // Selects how `lockstep run --service` logs in. The identity of the place comes before the user's own token, which has
 // more access.
 import { accessSync, constants, existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import type { SelectProxy } from '@lockstep/client/proxy-tunnel';
 import { type AgentSettings, directoryDefault, readAgentSettings } from '../config/agent-config.ts';
 import { builtInNames } from '@lockstep/service/delivery/file-spec';
-import { readCredentialFile } from '../login/login-methods.ts';
+import { type LoginMethod, readCredentialFile } from '../login/login-methods.ts';
 import { findPodTokenFile } from '../login/pod-token.ts';
+import { createSvidLogin } from '../relay/svid-login.ts';
 import type { Environment } from './inheritance.ts';
 import { missingIdentities, parseLoginOption, type RunLogin } from './login-option.ts';
 
@@ -16,7 +17,11 @@ export type ServiceLogin =
   /**
    * The token that the agent wrote. `settings` says which cluster it belongs to, unless the agent's file is unreadable.
    */
-  | ({ readonly kind: 'agent'; readonly settings: AgentSettings | undefined } & RunLogin)
+  | ({
+      readonly kind: 'agent';
+      readonly settings: AgentSettings | undefined;
+      readonly relayLogin: LoginMethod;
+    } & RunLogin)
   /** `missing` says what a job, pod or host lacks for a login. */
   | { readonly kind: 'none'; readonly missing: string | undefined };
 
@@ -36,8 +41,12 @@ export function findServiceLogin(service: string, options: ServiceLoginOptions):
   const missing = explainMissingIdentity(environment);
   if (agentFile === undefined) return { kind: 'none', missing };
   const settings = isReadable(agentFile) ? readAgentSettings(agentFile) : undefined;
-  const file = join(settings?.directory ?? directoryDefault, service, builtInNames.token);
-  if (isReadable(file)) return { kind: 'agent', settings, login: { method: 'token', token: readCredentialFile(file) } };
+  const directory = join(settings?.directory ?? directoryDefault, service);
+  const file = join(directory, builtInNames.token);
+  if (isReadable(file)) {
+    const relayLogin = createSvidLogin(service, resolve(directory, builtInNames.socket));
+    return { kind: 'agent', settings, login: { method: 'token', token: readCredentialFile(file) }, relayLogin };
+  }
   const onHost = `cannot read ${file}; list the service under services in ${agentFile}, add identity: [token] to its definition, run the command as the service's user, and see lockstep agent status`;
   return { kind: 'none', missing: missing ?? (existsSync(agentFile) ? onHost : undefined) };
 }

@@ -12,6 +12,8 @@ export interface ServiceMappingsOptions {
   readonly hasAgent: boolean;
   /** Whether the command gets a token, so that it is useful without variables. */
   readonly keepsToken: boolean;
+  /** Whether the other variables reach the program in another way, such as the agent's `env` file. */
+  readonly hasOnlyRelays?: boolean;
   readonly log: (message: string) => void;
 }
 
@@ -27,6 +29,7 @@ export function createServiceMappingsReader(service: string, options: ServiceMap
     );
     try {
       const { mappings, fileCount } = parseVariables(definition);
+      if (options.hasOnlyRelays === true) return mappings.filter(({ kind }) => kind === 'relay');
       if (fileCount > 0 && !hasNotedFiles)
         log(`the service "${service}" has files, which run does not deliver; use the agent or a pod's volume for them`);
       hasNotedFiles ||= fileCount > 0;

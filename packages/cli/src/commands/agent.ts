@@ -105,6 +105,7 @@ function buildAddServiceCommand(terminal: Terminal): Command {
       '--health <command>',
       'a shell command that succeeds while the program works (default: systemctl is-active)',
     )
+    .option('--metrics-address <host:port>', "serve the metrics and the status of the service's relays")
     .option('--dry-run', 'only print the unit')
     .action(
       withOptions(async (options, args) =>

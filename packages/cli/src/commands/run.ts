@@ -4,38 +4,27 @@ import type { CommandResult } from '@lockstep/agent/run/command-process';
 import { ReservedVariablesError, type ResolvedVariable } from '@lockstep/agent/run/environment';
 import { formatMasks, writeToRunner } from '@lockstep/agent/run/github-masks';
 import { type Environment, parseInheritance } from '@lockstep/agent/run/inheritance';
-import { MappingError, parseMappings } from '@lockstep/agent/run/mappings';
+import { parseMappings } from '@lockstep/agent/run/mappings';
+import { parseRelayOption } from '@lockstep/agent/run/relay-option';
 import type { Mapping } from '@lockstep/service/delivery/file-spec';
 import { type RunOptions, runWithSecrets } from '@lockstep/agent/run/run-with-secrets';
 import type { ServiceMappingsOptions } from '@lockstep/agent/run/service-mappings';
-import type { HttpClientOptions } from '@lockstep/client/http-client';
-import { RequestError } from '@lockstep/client/request-error';
 import { tryParseDuration } from '@lockstep/contract/duration';
 import { getServicePath } from '@lockstep/service/names';
 import { isPipe } from '@lockstep/platform/files';
 import { getOperatingSystem } from '@lockstep/platform/operating-system';
 import { batchArgumentErrorCode } from '@lockstep/platform/spawn-program';
 import type { Command } from 'commander';
-import { createApiClient } from '../api.ts';
 import { command } from '../command.ts';
 import { createConsentCheck, formatConsentCommand } from '../consents.ts';
-import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
+import { CliError, createLocalError } from '../failure.ts';
 import { findMappingFile, mappingFileName } from '../mapping-file.ts';
-import { readClientCertificate } from '../node-selector.ts';
 import { collectRepeatedOption } from '../option-values.ts';
 import { replaceControlCharacters } from '../output.ts';
-import { createConnectionError } from '../request-failure.ts';
-import {
-  addServiceHint,
-  agentConfigDefault,
-  isServiceIdentity,
-  listAgentAddresses,
-  type LoginFlags,
-  selectLogin,
-  toGlobalOptions,
-} from '../run-login.ts';
-import { describeTokenSource, splitAddresses } from '../token-source.ts';
-import { type ClientSettings, resolveClientSettings } from '../settings.ts';
+import { explainFailure, parseMetricsAddress, removeVariables, selectAccess, toConnection, tokenVariables } from '../run-connection.ts';
+import { agentConfigDefault, isServiceIdentity, type LoginFlags } from '../run-login.ts';
+import { splitAddresses } from '../token-source.ts';
+import type { ClientSettings } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { readTextFile } from '../text-input.ts';
 import { describeConflicts, formatVariableSources } from '../variable-sources.ts';
@@ -43,6 +32,9 @@ import { describeConflicts, formatVariableSources } from '../variable-sources.ts
 interface RunFlags extends LoginFlags {
   readonly env?: readonly string[];
   readonly file?: readonly string[];
+  readonly relay?: readonly string[];
+  readonly onlyRelays?: boolean;
+  readonly metricsAddress?: string;
   readonly preserveEnv?: boolean;
   readonly explain?: boolean;
   readonly restart?: boolean;
@@ -53,9 +45,6 @@ interface RunFlags extends LoginFlags {
   readonly learnMembers?: boolean;
 }
 
-/** Attempts per request. They span about three seconds, which is enough for an election. */
-const attemptsMax = 8;
-const tokenVariables = ['LOCKSTEP_TOKEN', 'VAULT_TOKEN', 'BAO_TOKEN'];
 const headerVariables = ['LOCKSTEP_HEADERS', 'VAULT_HEADERS', 'BAO_HEADERS'];
 
 /** Builds the `lockstep run` command, which runs a program with secrets in its environment. */
@@ -64,6 +53,7 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
     'lockstep run --service shop-orders -- npm start',
     'lockstep run --env secret/shared --env secret/shop/staging -- npm start',
     'lockstep run --env APP=secret/app/db --env DB=database/creds/orders -- npm start',
+    'lockstep run --relay DATABASE_URL=database/creds/orders -- npm start',
     'lockstep run --env PGUSER=database/creds/orders#username --env PGPASSWORD=database/creds/orders#password -- psql',
     'lockstep run --login approle,role_id=web,secret_id_file=secret-id --restart -- ./server',
     'lockstep run --login generic,mount=corp,path=login/web,env.password=CORP_PASSWORD -- ./server',
@@ -79,14 +69,24 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
     .option('--agent-config <file>', `with --service: the file of this host's agent (default: ${agentConfigDefault})`)
     .option(
       '--env <mapping>',
-      'PREFIX=PATH sets PREFIX_FIELD for each field, PATH uses the names of the fields, and NAME=PATH#FIELD sets one variable; repeatable, and a later secret overrides an earlier one',
+      'PREFIX=PATH sets PREFIX_FIELD for each field, PATH uses the names of the fields, and NAME=PATH#FIELD or NAME=PATH#TEMPLATE sets one variable; repeatable, and a later secret overrides an earlier one',
       collectRepeatedOption,
     )
     .option(
       '-f, --file <file>',
-      `a file with one mapping per line; repeatable (default without --env and --service: the nearest ${mappingFileName} in the Git repository)`,
+      `a file with one mapping per line; repeatable (default without --env, --relay and --service: the nearest ${mappingFileName} in the Git repository)`,
       collectRepeatedOption,
     )
+    .option(
+      '--relay <mapping>',
+      "NAME=PATH sets a variable to the local URL of a relay, which changes the database role's accounts without a restart; #FIELD or #TEMPLATE may follow; repeatable",
+      collectRepeatedOption,
+    )
+    .option(
+      '--only-relays',
+      "with --service: set only the variables of relays, because the agent's env file has the others",
+    )
+    .option('--metrics-address <host:port>', "serve the relays' /metrics, and their status for lockstep relay status")
     .option('--preserve-env', 'let the variables of your environment override the secrets')
     .option('--explain', 'show where each variable comes from, without values, and do not start the command')
     .option(
@@ -119,17 +119,9 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
 
 async function runCommand(args: readonly string[], flags: RunFlags, terminal: Terminal): Promise<CommandResult> {
   if (flags.wrapTtl !== undefined) throw createLocalError('run cannot use wrapped responses; remove --wrap-ttl');
-  const selected = await selectLogin(flags, terminal);
+  const access = await selectAccess(flags, terminal);
+  const { selected, settings } = access;
   const { login, variables } = selected.kind === 'none' ? {} : selected;
-  // The agent's token goes only to the agent's cluster.
-  const agent = selected.kind === 'agent' ? (selected.settings ?? {}) : undefined;
-  const given = resolveClientSettings(
-    agent === undefined ? flags : { ...toGlobalOptions(agent), ...flags },
-    login ? { ...terminal, environment: removeVariables(terminal.environment, tokenVariables) } : terminal,
-  );
-  const settings: ClientSettings = login ? { ...given, token: undefined, tokenSource: { kind: 'command' } } : given;
-  if (selected.kind === 'none' && selected.missing !== undefined && settings.token === undefined)
-    throw createLocalError(`cannot log in as the service "${flags.service}": ${selected.missing}`);
   // A closed terminal or pipe must not end this process before it has revoked its leases.
   process.stderr.on('error', () => undefined);
   const log = (message: string): void => terminal.printError(`lockstep: ${replaceControlCharacters(message)}\n`);
@@ -156,15 +148,16 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
   try {
     return await runWithSecrets({
       command: args,
-      mappings: await selectMappings(flags, terminal, { hasAgent: agent !== undefined, keepsToken, log }),
+      mappings: await selectMappings(flags, terminal, { hasAgent: selected.kind === 'agent', keepsToken, log }),
       restart: parseRestart(flags),
       stopTimeoutMs: parseMs('--stop-timeout', flags.stopTimeout ?? '10s'),
       connection: {
-        ...toConnection(settings),
-        ...(agent && listAgentAddresses(agent)),
+        ...toConnection(access),
         ...(flags.learnMembers === false && { learnMembers: false }),
       },
       login,
+      relayLogin: selected.kind === 'agent' ? selected.relayLogin : undefined,
+      relayStatusAddress: parseRelayStatusAddress(flags),
       passesToken,
       inheritance: { ...inherited, environment },
       variableOptions: {
@@ -182,9 +175,8 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
       now: Date.now,
     });
   } catch (error) {
-    if (error instanceof ReservedVariablesError)
-      throw explainConsent(error, agent ? { ...toGlobalOptions(agent), ...flags } : flags);
-    throw addServiceHint(toCliError(error, settings), flags, selected, settings.token !== undefined);
+    if (error instanceof ReservedVariablesError) throw explainConsent(error, access.flags);
+    throw explainFailure(error, access);
   }
 }
 
@@ -210,18 +202,21 @@ async function selectMappings(
   options: Omit<ServiceMappingsOptions, 'overrides'>,
 ): Promise<RunOptions['mappings']> {
   const overrides = readMappings(flags, homeDirectory, options.log);
+  const hasOnlyRelays = flags.onlyRelays === true;
+  if (hasOnlyRelays && (flags.service === undefined || overrides.length > 0))
+    throw createLocalError('--only-relays needs --service, and cannot be combined with --env, --file or --relay');
   if (flags.service === undefined) return overrides;
   const { createServiceMappingsReader } = await import('@lockstep/agent/run/service-mappings');
-  return createServiceMappingsReader(flags.service, { ...options, overrides });
+  return createServiceMappingsReader(flags.service, { ...options, overrides, hasOnlyRelays });
 }
 
 function readMappings(flags: RunFlags, home: string, log: (message: string) => void): readonly Mapping[] {
-  const { service, env = [], file = [] } = flags;
-  const usesDefault = service === undefined && env.length === 0 && file.length === 0;
+  const { service, env = [], file = [], relay = [] } = flags;
+  const usesDefault = service === undefined && env.length + file.length + relay.length === 0;
   const found = usesDefault ? findMappingFile(process.cwd(), home) : undefined;
   if (found !== undefined) log(`using ${found}`);
   const files = (found === undefined ? file : [found]).map((name) => ({ name, text: readTextFile(name) }));
-  const mappings = parseMappings(files, env);
+  const mappings = parseMappings(files, env, relay.map(parseRelayOption));
   if (mappings.length > 0 || service !== undefined) return mappings;
   throw createLocalError(
     'no secrets are mapped',
@@ -235,31 +230,16 @@ function parseRestart({ restart, pollInterval }: RunFlags): RunOptions['restart'
   throw createLocalError('--poll-interval needs --restart');
 }
 
+function parseRelayStatusAddress({ metricsAddress, relay, service }: RunFlags): RunOptions['relayStatusAddress'] {
+  if (metricsAddress === undefined) return undefined;
+  if ((relay ?? service) === undefined) throw createLocalError('--metrics-address needs --relay or --service');
+  return parseMetricsAddress('--metrics-address', metricsAddress);
+}
+
 function parseMs(option: string, text: string): number {
   const seconds = tryParseDuration(text) ?? 0;
   if (!(seconds >= 1)) throw createLocalError(`${option} must be a duration of at least 1s, not "${text}"`);
   return seconds * 1_000;
-}
-
-function toConnection(settings: ClientSettings): HttpClientOptions {
-  // This reports a bad address or TLS file in the same words as other commands.
-  createApiClient(settings);
-  const { address, token, caFile, namespace, skipVerify, serverName, selectProxy, timeoutMs } = settings;
-  const { cert, key } = readClientCertificate(settings);
-  return {
-    addresses: splitAddresses(address),
-    namespace: namespace.slice(0, -1),
-    deadlineMs: timeoutMs,
-    attemptsMax,
-    skipVerify,
-    serverName,
-    selectProxy,
-    gatewayHeaders: settings.gateway?.headers,
-    ...(settings.memberStore && { memberStore: settings.memberStore }),
-    ...(token === undefined ? {} : { token }),
-    ...(caFile === undefined ? {} : { caFile }),
-    ...(cert === undefined || key === undefined ? {} : { certPem: cert, keyPem: key }),
-  };
 }
 
 /** An inherited `VAULT_ADDR` may name another server, which must not receive the service's token. */
@@ -267,12 +247,6 @@ function toVaultVariables({ address, namespace, caFile }: ClientSettings): Envir
   // Vault's clients take one address.
   const [first] = splitAddresses(address);
   return { VAULT_ADDR: first, VAULT_NAMESPACE: namespace || undefined, ...(caFile && { VAULT_CACERT: caFile }) };
-}
-
-/** It ignores the case of names, as Windows does. */
-function removeVariables(environment: Environment, names: readonly string[]): Environment {
-  const removed = new Set(names.map((name) => name.toUpperCase()));
-  return Object.fromEntries(Object.entries(environment).filter(([name]) => !removed.has(name.toUpperCase())));
 }
 
 /** Returns the exit code that a shell would report for the command, or ends this process with the command's signal. */
@@ -315,14 +289,4 @@ function explainConsent({ message, variables }: ReservedVariablesError, flags: R
   const advice =
     'If you trust everyone who can write that path, consent once. Otherwise, remove the field with lockstep kv edit.';
   return createLocalError(message, commands.length === 0 ? undefined : [advice, ...commands].join('\n  '));
-}
-
-function toCliError(error: unknown, settings: ClientSettings): unknown {
-  if (error instanceof MappingError) return createLocalError(error.message);
-  if (!(error instanceof RequestError)) return error;
-  if (error.subcode === 'not-sent') return createConnectionError(error.message, settings);
-  const message = settings.namespace === '' ? error.message : `${error.message}\nNamespace: ${settings.namespace}`;
-  const hint =
-    error.code === 'denied' && settings.tokenSource.kind !== 'command' ? describeTokenSource(settings) : undefined;
-  return new CliError(remoteErrorExitCode, message, hint);
 }

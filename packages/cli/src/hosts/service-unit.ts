@@ -9,7 +9,12 @@ export interface ServiceUnit {
   readonly command: readonly string[];
   /** Variables as `NAME=VALUE`. */
   readonly variables: readonly string[];
+  /** Set if the service has relays. `lockstep run` then starts the command, and gets these further options. */
+  readonly relayOptions?: readonly string[] | undefined;
 }
+
+/** The path that the agent's own units use. */
+const lockstepProgram = '/opt/lockstep/bin/lockstep';
 
 /** The first line of each unit that `agent add-service` may replace. */
 export const unitHeader = '# Written by lockstep agent add-service. Make changes with systemctl edit.\n';
@@ -25,7 +30,7 @@ export const getStateDirectory = (name: string): string => `lockstep-services/${
  *
  * @throws {CliError} If systemd would misread a value.
  */
-export function formatServiceUnit({ name, directory, command, variables }: ServiceUnit): string {
+export function formatServiceUnit({ name, directory, command, variables, relayOptions }: ServiceUnit): string {
   // systemd takes a number for a user ID, and allows 31 characters in a portable user name.
   if (!/^[a-z]([a-z\d-]{0,29}[a-z\d])?$/.test(name))
     throw createLocalError(
@@ -40,6 +45,9 @@ export function formatServiceUnit({ name, directory, command, variables }: Servi
   if (/[*?[\\\p{Cc}]/u.test(directory))
     throw createLocalError("systemd cannot read a file in the agent's directory; rename it");
   const environment = variables.length === 0 ? '' : `Environment=${variables.map(quoteWord).join(' ')}\n`;
+  const run = [lockstepProgram, 'run', '--service', name, '--only-relays', ...(relayOptions ?? []), '--', ...command];
+  // `run` passes SIGTERM on to the program, which would otherwise get it twice.
+  const start = relayOptions === undefined ? formatUnitCommand(command) : `${formatUnitCommand(run)}\nKillMode=mixed`;
   return `${unitHeader}[Unit]
 Description=${name}
 Wants=lockstep-agent-wait@${name}.service
@@ -52,7 +60,7 @@ User=${name}
 StateDirectory=${getStateDirectory(name)}
 StateDirectoryMode=0700
 ${environment}EnvironmentFile=${join(directory, name, 'env').replaceAll('%', '%%')}
-ExecStart=${formatUnitCommand(command)}
+ExecStart=${start}
 Restart=on-failure
 RestartSec=5
 NoNewPrivileges=yes

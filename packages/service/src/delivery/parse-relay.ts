@@ -22,12 +22,13 @@ export const relayFieldNames = ['host', 'port', 'database', 'username', 'passwor
 export function parseRelayVariable(name: string, setting: Setting): Mapping {
   const rolePath = setting.allowKeys(['relay', 'template']).get('relay').asText(rolePathPattern, rolePathRule);
   const format = parseTemplateSetting(setting, undefined, undefined);
-  if (format !== undefined && !usesOnlyRelayFields(format))
+  if (format !== undefined && findUnknownRelayField(format) !== undefined)
     setting.get('template').fail(`can use only ${relayFieldNames.join(', ')}`);
   return { kind: 'relay', origin: `env.${name}`, declaredIn: 'service', name, rolePath, format };
 }
 
-function usesOnlyRelayFields(format: TemplateFormat): boolean {
+/** Returns a field that a valid template needs, and that a relay does not have. */
+export function findUnknownRelayField(format: TemplateFormat): string | undefined {
   const [fields = []] = listTemplateFields(format);
-  return [...fields].every((field) => relayFieldNames.some((known) => known === field));
+  return fields.find((field) => !relayFieldNames.some((known) => known === field));
 }

@@ -131,7 +131,9 @@ export class DynamicRole implements AccountSource {
     this.#current.markReplaced();
     this.#current = next;
     this.#retryAtMs = undefined;
-    context.log(`new connections to ${this.#path} use the account ${issued.credential.username}`);
+    context.log(
+      `new connections to ${this.#path} use the account ${issued.credential.username} until ${new Date(next.replaceAtMs).toISOString()}`,
+    );
   }
 
   #outlastsCurrent({ endsAtMs }: Lifetime): boolean {

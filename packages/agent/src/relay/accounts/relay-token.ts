@@ -34,8 +34,11 @@ export async function obtainToken(context: RelayContext): Promise<RelayToken> {
   const request: Requester['request'] = (operation, path, data, options) =>
     session.request(operation, path, data, { ...options, token: id.revealText() });
   try {
-    const lifetime = await measureLifetime({ request }, now);
-    return { request, lifetime, renewIfDue: () => renewIfDue({ request }, lifetime, now), release: session.logOut };
+    const lookup = await lookUp({ request }, now);
+    const lifetime = await measureLifetime({ request }, lookup, now);
+    // A batch token is not stored, and cannot be revoked.
+    const release = lookup.found['type'] === 'batch' ? () => Promise.resolve() : session.logOut;
+    return { request, lifetime, renewIfDue: () => renewIfDue({ request }, lifetime, now), release };
   } catch (error) {
     await session.logOut();
     throw error;
@@ -46,23 +49,27 @@ export async function obtainToken(context: RelayContext): Promise<RelayToken> {
  * No lookup reveals a token's maximum TTL, because that depends on its role and mount. A renewal that asks for too much
  * does reveal it. A second renewal then restores the usual TTL, so that an abandoned token still expires soon.
  */
-async function measureLifetime(token: Requester, now: () => number): Promise<Lifetime> {
-  const lookedUpAtMs = now();
-  const found = await lookUp(token);
-  if (typeof found['expire_time'] !== 'string') return new Lifetime(lookedUpAtMs, Infinity, Infinity);
+async function measureLifetime(token: Requester, { found, sentAtMs }: Lookup, now: () => number): Promise<Lifetime> {
+  if (typeof found['expire_time'] !== 'string') return new Lifetime(sentAtMs, Infinity, Infinity);
   const remainingSeconds = Number(found['ttl']);
   const maxSeconds = found['renewable'] === true ? await renew(token, tokenLifetimeSecondsMax) : undefined;
-  if (maxSeconds === undefined) return new Lifetime(lookedUpAtMs, remainingSeconds, remainingSeconds);
+  if (maxSeconds === undefined) return new Lifetime(sentAtMs, remainingSeconds, remainingSeconds);
   const renewedAtMs = now();
   const ttlSeconds = (await renew(token, Number(found['creation_ttl']))) ?? remainingSeconds;
   return new Lifetime(renewedAtMs, ttlSeconds, found['period'] ? getPeriodicMaxSeconds(found) : maxSeconds);
 }
 
-async function lookUp(token: Requester): Promise<JsonObject> {
+interface Lookup {
+  readonly found: JsonObject;
+  readonly sentAtMs: number;
+}
+
+async function lookUp(token: Requester, now: () => number): Promise<Lookup> {
+  const sentAtMs = now();
   const outcome = await token.request('read', 'auth/token/lookup-self');
   if (outcome.kind !== 'applied') throw new RequestError({ ...outcome, message: explainFailedLookup(outcome) });
   if (outcome.data['num_uses']) throw refuse('a relay cannot use a token with a use limit; remove token_num_uses');
-  return outcome.data;
+  return { found: outcome.data, sentAtMs };
 }
 
 function explainFailedLookup(outcome: Exclude<Outcome, { readonly kind: 'applied' }>): string {

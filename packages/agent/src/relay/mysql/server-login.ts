@@ -142,11 +142,11 @@ function requireTrustedServer({ servers, host, stream }: GreetedConnection): voi
 }
 
 /**
- * Fails on a read-only server, because the variable cannot be NULL, and otherwise changes nothing. The answer is one
+ * Fails on a read-only server, because the variable cannot be 2, and otherwise changes nothing. The answer is one
  * packet, whereas the format of a result set depends on the client's capabilities.
  */
 const requireWritableSql = `SET SESSION sql_notes =
-  IF(CONCAT(@@read_only) IN ('0', 'OFF') AND CONCAT(@@innodb_read_only) IN ('0', 'OFF'), @@sql_notes, NULL)`;
+  IF(CONCAT(@@read_only) IN ('0', 'OFF') AND CONCAT(@@innodb_read_only) IN ('0', 'OFF'), @@sql_notes, 2)`;
 const wrongValueForVariableCode = 1231;
 /** With query attributes, COM_QUERY starts with the number of parameters, and the number of their sets. */
 const noQueryAttributes = Buffer.of(0, 1);

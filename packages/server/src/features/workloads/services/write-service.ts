@@ -55,6 +55,8 @@ interface WriteOptions {
 
 /** The fact version from which every node accepts a definition that names a variable such as `JAVA_OPTS`. */
 const consentFactVersion = 14;
+/** The fact version from which every node accepts `relay` in a variable. */
+const relayFactVersion = 14;
 
 /**
  * Stores a definition, and makes its derived objects match it. Records nothing if they all do already.
@@ -74,6 +76,8 @@ export async function writeService(
   const newlyAllowed = service.variables.find((one) => one.kind !== 'secret' && isReservedInRc2(one.name));
   if (newlyAllowed !== undefined)
     requireFactVersion(call, consentFactVersion, `the variable ${newlyAllowed.name} in a definition`);
+  if (service.variables.some(({ kind }) => kind === 'relay'))
+    requireFactVersion(call, relayFactVersion, 'a relay in a definition');
   requireMembership(runtime, call, name, before?.definition.owner ?? definition.owner);
   requireAllowedOwner(runtime, call, service, before?.definition.owner);
   if (before === undefined && readCounter(call.state.get(serviceCountKey)) >= servicesPerNamespaceMax)

@@ -1,0 +1,91 @@
+// `lockstep relay`: relays without a command, for a pod's sidecar or a graphical client.
+import { once } from 'node:events';
+import type { ClientOptions } from '@lockstep/client/client';
+import { openHttpClient } from '@lockstep/client/http-client';
+import { RequestError } from '@lockstep/client/request-error';
+import type { Mapping } from '@lockstep/service/delivery/file-spec';
+import type { LoginMethod } from '../login/login-methods.ts';
+import { openSession } from '../login/session.ts';
+import { addUnwrapping } from '../login/wrapped-secret-id.ts';
+import { buildVariables } from '../run/environment.ts';
+import { cleanupTimeoutMs } from '../run/limits.ts';
+import { MappingError } from '../run/mappings.ts';
+import type { ReadMappings } from '../run/run-sources.ts';
+import { createWarner } from '../run/warnings.ts';
+import type { RelayAddress } from './address.ts';
+import type { RelayContext } from './context.ts';
+import { RelaySet, type RelaySetOptions } from './relay-set.ts';
+
+export interface ServeRelaysOptions extends RelaySetOptions, Pick<RelayContext, 'log' | 'now'> {
+  readonly connection: ClientOptions;
+  /** If set, `connection` must have no token. */
+  readonly login: LoginMethod | undefined;
+  /** Only mappings of relays. A function is called once. */
+  readonly mappings: readonly Mapping[] | ReadMappings;
+  /** Called once all relays listen, with their addresses and the variables of the mappings. */
+  readonly onReady: (addresses: readonly RelayAddress[], variables: ReadonlyMap<string, string>) => void;
+  /** Stops the relays. */
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Serves until `signal` aborts, and then revokes the accounts.
+ *
+ * @throws {RequestError} If a relay cannot start, or if its access has ended and there is no login.
+ * @throws {MappingError} If a mapping is invalid, or a port cannot be used.
+ */
+export async function serveRelays(options: ServeRelaysOptions): Promise<void> {
+  const { log, now, onReady } = options;
+  const httpClient = openHttpClient(options.connection);
+  const requestsCancelled = new AbortController();
+  const client: typeof httpClient = {
+    ...httpClient,
+    request: (operation, path, data, given) =>
+      httpClient.request(operation, path, data, { ...given, signal: given?.signal ?? requestsCancelled.signal }),
+  };
+  const connection = { ...options.connection, endpoints: client.endpoints };
+  const ended = new AbortController();
+  const context: RelayContext = {
+    client,
+    connection,
+    login: options.login && addUnwrapping(client, options.login),
+    now,
+    log,
+    onError: createWarner(log),
+    onEnd: (message) => ended.abort(new RequestError({ kind: 'refused', code: 'failed-precondition', message })),
+  };
+  const relays = new RelaySet(context, options);
+  try {
+    const mappings = await resolveMappings(context, options);
+    if (mappings.length === 0) throw new MappingError("the service's definition has no relay in env");
+    await relays.start(mappings);
+    const getRelayAddress = (path: string): RelayAddress | undefined => relays.getAddress(path);
+    const addresses = relays.status().flatMap(({ path }) => getRelayAddress(path) ?? []);
+    onReady(
+      addresses,
+      buildVariables(mappings, () => ({}), { getRelayAddress }),
+    );
+    const stopped = AbortSignal.any([options.signal, ended.signal]);
+    if (!stopped.aborted) await once(stopped, 'abort');
+    ended.signal.throwIfAborted();
+  } finally {
+    const timer = setTimeout(() => requestsCancelled.abort(), cleanupTimeoutMs);
+    await relays.close();
+    clearTimeout(timer);
+    client.close();
+  }
+}
+
+async function resolveMappings(
+  { client, connection, login, onError }: RelayContext,
+  { mappings, signal }: ServeRelaysOptions,
+): Promise<readonly Mapping[]> {
+  if (typeof mappings !== 'function') return mappings;
+  if (login === undefined) return await mappings(client, signal);
+  const session = openSession(client, { connection, login, onError });
+  try {
+    return await mappings(session, signal);
+  } finally {
+    await session.logOut();
+  }
+}

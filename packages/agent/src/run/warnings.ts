@@ -1,0 +1,13 @@
+import type { BackgroundError } from '@lockstep/client/rotation/refresh-loop';
+import { warningIntervalMs } from './limits.ts';
+
+/** Returns a function that logs a failure, unless it has recently logged one of the same action. */
+export function createWarner(log: (message: string) => void): (error: BackgroundError) => void {
+  const warnedAtMs = new Map<string, number>();
+  return ({ action, message }) => {
+    for (const [other, atMs] of warnedAtMs) if (performance.now() - atMs >= warningIntervalMs) warnedAtMs.delete(other);
+    if (warnedAtMs.has(action)) return;
+    warnedAtMs.set(action, performance.now());
+    log(message);
+  };
+}
