@@ -82,6 +82,8 @@ export type ServiceDelivery = Pick<ServiceDefinition, 'env_from' | 'require'> & 
     readonly peers: readonly string[];
     /** The credentials that a service on hosts needs or asks for. Without this member, the service receives both. */
     readonly identity?: ServiceIdentity;
+    /** Those of `identity` that only the service's relays need, if any. Their renewal does not reload the program. */
+    readonly relay_identity?: ServiceIdentity;
   } | null;
   /** The number of writes with `replace_credentials`, if any. An agent reuses no credential of another generation. */
   readonly credentials_generation?: number;

@@ -17,7 +17,7 @@ import {
   getServiceRoleName,
   getSpiffeRolePath,
 } from './names.ts';
-import { type CertificateNeed, type DelegatedAccess, listNeeds, type Need } from './needs.ts';
+import { type CertificateNeed, type DelegatedAccess, isKvNeed, listNeeds, type Need } from './needs.ts';
 import type { ParsedService } from './parse-definition.ts';
 import { getNamedRolePath, listAcceptedKeyTypes, narrowPkiRole } from './pki-role.ts';
 import {
@@ -142,14 +142,20 @@ function selectVariables({
 function selectIdentity(
   { definition: { runs_on: place, peers, identity = [] }, sources }: ParsedService,
   needs: readonly Need[],
-): { readonly identity?: ServiceIdentity } {
+): { readonly identity?: ServiceIdentity; readonly relay_identity?: ServiceIdentity } {
   if (!('hosts' in place)) return {};
+  const delivered = sources.filter(({ isRelayed }) => isRelayed !== true);
+  const isDelivered = ({ kind, path }: Need): boolean =>
+    kind === 'allowed' || delivered.some((one) => one.path === path);
   const isNeeded = {
-    // A relay logs in with a JWT-SVID.
-    svid: peers !== undefined || sources.some(({ source, isRelayed }) => source.kind === 'svid' || isRelayed),
-    token: needs.some(({ kind }) => kind !== 'kv-v1' && kind !== 'kv-v2'),
+    svid: peers !== undefined || sources.some(({ source }) => source.kind === 'svid'),
+    token: needs.some((need) => !isKvNeed(need) && isDelivered(need)),
   };
-  return { identity: (['svid', 'token'] as const).filter((kind) => isNeeded[kind] || identity.includes(kind)) };
+  const kinds = ['svid', 'token'] as const;
+  const own = kinds.filter((kind) => isNeeded[kind] || identity.includes(kind));
+  if (delivered.length === sources.length) return { identity: own };
+  // `lockstep run` reads the definition with the token, and its relays log in with a JWT-SVID.
+  return { identity: kinds, relay_identity: kinds.filter((kind) => !own.includes(kind)) };
 }
 
 const listReportAccess = (apiPath: string): readonly DelegatedAccess[] =>

@@ -26,6 +26,8 @@ export interface Delivery {
   readonly files: readonly FileSpec[];
   readonly spiffe: Pick<SpiffeSpec, 'mount' | 'role'> | undefined;
   readonly identity: ServiceIdentity;
+  /** Those of `identity` that only the service's relays need. */
+  readonly relayIdentity: ServiceIdentity;
   readonly credentialsGeneration: string | undefined;
 }
 
@@ -61,10 +63,16 @@ export function parseDelivery(definition: Definition, newest: Definition = defin
   const hasSpiffe = spiffe !== undefined && identity.includes('svid');
   const declared = parseFiles(delivery.get('files'), { hasSpiffe, hasTokenFile: true });
   requireFewCertificates(declared);
+  const relayIdentity =
+    spiffe
+      ?.get('relay_identity')
+      .asOptionalList()
+      .map((item) => item.asChoice(kinds)) ?? [];
+  const credentialsGeneration = delivery.get('credentials_generation').optional?.asText(/^\d+$/, 'a whole number');
   const variables = parseServiceVariables(delivery);
   const files = [
     ...listVariableFiles(omitRelayRequirements(variables)),
-    ...listRelaysFile(variables),
+    ...listRelaysFile(variables, credentialsGeneration),
     ...(spiffe
       ? [
           buildPeersFile(
@@ -81,8 +89,13 @@ export function parseDelivery(definition: Definition, newest: Definition = defin
   const repeated = files.find((file) => files.find(({ name }) => name === file.name) !== file);
   if (repeated !== undefined)
     throw new ConfigError(`two files would have the name ${repeated.name}; rename a file or a prefix`);
-  const credentialsGeneration = delivery.get('credentials_generation').optional?.asText(/^\d+$/, 'a whole number');
-  return { files, identity, credentialsGeneration, spiffe: spiffe && parseSpiffeRolePath(spiffe.get('role')) };
+  return {
+    files,
+    identity,
+    relayIdentity,
+    credentialsGeneration,
+    spiffe: spiffe && parseSpiffeRolePath(spiffe.get('role')),
+  };
 }
 
 /**
@@ -143,11 +156,14 @@ function omitRelayRequirements(mappings: readonly Mapping[]): readonly Mapping[]
   return mappings.filter((one) => one.kind !== 'required' || !isRelayed(one.name));
 }
 
-/** The file says that the program needs relays, and its change makes the agent reload the program. */
-function listRelaysFile(mappings: readonly Mapping[]): readonly FileSpec[] {
+/**
+ * The file says that the program needs relays. Its change makes the agent reload the program, which gives the relays
+ * new accounts, so it also has the generation of `service replace-credentials`.
+ */
+function listRelaysFile(mappings: readonly Mapping[], generation: string | undefined): readonly FileSpec[] {
   const relays = mappings.filter((one) => one.kind === 'relay');
   const entries = relays.map(({ name, rolePath, format }) => [name, { relay: rolePath, template: format?.text }]);
-  const text = `${JSON.stringify(Object.fromEntries(entries))}\n`;
+  const text = `${JSON.stringify({ env: Object.fromEntries(entries), credentials_generation: generation })}\n`;
   return relays.length === 0 ? [] : [{ name: relaysFileName, sources: [], format: { kind: 'text', text } }];
 }
 

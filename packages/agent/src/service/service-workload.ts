@@ -37,7 +37,10 @@ interface ServiceState {
   readonly hostSpiffe?: SpiffeSpec | undefined;
 }
 
-type Content = Pick<WorkloadOptions, 'spiffe' | 'loginSpiffe' | 'files' | 'hasTokenFile' | 'credentialsGeneration'> & {
+type Content = Pick<
+  WorkloadOptions,
+  'spiffe' | 'loginSpiffe' | 'files' | 'hasTokenFile' | 'relayIdentity' | 'credentialsGeneration'
+> & {
   readonly pinnedPaths: readonly string[];
 };
 
@@ -183,7 +186,7 @@ export class ServiceWorkload {
     const { definition: newest, revision, hostSpiffe } = state;
     const { definition = newest } = revision ?? {};
     try {
-      const { files, spiffe, identity, credentialsGeneration } = parseDelivery(definition, newest);
+      const { files, spiffe, identity, relayIdentity, credentialsGeneration } = parseDelivery(definition, newest);
       if (hostSpiffe !== undefined && spiffe === undefined) throw new Error('it has no SPIFFE ID');
       const { adaptFile = (file: FileSpec): FileSpec => file, hasTokenFile = identity.includes('token') } =
         this.#options;
@@ -193,6 +196,8 @@ export class ServiceWorkload {
         spiffe: identity.includes('svid') ? (hostSpiffe ?? (spiffe && { ...spiffe, workload: {} })) : undefined,
         loginSpiffe: hostSpiffe,
         hasTokenFile,
+        // The host's configuration can ask for the token, which the program then uses itself.
+        relayIdentity: relayIdentity.filter((kind) => kind !== 'token' || this.#options.hasTokenFile !== true),
         credentialsGeneration,
         pinnedPaths: [...new Set(paths)].filter((path) => listPinned(state).some((one) => one.path === path)),
       };

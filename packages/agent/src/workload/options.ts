@@ -19,6 +19,8 @@ export interface WorkloadSpec {
   readonly files: readonly FileSpec[];
   /** Whether the directory has the file `token`. The host's token is never written. */
   readonly hasTokenFile: boolean;
+  /** The credentials that only the workload's relays use. A change of their files causes no reload. */
+  readonly relayIdentity?: readonly ('svid' | 'token')[] | undefined;
   readonly apiProxy?: ApiProxySpec | undefined;
   /** A program and its arguments, run after each change of the files until it succeeds. */
   readonly reload?: readonly string[] | undefined;

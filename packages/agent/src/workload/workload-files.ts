@@ -12,6 +12,8 @@ export interface WorkloadFile {
   readonly name: string;
   readonly sources: readonly ValueSource[];
   readonly format: FileFormat;
+  /** Set if the program does not read the file, so that its change needs no reload. */
+  readonly isForRelays?: boolean;
 }
 
 /**
@@ -24,6 +26,7 @@ export function listWorkloadFiles({
   loginSpiffe = spiffe,
   files,
   hasTokenFile,
+  relayIdentity = [],
   apiProxy,
   login,
 }: WorkloadOptions): readonly WorkloadFile[] {
@@ -31,6 +34,7 @@ export function listWorkloadFiles({
     name,
     sources: [{ kind }],
     format: { kind: 'field', field: from },
+    isForRelays: relayIdentity.includes(kind),
   });
   const { svidChain, svidKey, bundle, token, socket, apiSocket } = builtInNames;
   if (loginSpiffe === undefined && (hasTokenFile || apiProxy !== undefined) && login.kind === 'host')
@@ -55,6 +59,8 @@ export function listWorkloadFiles({
 export interface FileSet {
   readonly files: readonly SavedFile[];
   readonly digest: string;
+  /** Like `digest`, but only of the files whose change needs a reload. */
+  readonly reloadDigest: string;
   /** Whether every file has the current values of its sources. */
   readonly isComplete: boolean;
 }
@@ -135,11 +141,8 @@ export class FileRenderer {
     }
     const files = this.#listRendered();
     this.#saved = files;
-    return {
-      files,
-      digest: computeDigest(JSON.stringify(files.map(({ name, digest }) => [name, digest]))),
-      isComplete,
-    };
+    const loaded = files.filter(({ name }) => !this.#files.some((file) => file.name === name && file.isForRelays));
+    return { files, digest: combineDigests(files), reloadDigest: combineDigests(loaded), isComplete };
   }
 
   updateExpiry(value: FileVersion): void {
@@ -186,4 +189,8 @@ export class FileRenderer {
       return false;
     }
   }
+}
+
+function combineDigests(files: readonly SavedFile[]): string {
+  return computeDigest(JSON.stringify(files.map(({ name, digest }) => [name, digest])));
 }

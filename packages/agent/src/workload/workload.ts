@@ -176,7 +176,7 @@ class RunningWorkload implements StartedWorkload {
 
   readonly getOutcome = (): DeliveryOutcome => {
     if (this.#delivery?.pinned !== this.#pinned) return { kind: 'pending' };
-    const { digest, isComplete } = this.#delivery;
+    const { reloadDigest: digest, isComplete } = this.#delivery;
     const hasReloadFailed = digest === this.#failedDigest;
     for (const [key, { error }] of this.#health) {
       if (error === undefined) continue;
@@ -273,13 +273,13 @@ class RunningWorkload implements StartedWorkload {
     if (this.#delivery === undefined && this.#options.spiffe === undefined)
       rmSync(join(this.#options.directory, builtInNames.socket), { force: true });
 
-    const needsReload = this.#options.reload !== undefined && rendered.digest !== this.#reloadedDigest;
+    const needsReload = this.#options.reload !== undefined && rendered.reloadDigest !== this.#reloadedDigest;
     const hasBecomeComplete = rendered.isComplete && this.#delivery?.isComplete !== true;
     if (needsReload && hasBecomeComplete) this.#firstReloadDeadlineMs = this.#context.now() + firstReloadWaitMsMax;
-    const isChanged = rendered.digest !== this.#delivery?.digest;
+    const isChanged = rendered.reloadDigest !== this.#delivery?.reloadDigest;
     this.#delivery = { ...rendered, replaced, sequences, pinned };
     // An unrelated event must not cut short the backoff of a failing reload command.
-    if (isChanged || rendered.digest === this.#reloadedDigest) this.#loops.reload?.wake();
+    if (isChanged || rendered.reloadDigest === this.#reloadedDigest) this.#loops.reload?.wake();
     if (this.#isDelivered()) this.#setReady();
     if (saving.status === 'rejected') throw saving.reason;
     return this.#context.refreshIntervalMs;
@@ -304,7 +304,7 @@ class RunningWorkload implements StartedWorkload {
     const delivery = this.#delivery;
     if (delivery === undefined) return Infinity;
     const { reload } = this.#options;
-    if (delivery.digest !== this.#reloadedDigest) {
+    if (delivery.reloadDigest !== this.#reloadedDigest) {
       const isNeeded = reload !== undefined && delivery.files.length > 0;
       // A failed command may have stopped the program, so the previous files need a reload too.
       this.#reloadedDigest = '';
@@ -313,13 +313,13 @@ class RunningWorkload implements StartedWorkload {
       try {
         if (isNeeded) await runReloadCommand(reload, this.#options, signal);
       } catch (error) {
-        this.#failedDigest = delivery.digest;
+        this.#failedDigest = delivery.reloadDigest;
         throw error;
       } finally {
         this.#reloadEndMs = this.getLastReloadMs();
         if (delivery.isComplete) this.#firstReloadDeadlineMs = 0;
       }
-      this.#reloadedDigest = delivery.digest;
+      this.#reloadedDigest = delivery.reloadDigest;
       if (isNeeded) this.#loops.directory?.wake();
     }
     this.#loadedSecrets = [...new Set(delivery.files.flatMap(({ secrets = [] }) => secrets))];

@@ -25,6 +25,7 @@ export function buildRelayStatusCommand(terminal: Terminal): Command {
       const format = resolveOutputFormat(self.optsWithGlobals(), terminal);
       const relays = await readStatus(address);
       terminal.print(format === 'json' ? formatJson({ relays }) : relays.map(formatRelay).join('\n'));
+      if (relays.length === 0) throw new CliError(remoteErrorExitCode, 'no relay has started yet');
       const unready = relays.find(({ accounts }) => !accounts.some(({ current }) => current));
       if (unready !== undefined)
         throw new CliError(remoteErrorExitCode, `the relay for ${unready.path} has no account`);

@@ -18,7 +18,8 @@ import { buildRelayStatusCommand } from './relay-status.ts';
 interface RelayFlags extends LoginFlags {
   readonly port?: number;
   readonly passwordFile?: string;
-  readonly envFile?: string;
+  /** Node.js would take an option named `--env-file` for its own. */
+  readonly writeEnv?: string;
   readonly metricsAddress?: string;
 }
 
@@ -30,7 +31,7 @@ export function buildRelayCommand(terminal: Terminal): Command {
   return command('relay', 'serve a database at a local port, and change its accounts without a restart', [
     'lockstep relay database/creds/shop',
     'lockstep relay --port 5433 --password-file ~/.shop-relay database/creds/shop',
-    'lockstep relay --service shop-cart --port 5432 --password-file /run/relay/password --env-file /run/relay/env',
+    'lockstep relay --service shop-cart --port 5432 --password-file /run/relay/password --write-env /run/relay/env',
   ])
     .setProperties({ fixedFormat: 'table' })
     .argument('[path]', 'the credentials of a database role; --service needs none')
@@ -50,7 +51,7 @@ export function buildRelayCommand(terminal: Terminal): Command {
       "keep the relay's password in this file, which is created if it is missing, and do not print it",
     )
     .option(
-      '--env-file <file>',
+      '--write-env <file>',
       "when the relay is ready, write the service's relay variables, or DATABASE_URL, to this file",
     )
     .option('--metrics-address <host:port>', 'serve /metrics, and the status for lockstep relay status')
@@ -131,11 +132,11 @@ function readOrCreatePassword(file: string): Secret {
 function announce(
   addresses: readonly RelayAddress[],
   variables: ReadonlyMap<string, string>,
-  { passwordFile, envFile }: RelayFlags,
+  { passwordFile, writeEnv }: RelayFlags,
   { print }: Terminal,
 ): void {
-  if (envFile !== undefined)
-    writePrivateFile(envFile, formatEnvFile([...variables].map(([name, value]) => ({ name, value }))));
-  const printsPassword = passwordFile === undefined && envFile === undefined;
+  if (writeEnv !== undefined)
+    writePrivateFile(writeEnv, formatEnvFile([...variables].map(([name, value]) => ({ name, value }))));
+  const printsPassword = passwordFile === undefined && writeEnv === undefined;
   for (const address of addresses) print(`${printsPassword ? revealUrl(address) : formatUrl(address)}\n`);
 }

@@ -201,10 +201,10 @@ async function selectMappings(
   { homeDirectory }: Terminal,
   options: Omit<ServiceMappingsOptions, 'overrides'>,
 ): Promise<RunOptions['mappings']> {
-  const overrides = readMappings(flags, homeDirectory, options.log);
   const hasOnlyRelays = flags.onlyRelays === true;
-  if (hasOnlyRelays && (flags.service === undefined || overrides.length > 0))
+  if (hasOnlyRelays && (flags.service === undefined || (flags.env ?? flags.file ?? flags.relay) !== undefined))
     throw createLocalError('--only-relays needs --service, and cannot be combined with --env, --file or --relay');
+  const overrides = readMappings(flags, homeDirectory, options.log);
   if (flags.service === undefined) return overrides;
   const { createServiceMappingsReader } = await import('@lockstep/agent/run/service-mappings');
   return createServiceMappingsReader(flags.service, { ...options, overrides, hasOnlyRelays });

@@ -20,7 +20,7 @@ export function keepEarlierIdentity(
   const hadBoth =
     before !== undefined && 'hosts' in before.definition.runs_on && before.delivery.spiffe?.identity === undefined;
   if (!hadBoth || definition.identity !== undefined || delivery.spiffe === null) return delivery;
-  const { identity: _, ...spiffe } = delivery.spiffe;
+  const { identity: _, relay_identity: __, ...spiffe } = delivery.spiffe;
   return { ...delivery, spiffe };
 }
 
