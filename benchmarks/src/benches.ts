@@ -6,6 +6,7 @@ import { costBenchmark } from './cost/bench-cost.ts';
 import { fleetBenchmark } from './fleet/bench-fleet.ts';
 import { layersBenchmark } from './layers/bench-layers.ts';
 import { benchLeases } from './leases/bench-leases.ts';
+import { relayBenchmark } from './relay.ts';
 import { scaleBenchmarks } from './scale/benches.ts';
 import { soakBenchmark } from './soak/bench-soak.ts';
 import { parseScenarios, vaultApiBenchmarks } from './vault/benches.ts';
@@ -25,6 +26,7 @@ export const benchmarks: { readonly [name: string]: Benchmark } = {
   fleet: fleetBenchmark,
   soak: soakBenchmark,
   layers: layersBenchmark,
+  relay: relayBenchmark,
   leases: {
     usage: `  leases      time to revoke many leases at once, and the effect on other requests
     --leases 100000   number of leases, all owned by one token that is then revoked

@@ -7,6 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { repositoryRoot } from '../../scripts/source-tree.ts';
 import { enablePki } from '../integration/agent/agent.fixture.ts';
 import { SecretsCluster } from '../integration/agent/secrets-cluster.fixture.ts';
+import { reservePorts } from '../support/cluster/ports.ts';
 import { docCommandEnv, extractShellScript } from './page-commands.ts';
 
 const timeout = 180_000;
@@ -57,6 +58,15 @@ test('every command of docs/delivery/run.md does what the page says', async () =
   const output = await execute('bash', ['-c', extractShellScript(readPage('docs/delivery/run.md'))]);
   expect(output).toMatch(/^v-root-orders-/m);
   expect(output).toContain("API_KEY=example\nGREETING='good morning'\n");
+  await expect.poll(() => cluster.listLeases(path)).toEqual([]);
+});
+
+test('every command of docs/delivery/relay.md does what the page says', async () => {
+  const path = await cluster.createRole('orders');
+  const ports = await reservePorts();
+  await runPage(
+    readPage('docs/delivery/relay.md').replaceAll('5433', `${ports.http}`).replaceAll('9187', `${ports.grpc}`),
+  );
   await expect.poll(() => cluster.listLeases(path)).toEqual([]);
 });
 

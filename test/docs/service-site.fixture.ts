@@ -67,7 +67,6 @@ export class ServiceSite {
     return readGuidePage(page)
       .replaceAll('db.example.com:5432/shop?sslmode=verify-full', `127.0.0.1:${port}/postgres`)
       .replaceAll(/^.*db-ca\.pem.*\n/gm, '')
-      .replaceAll('db.example.com --env PGDATABASE=shop', `127.0.0.1 --env PGPORT=${port} --env PGDATABASE=postgres`)
       .replaceAll('https://token.actions.githubusercontent.com', this.issuer)
       .replaceAll('https://lockstep.example.com:8200', this.node.http)
       .replaceAll(/username=ann$/gm, '$& password=example')

@@ -404,8 +404,9 @@ test("revokes a deleted pod's leases and token, and leaves no mount", async () =
   expect(driver.log).not.toContain(password);
 });
 
-test('mounts the volume of docs/services/kubernetes.md, for a member of the team', async () => {
-  await bash(`cd; lockstep config new --folder=shop --no-cluster --trust-domain=example.org --team=shop --members=ann --kubernetes=shop
+test('mounts the volumes of docs/services/kubernetes.md, with which its sidecar reaches the database', async () => {
+  await bash(`cd; kubectl -n shop create configmap lockstep-ca --from-file=ca.crt=${lockstep.caFile}
+    lockstep config new --folder=shop --no-cluster --trust-domain=example.org --team=shop --members=ann --kubernetes=shop
     lockstep apply -f shop
     lockstep write auth/userpass/users/ann password=example
     lockstep write database/roles/shop db_name=shop creation_statements="CREATE ROLE \\"{{name}}\\" LOGIN PASSWORD '{{password}}'"
@@ -413,10 +414,16 @@ test('mounts the volume of docs/services/kubernetes.md, for a member of the team
     ${listBlocks(readPage('services/kubernetes.md')).map(getBlockScript).join('\n')}`);
   const file = join(await schedule('cart'), 'env');
   await plane.waitFor(file, async () => existsSync(file));
-  const printed = await bash(`sh -ac '. ${file} && printenv API_KEY DB_USERNAME DB_PASSWORD'`);
-  const [key, user = '', password = ''] = printed.split('\n');
-  expect(key).toBe('example');
-  await database.logIn(user, password);
+  const login = join(file, '../../../../kubernetes.io~projected/login');
+  await plane.waitFor(login, async () => existsSync(join(login, 'token')));
+  // This kubelet starts no containers, so the test runs the sidecar's command.
+  const args = `kubectl -n shop get pod cart -o jsonpath='{.spec.initContainers[0].args[*]}'`;
+  const printed = await bash(`mkdir -p /run/secrets /run/relay; ln -s ${login} /run/secrets/lockstep
+    trap 'kill $! && wait; rm /run/secrets/lockstep' EXIT
+    LOCKSTEP_TOKEN= LOCKSTEP_CACERT=/var/run/secrets/lockstep/ca.crt lockstep $(${args}) >&2 &
+    until test -f /run/relay/env; do kill -0 $!; sleep 0.1; done
+    sh -ac '. ${file} && . /run/relay/env && printenv API_KEY && psql -XAtc "SELECT session_user" "$DATABASE_URL"'`);
+  expect(printed).toMatch(/^example\nv-kubernet-shop-/);
 });
 
 test("mounts a service's volume, and follows its definition", async () => {

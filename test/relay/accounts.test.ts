@@ -85,7 +85,7 @@ describe.concurrent('a dynamic role', () => {
     expect(idleEnd.atMs).toBeGreaterThan(endsAtMs - 1_550);
     expect((await work).atMs).toBeGreaterThan(endsAtMs - 1_300);
     expect((await unfinished!.lost).atMs).toBeGreaterThan(endsAtMs - 50);
-    expect(relay.relay.status().connections_total.interrupted).toBe(3);
+    await waitUntil(() => relay.relay.status().connections_total.interrupted === 3);
   });
 
   test("replaces a revoked account at the database's first refusal, and the client does not notice", async () => {
@@ -99,12 +99,12 @@ describe.concurrent('a dynamic role', () => {
 
   test('closes the connections of a contained principal, even if the database does not', async () => {
     const path = await createRoleFor({ default_ttl: '1h' });
-    const { name, login } = await createAppRole(node.client);
+    const { findEntity, login } = await createAppRole(node.client);
     await using relay = await startRelay(node, path, { login, checkIntervalMs: 500 });
     const session = await openSession(relay.url);
     // Lockstep's own account cannot end the sessions of a superuser.
     await database.query(`ALTER ROLE "${session.account}" SUPERUSER`);
-    await containPrincipal(node.client, `auth/approle/role/${name}`);
+    await containPrincipal(node.client, await findEntity());
     await session.lost;
     await expect(findAccount(relay.url)).rejects.toThrow(/lockstep relay: cannot log in at auth\/approle\/login/);
     expect(relay.relay.status()).toMatchObject({ accounts: [], error: expect.stringContaining('cannot log in') });
@@ -197,13 +197,13 @@ describe.concurrent('a static role', () => {
 
   test('follows scheduled rotations beyond the end of its token, until its principal is contained', async () => {
     const path = await createStaticRole({ rotation_period: '5s' });
-    const { name, login } = await createAppRole(node.client, { token_ttl: '4s', token_max_ttl: '8s' });
+    const { findEntity, login } = await createAppRole(node.client, { token_ttl: '4s', token_max_ttl: '8s' });
     await using relay = await startRelay(node, path, { login });
     const session = await openSession(relay.url);
     await waitUntil(() => relay.relay.status().accounts_total >= 4);
     await findAccount(relay.url);
     await session.client.query('SELECT 1');
-    await containPrincipal(node.client, `auth/approle/role/${name}`);
+    await containPrincipal(node.client, await findEntity());
     await session.lost;
     await expect(findAccount(relay.url)).rejects.toThrow('cannot log in at auth/approle/login');
   });

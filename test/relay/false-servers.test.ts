@@ -45,8 +45,12 @@ async function listen(serve: Serve) {
   const { http: port } = await reservePorts();
   const received: Buffer[] = [];
   const server = createServer((socket) => {
-    socket.on('error', () => undefined).on('data', (chunk: Buffer) => received.push(chunk));
-    socket.pause();
+    // A listener for `data` would take the bytes away from `serve`.
+    const push = socket.on('error', () => undefined).push.bind(socket);
+    socket.push = (chunk: Buffer | null) => {
+      if (chunk !== null) received.push(chunk);
+      return push(chunk);
+    };
     void Promise.resolve(serve(socket)).then(
       () => socket.resume(),
       () => socket.destroy(),

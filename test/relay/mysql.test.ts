@@ -123,9 +123,13 @@ print(sqlalchemy.create_engine(sys.argv[1].replace("mysql:", "mysql+pymysql:")).
 
   test('refuses a wrong password, compression and COM_CHANGE_USER, and passes on the refusals of the server', async () => {
     await expect(connect(relay, { password: 'guess' })).rejects.toMatchObject({ errno: 1045 });
-    await expect(connect(relay, { compress: true })).rejects.toThrow('compression are not supported');
+    expect(await selectValue(await connect(relay, { compress: true }), `SHOW STATUS LIKE 'Compression'`)).toBe('OFF');
+    const demandCompression = Buffer.from('0400000120820000', 'hex');
+    expect((await exchange(relay.port, demandCompression)).toString()).toContain('compression are not supported');
     await expect(connect(relay, { database: 'mysql' })).rejects.toMatchObject({ errno: 1044 });
-    await expect((await connect(relay)).changeUser({ user: 'lockstep', password: admin.password })).rejects.toThrow();
+    await expect((await connect(relay)).changeUser({ user: 'lockstep', password: admin.password })).rejects.toThrow(
+      'COM_CHANGE_USER is not supported',
+    );
   });
 
   test('a flood causes few connections, and no login', async () => {

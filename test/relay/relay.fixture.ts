@@ -69,7 +69,9 @@ export async function createAppRole(root: TestClient, settings: JsonFields = {})
   const roleId = await root.read<string>(`auth/approle/role/${name}/role-id`, 'data.role_id');
   const secretId = await root.write<string>(`auth/approle/role/${name}/secret-id`, {}, 'data.secret_id');
   const login: LoginMethod = { method: 'approle', roleId: () => roleId, secretId: () => secretId };
-  return { name, roleId, secretId, login };
+  const findEntity = (): Promise<string> =>
+    root.write('auth/approle/login', { role_id: roleId, secret_id: secretId }, 'auth.entity_id');
+  return { name, roleId, secretId, login, findEntity };
 }
 
 export interface TestRelayOptions {

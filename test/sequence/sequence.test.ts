@@ -88,14 +88,13 @@ async function expectNoDrift(): Promise<void> {
   expect(output).toContain('Nothing differs');
 }
 
-const logInToDatabase = 'PGPASSWORD=$DB_PASSWORD psql -h db.example.com -U $DB_USERNAME -c "" shop';
-
 /** Expects that the program runs as its own user on both hosts, with this key and an account that works. */
 async function expectService(key: string): Promise<void> {
   const inspect = (host: string): Promise<string> =>
-    run(`(process=/proc/$(cat $SITE/${host}/run/shop-orders.service.pid)
-      export $(grep -zE '^(API|DB)_' $process/environ | xargs -0)
-      grep -q "^connected as $DB_USERNAME" $SITE/${host}/var/log/journal; ${logInToDatabase}
+    run(`(process=/proc/$(pgrep -P $(cat $SITE/${host}/run/shop-orders.service.pid))
+      export $(grep -zE '^(API|DATABASE)_' $process/environ | xargs -0)
+      account=$(ssh root@${host} "psql -XAtc 'SELECT session_user' '$DATABASE_URL'")
+      grep -q "^connected as $account" $SITE/${host}/var/log/journal
       echo $(ssh root@${host} stat -c %U $process) $API_KEY)`);
   for (const host of bothHosts) await expect.poll(() => inspect(host), slowly).toBe(`shop-orders ${key}`);
   await expect.poll(() => run('lockstep service check shop-orders'), slowly).toContain('has all that it needs');
@@ -160,10 +159,13 @@ test('approve temporary access', async () => {
 
 test('contain a host, and replace it', async () => {
   await run('mkdir ~/stolen; cp -L $SITE/web-1/{etc/lockstep/*,run/lockstep/shop-orders/{env,token}} ~/stolen');
+  // The thief has the service's token, and so can obtain an account without the relay.
+  await run(`LOCKSTEP_TOKEN=$(cat ~/stolen/token) lockstep read --format=json database/creds/shop |
+    sed -En 's/.*"(username|password)": "(.*)".*/\\1=\\2/p' > ~/stolen/account`);
   await expectAccess(
     `lockstep write auth/approle/login role_id=$(awk '/role_id/ { print $2 }' ~/stolen/agent.yaml) secret_id=$(cat ~/stolen/agent-secret-id)`,
     'LOCKSTEP_TOKEN=$(cat ~/stolen/token) lockstep read secret/data/shop/orders',
-    `(. ~/stolen/env; ${logInToDatabase})`,
+    '(. ~/stolen/account; PGPASSWORD=$password psql -h db.example.com -U $username -c "" shop)',
   );
   expect(await follow('access/stolen-host', /^[12]\./)).toMatch(/secret\/shop\/orders +written after the block/);
   await follow('reference/containment', /^End SVIDs early/);
