@@ -4,14 +4,14 @@ import { createServer as createHttpServer } from 'node:http';
 import { createServer as createHttpsServer } from 'node:https';
 import { text } from 'node:stream/consumers';
 
-const { ENVIRONMENT, PAYMENT_KEY, DB_USERNAME, TLS_FILE, PORT = '3000' } = process.env;
+const { ENVIRONMENT, PAYMENT_KEY, DATABASE_URL, DB_USERNAME, TLS_FILE, PORT = '3000' } = process.env;
 if (!PAYMENT_KEY) throw new Error('PAYMENT_KEY is not set');
-const { pool } = DB_USERNAME ? await import('./database.mjs') : {};
+const { pool } = DATABASE_URL || DB_USERNAME ? await import('./database.mjs') : {};
 
 /** `POST /orders` adds an order, `GET /orders` lists the orders, and other paths show the settings. */
 async function respond(request) {
   if (request.url !== '/orders') return { environment: ENVIRONMENT, paymentKeyEndsIn: PAYMENT_KEY.slice(-4) };
-  if (!pool) throw new Error('DB_USERNAME is not set');
+  if (!pool) throw new Error('neither DATABASE_URL nor DB_USERNAME is set');
   if (request.method === 'POST') await pool.query('INSERT INTO orders (item) VALUES ($1)', [await text(request)]);
   return (await pool.query('SELECT id, item FROM orders ORDER BY id')).rows;
 }

@@ -273,7 +273,7 @@ const rows: readonly Row[] = [
   { name: 'kubelet', part: 'k8s', tier: 'full', limitMinutes: 20, privilege: 'root',
     summary: 'Test the CSI driver with a real kubelet in namespaces of its own',
     suites: { kubelet: ['test/kubelet'] }, file: 'test/kubelet/main.ts',
-    tools: ['helm', 'ip', 'kubectl', 'kubelet', ...controlPlane] },
+    tools: ['helm', 'ip', 'kubectl', 'kubelet', 'psql', ...controlPlane] },
 ];
 
 /** Every step, in the order in which it runs. */
