@@ -50,7 +50,9 @@ async function collectAccounts(url: string, count: number): Promise<readonly str
 /** Limits the tokens of the team's services, so that they end long before their leases. */
 async function limitTokens(place: object): Promise<void> {
   await cluster.node.client.write('sys/service-owners/shop', { runs_on: [place], token_max_ttl: '12s' });
-  onTestFinished(async () => void (await cluster.node.client.send('DELETE', 'sys/service-owners/shop')));
+  onTestFinished(async () => {
+    await cluster.node.client.send('DELETE', 'sys/service-owners/shop');
+  });
 }
 
 test("run gives psql a URL, and not the database's password", async () => {
@@ -227,16 +229,15 @@ test('on a host, the relay outlives the tokens, is audited as the service on tha
   await using program = startProgram([...lockstep, 'run', ...options, '--', ...printUrl], {});
   const url = await waitForLine(program);
   const firstToken = machine.read('run/hosted/token');
-  await collectAccounts(url, 4);
+  const accounts = await collectAccounts(url, 4);
   // The agent has replaced the service's token meanwhile, and has not reloaded the program for that.
   expect(machine.read('run/hosted/token')).not.toBe(firstToken);
   expect(readFileSync(reloads, 'utf8')).toBe('\n');
-  const entries = cluster.node.audited
-    .split('\n')
-    .flatMap((line) => (line.includes(`"path":"${path}"`) ? JSON.parse(line) : []))
-    .filter(({ type }) => type === 'response');
-  expect(entries.length).toBeGreaterThanOrEqual(4);
-  for (const entry of entries) expect(JSON.stringify(entry)).toMatch(/service\/hosted.*"host":"host-web-1"/);
+  for (const input of accounts) {
+    const hash = await cluster.node.client.write<string>('sys/audit-hash/file', { input }, 'data.hash');
+    const line = cluster.node.audited.split('\n').find((one) => one.includes(`"username":"${hash}"`));
+    expect(line).toMatch(/"spiffe_id":"spiffe:\/\/example.org\/service\/hosted","host":"host-web-1"/);
+  }
   expect(await runLockstep(cluster.node, 'service replace-credentials hosted')).toMatchObject({ code: 0 });
   await expect.poll(() => readFileSync(reloads, 'utf8')).toBe('\n\n');
 

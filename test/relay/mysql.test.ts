@@ -186,7 +186,9 @@ print(sqlalchemy.create_engine(sys.argv[1].replace("mysql:", "mysql+pymysql:")).
 
     await other.query('SET GLOBAL read_only = OFF');
     await server.query('SET GLOBAL read_only = ON');
-    onTestFinished(async () => void (await server.query('SET GLOBAL read_only = OFF')));
+    onTestFinished(async () => {
+      await server.query('SET GLOBAL read_only = OFF');
+    });
     await expect(connect(own)).rejects.toThrow('the primary server has changed');
     expect(await selectValue(await connect(own), 'SELECT @@port')).toBe(other.port);
   });

@@ -108,7 +108,7 @@ export const tidyRules: readonly TidyRule[] = [
     name: 'file-name',
     because: 'name a file after its subject, in kebab-case',
     check: ({ path }) => {
-      const stem = posix.basename(path).replace(/((\.[a-z-]+)?\.test|\.fixture|\.generated)?\.(tsx?|mjs)$/, '');
+      const stem = posix.basename(path).replace(/((\.[a-z-]+)?\.test|\.fixture|\.generated|\.d)?\.(tsx?|mjs)$/, '');
       if (!/^[a-z0-9]+(-[a-z0-9]+)*(\.config)?$/.test(stem)) return [{ line: 1, what: `${stem} is not kebab-case` }];
       const banned = stem.split('-').find((word) => bannedWords.has(word)) ?? (stem === 'data' ? stem : undefined);
       return banned === undefined ? [] : [{ line: 1, what: `"${banned}" is too generic` }];

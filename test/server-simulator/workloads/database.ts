@@ -17,7 +17,7 @@ const script = `
   write import/config/a plugin_name=postgresql-database-plugin connection_url=postgresql://{{username}}:{{password}}@127.0.0.1/a username=a password=a allowed_roles=a
   read config/a -> connection_details.password=
   write import/static-roles/a db_name=a username=b rotation_period=1h password=b last_rotation_ms=1
-  read static-creds/a -> password=b
+  read static-creds/a endpoint=true -> password=b endpoint.protocol=postgresql endpoint.database=a
   write import/config/b plugin_name=postgresql-database-plugin connection_url=postgresql://127.0.0.1/b username=c allowed_roles=b
   ! write import/static-roles/b db_name=b username=(a|b) rotation_period=1h password=b last_rotation_ms=1
   delete config/b

@@ -62,7 +62,7 @@ export function isUnixSocket({ host }: EndpointHost): boolean {
   return host.startsWith('/');
 }
 
-/** Returns the field `endpoint` of a response. The cluster is trusted, so this only recognizes another kind of value. */
+/** Returns the field `endpoint` of a response. The cluster is trusted, so this only detects another kind of value. */
 export function parseEndpoint(value: unknown): Endpoint | undefined {
   const isKnown = isJsonObject(value) && (value['protocol'] === 'postgresql' || value['protocol'] === 'mysql');
   return isKnown && Array.isArray(value['hosts']) ? (value as Endpoint) : undefined;

@@ -1,18 +1,23 @@
 import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import { json } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { RelayStatus } from '@lockstep/agent/relay/status';
+import { tryParseDuration } from '@lockstep/contract/duration';
 import { isJsonObject } from '@lockstep/contract/json';
 import type { Command } from 'commander';
 import { command } from '../command.ts';
-import { CliError, remoteErrorExitCode } from '../failure.ts';
+import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { formatJson, formatPrintable } from '../output.ts';
 import { parseMetricsAddress } from '../run-connection.ts';
 import { resolveOutputFormat } from '../settings.ts';
 import type { Terminal } from '../terminal.ts';
 import { formatFittedTable } from '../terminal-width.ts';
 
+type Address = ReturnType<typeof parseMetricsAddress>;
+
 const timeoutMs = 10_000;
+const pollIntervalMs = 200;
 
 /** Builds the `lockstep relay status` command. It exits with 2 if a relay has no account. */
 export function buildRelayStatusCommand(terminal: Terminal): Command {
@@ -21,19 +26,30 @@ export function buildRelayStatusCommand(terminal: Terminal): Command {
   ])
     .setProperties({ usesContext: false })
     .argument('<address>', 'the --metrics-address of lockstep relay or lockstep run, on this machine')
-    .action(async (address: string, _options: object, self: Command) => {
+    .option('--wait <duration>', 'wait this long for the relay to start, and to have an account')
+    .action(async (address: string, { wait = '0' }: { readonly wait?: string }, self: Command) => {
       const format = resolveOutputFormat(self.optsWithGlobals(), terminal);
-      const relays = await readStatus(address);
+      const seconds = tryParseDuration(wait) ?? -1;
+      if (seconds < 0) throw createLocalError(`--wait must be a duration such as 30s, not "${wait}"`);
+      const relays = await waitForStatus(parseMetricsAddress('the address', address), seconds * 1_000);
       terminal.print(format === 'json' ? formatJson({ relays }) : relays.map(formatRelay).join('\n'));
-      if (relays.length === 0) throw new CliError(remoteErrorExitCode, 'no relay has started yet');
-      const unready = relays.find(({ accounts }) => !accounts.some(({ current }) => current));
-      if (unready !== undefined)
-        throw new CliError(remoteErrorExitCode, `the relay for ${unready.path} has no account`);
+      if (!isReady(relays)) throw new CliError(remoteErrorExitCode, 'a relay has no account for new connections');
     });
 }
 
-async function readStatus(address: string): Promise<readonly RelayStatus[]> {
-  const { host, port } = parseMetricsAddress('the address', address);
+function isReady(relays: readonly RelayStatus[]): boolean {
+  return relays.length > 0 && relays.every(({ accounts }) => accounts.some(({ current }) => current));
+}
+
+async function waitForStatus(address: Address, waitMs: number): Promise<readonly RelayStatus[]> {
+  for (const deadlineMs = performance.now() + waitMs; performance.now() < deadlineMs; await sleep(pollIntervalMs)) {
+    const relays = await readStatus(address).catch(() => []);
+    if (isReady(relays)) return relays;
+  }
+  return await readStatus(address);
+}
+
+async function readStatus({ host, port }: Address): Promise<readonly RelayStatus[]> {
   try {
     const request = get({ host, port, path: '/status', agent: false, signal: AbortSignal.timeout(timeoutMs) });
     const [response]: IncomingMessage[] = await once(request, 'response');
@@ -43,7 +59,7 @@ async function readStatus(address: string): Promise<readonly RelayStatus[]> {
   } catch (error) {
     throw new CliError(
       remoteErrorExitCode,
-      `cannot read the status of a relay at ${address}: ${error instanceof Error ? error.message : String(error)}`,
+      `cannot read the status of a relay at ${host}:${port}: ${error instanceof Error ? error.message : String(error)}`,
       'Start the relay with --metrics-address, and ask on its machine or in its pod, at 127.0.0.1.',
     );
   }

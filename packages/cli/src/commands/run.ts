@@ -69,7 +69,8 @@ export function buildRunCommand(terminal: Terminal, exitWith: (code: number) => 
     .option('--agent-config <file>', `with --service: the file of this host's agent (default: ${agentConfigDefault})`)
     .option(
       '--env <mapping>',
-      'PREFIX=PATH sets PREFIX_FIELD for each field, PATH uses the names of the fields, and NAME=PATH#FIELD or NAME=PATH#TEMPLATE sets one variable; repeatable, and a later secret overrides an earlier one',
+      'PREFIX=PATH sets PREFIX_FIELD for each field, PATH uses the names of the fields, and NAME=PATH#FIELD or NAME=PATH#TEMPLATE sets one variable; ' +
+        'repeatable, and a later secret overrides an earlier one',
       collectRepeatedOption,
     )
     .option(
@@ -125,7 +126,7 @@ async function runCommand(args: readonly string[], flags: RunFlags, terminal: Te
   // A closed terminal or pipe must not end this process before it has revoked its leases.
   process.stderr.on('error', () => undefined);
   const log = (message: string): void => terminal.printError(`lockstep: ${replaceControlCharacters(message)}\n`);
-  if (agent !== undefined && flags.restart === true)
+  if (selected.kind === 'agent' && flags.restart === true)
     log(
       "the command gets each change without a trial, and has its own database accounts; to avoid both, start it with the agent's file env (docs/services/vm.md)",
     );
