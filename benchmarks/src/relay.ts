@@ -14,15 +14,15 @@ import { type Benchmark, BenchmarkError, type WriteLine } from './benchmark.ts';
 export const relayBenchmark: Benchmark = {
   usage: `  relay       pgbench's read-only script, directly and through lockstep relay, with TLS to the server (needs Linux and pgbench)
     --connections 500  connections of the last round; the earlier rounds have 1 and 16
-    --seconds 10       duration of each round
+    --queries 50000    queries in each round
 `,
-  options: ['connections', 'seconds'],
-  run: (args, report) => benchRelay(args.count('connections', 500, 2_000), args.count('seconds', 10, 600), report),
+  options: ['connections', 'queries'],
+  run: (args, report) => benchRelay(args.count('connections', 500, 2_000), args.count('queries', 50_000, 10_000_000), report),
 };
 
 const cli = join(import.meta.dirname, '../../scripts/bundle/cli.cjs');
 
-async function benchRelay(connectionsMax: number, seconds: number, report: WriteLine): Promise<object> {
+async function benchRelay(connectionsMax: number, queries: number, report: WriteLine): Promise<object> {
   await using stack = new AsyncDisposableStack();
   const database = stack.adopt(await startTlsPostgresql(), (started) => started.stop());
   await database.query(`ALTER SYSTEM SET max_connections = ${2 * connectionsMax + 20}`);
@@ -40,9 +40,9 @@ async function benchRelay(connectionsMax: number, seconds: number, report: Write
   const rounds = [];
   for (const connections of [1, 16, connectionsMax]) {
     report(`${connections} connections`);
-    const direct = await runPgbench(directUrl, connections, seconds);
+    const direct = await runPgbench(directUrl, connections, queries);
     const cpuBefore = readCpuSeconds(pid) ?? 0;
-    const relayed = await runPgbench(url, connections, seconds);
+    const relayed = await runPgbench(url, connections, queries);
     // This includes the logins.
     const cpuMs = 1_000 * ((readCpuSeconds(pid) ?? 0) - cpuBefore);
     const relay = { cpu_ms_per_query: Number((cpuMs / relayed.queries).toFixed(3)), peak_memory_mib: readPeakMib(pid) };
@@ -63,8 +63,9 @@ async function startRelay(stack: AsyncDisposableStack, node: TestNode, path: str
   throw new BenchmarkError('the relay did not start');
 }
 
-async function runPgbench(url: string, connections: number, seconds: number) {
-  const options = ['--select-only', '--no-vacuum', `--client=${connections}`, `--time=${seconds}`];
+async function runPgbench(url: string, connections: number, queries: number) {
+  // A time limit would include the logins, which take seconds for many connections.
+  const options = ['--select-only', '--no-vacuum', `--client=${connections}`, `--transactions=${Math.ceil(queries / connections)}`];
   const { stdout } = await promisify(execFile)('pgbench', [...options, url]);
   const find = (pattern: RegExp): number => Number(pattern.exec(stdout)?.[1]);
   return {

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { setFlagsFromString } from 'node:v8';
 import { RequestError } from '@lockstep/client/request-error';
 import { Secret } from '@lockstep/contract/secret';
 import type { Mapping } from '@lockstep/service/delivery/file-spec';
@@ -61,6 +62,7 @@ export class RelaySet {
       try {
         await this.#serveStatus();
         const { Relay } = await import('./relay.ts');
+        limitHeapGrowth();
         this.#relays.set(path, await Relay.start(this.#context, { path, port, password }));
       } catch (error) {
         throw explainFailedStart(origin, error);
@@ -87,6 +89,12 @@ export class RelaySet {
     const { serveRelayStatus } = await import('./status-server.ts');
     this.#stopStatusServer = await serveRelayStatus(statusAddress, () => this.status());
   }
+}
+
+/** A relay's garbage is short-lived, so a larger heap would only cost memory. The agent uses the same flags. */
+function limitHeapGrowth(): void {
+  setFlagsFromString('--semi-space-growth-factor=1');
+  setFlagsFromString('--optimize-for-size');
 }
 
 function explainFailedStart(origin: string, error: unknown): unknown {
