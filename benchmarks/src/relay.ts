@@ -17,7 +17,8 @@ export const relayBenchmark: Benchmark = {
     --queries 50000    queries in each round
 `,
   options: ['connections', 'queries'],
-  run: (args, report) => benchRelay(args.count('connections', 500, 2_000), args.count('queries', 50_000, 10_000_000), report),
+  run: (args, report) =>
+    benchRelay(args.count('connections', 500, 2_000), args.count('queries', 50_000, 10_000_000), report),
 };
 
 const cli = join(import.meta.dirname, '../../scripts/bundle/cli.cjs');
@@ -65,7 +66,12 @@ async function startRelay(stack: AsyncDisposableStack, node: TestNode, path: str
 
 async function runPgbench(url: string, connections: number, queries: number) {
   // A time limit would include the logins, which take seconds for many connections.
-  const options = ['--select-only', '--no-vacuum', `--client=${connections}`, `--transactions=${Math.ceil(queries / connections)}`];
+  const options = [
+    '--select-only',
+    '--no-vacuum',
+    `--client=${connections}`,
+    `--transactions=${Math.ceil(queries / connections)}`,
+  ];
   const { stdout } = await promisify(execFile)('pgbench', [...options, url]);
   const find = (pattern: RegExp): number => Number(pattern.exec(stdout)?.[1]);
   return {
