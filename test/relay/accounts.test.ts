@@ -1,7 +1,7 @@
 // The relay outlives its tokens and leases. Lifetimes pass in real time, so the tests run concurrently.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { createTeam } from '../integration/access-grants/team.fixture.ts';
-import { containPrincipal } from '../integration/containment/containment.fixture.ts';
+import { containPrincipal, startContainment } from '../integration/containment/containment.fixture.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { TestNode } from '../support/cluster/test-node.ts';
 import { waitUntil } from '../support/wait.ts';
@@ -104,7 +104,7 @@ describe.concurrent('a dynamic role', () => {
     const session = await openSession(relay.url);
     // Lockstep's own account cannot end the sessions of a superuser.
     await database.query(`ALTER ROLE "${session.account}" SUPERUSER`);
-    await containPrincipal(node.client, await findEntity());
+    await startContainment(node.client, await findEntity());
     await session.lost;
     await expect(findAccount(relay.url)).rejects.toThrow(/lockstep relay: cannot log in at auth\/approle\/login/);
     expect(relay.relay.status()).toMatchObject({ accounts: [], error: expect.stringContaining('cannot log in') });
@@ -139,7 +139,7 @@ describe.concurrent('a dynamic role', () => {
     await waitUntil(() => relay.logged.some((line) => /the token for .* cannot be extended beyond/.test(line)));
     expect(relay.relay.status()).toMatchObject({ next_change: null, accounts_total: 1 });
     await session.client.query('SELECT 1');
-    expect(await relay.ended).toMatch(/has expired or was revoked/);
+    expect(await relay.ended).toMatch(/the token is (at the end of its lifetime|missing, has expired)/);
     await waitForAccounts(path, []);
   });
 

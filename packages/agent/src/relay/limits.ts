@@ -7,8 +7,8 @@ export const drainLifetimeFraction = 0.05;
  * then uses it at once, so a connection that has only just become idle is probably about to be used.
  */
 export const drainSilenceMs = 1_000;
-/** A new account is kept only if it outlasts the current one by more than this. The cluster rounds lifetimes. */
-export const lifetimeGainMsMin = 2_000;
+/** The cluster rounds a lifetime down by up to this much. A smaller difference between two ends means nothing. */
+export const roundingMsMax = 2_000;
 /** The increment with which a renewal finds a token's maximum lifetime. It is Vault's default maximum, 32 days. */
 export const tokenLifetimeSecondsMax: number = 32 * 86_400;
 /** Interval between checks of whether an account was revoked or rotated. The database's refusal also causes one. */

@@ -3,7 +3,7 @@ import { revokeLease } from '../../sources/lease.ts';
 import { refuse } from '../../sources/read-secret.ts';
 import { fetchResponse } from '../../workload/send-request.ts';
 import type { RelayContext } from '../context.ts';
-import { lifetimeGainMsMin, replacementLifetimeFraction, requestedRunIntervalMsMin } from '../limits.ts';
+import { roundingMsMax, replacementLifetimeFraction, requestedRunIntervalMsMin } from '../limits.ts';
 import type { Account } from './account.ts';
 import { type AccountSource, type HeldAccount, isDenial } from './account-source.ts';
 import { type Credential, parseCredential } from './credential.ts';
@@ -137,7 +137,7 @@ export class DynamicRole implements AccountSource {
   }
 
   #outlastsCurrent({ endsAtMs }: Lifetime): boolean {
-    return this.latest.hasEnded || endsAtMs > this.#current.endsAtMs + lifetimeGainMsMin;
+    return this.latest.hasEnded || endsAtMs > this.#current.endsAtMs + roundingMsMax;
   }
 
   #keepCurrent(retryAtMs: number, limit: string): void {

@@ -6,7 +6,7 @@ import { openSession } from '../../login/session.ts';
 import { refuse } from '../../sources/read-secret.ts';
 import type { Requester } from '../../workload/options.ts';
 import type { RelayContext } from '../context.ts';
-import { tokenLifetimeSecondsMax } from '../limits.ts';
+import { roundingMsMax, tokenLifetimeSecondsMax } from '../limits.ts';
 import { Lifetime } from './lifetime.ts';
 
 /**
@@ -36,6 +36,8 @@ export async function obtainToken(context: RelayContext): Promise<RelayToken> {
   try {
     const lookup = await lookUp({ request }, now);
     const lifetime = await measureLifetime({ request }, lookup, now);
+    if (lifetime.endsAtMs <= now() + roundingMsMax)
+      throw new RequestError({ kind: 'refused', code: 'denied', message: 'the token is at the end of its lifetime' });
     // A batch token is not stored, and cannot be revoked.
     const release = lookup.found['type'] === 'batch' ? () => Promise.resolve() : session.logOut;
     return { request, lifetime, renewIfDue: () => renewIfDue({ request }, lifetime, now), release };
