@@ -21,7 +21,14 @@ import { CliError, createLocalError } from '../failure.ts';
 import { findMappingFile, mappingFileName } from '../mapping-file.ts';
 import { collectRepeatedOption } from '../option-values.ts';
 import { replaceControlCharacters } from '../output.ts';
-import { explainFailure, parseMetricsAddress, removeVariables, selectAccess, toConnection, tokenVariables } from '../run-connection.ts';
+import {
+  explainFailure,
+  parseMetricsAddress,
+  removeVariables,
+  selectAccess,
+  toConnection,
+  tokenVariables,
+} from '../run-connection.ts';
 import { agentConfigDefault, isServiceIdentity, type LoginFlags } from '../run-login.ts';
 import { splitAddresses } from '../token-source.ts';
 import type { ClientSettings } from '../settings.ts';
