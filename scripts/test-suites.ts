@@ -26,7 +26,7 @@ export function listSuiteTestFiles(suites: readonly string[]): readonly string[]
 }
 
 /**
- * Reports whether a test file must run in a network namespace, because its suite starts plugins, SDKs, Miniflux or wine.
+ * Reports whether a test file must run in a network namespace, because it starts plugins, cloud SDKs, Miniflux or wine.
  * The tests of the database engine start none of them, and must be able to reach a container's port.
  */
 export function needsNetworkNamespace(file: string): boolean {
