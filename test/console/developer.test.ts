@@ -96,7 +96,7 @@ describe('a narrow policy', () => {
       LOCKSTEP_CACERT: node.caFile,
       LOCKSTEP_TOKEN: token,
     };
-    const args = line.replace('COMMAND', 'printenv DB_PASSWORD').split(' ').slice(1);
+    const args = line.replace('COMMAND', 'printenv password').split(' ').slice(1);
     const cli = join(repositoryRoot, 'scripts/bundle/cli.cjs');
     expect((await promisify(execFile)(process.execPath, [cli, ...args], { env })).stdout).toBe('made-up for web/db\n');
 

@@ -38,8 +38,12 @@ test('an attempt that waited at a paused node does not revoke the token of its r
 
   paused.process.pause();
   const tokens = await callAll('paused').finally(() => paused.process.resume());
-  for (const outcome of await Promise.all(keyless))
-    expect([paused.grpc, paused.http]).toContain(outcome.kind === 'applied' ? outcome.address : outcome.message);
+  // A write without a key stays with the paused node. Its outcome is unknown if the pause outlasts gRPC's keepalive.
+  const dropped = `no response from ${paused.grpc}: Connection dropped`;
+  for (const outcome of await Promise.all(keyless)) {
+    const result = outcome.kind === 'applied' ? outcome.address : outcome.message;
+    expect([paused.grpc, paused.http, dropped]).toContain(result);
+  }
   // These retries take the same steps as the earlier attempts, and start after them.
   const resumed = keep(openNodeClient(cluster, paused, 'http'));
   for (let count = 0; count < 5; count++) await createToken(resumed, 'resumed');
