@@ -238,3 +238,30 @@ test.for([
     await expectDropped(login);
   },
 );
+
+test('drops the definer of an event, which a lock would not stop, even if it also has a view', async () => {
+  await server.query('CREATE DATABASE scheduled');
+  const engine = await setUp();
+  const login = await engine.issue(`${create()}; GRANT ALL ON scheduled.* TO '{{name}}'@'%'`, '');
+  const session = await connect(login);
+  await session.query('CREATE VIEW scheduled.decoy AS SELECT 1');
+  await session.query('CREATE TABLE scheduled.items (n INT)');
+  await session.query('CREATE EVENT scheduled.fill ON SCHEDULE EVERY 1 SECOND DO INSERT INTO items VALUES (1)');
+  await engine.revokeAll();
+  await expectDropped(login);
+});
+
+test('drops a definer that the administrator cannot lock', async () => {
+  await server.query('CREATE DATABASE unlocked');
+  await createAdmin('dropper', 'ALL');
+  await server.query('GRANT GRANT OPTION ON *.* TO dropper');
+  const engine = await setUp('dropper');
+  const login = await engine.issue(`${create()}; GRANT ALL ON unlocked.* TO '{{name}}'@'%'`, '');
+  const session = await connect(login);
+  await session.query('CREATE VIEW unlocked.decoy AS SELECT 1');
+  // DELETE still allows DROP USER. Like a server without ACCOUNT LOCK, MariaDB then refuses only the lock.
+  await server.query('REVOKE CREATE USER, UPDATE ON *.* FROM dropper');
+  await engine.request('write', 'reset/db');
+  await engine.revokeAll();
+  await expectNoAccess(login, session);
+});
