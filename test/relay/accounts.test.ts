@@ -207,4 +207,14 @@ describe.concurrent('a static role', () => {
     await session.lost;
     await expect(findAccount(relay.url)).rejects.toThrow('cannot log in at auth/approle/login');
   });
+
+  test('closes its connections when its token expires, and no login succeeds', async () => {
+    const path = await createStaticRole({ rotation_period: '1h' });
+    const { name, secretId, login } = await createAppRole(node.client, { token_ttl: '6s', token_max_ttl: '6s' });
+    await using relay = await startRelay(node, path, { login });
+    await openSession(relay.url);
+    await node.client.write(`auth/approle/role/${name}/secret-id/destroy`, { secret_id: secretId });
+    await waitUntil(() => relay.relay.status().accounts.length === 0, 'the end of the account');
+    await expect(findAccount(relay.url)).rejects.toThrow('cannot log in at auth/approle/login');
+  });
 });
