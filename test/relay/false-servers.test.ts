@@ -142,6 +142,16 @@ describe('PostgreSQL', () => {
     expect(hasPassword()).toBe(false);
   });
 
+  test.for(['TRUSTED CERTIFICATE', 'X509 CERTIFICATE'])('requires TLS if tls_ca is a %s', async (label) => {
+    const { port } = await listen(answerStartup(Buffer.from('N')));
+    const path = await createRole(node.client, {
+      ...database.connection,
+      tls_ca: database.tls.ca.replaceAll('CERTIFICATE', label),
+      client_url: `postgresql://127.0.0.1:${port}/postgres?connect_timeout=1`,
+    });
+    await expect(startRelay(node, path)).rejects.toThrow('does not support TLS');
+  });
+
   test('sends the password itself if require_auth names that method, and needs no cancel key', async () => {
     const serve = answerStartup(Buffer.concat([request(3), accept]));
     const { starting, hasPassword } = await impersonate(serve, 'sslmode=disable&require_auth=password');
