@@ -1,5 +1,7 @@
 // A snapshot has the passwords of its time, while a real PostgreSQL server has the latest ones.
-import { afterAll, expect, test } from 'vitest';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { SecretsCluster } from '../agent/secrets-cluster.fixture.ts';
 
 const cluster = await SecretsCluster.start();
@@ -80,4 +82,29 @@ test('only one of several static roles that are created at once gets an account'
   );
   expect(statuses.filter((status) => status < 300)).toHaveLength(1);
   expect(await root.read('raced/db/static-roles?list=true', 'data.keys')).toHaveLength(1);
+});
+
+test("a silent database in one namespace does not prevent the test of another namespace's password", async () => {
+  const silent = createServer((socket) => socket.on('error', () => undefined).resume()).listen(0, '127.0.0.1');
+  onTestFinished(() => void silent.close());
+  await once(silent, 'listening');
+  const connection = {
+    plugin_name: 'postgresql-database-plugin',
+    connection_url: `postgresql://{{username}}:{{password}}@127.0.0.1:${(silent.address() as AddressInfo).port}/x`,
+    username: 'admin',
+    verify_connection: false,
+  };
+  const writeConnections = async (password: string): Promise<void> => {
+    for (let count = 0; count < 16; count++) await root.write(`silent/config/c${count}`, { ...connection, password });
+  };
+  await root.write('sys/mounts/silent', { type: 'database' });
+  await writeConnections('first');
+  await connect('starved');
+  const snapshot = await save();
+  await writeConnections('second');
+  await root.write('starved/db/rotate-root/pg', {});
+  await cluster.postgresql.query(`ALTER ROLE starved PASSWORD 'first'`);
+  await restore(snapshot);
+  await resume();
+  await cluster.query(await root.read('starved/db/creds/app'));
 });
