@@ -58,12 +58,16 @@ function tryDecodeStatements(entry: string): string | readonly string[] {
  * Tries to lock the accounts, and ignores the server's refusal. Old servers do not support locking, and some
  * administrators have access to accounts only through stored procedures.
  *
- * @returns `absent` if the server reported that none of the accounts exists.
+ * @returns `absent` if the server reported that none of the accounts exists, and `unlocked` if it refused to lock one.
  */
-export async function lockAccounts(session: SqlSession, accounts: readonly string[]): Promise<'absent' | 'present'> {
+export async function lockAccounts(
+  session: SqlSession,
+  accounts: readonly string[],
+): Promise<'absent' | 'locked' | 'unlocked'> {
   const errors: (number | undefined)[] = [];
   for (const account of accounts) errors.push(await tryStatement(session, `ALTER USER ${account} ACCOUNT LOCK`));
-  return errors.every(isMissingAccount) ? 'absent' : 'present';
+  if (errors.every(isMissingAccount)) return 'absent';
+  return errors.every((error) => error === undefined || isMissingAccount(error)) ? 'locked' : 'unlocked';
 }
 
 /** Drops the accounts that exist. MySQL before 5.7.8 has no DROP USER IF EXISTS. */

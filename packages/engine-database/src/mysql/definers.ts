@@ -9,10 +9,13 @@ export const removesPrivilegesPattern: RegExp = /^\s*(DROP\s+USER|REVOKE)\b/i;
 /**
  * Throws `failed-precondition` if an object needs one of the username's accounts. The catalog shows only the objects
  * on which the administrator has privileges, which includes those that its grants let the account create.
+ *
+ * It does not throw for the definer of an event. The server runs a locked account's events, so only the removal of the
+ * account ends its access.
  */
 export async function requireNoDefinedObjects(session: SqlSession, username: string): Promise<void> {
   const [found] = await session.query(findDefinedObjectSql, [username]);
-  if (found === undefined) return;
+  if (found === undefined || found['kind'] === 'event') return;
   throw new LockstepError(
     'failed-precondition',
     `the account "${username}" is the definer of the ${String(found['kind'])} ${String(found['name'])}, ` +
@@ -31,4 +34,5 @@ const findDefinedObjectSql = `
     UNION ALL SELECT LOWER(ROUTINE_TYPE), CONCAT(ROUTINE_SCHEMA, '.', ROUTINE_NAME), DEFINER
       FROM information_schema.ROUTINES WHERE SECURITY_TYPE = 'DEFINER'
   ) AS objects
-  WHERE CAST(definer AS BINARY) = CAST(CONCAT(?, '@', SUBSTRING_INDEX(definer, '@', -1)) AS BINARY) LIMIT 1`;
+  WHERE CAST(definer AS BINARY) = CAST(CONCAT(?, '@', SUBSTRING_INDEX(definer, '@', -1)) AS BINARY)
+  ORDER BY kind = 'event' DESC LIMIT 1`;

@@ -124,25 +124,30 @@ class MysqlDatabase implements Database {
 
   /** Locks the accounts and kills their sessions first, so that a failing statement leaves no access. */
   async dropUser({ username, statements, hosts = [] }: DropUserParams, signal: AbortSignal): Promise<void> {
-    const accounts = await this.#sessions.use(signal, async (session) => {
+    const { accounts, isLocked } = await this.#sessions.use(signal, async (session) => {
       // Kill the user's sessions first, because one could block account changes, for example with FLUSH TABLES WITH
       // READ LOCK.
       await killSessions(session, username);
       const found = await listAccounts(session, username, [...hosts, ...findAccountHosts(statements)]);
-      await lockAccounts(session, found);
+      const state = await lockAccounts(session, found);
       await killSessions(session, username);
-      return found;
+      return { accounts: found, isLocked: state === 'locked' };
     });
     try {
       await this.#sessions.use(signal, async (session) => {
-        if (statements.length > 0) return await runRevocationStatements(session, username, statements);
-        await requireNoDefinedObjects(session, username);
+        // An account that can still log in is removed even if its objects need it.
+        const beforeRemoval = async (): Promise<void> => {
+          if (isLocked) await requireNoDefinedObjects(session, username);
+        };
+        if (statements.length > 0)
+          return await runRevocationStatements(session, { username, statements }, beforeRemoval);
+        await beforeRemoval();
         await dropAccounts(session, accounts);
       });
     } catch (error) {
       if (!isRejectedByDatabase(error)) throw error;
       // Succeed if the account does not exist. Trying to lock it detects that, even without access to mysql.user.
-      if ((await this.#sessions.use(signal, (session) => lockAccounts(session, accounts))) === 'present') throw error;
+      if ((await this.#sessions.use(signal, (session) => lockAccounts(session, accounts))) !== 'absent') throw error;
     }
     // Kill the user's sessions again. If the account could not be locked, the user may have reconnected.
     if ((await this.#sessions.use(signal, (session) => killSessions(session, username))) > 0)
@@ -206,13 +211,13 @@ class MysqlDatabase implements Database {
 /** The statements before the first that removes privileges may drop the account's objects, or give them away. */
 async function runRevocationStatements(
   session: SqlSession,
-  username: string,
-  statements: readonly string[],
+  { username, statements }: Pick<DropUserParams, 'username' | 'statements'>,
+  beforeRemoval: () => Promise<void>,
 ): Promise<void> {
   const bound = bindStatements(statements, buildUsernameValues(username));
   const firstRemoval = bound.findIndex((statement) => removesPrivilegesPattern.test(statement));
   for (const [index, statement] of bound.entries()) {
-    if (index === firstRemoval) await requireNoDefinedObjects(session, username);
+    if (index === firstRemoval) await beforeRemoval();
     await session.query(statement);
   }
 }
