@@ -28,7 +28,8 @@ const parsers: ReadonlyMap<DatabaseKind, EndpointParser> = new Map([
   [legacyMysql, parseMysqlEndpoint],
 ]);
 
-const certificateBlock = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
+/** Matches each label under which OpenSSL reads a CA certificate. */
+const certificateBlock = /-----BEGIN ((?:TRUSTED |X509 )?CERTIFICATE)-----[^-]*-----END \1-----/g;
 
 /**
  * Returns the endpoint for the accounts of a role. It comes from `client_url`, or else from `connection_url`.
@@ -46,7 +47,11 @@ export function describeEndpoint(call: PluginCatalog, connection: Connection, cr
   const url = readStringSetting(settings, 'client_url') || readStringSetting(settings, 'connection_url');
   const { endpoint } = parse(url, settings);
   // The setting could also hold a private key that was pasted with the certificates.
-  return { ...endpoint, tls_ca: endpoint.tls_ca.match(certificateBlock)?.join('\n') ?? '' };
+  const certificates = endpoint.tls_ca.match(certificateBlock)?.join('\n') ?? '';
+  // Without a CA, a client could stop verifying the server.
+  if (certificates === '' && endpoint.tls_ca !== '')
+    throw new LockstepError('failed-precondition', "the connection's tls_ca has no certificate; write one in PEM");
+  return { ...endpoint, tls_ca: certificates };
 }
 
 /** Throws `invalid-input` if a connection has a `client_url` that a client could not use. */
