@@ -47,7 +47,10 @@ export class DatabaseServers {
    * intercept the connection could simply ask for it.
    */
   mayRevealPassword(host: EndpointHost, socket: Socket): boolean {
-    const isVerified = this.#tls.kind !== 'off' && this.#tls.options.rejectUnauthorized === true;
+    const options = this.#tls.kind === 'off' ? {} : this.#tls.options;
+    // Anyone can get a certificate from one of the system's CAs, so it proves nothing unless its name is checked.
+    const identifiesServer = this.endpoint.tls_ca !== '' || options.checkServerIdentity === undefined;
+    const isVerified = options.rejectUnauthorized === true && identifiesServer;
     return this.endpoint.allows_cleartext_password || isUnixSocket(host) || (isVerified && socket instanceof TLSSocket);
   }
 }
