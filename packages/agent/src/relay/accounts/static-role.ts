@@ -17,7 +17,8 @@ interface StaticCredential {
 
 /**
  * Follows the password of a static role. The database keeps sessions open when a password changes, so a rotation
- * affects only new connections. The relay closes the open ones if the cluster denies it the password.
+ * affects only new connections. The relay closes the open ones if the cluster denies it the password, or if its token
+ * has expired and it cannot get another.
  */
 export class StaticRole implements AccountSource {
   readonly #context: RelayContext;
@@ -48,7 +49,8 @@ export class StaticRole implements AccountSource {
     this.#latest = this.#hold(first.credential);
     this.#rotateAtMs = first.rotateAtMs;
     const task = { action: `read ${path}`, onError: context.onError, run: () => this.#refresh() };
-    this.#reads = new RequestableLoop(task, this.#getDelayMs(token));
+    const getRemainingMs = (): number => (this.#token?.lifetime.expiresAtMs ?? 0) - context.now();
+    this.#reads = new RequestableLoop({ ...task, getRemainingMs }, this.#getDelayMs(token));
   }
 
   get latest(): Account {
@@ -108,9 +110,10 @@ export class StaticRole implements AccountSource {
       this.#rotateAtMs = rotateAtMs;
       return this.#getDelayMs(token);
     } catch (error) {
-      if (!isDenial(error)) throw error;
-      await this.#endAccess();
-      if (context.login === undefined) context.onEnd(`the relay cannot read ${this.#path}: ${error.message}`);
+      const hasToken = this.#token !== undefined && context.now() < this.#token.lifetime.expiresAtMs;
+      if (isDenial(error) || !hasToken) await this.#endAccess();
+      if (isDenial(error) && context.login === undefined)
+        context.onEnd(`the relay cannot read ${this.#path}: ${error.message}`);
       throw error;
     }
   }
@@ -136,7 +139,8 @@ export class StaticRole implements AccountSource {
   #getDelayMs(token: RelayToken): number {
     const { now, checkIntervalMs = accountCheckIntervalMsDefault } = this.#context;
     const rotatedAtMs = (this.#rotateAtMs ?? Infinity) + staticRotationDelayMs;
-    const times = [token.lifetime.renewAtMs, getReplacementMs(token), rotatedAtMs].filter((timeMs) => timeMs > now());
+    const { renewAtMs, expiresAtMs } = token.lifetime;
+    const times = [renewAtMs, expiresAtMs, getReplacementMs(token), rotatedAtMs].filter((timeMs) => timeMs > now());
     return Math.min(checkIntervalMs, Math.max(requestedRunIntervalMsMin, Math.min(...times) - now()));
   }
 
