@@ -495,5 +495,7 @@ export const auditLinesWithoutYieldMax = 32;
 
 /** Time limit for all test logins after a restore. A system that has not answered by then counts as unreachable. */
 export const passwordTestsTimeoutMs = 5_000;
-/** Maximum concurrent test logins after a restore, which stays far below a database's limit of connections. */
-export const passwordTestsInFlightMax = 8;
+/** Maximum concurrent test logins after a restore. */
+export const passwordTestsInFlightMax = 64;
+/** Maximum of those for one namespace, which stays far below a database's limit of connections. */
+export const passwordTestsPerNamespaceMax = 8;

@@ -2,7 +2,7 @@
 import type { Call, MountView } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { CapturedPassword, ExternalPasswords } from '@lockstep/contract/external-passwords';
-import { NamespaceId, TimeMs } from '@lockstep/contract/ids';
+import { NamespaceId, splitMountId, TimeMs } from '@lockstep/contract/ids';
 import { ReadSet } from '@lockstep/contract/read-set';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import { yieldIfTimeSliceElapsed } from '@lockstep/contract/work-budget';
@@ -10,7 +10,12 @@ import { readMountTable } from '@lockstep/engine-system/mount-table';
 import { namespaceRecordKey } from '@lockstep/engine-system/namespaces/keys';
 import { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { passwordTestsInFlightMax, passwordTestsTimeoutMs, requestDeadlineMs } from '../../../limits.ts';
+import {
+  passwordTestsInFlightMax,
+  passwordTestsPerNamespaceMax,
+  passwordTestsTimeoutMs,
+  requestDeadlineMs,
+} from '../../../limits.ts';
 import type { Carryover, RestoreContext } from '../../../request/record-rules.ts';
 import { findEngineForScheduledJob } from '../../../request/routing/resolve-mount.ts';
 import type { EngineRunner } from '../../../request/runtime-interfaces.ts';
@@ -89,9 +94,10 @@ export async function testExternalPasswords(
 ): Promise<{ readonly rejected: readonly string[]; readonly warnings: readonly string[] }> {
   const signal = AbortSignal.timeout(passwordTestsTimeoutMs);
   const tests = [];
-  for (const { view, path, passwords } of await listPasswordMounts(runtime)) {
+  for (const mount of await listPasswordMounts(runtime)) {
+    const { view, path, passwords } = mount;
     const call = runtime.createInternalCall(view, now, signal);
-    for (const test of await passwords.listTests(call)) tests.push({ ...test, path: path + test.path, call });
+    for (const test of await passwords.listTests(call)) tests.push({ ...test, path: path + test.path, call, mount });
   }
   const results = await runConcurrently(tests, async (test) =>
     signal.aborted ? 'unknown' : await test.logIn(test.call),
@@ -130,9 +136,22 @@ async function listPasswordMounts(runtime: EngineRunner): Promise<readonly Passw
   return mounts;
 }
 
-function runConcurrently<T, R>(items: readonly T[], run: (item: T) => Promise<R>): Promise<readonly R[]> {
-  const limiter = new ConcurrencyLimiter({ inFlightMax: passwordTestsInFlightMax, queuedMax: items.length });
-  return Promise.all(items.map((item) => limiter.run(() => run(item))));
+/** Each namespace has its own limit, so that its silent databases do not use up the time of the others. */
+function runConcurrently<T extends { readonly mount: PasswordMount }, R>(
+  items: readonly T[],
+  run: (item: T) => Promise<R>,
+): Promise<readonly R[]> {
+  const createLimiter = (inFlightMax: number) => new ConcurrencyLimiter({ inFlightMax, queuedMax: items.length });
+  const shared = createLimiter(passwordTestsInFlightMax);
+  const limiters = new Map<NamespaceId, ConcurrencyLimiter>();
+  return Promise.all(
+    items.map((item) => {
+      const { namespace } = splitMountId(item.mount.view.id);
+      const limiter = limiters.get(namespace) ?? createLimiter(passwordTestsPerNamespaceMax);
+      limiters.set(namespace, limiter);
+      return limiter.run(() => shared.run(() => run(item)));
+    }),
+  );
 }
 
 function formatPaths(paths: readonly string[]): string {
