@@ -1,5 +1,5 @@
 // `lockstep run` and `lockstep relay` on a laptop, on a host and in a pod. The pod needs root, for a mount namespace.
-import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { chownSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startApiServer } from '@lockstep/auth/kubernetes/api-server.fixture';
 import { certificate } from '@lockstep/auth/signed-token/tls-server.fixture';
@@ -118,6 +118,14 @@ test.for([
     out: '',
     error: expect.stringMatching(reason),
   });
+});
+
+test('relay refuses a password that another user has chosen', async () => {
+  const file = join(programFolder, 'planted-password');
+  writeFileSync(file, 'known-to-another-user-of-this-machine\n');
+  chownSync(file, 65_534, 65_534);
+  const relay = startAsRoot('relay', '--password-file', file, 'database/creds/absent');
+  expect(await relay.ended).toMatchObject({ status: 1, error: expect.stringContaining('belongs to another user') });
 });
 
 test('relay keeps its port and password across restarts, and shows its status and metrics', async () => {

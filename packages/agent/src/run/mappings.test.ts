@@ -84,5 +84,5 @@ it('accepts a template in an option, but not in a file, which could send a passw
   const mapping = 'URL=database/creds/app#postgresql://app:{{ password | url_encode }}@db/app';
   expect(parseMappings([], [mapping])).toMatchObject([{ kind: 'template', paths: ['database/creds/app'] }]);
   expect(() => parseMappings([{ name: 'file', text: mapping }], [])).toThrow('file:1: a file cannot have a template');
-  expect(() => parseMappings([], ['URL=database/creds/app#{{ password'])).toThrow('--env URL: the template is invalid');
+  expect(() => parseMappings([], ['URL=database/creds/app#{{ password'])).toThrow('--env URL is invalid at line 1');
 });

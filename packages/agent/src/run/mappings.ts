@@ -81,9 +81,7 @@ export function parseTemplateOption(text: string, origin: string): TemplateForma
   try {
     parseTemplate(text, undefined);
   } catch (error) {
-    throw error instanceof TemplateError
-      ? new MappingError(`${origin}: the template is invalid at ${error.message}`)
-      : error;
+    throw error instanceof TemplateError ? new MappingError(`${origin} is invalid at ${error.message}`) : error;
   }
   return { kind: 'template', text, sourceNames: undefined };
 }

@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs';
 import { formatEnvFile } from '@lockstep/agent/format/env-file';
 import { formatUrl, type RelayAddress, revealUrl } from '@lockstep/agent/relay/address';
 import { generatePassword } from '@lockstep/agent/relay/relay-set';
@@ -120,6 +121,13 @@ function readOrCreatePassword(file: string): Secret {
     writePrivateFile(file, `${password.revealText()}\n`);
     return password;
   }
+  // In a shared folder such as /tmp, another user could have created the file first. Windows reports 0 for every file.
+  const { uid } = statSync(file);
+  if (uid !== 0 && uid !== process.geteuid?.())
+    throw createLocalError(
+      `${file} belongs to another user, who could use the relay`,
+      'Choose a file of your own, or a new one in a folder that only you can write.',
+    );
   if (text.length < passwordLengthMin || /\p{Cc}/u.test(text))
     throw createLocalError(
       `the password in ${file} must be one line of at least ${passwordLengthMin} characters`,

@@ -330,7 +330,7 @@ const fileArgument = 'the snapshot: a file, or s3://bucket/prefix/name';
 
 const resumeHint = `
 Only the snapshot's tokens and logins are valid now. To allow changes to external systems again, run: lockstep lease resume.
-Accounts that were leased after the snapshot have lost their leases. Some must be deleted manually: see docs/operations/snapshots.md.
+Accounts that were leased after the snapshot have lost their leases. Some must be deleted manually: see docs/reference/snapshots.md.
 Certificates that were issued after the snapshot are no longer revoked or contained. If you have contained a principal, run: lockstep contain status.
 `;
 

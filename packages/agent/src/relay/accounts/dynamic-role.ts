@@ -132,7 +132,7 @@ export class DynamicRole implements AccountSource {
     this.#current = next;
     this.#retryAtMs = undefined;
     context.log(
-      `new connections to ${this.#path} use the account ${issued.credential.username} until ${new Date(next.replaceAtMs).toISOString()}`,
+      `new connections to ${this.#path} use the account ${issued.credential.username}; the next change is at ${new Date(next.replaceAtMs).toISOString()}`,
     );
   }
 

@@ -240,7 +240,7 @@ export function listNotes(
   const notes: readonly (readonly [applies: boolean, note: string])[] = [
     [
       ['token', 'secret-id', 'certificate'].includes(kind) && entityName !== '',
-      `The entity ${entityName} is not contained. The lists include the uses of its other credentials.`,
+      `The entity ${entityName} is not contained, so it can get new credentials until you contain it too. The lists include the uses of its other credentials.`,
     ],
     [sparedUntilMs > 0, 'Spared secret IDs, orphan tokens and certificates work for anyone who kept a copy.'],
     [kind === 'spiffe-id', 'Peers accept the SVIDs that hosts have minted for this ID until they expire.'],
