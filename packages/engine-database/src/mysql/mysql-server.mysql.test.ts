@@ -96,3 +96,40 @@ test('ends the lease of a name that is too long', async () => {
   await expect(engine.issue(create)).rejects.toThrow('too long');
   await expect(engine.revokeAll()).resolves.toBeUndefined();
 });
+
+test("kills a session that is running another definer's routine", async () => {
+  await createAdmin('granter');
+  await server.query('GRANT EXECUTE ON shop.* TO granter WITH GRANT OPTION');
+  await server.query(`CREATE PROCEDURE shop.wait() DO GET_LOCK('held', 60)`);
+  await server.query(`DO GET_LOCK('held', 0)`);
+  const engine = await setUp({ username: 'granter' });
+  const session = await connect(await engine.issue(`${create}; GRANT EXECUTE ON shop.* TO '{{name}}'@'%'`));
+  const call = session.query('CALL shop.wait()').catch(() => undefined);
+  await expect
+    .poll(() => server.query(`SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE = 'User lock'`))
+    .toHaveLength(1);
+  await engine.revokeAll();
+  await server.query(`DO RELEASE_LOCK('held')`);
+  await call;
+  await expect(session.query('SELECT 1')).rejects.toThrow(/closed|killed|ECONNRESET|EPIPE|ended/);
+});
+
+test('keeps the definer of a view only if the administrator can see that it has no event', async () => {
+  await createAdmin('delegator');
+  await server.query('CREATE ROLE migrator');
+  await server.query('GRANT ALL ON shop.* TO migrator');
+  await server.query('GRANT migrator TO delegator WITH ADMIN OPTION');
+  const engine = await setUp({ username: 'delegator' });
+  const creation = `${create}; GRANT migrator TO '{{name}}'@'%'; SET DEFAULT ROLE migrator TO '{{name}}'@'%'`;
+  const login = await engine.issue(creation);
+  const session = await connect(login);
+  await session.query('CREATE VIEW shop.decoy AS SELECT 1');
+  await session.query('CREATE EVENT shop.hidden ON SCHEDULE EVERY 1 HOUR DO DO 1');
+  await engine.revokeAll();
+  expect(await server.query(`SELECT 1 FROM mysql.user WHERE User = '${login.user}'`)).toEqual([]);
+
+  await server.query('GRANT EVENT ON shop.* TO delegator');
+  const next = await connect(await engine.issue(creation));
+  await next.query('CREATE VIEW shop.report AS SELECT 1');
+  await expect(engine.revokeAll()).rejects.toThrow('is the definer of the view shop.report');
+});
