@@ -84,15 +84,29 @@ export async function dropAccounts(session: SqlSession, accounts: readonly strin
  * @returns The number of sessions that the server refused to kill.
  */
 export async function killSessions(session: SqlSession, username: string): Promise<number> {
-  const sql = 'SELECT ID AS id FROM information_schema.PROCESSLIST WHERE USER = ?';
   const kill = async (statement: string): Promise<boolean> =>
     [undefined, unknownSession].includes(await tryStatement(session, statement));
   let remaining = 0;
-  for (const { id } of await session.query(sql, [username])) {
+  for (const id of await findSessionIds(session, username)) {
     // If KILL fails, try the stored procedure that Amazon RDS provides for this purpose.
-    if (!(await kill(`KILL ${Number(id)}`)) && !(await kill(`CALL mysql.rds_kill(${Number(id)})`))) remaining++;
+    if (!(await kill(`KILL ${id}`)) && !(await kill(`CALL mysql.rds_kill(${id})`))) remaining++;
   }
   return remaining;
+}
+
+/**
+ * While a session runs a routine or trigger, PROCESSLIST shows the definer as its user. Only the Performance Schema,
+ * which may be disabled or unreadable, still shows the user that logged in.
+ */
+async function findSessionIds(session: SqlSession, username: string): Promise<ReadonlySet<number>> {
+  const listed = await session.query('SELECT ID AS id FROM information_schema.PROCESSLIST WHERE USER = ?', [username]);
+  const threadsSql =
+    'SELECT PROCESSLIST_ID AS id FROM performance_schema.threads WHERE PROCESSLIST_USER = ? AND PROCESSLIST_ID > 0';
+  const threads = await session.query(threadsSql, [username]).catch((error: unknown) => {
+    requirePermanentError(error);
+    return [];
+  });
+  return new Set([...listed, ...threads].map(({ id }) => Number(id)));
 }
 
 const unknownSession = 1094;
@@ -102,7 +116,7 @@ const nameTooLong = 1470;
 const isMissingAccount = (error: number | undefined): boolean => error === unknownAccount || error === nameTooLong;
 
 /** Runs a statement. Returns the error number if the server rejects it. */
-async function tryStatement(session: SqlSession, statement: string): Promise<number | undefined> {
+export async function tryStatement(session: SqlSession, statement: string): Promise<number | undefined> {
   return await session.query(statement).then(() => undefined, requirePermanentError);
 }
 

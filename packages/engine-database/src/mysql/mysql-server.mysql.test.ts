@@ -125,6 +125,8 @@ test('keeps the definer of a view only if the administrator can see that it has 
   const session = await connect(login);
   await session.query('CREATE VIEW shop.decoy AS SELECT 1');
   await session.query('CREATE EVENT shop.hidden ON SCHEDULE EVERY 1 HOUR DO DO 1');
+  await expect(engine.revokeAll()).rejects.toThrow('referenced as a definer account in an event');
+  await server.query('GRANT ALLOW_NONEXISTENT_DEFINER ON *.* TO delegator');
   await engine.revokeAll();
   expect(await server.query(`SELECT 1 FROM mysql.user WHERE User = '${login.user}'`)).toEqual([]);
 
