@@ -88,15 +88,19 @@ async function expectNoDrift(): Promise<void> {
   expect(output).toContain('Nothing differs');
 }
 
-/** Expects that the program runs as its own user on both hosts, with this key and an account that works. */
-async function expectService(key: string): Promise<void> {
-  const inspect = (host: string): Promise<string> =>
+/** Expects that the program runs as its own user, with this key and an account that works. */
+async function expectProgram(host: string, key: string): Promise<void> {
+  const inspect = (): Promise<string> =>
     run(`(process=/proc/$(pgrep -P $(cat $SITE/${host}/run/shop-orders.service.pid))
       export $(grep -zE '^(API|DATABASE)_' $process/environ | xargs -0)
       account=$(ssh root@${host} "psql -XAtc 'SELECT session_user' '$DATABASE_URL'")
       grep -q "^connected as $account" $SITE/${host}/var/log/journal
       echo $(ssh root@${host} stat -c %U $process) $API_KEY)`);
-  for (const host of bothHosts) await expect.poll(() => inspect(host), slowly).toBe(`shop-orders ${key}`);
+  await expect.poll(inspect, slowly).toBe(`shop-orders ${key}`);
+}
+
+async function expectService(key: string): Promise<void> {
+  for (const host of bothHosts) await expectProgram(host, key);
   await expect.poll(() => run('lockstep service check shop-orders'), slowly).toContain('has all that it needs');
 }
 
@@ -168,6 +172,8 @@ test('contain a host, and replace it', async () => {
     '(. ~/stolen/account; PGPASSWORD=$password psql -h db.example.com -U $username -c "" shop)',
   );
   expect(await follow('access/stolen-host', /^[12]\./)).toMatch(/secret\/shop\/orders +written after the block/);
+  // A relay that starts during a taint can fail to log in. systemd would start it again, but these machines do not.
+  await expectProgram('web-2', 'replaced');
   await follow('reference/containment', /^End SVIDs early/);
   await follow('access/stolen-host', /^3\./);
   expect(await runOn('web-1', 'cat /run/lockstep/shop-orders/env')).toContain('API_KEY=example');
