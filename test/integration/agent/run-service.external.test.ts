@@ -319,7 +319,10 @@ it("gives a service's files to the user of its name only if that user has a grou
   const blind = launch(`env PATH=${folder}:$PATH ${lockstep} agent`);
   await expect
     .poll(() => runAgentCommand(host, 'status own'))
-    .toMatchObject({ code: 2, out: expect.stringMatching(/own +access .*the lookup of the user .* failed.*set user or group/) });
+    .toMatchObject({
+      code: 2,
+      out: expect.stringMatching(/own +access .*the lookup of the user .* failed.*set user or group/),
+    });
   blind.child.kill();
   await blind.ended;
 
