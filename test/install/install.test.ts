@@ -61,8 +61,8 @@ describe.each([
     const cel = await node.call('POST', 'pki/cel/roles/none', { body: { cel_program: { expression: '"refused"' } } });
     expect(cel.text).toContain(hasCloudSdks ? '"expression"' : 'install the server with its optional packages');
     expect(JSON.stringify(await callClusterRpc(node, 'Members', {}))).toContain('node-1');
-    const script = /src="(\/ui\/[^"]+\.js)"/.exec((await node.call('GET', '../ui/')).text)?.[1];
-    expect((await node.call('GET', `..${script}`)).status).toBe(200);
+    const script = /src="\.\/([^"]+\.js)"/.exec((await node.call('GET', '../ui/')).text)?.[1];
+    expect((await node.call('GET', `../ui/${script}`)).status).toBe(200);
     server.kill('SIGTERM');
     expect(await once(server, 'exit')).toEqual([0, null]);
   });
