@@ -14,6 +14,7 @@ export const agentStoppedError = 'the agent has stopped';
 
 export const servicePolicyPrefix = 'service/';
 export const serviceRolePrefix = 'service-';
+export const hostGroupRolePrefix = 'hosts-';
 
 /** Starts the alias of a service's entity in a Kubernetes or JWT mount. No other login may use such an alias. */
 export const serviceAliasPrefix = 'lockstep-service:';
@@ -24,7 +25,7 @@ export const getServicePolicyName = (service: string): string => servicePolicyPr
 export const getServiceRoleName = (service: string): string => serviceRolePrefix + service;
 
 /** Returns the name of a host group's AppRole, policy and SPIFFE role. */
-export const getHostGroupRoleName = (group: string): string => `hosts-${group}`;
+export const getHostGroupRoleName = (group: string): string => hostGroupRolePrefix + group;
 
 /** Returns the role that mints a service's SVIDs on the hosts of `group`, or else in a pod or job. */
 export const getSpiffeRolePath = (service: string, group: string | undefined): string =>

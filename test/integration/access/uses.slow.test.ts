@@ -11,6 +11,7 @@ import { type FlushMembers, readEvidence } from '@lockstep/server/features/acces
 import {
   getUsesState,
   iterateCallers,
+  iterateDetachedUses,
   iterateUsesBelow,
   iterateUsesOfCaller,
   iterateUsesOfPath,
@@ -355,6 +356,81 @@ test('a wrong clock expires no use, and a rewind leaves none in the future', asy
   expect(await listUses('early')).toEqual(early);
   const agesMs = (await listUses('late')).map(({ lastMs }) => Math.abs(node.clock.wallMs() - lastMs));
   expect(agesMs.map((ageMs) => ageMs < 5 * minuteMs)).toEqual([true, true]);
+});
+
+test("gives the same answers from a host's record, from keys of their own, and from both", async () => {
+  const { runtime } = node;
+  for (const name of ['kept', 'deleted']) await write(`sys/mounts/${name}`, { type: 'kv' });
+  await flush();
+  // The last host has room for only some of its uses.
+  const hostUnitsByName = { 'own-keys': 0, 'one-record': useLimits.hostUnits, both: 4 };
+  const record = async (uses: readonly Partial<ObservedUse>[]): Promise<void> => {
+    const nowMs = node.clock.wallMs();
+    for (const [name, hostUnits] of Object.entries(hostUnitsByName)) {
+      const base = observe(name, '');
+      const token = { ...base.token, role: 'hosts-web', entityId: name };
+      runtime.uses.clear();
+      for (const use of uses) runtime.uses.record({ ...base, token, nowMs, ...use });
+      await storeUseBatch(runtime, runtime.uses.queue.take(200), { ...useLimits, hostUnits });
+    }
+  };
+  const readAnswers = async (name: string): Promise<readonly (readonly string[])[]> => {
+    const callers = (await toArray(iterateCallers(runtime))).filter(({ entityId }) => entityId === name);
+    expect(callers).toHaveLength(1);
+    const lists = [
+      ...callers.map((caller) => iterateUsesOfCaller(runtime, caller)),
+      ...['kept/a', 'kept/data/a', 'moved/data/a', 'sys/mounts'].map((path) =>
+        iterateUsesOfPath(runtime, rootScope, path),
+      ),
+      ...['', 'kept/', 'moved/data/'].map((prefix) => iterateUsesBelow(runtime, rootScope, prefix)),
+    ];
+    const answers = (await Promise.all(lists.map(toArray))).map((uses) =>
+      uses.filter(({ caller }) => caller.entityId === name).map((use) => JSON.stringify({ ...use, caller: undefined })),
+    );
+    const detached = await Promise.all(callers.map((caller) => toArray(iterateDetachedUses(runtime, caller))));
+    return [...answers, detached.flat().map(({ mount, path }) => mount + path)].map((one) => one.toSorted());
+  };
+  const expectSameAnswers = async (count: number): Promise<void> => {
+    const expected = await readAnswers('own-keys');
+    expect(expected[0]).toHaveLength(count);
+    expect(await readAnswers('one-record')).toEqual(expected);
+    expect(await readAnswers('both')).toEqual(expected);
+  };
+  const at = (path: string, version = 1): Partial<ObservedUse> => ({
+    target: { path },
+    revision: { version, writtenMs: version, stateVersion: version },
+  });
+  const expired = { ...at('kept/old'), nowMs: node.clock.wallMs() - 402 * dayMs };
+  await record([at('kept/a'), expired, at('deleted/a'), at('kept/b'), { ...at('kept/c'), isMissing: true }]);
+  await record([at('kept/a', 3), at('kept/a', 2), at('kept/b', 2), { target: { path: 'sys/mounts' } }]);
+  await expectSameAnswers(6);
+  expect((await listKeys()).filter((key) => key.includes('one-record'))).toEqual(['host/root/one-record']);
+
+  await write('sys/mounts/kept/tune', { options: { version: '2' } });
+  await expectSameAnswers(6);
+  await write('sys/remount', { from: 'kept', to: 'moved' });
+  await send(rootToken, 'delete', 'sys/mounts/deleted');
+  await waitUntil(async () => {
+    await sweepExpiredRecords(runtime, getDeadline());
+    return (await readAnswers('own-keys'))[0]?.length === 5;
+  }, 'the deletion');
+  await expectSameAnswers(5);
+  await sweepUses();
+  await expectSameAnswers(4);
+
+  // After a rewind, the write of one use must not move the others into the future.
+  const byMs = 500 * dayMs;
+  node.clock.advance(byMs);
+  await write('sys/policies/acl/tick', { policy: '#' });
+  await record([{ target: { path: 'sys/future' } }]);
+  await flush();
+  node.clock.setBack(byMs);
+  await runtime.recordFacts(
+    { facts: [toHostFactRecord(runtime, { type: 'timeRewound', byMs })], expects: [] },
+    getDeadline(),
+  );
+  await record([{ target: { path: 'sys/mounts' } }]);
+  await expectSameAnswers(5);
 });
 
 test('records a use again after a restore', async () => {

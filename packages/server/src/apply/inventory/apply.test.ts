@@ -2,7 +2,7 @@ import { LogIndex, TimeMs } from '@lockstep/contract/ids';
 import type { JsonObject } from '@lockstep/contract/json';
 import { MemoryState } from '@lockstep/contract/memory-state';
 import fc from 'fast-check';
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { applyUsesFact } from './apply.ts';
 import { createGap, mergeGaps, readCoverage } from './coverage.ts';
 import {
@@ -10,13 +10,15 @@ import {
   coverageReportedCodec,
   type StoredUse,
   storedUseCodec,
+  type UseCaller,
   useCallerCodec,
   type UsesFact,
 } from './facts.generated.ts';
+import { readHostUses } from './host-uses.ts';
 import { usePrefix } from './keys.ts';
 import { gapsMax } from './limits.ts';
 
-const limits = { poolSizes: [2, 2, 2, 2, 2, 1, 10], shareUnits: 100 };
+const limits = { poolSizes: [2, 2, 2, 2, 2, 1, 10], shareUnits: 100, hostUnits: 4 };
 let state: MemoryState;
 
 beforeEach(() => {
@@ -85,6 +87,45 @@ test('leaves no key after all uses are removed', () => {
   const keys = listUseEntries().map(([key]) => key);
   apply({ type: 'usesRemoved', keys: [...keys, ...keys] });
   expect(state.entries()).toEqual([]);
+});
+
+describe("a host's record", () => {
+  const host = { ...useCallerCodec.initial, id: 'host', namespace: 'root', role: 'hosts-web', entityId: 'e' };
+  const linkedEntities = ['inviter', 'e'].map((entityId) => ({
+    entityId,
+    namespace: 'root',
+    isHandedOver: entityId !== 'e',
+  }));
+  const service = { ...host, id: 'service', role: 'service-orders', entityId: 'orders', linkedEntities };
+  const recordAs = (caller: UseCaller, paths: readonly string[], hostUnits = limits.hostUnits): void => {
+    const uses = paths.map((path) => ({ ...storedUseCodec.initial, namespace: 'root', mount: 'kv', path }));
+    apply({ type: 'usesRecorded', callers: [{ caller, tenant: 'root', uses }], limits: { ...limits, hostUnits } });
+  };
+  const listKeys = (): readonly string[] => state.entries().map(([key]) => key);
+  const listHostPaths = (): readonly string[] => readHostUses(state.readable, 'host/root/e').map(({ use }) => use.path);
+
+  test('has the uses of the host and of its services', () => {
+    recordAs(host, ['a', 'a']);
+    recordAs(service, ['b']);
+    expect([listKeys(), listHostPaths()]).toEqual([
+      ['host/root/e', 'share/root'],
+      ['a', 'b'],
+    ]);
+  });
+
+  test('leaves further uses to their own keys, and counts toward the share until it is removed', () => {
+    recordAs(service, ['a', 'b', 'c', 'd']);
+    expect([listHostPaths(), listPaths()]).toEqual([['a', 'b', 'c'], ['d']]);
+    apply({ type: 'usesRemoved', keys: ['host/root/e', ...listUseEntries().map(([key]) => key)] });
+    expect(listKeys()).toEqual([]);
+  });
+
+  test('does not repeat a use from before the upgrade, or one that a node records with the earlier limits', () => {
+    recordAs(service, ['old'], 0);
+    recordAs(service, ['old', 'new']);
+    recordAs(service, ['new'], 0);
+    expect([listHostPaths(), listPaths()]).toEqual([['new'], ['old']]);
+  });
 });
 
 test('adds a gap for a removed member, even if it never reported', () => {

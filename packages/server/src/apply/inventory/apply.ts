@@ -16,11 +16,13 @@ import {
   type UsesFact,
   type UsesRecorded,
 } from './facts.generated.ts';
+import { HostRecord, HostRecords } from './host-uses.ts';
 import {
   allTenants,
   callerIndexPrefix,
   callerKey,
   coverageKey,
+  hostUsesRoot,
   namespaceIndexPrefix,
   parseCallerId,
   shareKey,
@@ -60,26 +62,36 @@ function recordUses(state: WritableState, { callers, limits }: UsesRecorded): re
   const refused: number[] = [];
   // A caller's record is larger than its uses, so it is written once for all of them.
   const counted = new Map<string, StoredCaller>();
+  const hosts = new HostRecords(state);
   const all = callers.flatMap(({ caller, tenant, uses }) => uses.map((use) => ({ caller, tenant, use })));
   for (const [position, { caller, tenant, use }] of all.entries()) {
     assert(caller !== undefined && limits !== undefined, 'usesRecorded must include the callers and the limits');
-    const placed = placeUse(state, { caller, tenant, use }, limits, counted.get(caller.id));
+    const item = { caller, tenant, use };
+    const host = hosts.open(caller);
+    if (host?.place(item, limits) !== undefined) {
+      addUnits(state, tenant, host.put(item));
+      continue;
+    }
+    const placed = placeUse(state, item, limits, counted.get(caller.id));
     if (placed === undefined) refused.push(position);
     else if (placed.stored === undefined) {
       state.put(placed.key, storedUseCodec.encode(placed.use));
       state.put(callerIndexPrefix(caller.id) + placed.key, emptyValue);
       const before = counted.get(caller.id) ?? readStoredCaller(state, caller.id) ?? { caller, tenant, counts: [] };
       counted.set(caller.id, countUse(state, before, placed.use, 1));
-    } else {
-      const known = state.rewoundMs(placed.key) === 0 ? placed.stored : { ...placed.stored, lastMs: 0 };
-      state.put(placed.key, storedUseCodec.encode(combineUses(known, placed.use)));
-    }
+    } else state.put(placed.key, storedUseCodec.encode(combineUses(placed.stored, placed.use)));
   }
   for (const [id, stored] of counted) state.put(callerKey(id), storedCallerCodec.encode(stored));
+  for (const [key, host] of hosts.byKey) {
+    const value = host.encodeIfChanged();
+    if (value !== undefined) state.put(key, value);
+  }
   return refused;
 }
 
 function removeKey(state: WritableState, key: string): void {
+  const host = key.startsWith(hostUsesRoot) ? new HostRecord(state, key) : undefined;
+  if (host?.tenant !== undefined) addUnits(state, host.tenant, -host.units);
   const use = key.startsWith(usePrefix) ? readStoredUse(state, key) : undefined;
   state.delete(key);
   if (use === undefined) return;
@@ -106,12 +118,18 @@ function countUse(state: WritableState, stored: StoredCaller, use: StoredUse, ch
   if (isFirst) state.put(indexKey, emptyValue);
   if (isLast) for (const key of [indexKey, callerKey(caller.id)]) state.delete(key);
   const units = countUseUnits(use) + (isFirst || isLast ? countCallerUnits(caller) : 0);
+  addUnits(state, tenant, change * units);
+  return { ...stored, counts };
+}
+
+/** Changes the size that counts toward a tenant's share. */
+function addUnits(state: WritableState, tenant: string, units: number): void {
+  if (units === 0) return;
   for (const key of listTotals(tenant).map(shareKey)) {
-    const total = readCounter(state.get(key)) + change * units;
+    const total = readCounter(state.get(key)) + units;
     if (total === 0) state.delete(key);
     else state.put(key, encodeCounter(total));
   }
-  return { ...stored, counts };
 }
 
 function reportCoverage(state: WritableState, report: CoverageReported, nowMs: number): undefined {

@@ -110,7 +110,7 @@ interface Rewind {
 }
 
 /** Corrects a stored time after a rewind, by capping it at the time that the rewind set. */
-export function correctEnd(timeMs: number, { byMs, toMs }: Rewind): number {
+function correctEnd(timeMs: number, { byMs, toMs }: Rewind): number {
   return byMs === 0 ? timeMs : Math.min(timeMs, toMs);
 }
 

@@ -88,6 +88,11 @@ export interface StoredUse {
   readonly revision: StoredRevision | undefined;
   /** How long after the last use the irrevocable credentials from this path stay valid, or 0 if there are none. */
   readonly ttlSeconds: number;
+  /**
+   * True if the cluster time was set back after `last_ms` was recorded. Only a host's record stores this field, because
+   * the write of its other uses would hide the rewind.
+   */
+  readonly isRewound: boolean;
 }
 export const storedUseCodec: wire.MessageCodec<StoredUse> = wire.message({
   namespace: wire.text(1),
@@ -103,6 +108,7 @@ export const storedUseCodec: wire.MessageCodec<StoredUse> = wire.message({
   address: wire.text(11),
   revision: wire.embed(12, storedRevisionCodec),
   ttlSeconds: wire.uint(13),
+  isRewound: wire.bool(14),
 });
 
 export interface CallerUses {
@@ -123,10 +129,13 @@ export interface UseLimits {
   readonly poolSizes: readonly number[];
   /** Units for the root namespace, and again for all other namespaces together. */
   readonly shareUnits: number;
+  /** Maximum units in one host's record. It is 0 before fact version 14, which has no such records. */
+  readonly hostUnits: number;
 }
 export const useLimitsCodec: wire.MessageCodec<UseLimits> = wire.message({
   poolSizes: wire.repeatedUint(1),
   shareUnits: wire.uint(2),
+  hostUnits: wire.uint(3),
 });
 
 export interface UsesRecorded {
@@ -226,6 +235,14 @@ export const storedCallerCodec: wire.MessageCodec<StoredCaller> = wire.message({
   caller: wire.embed(1, useCallerCodec),
   tenant: wire.text(2),
   counts: wire.repeatedUint(3),
+});
+
+/** The uses of a host and of its services. */
+export interface HostUses {
+  readonly callers: readonly CallerUses[];
+}
+export const hostUsesCodec: wire.MessageCodec<HostUses> = wire.message({
+  callers: wire.repeatedEmbed(1, callerUsesCodec),
 });
 
 export interface Coverage {

@@ -4,6 +4,7 @@ import type { StoredUse } from './facts.generated.ts';
 
 export const coverageKey = 'coverage';
 export const usePrefix = 'use/';
+export const hostUsesRoot = 'host/';
 export const callerIndexRoot = 'by-caller/';
 export const tenantGapsPrefix = 'gaps/';
 /**
@@ -20,6 +21,9 @@ export const namespaceIndexPrefix = (namespace: string): string => `by-namespace
 /** Prefix of the index of a caller's uses. The rest of a key is the use's key. */
 export const callerIndexPrefix = (callerId: string): string => `${callerIndexRoot}${callerId}/`;
 
+/** Prefix of the records of a namespace's hosts. The rest of a key is the ID of the host's entity. */
+export const hostUsesPrefix = (namespace: string): string => `${hostUsesRoot}${namespace}/`;
+
 export const namespaceUsesPrefix = (namespace: string): string => `${usePrefix}${namespace}/`;
 export const mountUsesPrefix = (namespace: string, mount: string): string =>
   `${namespaceUsesPrefix(namespace)}${mount}/`;
@@ -29,8 +33,18 @@ export function pathUsesPrefix({ namespace, mount, path }: Pick<StoredUse, 'name
 }
 
 export function useKey(callerId: string, use: StoredUse): string {
-  const variant = [use.capability, use.spelling, use.detail, use.usedSudo, use.isMissing, use.isMerged];
-  return `${pathUsesPrefix(use)}${hashName(JSON.stringify(variant))}/${callerId}`;
+  return `${pathUsesPrefix(use)}${hashName(formatVariant(use))}/${callerId}`;
+}
+
+/** Reports whether two uses of one caller have the same key. */
+export function isSameUse(a: StoredUse, b: StoredUse): boolean {
+  return (
+    a.path === b.path && a.mount === b.mount && a.namespace === b.namespace && formatVariant(a) === formatVariant(b)
+  );
+}
+
+function formatVariant(use: StoredUse): string {
+  return JSON.stringify([use.capability, use.spelling, use.detail, use.usedSudo, use.isMissing, use.isMerged]);
 }
 
 /** Returns the caller's ID from the key of a use. */

@@ -11,7 +11,11 @@ export const useLimits: UseLimits = {
   poolSizes: [1_000, 1_000, 200, 200, 20_000, 200, 100_000],
   // A share is the storage budget of the root namespace, or of all others together. A unit is about 400 bytes on disk.
   shareUnits: 1_000_000,
+  // A host's record is rewritten with each of its uses. It has room for about 50 services with three secrets each.
+  hostUnits: 400,
 };
+/** The fact version from which every node stores the uses of a host in one record. */
+export const hostUsesFactVersion = 14;
 
 /** A use or caller costs one unit, plus one for each of this many bytes of names. Apply depends on it. */
 export const bytesPerUnit = 256;
@@ -41,6 +45,8 @@ export const recentUseUnitsMax = 150_000;
 export const queuedUseUnitsMax = 100_000;
 /** Maximum units in one transaction, and keys in one page of a sweep. Applying them takes tens of milliseconds. */
 export const useBatchUnitsMax = 200;
+/** Records of hosts in one page of a sweep. Each can have `hostUnits`, but few do. */
+export const sweptHostsMax = 4;
 /** Maximum number of tenants with unsaved gaps in one thread. The gaps of further tenants concern all namespaces. */
 export const unsavedGapTenantsMax = 1_000;
 

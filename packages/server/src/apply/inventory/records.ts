@@ -14,7 +14,14 @@ import {
 import { allTenants, callerKey, shareKey, useKey } from './keys.ts';
 import { bytesPerUnit, crowdedShareFraction, usePools } from './limits.ts';
 
-type PointState = Pick<ReadableState, 'get'>;
+export type PointState = Pick<ReadableState, 'get' | 'rewoundMs'>;
+
+/** A use with its caller, and the tenant to whose share it counts. */
+export interface CallerUse {
+  readonly caller: UseCaller;
+  readonly tenant: string;
+  readonly use: StoredUse;
+}
 
 /** The form in which a use is stored. */
 export interface PlacedUse {
@@ -32,7 +39,7 @@ export interface PlacedUse {
  */
 export function placeUse(
   state: PointState,
-  { caller, tenant, use }: { readonly caller: UseCaller; readonly tenant: string; readonly use: StoredUse },
+  { caller, tenant, use }: CallerUse,
   limits: UseLimits,
   unwritten?: StoredCaller,
 ): PlacedUse | undefined {
@@ -109,9 +116,11 @@ export function countUnits(bytes: number): number {
  */
 export function combineUses(known: StoredUse, use: StoredUse): StoredUse {
   const revision = isNewerRevision(use.revision, known.revision) ? use.revision : known.revision;
-  const [earlier, later] = use.lastMs >= known.lastMs ? [known, use] : [use, known];
-  // The time of a use from before a rewind is 0.
-  const elapsedMs = earlier.lastMs === 0 ? 0 : later.lastMs - earlier.lastMs;
+  // The time of a use from before a rewind cannot be compared with a later one.
+  const knownMs = known.isRewound ? 0 : known.lastMs;
+  const [earlier, later] = use.lastMs >= knownMs ? [known, use] : [use, known];
+  const earlierMs = Math.min(use.lastMs, knownMs);
+  const elapsedMs = earlierMs === 0 ? 0 : later.lastMs - earlierMs;
   const ttlSeconds = Math.max(later.ttlSeconds, earlier.ttlSeconds - Math.floor(elapsedMs / 1000));
   return { ...later, revision, ttlSeconds };
 }
@@ -124,7 +133,7 @@ export function isNewerRevision(revision: StoredRevision | undefined, known: Sto
 
 export function readStoredUse(state: PointState, key: string): StoredUse | undefined {
   const bytes = state.get(key);
-  return bytes && storedUseCodec.decode(bytes);
+  return bytes && { ...storedUseCodec.decode(bytes), isRewound: state.rewoundMs(key) > 0 };
 }
 
 const decodeCaller = memoizeParser(storedCallerCodec.decode);

@@ -65,6 +65,7 @@ export function toStoredUse(runtime: MountRouter, observed: ObservedUse): Stored
     address: copyText(observed.address),
     revision: observed.revision,
     ttlSeconds,
+    isRewound: false,
   };
   // The name of an existing KV secret is already in the state, so recording it reveals nothing.
   if (use.revision !== undefined || capability === 'login') return use;

@@ -10,7 +10,7 @@ import { type Access, getPolicyKey, iterateRecords, iterateTokens, listVariants 
 import { iterateDependents } from './dependents.ts';
 import { resolveCandidateAccess } from './holders.ts';
 import { listFittingTemplates } from './who-can.ts';
-import { createUseKeyLister, readUse } from '../uses/read-uses.ts';
+import { createUseLister, type ListedUse } from '../uses/read-uses.ts';
 import { readPolicy } from '@lockstep/policy/read-policy';
 import { listRequestablePolicies } from './access-rules.ts';
 
@@ -30,10 +30,10 @@ export interface LastUses {
 export async function collectLastUses(context: ReportContext, scopes: readonly Scope[]): Promise<LastUses> {
   const { call } = context;
   const found: LastUses = { certain: new Map(), possible: new Map(), held: new Set(), needed: new Set() };
-  const listKeys = createUseKeyLister(context.runtime);
+  const listUses = createUseLister(context.runtime);
   const marked = new Set<string>();
   for await (const caller of iterateCallers(context, await listRelatives(context, context.scope)))
-    await addCaller(context, found, caller, { keys: await listKeys(caller), marked });
+    await addCaller(context, found, caller, { uses: await listUses(caller.record), marked });
   for (const scope of scopes) {
     await addDependencies(context, found, scope);
     await addAccessRules(context, found, scope);
@@ -97,7 +97,7 @@ async function addCaller(
   context: ReportContext,
   found: LastUses,
   caller: Caller,
-  { keys, marked }: { readonly keys: readonly string[]; readonly marked: Set<string> },
+  { uses, marked }: { readonly uses: readonly ListedUse[]; readonly marked: Set<string> },
 ): Promise<void> {
   const variants = listVariants(caller).map((subject) => cacheAccess(context.current, subject));
   // The namespaces in which each of the caller's policies already has a use in the period.
@@ -105,11 +105,11 @@ async function addCaller(
   let lastMs = 0;
   let runsPlan = false;
   // The uses without a mount come first, because they identify a plan.
-  for (const key of keys.toSorted((a, b) => Number(b.includes('//')) - Number(a.includes('//')))) {
+  for (const { key, read } of uses.toSorted((a, b) => Number(b.key.includes('//')) - Number(a.key.includes('//')))) {
     const shared = key.slice(0, -caller.id.length);
     if (marked.has(shared) && settled.has(key.split('/')[1] ?? '') && isInPeriod(context, lastMs)) continue;
     await context.pace();
-    const stored = readUse(context.runtime, key);
+    const stored = read();
     if (stored === undefined) continue;
     const use = { ...stored, caller };
     lastMs = Math.max(lastMs, use.lastMs);

@@ -10,7 +10,9 @@ import { type Access, type Login, readRoles, resolveAccess, resolveLogin, type S
 import type { PermissionSource } from '../../../../request/authorize/authenticate.ts';
 import type { RoleIndex } from '../grants.ts';
 
-export interface Caller extends Subject, Login, Pick<UseCaller, 'id' | 'displayName' | 'linkedEntities' | 'login'> {}
+export interface Caller extends Subject, Login, Pick<UseCaller, 'id' | 'displayName' | 'linkedEntities' | 'login'> {
+  readonly record: UseCaller;
+}
 
 export interface Use extends Omit<stored.Use, 'caller'> {
   readonly caller: Caller;
@@ -26,7 +28,7 @@ export async function* iterateCallers(context: ReportContext, scopes: readonly S
 }
 
 export async function* iterateCallerUses(context: ReportContext, caller: Caller): AsyncGenerator<Use> {
-  for await (const use of stored.iterateUsesOfCaller(context.runtime, caller)) {
+  for await (const use of stored.iterateUsesOfCaller(context.runtime, caller.record)) {
     await context.pace();
     if (isInPeriod(context, use.lastMs)) yield { ...use, caller };
   }
@@ -98,6 +100,7 @@ function toCaller(roles: RoleIndex, scope: Scope, record: UseCaller): Caller {
     displayName,
     linkedEntities,
     login,
+    record,
     ...resolveLogin(roles, loginMount, role),
   };
 }

@@ -8,11 +8,13 @@ import { scanKeys } from '@lockstep/contract/scan-keys';
 import type { ReadableState } from '@lockstep/contract/state';
 import { findMountRecordByPath, getEngineKind, readMountTable } from '@lockstep/engine-system/mount-table';
 import { clusterMounts } from '@lockstep/storage/mounts';
-import { correctEnd } from '../../../../apply/inventory/coverage.ts';
 import type { StoredUse, UseCaller } from '../../../../apply/inventory/facts.generated.ts';
+import { findHostKey, readHostUses } from '../../../../apply/inventory/host-uses.ts';
 import {
   callerIndexPrefix,
   callerIndexRoot,
+  hostUsesPrefix,
+  hostUsesRoot,
   mountUsesPrefix,
   namespaceIndexPrefix,
   namespaceUsesPrefix,
@@ -20,8 +22,9 @@ import {
   pathUsesPrefix,
   subjectPrefix,
   callerKey,
+  useKey,
 } from '../../../../apply/inventory/keys.ts';
-import { readStoredCaller, readStoredUse } from '../../../../apply/inventory/records.ts';
+import { type CallerUse, readStoredCaller, readStoredUse } from '../../../../apply/inventory/records.ts';
 import type { StateReader } from '../../../../request/runtime-interfaces.ts';
 import { findScope, getRoutingState, type Scope } from '../../../../request/scope.ts';
 
@@ -68,50 +71,131 @@ export interface Use {
 }
 
 /** Yields the uses of a canonical API path, and the merged uses of the folders above it. */
-export async function* iterateUsesOfPath(runtime: Runtime, scope: Scope, path: string): AsyncGenerator<Use> {
-  const bare = path.replace(/\/$/, '');
-  for (const mount of listStoredMounts(runtime, scope, bare)) {
-    const relative = bare.slice(mount.path.length);
-    // The second path is the one from before the upgrade of a KV mount.
-    const paths = [relative, relative.replace(/^(?:meta)?data\//, '')];
-    const folders = paths.flatMap((one) => [...one.matchAll(/\//g)].map(({ index }) => one.slice(0, index + 1)));
-    for (const stored of new Set([...paths, ...folders, '']))
-      for await (const use of iterateUses(
-        runtime,
-        pathUsesPrefix({ namespace: scope.id, mount: mount.id, path: stored }),
-      ))
-        if (use.isMerged ? `${bare}/`.startsWith(use.path) : use.path === bare) yield use;
+export function iterateUsesOfPath(runtime: Runtime, scope: Scope, path: string): AsyncGenerator<Use> {
+  return iterateUsesOfPaths(runtime, scope, [path]);
+}
+
+/** Like {@link iterateUsesOfPath}, for several paths. It reads the record of each of the namespace's hosts once. */
+export async function* iterateUsesOfPaths(
+  runtime: Runtime,
+  scope: Scope,
+  paths: readonly string[],
+): AsyncGenerator<Use> {
+  const barePaths = new Set(paths.map((path) => path.replace(/\/$/, '')));
+  const storedPaths = new Set<string>();
+  for (const bare of barePaths)
+    for (const mount of listStoredMounts(runtime, scope, bare)) {
+      const relative = bare.slice(mount.path.length);
+      // The second path is the one from before the upgrade of a KV mount.
+      const forms = [relative, relative.replace(/^(?:meta)?data\//, '')];
+      for (const form of forms) storedPaths.add(form);
+      const folders = forms.flatMap((one) => [...one.matchAll(/\//g)].map(({ index }) => one.slice(0, index + 1)));
+      for (const stored of new Set([...forms, ...folders, ''])) {
+        const prefix = pathUsesPrefix({ namespace: scope.id, mount: mount.id, path: stored });
+        for await (const use of iterateUses(runtime, prefix))
+          if (use.isMerged ? `${bare}/`.startsWith(use.path) : use.path === bare) yield use;
+      }
+    }
+  for await (const recorded of iterateHostUsesOfPaths(runtime, scope, storedPaths)) {
+    const use = resolveUse(runtime, recorded);
+    if (use !== undefined && barePaths.has(use.path)) yield use;
+  }
+}
+
+/** Yields the uses in the records of a namespace's hosts that have one of the stored paths, in any mount. */
+async function* iterateHostUsesOfPaths(
+  runtime: Runtime,
+  scope: Scope,
+  paths: ReadonlySet<string>,
+): AsyncGenerator<CallerUse> {
+  const state = getUsesState(runtime);
+  const encodedPaths = [...paths].map((path) => Buffer.from(path));
+  if (encodedPaths.length === 0) return;
+  for await (const key of scanKeys(state, hostUsesPrefix(scope.id))) {
+    // Most hosts have used none of the paths, and a search of the bytes is much faster than their decoding.
+    const bytes = Buffer.from(state.get(key) ?? []);
+    if (encodedPaths.some((path) => bytes.includes(path)))
+      yield* readHostUses(state, key).filter(({ use }) => paths.has(use.path));
   }
 }
 
 /**
  * Yields a namespace's uses whose paths start with `prefix`, and the merged uses of the folders above it. It reads all
- * uses of the mount, or of the namespace if no mount contains `prefix`.
+ * uses of the mount, or of the namespace if no mount contains `prefix`, and those of the namespace's hosts.
  */
 export async function* iterateUsesBelow(runtime: Runtime, scope: Scope, prefix: string): AsyncGenerator<Use> {
   const mounts = listStoredMounts(runtime, scope, prefix.slice(0, prefix.lastIndexOf('/') + 1));
   const ranges =
     mounts.length === 1 ? [namespaceUsesPrefix(scope.id)] : mounts.map(({ id }) => mountUsesPrefix(scope.id, id));
-  for (const range of ranges)
+  for (const range of [...ranges, hostUsesPrefix(scope.id)])
     for await (const use of iterateUses(runtime, range))
       if (`${use.path}/`.startsWith(prefix) || (use.isMerged && prefix.startsWith(use.path))) yield use;
 }
 
 /** Yields a caller's uses in all namespaces. */
-export function iterateUsesOfCaller(runtime: Runtime, { id }: Pick<UseCaller, 'id'>): AsyncGenerator<Use> {
-  const prefix = callerIndexPrefix(id);
-  return iterateUses(runtime, prefix, prefix.length);
+export async function* iterateUsesOfCaller(runtime: Runtime, caller: UseCaller): AsyncGenerator<Use> {
+  for await (const recorded of iterateRecordedUses(runtime, caller)) {
+    const use = resolveUse(runtime, recorded);
+    if (use !== undefined) yield use;
+  }
+}
+
+/** Yields a caller's uses of deleted mounts and namespaces. The sweeper merges them into one without a path. */
+export async function* iterateDetachedUses(runtime: Runtime, caller: UseCaller): AsyncGenerator<StoredUse> {
+  for await (const recorded of iterateRecordedUses(runtime, caller))
+    if (isDetachedUse(runtime, recorded)) yield recorded.use;
+}
+
+/** Reports whether a use's mount or namespace is gone, and the use may have returned a secret or a credential. */
+export function isDetachedUse(runtime: Runtime, recorded: CallerUse): boolean {
+  const { isMissing, capability } = recorded.use;
+  return !isMissing && !['login', 'subscribe'].includes(capability) && resolveUse(runtime, recorded) === undefined;
+}
+
+async function* iterateRecordedUses(runtime: Runtime, caller: UseCaller): AsyncGenerator<CallerUse> {
+  const state = getUsesState(runtime);
+  yield* listHostedUses(state, caller);
+  if (readStoredCaller(state, caller.id) === undefined) return;
+  const prefix = callerIndexPrefix(caller.id);
+  for await (const key of scanKeys(state, prefix)) yield* readRecordedUses(state, key.slice(prefix.length));
+}
+
+/** Lists the uses of a caller that are in its host's record. */
+function listHostedUses(state: ReadableState, caller: UseCaller): readonly CallerUse[] {
+  const key = findHostKey(caller);
+  return key === undefined ? [] : readHostUses(state, key).filter((one) => one.caller.id === caller.id);
+}
+
+/** A use that may not be decrypted yet. */
+export interface ListedUse {
+  /** The key that the use has, or would have outside a host's record. */
+  readonly key: string;
+  /** Returns undefined if the use, its mount or its namespace no longer exists. */
+  readonly read: () => Use | undefined;
+}
+
+/** Returns a function that lists a caller's uses. Callers in the order of their IDs share range reads. */
+export function createUseLister(runtime: Runtime): (caller: UseCaller) => Promise<readonly ListedUse[]> {
+  const state = getUsesState(runtime);
+  const listKeys = createUseKeyLister(state);
+  return async (caller) => {
+    const hosted = listHostedUses(state, caller).map((recorded) => ({
+      key: useKey(caller.id, recorded.use),
+      read: () => resolveUse(runtime, recorded),
+    }));
+    const keys = readStoredCaller(state, caller.id) === undefined ? [] : await listKeys(caller.id);
+    return [...hosted, ...keys.map((key) => ({ key, read: () => readUses(runtime, key)[0] }))];
+  };
 }
 
 /** Number of keys that one range read fetches for consecutive callers. */
 const readAheadKeys = 128;
 
-/** Returns a function that lists the keys of a caller's uses. Callers in the order of their IDs share range reads. */
-export function createUseKeyLister(runtime: Runtime): (caller: Pick<UseCaller, 'id'>) => Promise<readonly string[]> {
+function createUseKeyLister(state: ReadableState): (callerId: string) => Promise<readonly string[]> {
   let page: readonly string[] = [];
   let at = 0;
-  return async ({ id }) => {
-    const prefix = callerIndexPrefix(id);
+  return async (callerId) => {
+    const prefix = callerIndexPrefix(callerId);
     const found: string[] = [];
     let isLastPage = false;
     if (page[at]?.startsWith(prefix) !== true) at = page.length;
@@ -119,26 +203,11 @@ export function createUseKeyLister(runtime: Runtime): (caller: Pick<UseCaller, '
       for (let key = page[at]; key?.startsWith(prefix); key = page[++at]) found.push(key.slice(prefix.length));
       if (at < page.length || isLastPage) return found;
       const from = `${prefix}${found.at(-1) ?? ''}\0`;
-      page = await getUsesState(runtime).keys({ prefix: callerIndexRoot, from, limit: readAheadKeys });
+      page = await state.keys({ prefix: callerIndexRoot, from, limit: readAheadKeys });
       at = 0;
       isLastPage = page.length < readAheadKeys;
     }
   };
-}
-
-/** Yields a caller's uses of deleted mounts and namespaces. The sweeper merges them into one without a path. */
-export async function* iterateDetachedUses(runtime: Runtime, { id }: Pick<UseCaller, 'id'>): AsyncGenerator<StoredUse> {
-  const prefix = callerIndexPrefix(id);
-  for await (const key of scanKeys(getUsesState(runtime), prefix)) {
-    const stored = readDetachedUse(runtime, key.slice(prefix.length));
-    if (stored !== undefined) yield stored;
-  }
-}
-
-/** Returns the use at a key if its mount or namespace is gone, and if it may have returned a secret or a credential. */
-export function readDetachedUse(runtime: Runtime, key: string): StoredUse | undefined {
-  const stored = readUse(runtime, key) === undefined ? readStoredUse(getUsesState(runtime), key) : undefined;
-  return stored?.isMissing === false && !['login', 'subscribe'].includes(stored.capability) ? stored : undefined;
 }
 
 /**
@@ -147,9 +216,17 @@ export function readDetachedUse(runtime: Runtime, key: string): StoredUse | unde
  */
 export async function* iterateCallers(runtime: Runtime, namespace?: NamespaceId): AsyncGenerator<UseCaller> {
   const state = getUsesState(runtime);
+  // A caller can have uses in its host's record, and others under keys of their own.
+  const hostedIds = new Set<string>();
+  for await (const key of scanKeys(state, namespace === undefined ? hostUsesRoot : hostUsesPrefix(namespace)))
+    for (const { caller } of readHostUses(state, key)) {
+      if (hostedIds.has(caller.id)) continue;
+      hostedIds.add(caller.id);
+      yield caller;
+    }
   for await (const key of scanKeys(state, namespace === undefined ? callerKey('') : namespaceIndexPrefix(namespace))) {
     const caller = readStoredCaller(state, parseCallerId(key))?.caller;
-    if (caller !== undefined) yield caller;
+    if (caller !== undefined && !hostedIds.has(caller.id)) yield caller;
   }
 }
 
@@ -165,13 +242,18 @@ export function getRewoundToMs({ time }: Pick<Runtime, 'time'>): number {
   return time.rewinds.at(-1)?.toMs ?? 0;
 }
 
-/** Returns the use at a storage key. Returns undefined if it, its mount or its namespace no longer exists. */
-export function readUse(runtime: Runtime, key: string): Use | undefined {
-  const state = getUsesState(runtime);
-  const stored = readStoredUse(state, key);
-  const caller = readStoredCaller(state, parseCallerId(key))?.caller;
-  const scope = stored && findScope(runtime, NamespaceId(stored.namespace));
-  if (stored === undefined || caller === undefined || scope === undefined) return undefined;
+/** Returns the use at a use's own key, or all uses at the key of a host. */
+export function readRecordedUses(state: ReadableState, key: string): readonly CallerUse[] {
+  if (key.startsWith(hostUsesRoot)) return readHostUses(state, key);
+  const use = readStoredUse(state, key);
+  const { caller, tenant = '' } = readStoredCaller(state, parseCallerId(key)) ?? {};
+  return use === undefined || caller === undefined ? [] : [{ caller, tenant, use }];
+}
+
+/** Gives a recorded use the current path of its mount. Returns undefined if the mount or the namespace is gone. */
+export function resolveUse(runtime: Runtime, { caller, use: stored }: CallerUse): Use | undefined {
+  const scope = findScope(runtime, NamespaceId(stored.namespace));
+  if (scope === undefined) return undefined;
   const { mount, detail, usedSudo, isMissing, isMerged, address, revision } = stored;
   const record = mount === '' ? undefined : readMountTable(getRoutingState(runtime, scope.mounts)).byId.get(mount);
   if (mount !== '' && record === undefined) return undefined;
@@ -196,7 +278,7 @@ export function readUse(runtime: Runtime, key: string): Use | undefined {
     eventType: capability === 'subscribe' ? detail : '',
     credentialAccessor: capability === 'login' && !detail.startsWith(subjectPrefix) ? detail : '',
     subject: getSubject(stored),
-    lastMs: readLastMs(runtime, key, stored),
+    lastMs: getLastMs(runtime, stored),
     address,
     revision,
     ttlSeconds: stored.ttlSeconds,
@@ -205,19 +287,21 @@ export function readUse(runtime: Runtime, key: string): Use | undefined {
 
 const getSubject = ({ detail }: StoredUse): string => (detail.startsWith(subjectPrefix) ? detail : '');
 
-function readLastMs(runtime: Runtime, key: string, { lastMs }: StoredUse): number {
-  return correctEnd(lastMs, { byMs: getUsesState(runtime).rewoundMs(key), toMs: getRewoundToMs(runtime) });
+/** Returns the time of a use. A rewind leaves none in the future. */
+export function getLastMs(runtime: Pick<Runtime, 'time'>, { lastMs, isRewound }: StoredUse): number {
+  return isRewound ? Math.min(lastMs, getRewoundToMs(runtime)) : lastMs;
 }
 
 function decodeCapability({ capability }: StoredUse): Use['capability'] {
   return capability as Use['capability'];
 }
 
-async function* iterateUses(runtime: Runtime, prefix: string, keyStart = 0): AsyncGenerator<Use> {
-  for await (const key of scanKeys(getUsesState(runtime), prefix)) {
-    const use = readUse(runtime, key.slice(keyStart));
-    if (use !== undefined) yield use;
-  }
+async function* iterateUses(runtime: Runtime, prefix: string): AsyncGenerator<Use> {
+  for await (const key of scanKeys(getUsesState(runtime), prefix)) yield* readUses(runtime, key);
+}
+
+function readUses(runtime: Runtime, key: string): readonly Use[] {
+  return readRecordedUses(getUsesState(runtime), key).flatMap((recorded) => resolveUse(runtime, recorded) ?? []);
 }
 
 /** Returns the mounts under which a path's uses may be stored. A forwarded path has none until it is imported. */

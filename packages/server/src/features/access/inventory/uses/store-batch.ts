@@ -3,8 +3,14 @@ import { shiftTimeBack } from '@lockstep/contract/cluster-time';
 import { encodeTransaction } from '../../../../apply/transaction.ts';
 import { toUsesFactRecord } from '../../../../apply/inventory/engine.ts';
 import type { StoredUse, UseLimits } from '../../../../apply/inventory/facts.generated.ts';
-import { useFlushTimeoutMs, useRepeatWindowMs, useResolutionMs } from '../../../../apply/inventory/limits.ts';
-import { isNewerRevision, placeUse } from '../../../../apply/inventory/records.ts';
+import { HostRecords } from '../../../../apply/inventory/host-uses.ts';
+import {
+  hostUsesFactVersion,
+  useFlushTimeoutMs,
+  useRepeatWindowMs,
+  useResolutionMs,
+} from '../../../../apply/inventory/limits.ts';
+import { isNewerRevision, type PlacedUse, placeUse } from '../../../../apply/inventory/records.ts';
 import type { LogWriter } from '../../../../request/runtime-interfaces.ts';
 import { getCallerTenant, type QueuedUse } from '../../../../request/inventory/use-queue.ts';
 import { getUsesState } from './read-uses.ts';
@@ -18,10 +24,16 @@ import { getUsesState } from './read-uses.ts';
 export async function storeUseBatch(
   runtime: LogWriter,
   batch: readonly QueuedUse[],
-  limits: UseLimits,
+  wanted: UseLimits,
 ): Promise<{ readonly written: number; readonly refused: readonly QueuedUse[] }> {
   const { factVersion, restoredIndex } = runtime;
-  const { due = [], refused = [] } = Object.groupBy(batch, (item) => classify(runtime, item, limits));
+  const limits = restrictLimits(wanted, factVersion);
+  const state = getUsesState(runtime);
+  const hosts = new HostRecords(state);
+  const { due = [], refused = [] } = Object.groupBy(batch, (queued) => {
+    const item = { caller: queued.caller, tenant: getCallerTenant(queued), use: toClusterTime(runtime, queued) };
+    return classify(hosts.open(item.caller)?.place(item, limits) ?? placeUse(state, item, limits));
+  });
   if (due.length === 0) return { written: 0, refused };
   const groups = [...Map.groupBy(due, ({ caller }) => caller.id).values()];
   const callers = groups.map((items) => ({
@@ -42,16 +54,15 @@ export async function storeUseBatch(
   return { written: due.length - late.length, refused: [...refused, ...late] };
 }
 
-function classify(runtime: LogWriter, item: QueuedUse, limits: UseLimits): 'due' | 'known' | 'refused' {
-  const state = getUsesState(runtime);
-  const placed = placeUse(
-    state,
-    { caller: item.caller, tenant: getCallerTenant(item), use: toClusterTime(runtime, item) },
-    limits,
-  );
+/** Returns the limits with which every member of the cluster stores the uses alike. */
+export function restrictLimits(limits: UseLimits, factVersion: number): UseLimits {
+  return factVersion < hostUsesFactVersion ? { ...limits, hostUnits: 0 } : limits;
+}
+
+function classify(placed: PlacedUse | undefined): 'due' | 'known' | 'refused' {
   if (placed === undefined) return 'refused';
-  const { key, use, stored } = placed;
-  if (stored === undefined || state.rewoundMs(key) > 0 || isNewerRevision(use.revision, stored.revision)) return 'due';
+  const { use, stored } = placed;
+  if (stored === undefined || stored.isRewound || isNewerRevision(use.revision, stored.revision)) return 'due';
   if (use.ttlSeconds > stored.ttlSeconds) return 'due';
   return use.lastMs - stored.lastMs < useResolutionMs - useRepeatWindowMs ? 'known' : 'due';
 }

@@ -3,17 +3,13 @@ import { clusterMounts, internalMountId } from '@lockstep/storage/mounts';
 import { listTimeGaps, sumTimeGaps } from '../../../../apply/cluster-time.ts';
 import { createGap } from '../../../../apply/inventory/coverage.ts';
 import { toUsesFactRecord } from '../../../../apply/inventory/engine.ts';
-import {
-  type CallerUses,
-  storedUseCodec,
-  type UseLimits,
-  type UsesFact,
-} from '../../../../apply/inventory/facts.generated.ts';
-import { allTenants, parseCallerId, tenantGapsPrefix, usePrefix } from '../../../../apply/inventory/keys.ts';
+import { storedUseCodec, type UseLimits, type UsesFact } from '../../../../apply/inventory/facts.generated.ts';
+import { allTenants, hostUsesRoot, tenantGapsPrefix, usePrefix } from '../../../../apply/inventory/keys.ts';
 import {
   crowdedUseRetentionMs,
   deletedSecretIdRetentionMs,
   firstUseSweepDelayMs,
+  sweptHostsMax,
   sweptShareFraction,
   useResolutionMs,
   useBatchUnitsMax,
@@ -21,11 +17,12 @@ import {
   useRetentionMs,
   useSweepIntervalMs,
 } from '../../../../apply/inventory/limits.ts';
-import { getShareFraction, readStoredCaller, readStoredUse } from '../../../../apply/inventory/records.ts';
+import { type CallerUse, getShareFraction } from '../../../../apply/inventory/records.ts';
 import type { LogWriter } from '../../../../request/runtime-interfaces.ts';
 import { findScope, findTenantId, getTenantId, getRoutingState } from '../../../../request/scope.ts';
 import { describeHistory } from './evidence.ts';
-import { getUsesState, readDetachedUse, readUse } from './read-uses.ts';
+import { getLastMs, getUsesState, isDetachedUse, readRecordedUses, resolveUse, type Use } from './read-uses.ts';
+import { restrictLimits } from './store-batch.ts';
 import { tryRecordInBatches } from '../../../../background/batches.ts';
 import type { Runtime } from '../../../../request/runtime/runtime.ts';
 import type { Transaction } from '../../../../apply/transaction.ts';
@@ -43,7 +40,7 @@ export class UseSweeper {
   readonly #runtime: LogWriter & Pick<Runtime, 'jobFailures'>;
   readonly #limits: UseLimits;
   /** The ranges that the current scan has not finished. */
-  #ranges: readonly { readonly prefix: string; readonly from?: string }[] = [];
+  #ranges: readonly { readonly prefix: string; readonly limit: number; readonly from?: string }[] = [];
   #startedMs: number | undefined;
 
   constructor(runtime: LogWriter & Pick<Runtime, 'jobFailures'>, limits: UseLimits = useLimits) {
@@ -60,13 +57,17 @@ export class UseSweeper {
     this.#startedMs ??= estimatedNowMs - useSweepIntervalMs + firstUseSweepDelayMs;
     if (this.#ranges.length === 0 && Math.abs(estimatedNowMs - this.#startedMs) >= useSweepIntervalMs) {
       this.#startedMs = estimatedNowMs;
-      this.#ranges = [{ prefix: usePrefix }, { prefix: tenantGapsPrefix }];
+      this.#ranges = [
+        { prefix: usePrefix, limit: useBatchUnitsMax },
+        { prefix: hostUsesRoot, limit: sweptHostsMax },
+        { prefix: tenantGapsPrefix, limit: useBatchUnitsMax },
+      ];
     }
     const [range, ...rest] = this.#ranges;
     if (range === undefined) return;
-    const keys = await getUsesState(this.#runtime).keys({ ...range, limit: useBatchUnitsMax });
+    const keys = await getUsesState(this.#runtime).keys(range);
     if (keys.length > 0) await this.#removeObsolete(keys, deadline);
-    this.#ranges = keys.length < useBatchUnitsMax ? rest : [{ ...range, from: `${keys.at(-1)}\0` }, ...rest];
+    this.#ranges = keys.length < range.limit ? rest : [{ ...range, from: `${keys.at(-1)}\0` }, ...rest];
   }
 
   async #removeObsolete(page: readonly string[], deadline: number): Promise<void> {
@@ -87,21 +88,31 @@ export class UseSweeper {
     const stableMs = nowMs - sumTimeGaps(listTimeGaps(runtime.state(internalMountId), nowMs));
     const state = getUsesState(runtime);
     const shortened = new Set<string>();
-    const obsolete = new Set(
-      page.filter((key) => state.version(key) > 0 && this.#isObsolete(key, stableMs, shortened)),
-    );
-    const logins = page.filter((key) => !obsolete.has(key) && isLoginWithDeletedSecretId(runtime, key, stableMs));
-    const keys = [...obsolete, ...logins];
+    const keys: string[] = [];
+    // The uses that take the place of those at `keys`.
+    const kept: CallerUse[] = [];
+    for (const key of page.filter((one) => state.version(one) > 0)) {
+      if (key.startsWith(tenantGapsPrefix)) {
+        if (isOfDeletedTenant(runtime, key)) keys.push(key);
+        continue;
+      }
+      const before = readRecordedUses(state, key);
+      const after = before.map((recorded) => this.#sweepUse(recorded, stableMs, shortened));
+      if (after.every((recorded, at) => recorded === before[at])) continue;
+      keys.push(key);
+      kept.push(...after.filter((recorded) => recorded !== undefined));
+    }
     if (keys.length === 0) return { facts: [], expects: [] };
     const gap = createGap('share-full', 0, stableMs - crowdedUseRetentionMs);
     const gaps = [...shortened].map((tenant) => ({ tenant, gap }));
     const facts: UsesFact[] = [{ type: 'usesRemoved', keys }];
     // These uses replace at least as many records, so a full share must not refuse them.
-    const limits = { ...this.#limits, shareUnits: Number.MAX_SAFE_INTEGER };
-    const callers = [
-      ...logins.flatMap((key) => omitAccessor(runtime, key)),
-      ...[...obsolete].flatMap((key) => mergeDetachedUse(runtime, key, stableMs)),
-    ];
+    const limits = { ...restrictLimits(this.#limits, runtime.factVersion), shareUnits: Number.MAX_SAFE_INTEGER };
+    const callers = kept.map(({ caller, tenant, use }) => ({
+      caller,
+      tenant,
+      uses: [{ ...use, lastMs: getLastMs(runtime, use), isRewound: false }],
+    }));
     if (callers.length > 0) facts.push({ type: 'usesRecorded', callers, limits });
     if (gaps.length > 0)
       facts.push({ type: 'coverageReported', ...describeHistory(runtime), progress: undefined, members: [], gaps });
@@ -112,61 +123,54 @@ export class UseSweeper {
     return { facts: records, expects };
   }
 
-  /** @param shortened - Receives the tenants that lose a use before the end of its normal retention. */
-  #isObsolete(key: string, stableMs: number, shortened: Set<string>): boolean {
+  /**
+   * Returns `recorded` itself if it stays, the use that replaces it, or undefined if it is removed.
+   *
+   * @param shortened - Receives the tenants that lose a use before the end of its normal retention.
+   */
+  #sweepUse(recorded: CallerUse, stableMs: number, shortened: Set<string>): CallerUse | undefined {
     const runtime = this.#runtime;
-    if (key.startsWith(tenantGapsPrefix)) {
-      const tenant = key.slice(tenantGapsPrefix.length);
-      return tenant !== allTenants && findScope(runtime, NamespaceId(tenant)) === undefined;
+    const use = resolveUse(runtime, recorded);
+    if (use === undefined) {
+      const merged = mergeDetachedUse(runtime, recorded, stableMs);
+      return merged !== undefined && recorded.use.mount === deletedMountId ? recorded : merged;
     }
-    const use = readUse(runtime, key);
-    if (use === undefined)
-      return (
-        readStoredUse(getUsesState(runtime), key)?.mount !== deletedMountId ||
-        mergeDetachedUse(runtime, key, stableMs).length === 0
-      );
     const ageMs = stableMs - use.lastMs - useResolutionMs;
-    if (ageMs > useRetentionMs) return true;
+    if (ageMs > useRetentionMs) return undefined;
     const tenant = findTenantId(runtime, NamespaceId(use.caller.namespace));
     const isCrowded = getShareFraction(getUsesState(runtime), tenant, this.#limits) > sweptShareFraction;
-    if (!isCrowded || ageMs <= crowdedUseRetentionMs) return false;
-    shortened.add(tenant).add(getTenantId(use.scope));
-    return true;
+    if (isCrowded && ageMs > crowdedUseRetentionMs) {
+      shortened.add(tenant).add(getTenantId(use.scope));
+      return undefined;
+    }
+    if (!isLoginWithDeletedSecretId(runtime, use, stableMs)) return recorded;
+    return { ...recorded, use: { ...recorded.use, detail: '' } };
   }
 }
 
-function isLoginWithDeletedSecretId(runtime: LogWriter, key: string, stableMs: number): boolean {
-  const use = key.startsWith(usePrefix) ? readUse(runtime, key) : undefined;
-  if (use?.mount === undefined || use.credentialAccessor === '') return false;
+function isOfDeletedTenant(runtime: LogWriter, gapsKey: string): boolean {
+  const tenant = gapsKey.slice(tenantGapsPrefix.length);
+  return tenant !== allTenants && findScope(runtime, NamespaceId(tenant)) === undefined;
+}
+
+function isLoginWithDeletedSecretId(runtime: LogWriter, use: Use, stableMs: number): boolean {
+  if (use.mount === undefined || use.credentialAccessor === '') return false;
   if (stableMs - use.lastMs < deletedSecretIdRetentionMs) return false;
   const engine = findMountedEngine(getRoutingState(runtime, use.scope.mounts), use.mount)?.engine;
   return engine?.inventory?.hasAccessor?.(runtime.state(use.mount), use.caller.role, use.credentialAccessor) !== true;
 }
 
-/** Returns the recorded login at a key without the accessor of its secret ID. */
-function omitAccessor(runtime: LogWriter, key: string): readonly CallerUses[] {
-  const state = getUsesState(runtime);
-  const stored = readStoredUse(state, key);
-  const use = readUse(runtime, key);
-  const owner = readStoredCaller(state, parseCallerId(key));
-  if (stored === undefined || use === undefined || owner === undefined) return [];
-  return [{ caller: use.caller, tenant: owner.tenant, uses: [{ ...stored, lastMs: use.lastMs, detail: '' }] }];
-}
-
 /** Returns the use that replaces one of a deleted mount, so that a containment knows that its lists are incomplete. */
-function mergeDetachedUse(runtime: LogWriter, key: string, stableMs: number): readonly CallerUses[] {
-  const stored = key.startsWith(usePrefix) ? readDetachedUse(runtime, key) : undefined;
-  if (stored === undefined || stableMs - stored.lastMs - useResolutionMs > useRetentionMs) return [];
-  const { caller, tenant = '' } = readStoredCaller(getUsesState(runtime), parseCallerId(key)) ?? {};
-  if (caller === undefined) return [];
+function mergeDetachedUse(runtime: LogWriter, recorded: CallerUse, stableMs: number): CallerUse | undefined {
+  const { caller, tenant } = recorded;
+  const { lastMs } = recorded.use;
+  if (!isDetachedUse(runtime, recorded) || stableMs - lastMs - useResolutionMs > useRetentionMs) return undefined;
   // The caller of a deleted namespace stays while a principal from which it derives can be contained.
   const namespace = [
     ...[caller, ...caller.linkedEntities].map((one) => NamespaceId(one.namespace)),
     ...caller.tokenSeries.map((series) => decodeNamespaceId(series.slice(0, series.indexOf('.')))),
   ].find((id) => findScope(runtime, id) !== undefined);
-  if (namespace === undefined) return [];
+  if (namespace === undefined) return undefined;
   const place = { namespace, mount: deletedMountId, isMerged: true };
-  return [
-    { caller, tenant, uses: [{ ...storedUseCodec.initial, ...place, capability: 'read', lastMs: stored.lastMs }] },
-  ];
+  return { caller, tenant, use: { ...storedUseCodec.initial, ...place, capability: 'read', lastMs } };
 }

@@ -3,7 +3,7 @@ import type { EnrolledHost, HostServiceReport } from '@lockstep/reports/service-
 import { getServicePath, getServiceRoleName } from '@lockstep/service/names';
 import { listPlaceGroups } from '@lockstep/reports/service-place';
 import type { UseCaller } from '../../../../apply/inventory/facts.generated.ts';
-import { iterateUsesOfPath } from '../../../access/inventory/uses/read-uses.ts';
+import { iterateUsesOfPaths } from '../../../access/inventory/uses/read-uses.ts';
 import { scanGroupHosts } from '../../hosts/read-hosts.ts';
 import type { ServiceContext } from './context.ts';
 import { scannedHostsMax, scannedUsesMax } from './limits.ts';
@@ -76,8 +76,8 @@ export async function listCallers(
     isComplete,
   });
   let count = 0;
-  for (const path of [getServicePath(service.name), ...paths])
-    for await (const { caller, lastMs } of iterateUsesOfPath(runtime, scope, path)) {
+  for (const searched of [[getServicePath(service.name)], paths])
+    for await (const { caller, lastMs } of iterateUsesOfPaths(runtime, scope, searched)) {
       if (++count > scannedUsesMax) return finish(false);
       const isOwn = caller.loginMount === service.loginMount && caller.role === getServiceRoleName(service.name);
       if (isOwn && lastMs > (found.get(caller.id)?.lastMs ?? 0)) found.set(caller.id, { caller, lastMs });
