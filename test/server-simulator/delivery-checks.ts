@@ -32,6 +32,7 @@ export async function checkImpliedLogin(world: World): Promise<void> {
     const [secret] = (await requestDelivery(world, token, { name, held })).data.secrets;
     if ((secret?.data !== undefined) !== isChanged) fail('delivery/held', JSON.stringify(secret));
   }
+  await checkSharedReads(world, name, token);
   const suspect = new Suspect(world);
   suspect.recordUse(path, [entityId]);
   world.credentials.push({ kind: 'delivery', sources: [entityId], use: () => requestDelivery(world, token, { name }) });
@@ -39,4 +40,31 @@ export async function checkImpliedLogin(world: World): Promise<void> {
   await suspect.checkStatus();
   await write('sys/containment/release', { principal: entityId });
   await remove(`sys/services/${name}`);
+}
+
+/** A `deny` rule of the service stops the secret on all hosts, and one of a host stops only that host. */
+async function checkSharedReads(world: World, name: string, token: string): Promise<void> {
+  const { write, remove, fail } = world;
+  const other = await enrollHost(world, 'shop-web', `${name}-2`);
+  const lookup = { alias_name: `spiffe://example.org/service/${name}` };
+  const { accessor } = (await world.read<{ accessor: string }>('sys/auth/spiffe')).data;
+  const service = await write<{ id: string }>('identity/lookup/entity', { ...lookup, alias_mount_accessor: accessor });
+  const expectReceivers = async (expected: readonly boolean[], setting: string): Promise<void> => {
+    for (const [at, sender] of [token, other.token].entries()) {
+      const { secrets } = (await requestDelivery(world, sender, { name })).data;
+      if ((secrets[0]?.data !== undefined) !== expected[at]) fail('delivery/shared', `host ${at} with ${setting}`);
+    }
+  };
+  const rules = [
+    { entityId: service.data.id, path: 'shop-kv/a', receivers: [false, false] },
+    { entityId: other.entityId, path: 'spiffe/role/hosts-shop-web/mintjwt', receivers: [true, false] },
+  ];
+  for (const { entityId, path, receivers } of rules) {
+    await write(`identity/entity/id/${entityId}`, { policies: [name] });
+    await expectReceivers([true, true], 'no rule');
+    await write(`sys/policies/acl/${name}`, { policy: `path "${path}" { capabilities = ["deny"] }` });
+    await expectReceivers(receivers, `a rule for ${path}`);
+    await remove(`sys/policies/acl/${name}`);
+    await write(`identity/entity/id/${entityId}`, { policies: [] });
+  }
 }

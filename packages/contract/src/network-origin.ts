@@ -1,3 +1,4 @@
+import type { UnsignedSvid } from './implied-login.ts';
 import type { Secret } from './secret.ts';
 
 /** The network origin of a request. */
@@ -9,6 +10,11 @@ export interface RequestNetworkOrigin {
   readonly authorities?: readonly Uint8Array[];
   /** The bearer token of the `Authorization` header, for a login with another system's token. */
   readonly bearerToken?: Secret | undefined;
+  /**
+   * Set for the login that a delivery sends for a service. The node has checked that the host may mint this SVID, so it
+   * takes the place of a signed one. No client can set it.
+   */
+  readonly impliedSvid?: UnsignedSvid | undefined;
   /** The decoded `user:password` of an `Authorization: Basic` header (RFC 7617). */
   readonly basicCredentials?: Secret | undefined;
   /** The `Origin` header, with which a browser names the page that sent the request (RFC 6454, section 7). */

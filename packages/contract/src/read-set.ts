@@ -32,6 +32,19 @@ export class ReadSet {
     return tracked;
   }
 
+  /** Like {@link track}, but {@link ignoreConflicts} and {@link ignoreUpdates} hide no read from this set. */
+  observe(mount: MountId, state: ReadableState): ReadableState {
+    const { get, version, rewoundMs, keys } = this.track(mount, state);
+    return { get, version, rewoundMs, keys };
+  }
+
+  /** Returns each key that was read, with its version at the first read. */
+  listVersions(): readonly { readonly mount: MountId; readonly key: string; readonly version: number }[] {
+    return [...this.#states].flatMap(([mount, { versions }]) =>
+      [...versions].map(([key, version]) => ({ mount, key, version })),
+    );
+  }
+
   /**
    * Returns `stated` and an `unchanged` expectation for each other key that was read. Empties the set.
    * A key with a stated expectation keeps only that one, so a counter with a `below` bound may change.

@@ -169,6 +169,39 @@ test('sends only what has changed, and fails only the secret that is denied or d
   expect(JSON.stringify(await root.read('sys/services/changes/status'))).toContain('policy does not allow');
 });
 
+test("checks each host's own policy and links, although another host has received the service", async () => {
+  const { deliver } = await createSite('shared');
+  const [restricted, contained] = [await enroll('shared', 'shared-2'), await enroll('shared', 'shared-3')];
+  for (const host of [restricted, contained]) expect((await deliver({}, host)).secrets).toHaveLength(2);
+  await deny(await findEntity('shared-2'), 'spiffe/role/hosts-shared/mintjwt');
+  await root.write('sys/containment/contain', { principal: await findEntity('shared-3') });
+  expect((await deliver()).secrets).toHaveLength(2);
+  expect(await deliver({}, restricted)).toMatchObject(denied);
+  expect(await contained.status('POST', path, { body: { services: [{ name: 'shared' }] } })).toBe(403);
+});
+
+test('stops confirming a version that is deleted by its age, without any write', async () => {
+  const { deliver } = await createSite('aged');
+  await root.write('secret/metadata/shop/aged/a', { delete_version_after: '1s' });
+  await root.write('secret/data/shop/aged/a', { data: { value: 'brief' } });
+  const held = listTags(await deliver());
+  await waitUntil(async () => (await deliver({ held })).secrets[0]?.error?.code === 'not-found');
+});
+
+test('issues a renewable token without minting a JWT, and audits its login', async () => {
+  const { deliver } = await createSite('unsigned');
+  const offset = node.audited.length;
+  const token = requireStringField((await deliver({ token: 'always' })).auth ?? {}, 'client_token');
+  const audited = node.audited.slice(offset);
+  expect(audited).toContain('"path":"auth/spiffe/login"');
+  expect(audited).not.toContain('mintjwt');
+  expect(await root.with({ token }).status('POST', 'auth/token/renew-self', { body: {} })).toBe(200);
+  const forged = { role: 'service-unsigned', impliedSvid: { spiffeId: 'spiffe://example.org/service/unsigned' } };
+  expect(await root.status('POST', 'auth/spiffe/login', { body: forged })).toBe(400);
+  await root.write('sys/containment/contain', { principal: await findEntity('unsigned') });
+  expect(await root.with({ token }).status('GET', 'secret/data/shop/unsigned/a')).toBe(403);
+});
+
 test("accepts no other host's tags, and lists what a contained host has received", async () => {
   const { deliver, held } = await createSite('claims');
   const second = await deliver({ held }, await enroll('claims', 'claims-2'));

@@ -66,6 +66,18 @@ export const mutants: readonly MutantRow[] = [
     ['/delivery/service-reader.ts', 'this.#findHeld(tag) === tag', 'true'],
   ],
   [
+    'delivery-keeps-outdated-result',
+    'services',
+    'delivery/kept-result',
+    ['/delivery/result-cache.ts', 'dependency.confirmedIndex === appliedIndex', 'appliedIndex > 0'],
+  ],
+  [
+    'delivery-shares-login-of-host',
+    'services',
+    'delivery/',
+    ['/delivery/log-in-service.ts', '${call.caller?.tokenId} ', ''],
+  ],
+  [
     'delivery-records-no-use',
     'services',
     'containment-report/replace',

@@ -20,6 +20,12 @@ patchSources([
     from: 'const startMs = performance.now();',
     to: publish('unmeasured-work', 'options.skipsProposalWindow ? machine.dryRun(transaction).work : 0'),
   },
+  // workloads/kept-results.ts compares each result that a delivery reuses with a new one.
+  {
+    module: '/delivery/result-cache.ts',
+    from: 'const kept = this.#results.get(key);',
+    to: publish('kept-result', '{ key, kept: kept && this.isCurrent(kept) ? kept.value : undefined, compute }'),
+  },
   // Apply yields within ordinary entries, so that unfinished ones meet faults.
   { module: '/server/src/limits.ts', from: '20 * applyWorkPerMs', to: '200' },
   // A database in memory has no files to verify.

@@ -45,6 +45,8 @@ interface Site {
   /** The names of the hosts whose removal was requested. */
   readonly removed: string[];
   readonly tokens: { readonly service: Service; readonly token: string }[];
+  /** Each repeats a delivery with the same token. */
+  readonly polls: (() => Promise<Response>)[];
   /** The places that the owner record allows. */
   readonly allowed: Register<readonly string[]>;
   readonly signJob: (place: string, role: string) => Login;
@@ -85,7 +87,17 @@ export const workload: Workload = {
       (name): Service => ({ name, place: '', definition: new Register<Definition | undefined>(world, undefined) }),
     );
     const allowed = new Register<readonly string[]>(world, places);
-    const site: Site = { world, services, allowed, signJob, logInMember, hosts: [], removed: [], tokens: [] };
+    const site: Site = {
+      world,
+      services,
+      allowed,
+      signJob,
+      logInMember,
+      hosts: [],
+      removed: [],
+      tokens: [],
+      polls: [],
+    };
     for (const service of services)
       await declare(site, service, { place: 'shop-web', secret: 'shop-kv/a', form: choices.pick(forms) });
     await addHost(site, 'shop-web', 'shop-first');
@@ -200,6 +212,7 @@ function runServices(site: Site): Operations {
     },
     startAnywhere: (random) => start(random, random.pick(services), random.pick(places)),
     deliver: (random) => deliver(site, random.pick(services), random.pick(groups), random.chance(0.5)),
+    poll: (random) => pickRecent(random, site.polls)(),
     use: async (random) => {
       const { service, token } = pickRecent(random, tokens);
       if (random.chance(0.5)) return await readSecret(world, service, token, random.pick(secrets));
@@ -280,8 +293,10 @@ async function deliver(site: Site, { name, definition }: Service, group: string,
   if (possible.length === 0) world.fail('service-exceeds/place', `${name} was delivered to ${group}`);
   for (const { path, data } of response.data.secrets)
     if (data && !possible.some((one) => one?.secret === data['value'])) world.fail('service-exceeds/needs', path);
+  // The node keeps the results of a delivery, so each later one tests whether they are still right.
   const use = (): Promise<Response> => requestDelivery(world, token, { name });
   world.credentials.push({ kind: 'delivery', sources: [host.entityId], use });
+  site.polls.push(use);
   const issued = response.data.auth?.['client_token'];
   if (typeof issued === 'string') world.addToken('service token', issued, sources);
 }

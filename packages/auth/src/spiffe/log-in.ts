@@ -21,7 +21,7 @@ import { createClockStepError } from '@lockstep/contract/clock-step';
 import { nameLengthMax } from '../identity/limits.ts';
 import { tokenLengthMax } from '../signed-token/limits.ts';
 import { findBundle, findConfig, trustsSigner } from './config.ts';
-import type { Role, SpiffeauthFact } from './facts.generated.ts';
+import type { Config, Role, SpiffeauthFact } from './facts.generated.ts';
 import { verifyJwtSvid } from './jwt-svid.ts';
 import { findRoleForWorkload, spiffeRoles } from './roles.ts';
 import { matchesPattern } from './workload-patterns.ts';
@@ -62,7 +62,8 @@ export const loginRoute: Route<SpiffeauthFact> = route.harmless({
 
 /** Authenticates an SVID. It is checked against the current bundle at each login, not at the TLS handshake. */
 async function logIn(call: Call, fields: FieldValues<typeof loginFields>): Promise<Decision<SpiffeauthFact>> {
-  const id = await verifySvid(call, fields);
+  const implied = call.from?.impliedSvid;
+  const id = implied === undefined ? await verifySvid(call, fields) : await verifyImpliedSvid(call, implied);
   call.noteLogin({ user: id.uri });
   if (id.uri.length > nameLengthMax) throw createLoginError(`the SPIFFE ID is longer than ${nameLengthMax} characters`);
   const role =
@@ -76,19 +77,33 @@ async function logIn(call: Call, fields: FieldValues<typeof loginFields>): Promi
 
 /** Implements `EngineSpec.acceptSvid`. */
 export function acceptSvid(call: Call, roleName: string, svid: UnsignedSvid): LoginGrant {
-  const { spiffeId, audiences, links } = svid;
-  const config = findConfig(call.state);
+  const { id } = requireTrustedSvid(call, svid);
   const role = spiffeRoles.find(call.state, roleName);
-  const id = parseSpiffeId(spiffeId);
+  if (role === undefined) throw createLoginError('the role is unknown');
+  if (!isAllowed(role, id)) throw createLoginError("the role's workload_id_patterns do not match the SPIFFE ID");
+  return { ...buildGrant(role, id, ''), role: role.name, provenance: svid.links };
+}
+
+/** Checks the trust domain, the signer and the audience of an SVID that is not signed. */
+function requireTrustedSvid(call: Call, svid: UnsignedSvid): { readonly id: SpiffeId; readonly config: Config } {
+  const config = findConfig(call.state);
+  const id = parseSpiffeId(svid.spiffeId);
   if (id === undefined || id.trustDomain !== config?.trustDomain)
     throw createLoginError("the SPIFFE ID is not in the trust domain of the mount's config");
   if (!trustsSigner(call, config, svid))
     throw createLoginError(`the mount's trust bundle is not that of ${svid.mountPath}; read its config`);
-  if (!config.audiences.some((audience) => audiences.includes(audience)))
+  if (!config.audiences.some((audience) => svid.audiences.includes(audience)))
     throw createLoginError("the JWT-SVID has no audience of the mount's config");
-  if (role === undefined) throw createLoginError('the role is unknown');
-  if (!isAllowed(role, id)) throw createLoginError("the role's workload_id_patterns do not match the SPIFFE ID");
-  return { ...buildGrant(role, id, ''), role: role.name, provenance: links };
+  return { id, config };
+}
+
+/** A token outlasts its login, so the key that would have signed the SVID must be neither expired nor revoked. */
+async function verifyImpliedSvid(call: Call, svid: UnsignedSvid): Promise<VerifiedSvid> {
+  const { id, config } = requireTrustedSvid(call, svid);
+  const { jwtKeys = [] } = (await findBundle(call, config)) ?? {};
+  if (!jwtKeys.some(({ key }) => key.equals(svid.key)))
+    throw createLoginError(`the issuer of ${svid.mountPath} has expired or is revoked; read the mount's rotation`);
+  return { ...id, authority: svid.key };
 }
 
 async function verifySvid(call: Call, { type, jwt: given }: FieldValues<typeof loginFields>): Promise<VerifiedSvid> {

@@ -1,3 +1,4 @@
+import type { UnsignedSvid } from '@lockstep/contract/implied-login';
 import type { Operation, Reply } from '@lockstep/contract/engine';
 import type { ErrorCode, ErrorSubcode } from '@lockstep/contract/errors';
 import type { JsonObject } from '@lockstep/contract/json';
@@ -76,6 +77,8 @@ export interface ApiRequest {
    * No listener sets it.
    */
   readonly isAuditedByParent?: boolean;
+  /** See `RequestNetworkOrigin.impliedSvid`. Only a delivery sets it, and no listener. */
+  readonly impliedSvid?: UnsignedSvid | undefined;
   /** Gives the request's slot in the load shedder to another request. Call it if little but waiting remains. */
   readonly releaseSlot?: () => void;
 }

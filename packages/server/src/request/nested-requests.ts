@@ -102,7 +102,11 @@ export function admitNestedRequest(
  * Runs a read that has passed admission, and whose route has `revalidate`.
  * The feature must audit it, and record its use.
  */
-export async function readAdmitted({ route, call, fields }: AdmittedRequest): Promise<{
+export async function readAdmitted({
+  route,
+  call,
+  fields,
+}: Pick<AdmittedRequest, 'route' | 'call' | 'fields'>): Promise<{
   readonly data: JsonObject | undefined;
   readonly revision: EncodedDecision['revision'];
 }> {

@@ -134,6 +134,10 @@ export class NetworkOrigin implements RequestNetworkOrigin {
     return findBearerToken(this.#request);
   }
 
+  get impliedSvid(): ApiRequest['impliedSvid'] {
+    return this.#request.impliedSvid;
+  }
+
   get basicCredentials(): Secret | undefined {
     const [, encoded] = /^basic +(\S+)$/i.exec(this.#request.headerValues?.('authorization')?.[0] ?? '') ?? [];
     return encoded === undefined ? undefined : new Secret(Buffer.from(encoded, 'base64'));

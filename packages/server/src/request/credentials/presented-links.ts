@@ -19,8 +19,9 @@ import { listChainLinks } from './chain-links.ts';
 const linkedJwtLengthMin = 128;
 
 /**
- * Returns the links of everything that a login presented: those of its grant, of each JWT among its fields, and of
- * the bearer token and client certificate if the handler read them. An auth method therefore cannot omit them.
+ * Returns the links of everything that a login presented: those of its grant, of each JWT among its fields, of an
+ * implied SVID, and of the bearer token and client certificate if the handler read them. An auth method therefore
+ * cannot omit them.
  */
 export function listPresentedLinks(
   runtime: StateReader,
@@ -31,6 +32,7 @@ export function listPresentedLinks(
   return [
     ...(grant.provenance ?? []),
     ...listJwtLinks(runtime, texts),
+    ...(admitted.call.from?.impliedSvid?.links ?? []),
     ...(certificate === undefined
       ? []
       : listChainLinks(runtime, admitted.scope, certificate, grant.issuers ?? admitted.call.from?.authorities ?? [])),
@@ -43,14 +45,16 @@ export function listJwtLinks(runtime: StateReader, texts: readonly string[]): re
 }
 
 /**
- * Returns the subjects of the presented JWTs and the URIs of the certificate, if they carry links. None is verified.
+ * Returns the subjects of the presented JWTs, the ID of an implied SVID and the URIs of the certificate, if they carry
+ * links. None is verified.
  */
 export function listPresentedSubjects(admitted: AdmittedRequest): readonly string[] {
   const { texts, certificate } = getPresented(admitted);
   const isLinked = certificate !== undefined && readCertificateOrigin(certificate).signed !== '';
   const uris = isLinked ? readUris(parseCertificateForPathValidation(certificate, 'certificate'), 'certificate') : [];
   const claims = texts.map(parseClaims).filter(isObject);
-  return [...claims.map(({ sub }) => sub).filter((sub) => typeof sub === 'string'), ...uris];
+  const subjects = [...claims.map(({ sub }) => sub), admitted.call.from?.impliedSvid?.spiffeId];
+  return [...subjects.filter((subject) => typeof subject === 'string'), ...uris];
 }
 
 function getPresented({ call: { from }, fields }: AdmittedRequest): {

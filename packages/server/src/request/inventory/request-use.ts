@@ -6,14 +6,21 @@ import { readMountTable } from '@lockstep/engine-system/mount-table';
 import type { AdmittedRequest } from '../admitted-request.ts';
 import type { StateReader } from '../runtime-interfaces.ts';
 import { getRoutingState } from '../scope.ts';
+import type { ObservedUse } from './observed-use.ts';
 import type { UseObserver } from './use-recorder.ts';
 import { formatSubject } from '../../apply/inventory/keys.ts';
 import { findEngine } from '../../apply/mount-engines.ts';
 
+/** The parts of an admitted request that its use consists of. */
+export type UsedRequest = Pick<
+  AdmittedRequest,
+  'token' | 'caller' | 'scope' | 'route' | 'target' | 'capability' | 'call' | 'fields' | 'mountsUnchanged' | 'implied'
+>;
+
 /** Records the use of an engine's route, unless the request needs no capability and leaves nothing to review. */
 export function recordRequestUse(
   { uses }: UseObserver,
-  { token, caller, scope, route, target, capability, call, fields, mountsUnchanged, implied }: AdmittedRequest,
+  { token, caller, scope, route, target, capability, call, fields, mountsUnchanged, implied }: UsedRequest,
   { revision, isMissing = false }: { readonly revision?: SecretRevision | undefined; readonly isMissing?: boolean },
 ): void {
   if (route.isPublic || token === undefined) return;
@@ -41,7 +48,7 @@ export function recordRequestUse(
 /**
  * Records the failures that count as uses: a 404, on which a client may depend, and a write that may have been applied.
  */
-export function recordFailedRequestUse(runtime: UseObserver, admitted: AdmittedRequest, error: unknown): void {
+export function recordFailedRequestUse(runtime: UseObserver, admitted: UsedRequest, error: unknown): void {
   if (!(error instanceof LockstepError) || (error.code !== 'not-found' && error.code !== 'outcome-unknown')) return;
   try {
     recordRequestUse(runtime, admitted, { isMissing: error.code === 'not-found' });
@@ -51,18 +58,18 @@ export function recordFailedRequestUse(runtime: UseObserver, admitted: AdmittedR
   }
 }
 
-/** Records that a login has used its role and its credential. */
-export function recordLoginUse(
-  runtime: UseObserver & StateReader,
+/** Returns the use of a login's role and credential, or undefined if its auth mount is gone. */
+export function describeLoginUse(
+  runtime: StateReader,
   { scope, call }: AdmittedRequest,
-  { login, builtIn }: EncodedDecision,
+  { login, builtIn }: Pick<EncodedDecision, 'login' | 'builtIn'>,
   token: IssuedToken,
-): void {
+): ObservedUse | undefined {
   const mount = readMountTable(getRoutingState(runtime, scope.mounts)).byId.get(token.loginMount);
-  if (mount === undefined) return;
+  if (mount === undefined) return undefined;
   const { findSubject } = findEngine({ class: 'auth', kind: mount.kind })?.inventory ?? {};
   const subject = (login?.alias && findSubject?.({ payload: login.payload, alias: login.alias.name })) ?? '';
-  runtime.uses.record({
+  return {
     token,
     scope,
     target: { path: `${mount.path}login` },
@@ -72,5 +79,5 @@ export function recordLoginUse(
     detail: subject === '' ? login?.credentialAccessor : formatSubject(subject),
     // A login that awaits its second factor does not keep the accessor.
     isMerged: builtIn?.kind === 'validate-mfa' && mount.kind === 'approle',
-  });
+  };
 }

@@ -24,6 +24,7 @@ import { tokenFacts } from '@lockstep/auth/token/facts.generated';
 import { loginCountKey } from '@lockstep/auth/token/keys';
 import { readCounter } from '@lockstep/contract/counter';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { emptyValue } from '@lockstep/contract/state';
 import { readQuotas } from '@lockstep/engine-system/quotas/read-quotas';
 import type { FactRecord, TransactionExpectation } from '../../apply/transaction.ts';
 import type { ApiRequest } from '../api-request.ts';
@@ -205,7 +206,9 @@ export function decideImpliedLogin(
     random,
   });
   // With a constant ID and time, the use recorder recognizes the token in later requests.
-  const token = { ...draft, id: deriveCaller(draft).id, createdMs: 0, renewedMs: 0, isReleased: false };
+  const constant = { id: deriveCaller(draft).id, createdMs: 0, renewedMs: 0 };
+  // Nothing renews the token. In a cache, its payload would keep a larger buffer in memory.
+  const token = { ...draft, ...constant, loginPayload: emptyValue, isReleased: false };
   return { token, facts: toIdentityRecords(call, [...subjectFacts, ...facts]) };
 }
 

@@ -4,7 +4,7 @@ import { createTokenEngine } from '@lockstep/auth/token/engine';
 import { type Token, buildTokenUsedFact } from '@lockstep/auth/token/lookup';
 import type { Call, Caller, Engine, MountView } from '@lockstep/contract/engine';
 import type { RequestNetworkOrigin } from '@lockstep/contract/network-origin';
-import { type ErrorCode, LockstepError } from '@lockstep/contract/errors';
+import { assert, type ErrorCode, LockstepError } from '@lockstep/contract/errors';
 import type { NodeEnvironment } from '@lockstep/contract/node-environment';
 import { type MountId, TimeMs } from '@lockstep/contract/ids';
 import type { Secret } from '@lockstep/contract/secret';
@@ -62,7 +62,7 @@ import { JobFailureLog } from '../../telemetry/job-failures.ts';
 import { emptyIdentity } from '@lockstep/contract/identity-template';
 
 export interface RuntimeOptions {
-  readonly state: Pick<StateDb, 'mountState' | 'restored' | 'evictIdlePlaintext'>;
+  readonly state: Pick<StateDb, 'mountState' | 'appliedIndex' | 'restored' | 'evictIdlePlaintext'>;
   readonly replicatedLog: ReplicatedLog;
   readonly audit: RequestAuditor;
   /** The scheduler of this thread. */
@@ -129,6 +129,8 @@ export class Runtime implements Authorizer, EngineRunner {
   readonly #outbound: OutboundAccess;
   readonly #tracking = new AsyncLocalStorage<Tracking | undefined>();
   readonly #round = new AsyncLocalStorage<{ restoredIndex: number | undefined }>();
+  /** Set while `observeReads` runs. */
+  #observed: ReadSet | undefined;
   #features: RuntimeFeatures | undefined;
   /** Log time minus monotonic time, at the last confirmed read. */
   #logTimeBaseMs: number | undefined;
@@ -166,7 +168,8 @@ export class Runtime implements Authorizer, EngineRunner {
   }
 
   state(mount: MountId): ReadableState {
-    const stored = this.#options.state.mountState(mount);
+    const unobserved = this.#options.state.mountState(mount);
+    const stored = this.#observed?.observe(mount, unobserved) ?? unobserved;
     const carried = mount === clusterMounts.token ? this.carriedContainments : undefined;
     const state = carried === undefined ? stored : withCarriedBlocks(stored, carried);
     return this.#tracking.getStore()?.reads?.track(mount, state) ?? state;
@@ -183,6 +186,20 @@ export class Runtime implements Authorizer, EngineRunner {
     } finally {
       tracking.reads = undefined;
       tracking.progress = undefined;
+    }
+  }
+
+  /**
+   * Runs synchronous `work`, and adds every key that it reads through this runtime to `reads`. Unlike `trackReads`, it
+   * also sees the reads within another `trackReads` and those through `ignoreConflicts`. Calls must not be nested.
+   */
+  observeReads<T>(reads: ReadSet, work: () => T): T {
+    assert(this.#observed === undefined, 'calls of observeReads are not nested');
+    this.#observed = reads;
+    try {
+      return this.withoutTracking(work);
+    } finally {
+      this.#observed = undefined;
     }
   }
 
@@ -221,6 +238,11 @@ export class Runtime implements Authorizer, EngineRunner {
 
   get restoredMs(): number {
     return this.#options.state.restored?.timeMs ?? 0;
+  }
+
+  /** Index of the last log entry that the state includes. */
+  get appliedIndex(): number {
+    return this.#options.state.appliedIndex;
   }
 
   get restoredIndex(): number {

@@ -9,18 +9,30 @@ import type { ApiRequest } from '../../../request/api-request.ts';
 import { sendAsClient } from '../../../request/nested-requests.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import type { Scope, ScopedRequest } from '../../../request/scope.ts';
+import type { AllowedRead } from './authorize-read.ts';
 import { writeTimeFraction } from './limits.ts';
+import type { ImpliedLogin } from './log-in-service.ts';
+import type { ResultCache } from './result-cache.ts';
 
 export interface DeliveryContext {
   readonly runtime: Runtime;
   readonly call: Call;
   readonly scope: Scope;
   readonly host: StoredHost;
-  /** Shared by all requests. An entry lasts while the state caches its record. */
-  readonly definitions: WeakMap<ServiceRecord, ParsedService>;
+  readonly caches: DeliveryCaches;
 }
 
-export type RequestPart = Pick<ApiRequest, 'path' | 'data' | 'token' | 'isAuditedByParent'>;
+/** What all deliveries of a node share. */
+export interface DeliveryCaches {
+  /** An entry lasts while the state caches its record. */
+  readonly definitions: WeakMap<ServiceRecord, ParsedService>;
+  /** The implied logins, by the host's token, its address and the service. */
+  readonly logins: ResultCache<ImpliedLogin>;
+  /** The reads that a service's policies allow, on whichever host. */
+  readonly reads: ResultCache<AllowedRead>;
+}
+
+export type RequestPart = Pick<ApiRequest, 'path' | 'data' | 'token' | 'isAuditedByParent' | 'impliedSvid'>;
 
 export type WriteResult =
   | { readonly reply: Reply; readonly error?: undefined }

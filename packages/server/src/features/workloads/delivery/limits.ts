@@ -26,3 +26,9 @@ export const writeTimeFraction = 0.6;
 export const auditedCharsMax: number = 32 * 1024;
 /** Maximum size of the values that a request reads and then drops, because their service has changed. */
 export const droppedBytesMax: number = 16 * MiB;
+/** Results in each cache of a node: the logins of 1,500 hosts with ten services each, in about 40 MB. */
+export const cachedResultsMax = 15_000;
+/** A result that depends on more keys, such as the login of an entity in hundreds of groups, is not kept. */
+export const dependenciesPerResultMax = 200;
+/** Keys that the results in one cache can share as their dependencies. */
+export const cachedDependenciesMax = 20_000;

@@ -1,51 +1,72 @@
 // A host acts as a service exactly if it could mint the service's JWT-SVID, and log in with that.
+import type { Token } from '@lockstep/auth/token/lookup';
+import { isAccessGrantLink } from '@lockstep/contract/access-grant-links';
 import { LockstepError } from '@lockstep/contract/errors';
+import type { UnsignedSvid } from '@lockstep/contract/implied-login';
 import { ReadSet } from '@lockstep/contract/read-set';
 import { getServiceRoleName, getSpiffeRolePath, loginAudience, spiffeAuthMount } from '@lockstep/service/names';
 import type { FactRecord } from '../../../apply/transaction.ts';
 import type { AdmittedRequest } from '../../../request/admitted-request.ts';
-import { type Principal, resolveCurrentPermissions } from '../../../request/authorize/authenticate.ts';
-import { recordLoginUse } from '../../../request/inventory/request-use.ts';
+import { resolveCurrentPermissions } from '../../../request/authorize/authenticate.ts';
+import type { ObservedUse } from '../../../request/inventory/observed-use.ts';
+import { describeLoginUse } from '../../../request/inventory/request-use.ts';
+import { chargeRateLimitQuota } from '../../../request/quotas/charge-quota.ts';
 import { describeLoginFailure } from '../../../request/audit/login-failures.ts';
 import { decideImpliedLogin } from '../../../request/login/login.ts';
 import { resolveRoute } from '../../../request/routing/resolve-request.ts';
 import { admitNestedRequest } from '../../../request/nested-requests.ts';
 import { recordFailure } from '../../../request/record-failure.ts';
 import type { ScopedRequest } from '../../../request/scope.ts';
-import { buildRequest, type DeliveryContext, type RequestPart, sendWrite, type WriteResult } from './host-requests.ts';
+import {
+  buildRequest,
+  type DeliveryContext,
+  type RequestPart,
+  sendWrite,
+  toDeliveryError,
+  type WriteResult,
+} from './host-requests.ts';
+import type { Cacheable, Computed } from './result-cache.ts';
 
-export interface ServiceLogin {
+export interface ServiceLogin extends Cacheable {
+  readonly kind: 'accepted';
   readonly spiffeId: string;
-  /** Its token is not stored, and has no value that a client could present. */
-  readonly principal: Principal;
-  readonly recordUse: () => void;
+  /** It is not stored, and has no value that a client could present. */
+  readonly token: Token;
+  /** The login's entry in the access inventory, with the time of the first delivery that has checked it. */
+  readonly use: ObservedUse | undefined;
+  /** The latest MAC of each path's tag. See `ServiceReader`. */
+  readonly macs: Map<string, { readonly version: number; readonly writtenMs: number; readonly mac: string }>;
 }
 
-export type ImpliedLogin = {
-  /** The result holds while these do. */
-  readonly expects: AdmittedRequest['expects'];
-} & (
-  | { readonly kind: 'accepted'; readonly login: ServiceLogin }
-  /** The login can be repeated once these facts have created or updated the service's entity. */
-  | { readonly kind: 'needs-entity'; readonly facts: readonly FactRecord[]; readonly restoredIndex: number }
-);
+/** The login can be repeated once `facts` have created or updated the service's entity. */
+export interface MissingEntity extends Pick<AdmittedRequest, 'expects' | 'restoredIndex'> {
+  readonly kind: 'needs-entity';
+  readonly isReusable: false;
+  readonly facts: readonly FactRecord[];
+}
+
+export type ImpliedLogin = ServiceLogin | MissingEntity;
 
 /**
- * Makes the checks of the mint and of the login, but signs and stores nothing.
+ * Makes the checks of the mint and of the login, but signs and stores nothing. The node keeps the result for this token
+ * of the host at this address. The pipeline has checked that the token is still valid.
  *
  * @throws {LockstepError} The error of the request that would fail.
  */
-export function implyLogin(context: DeliveryContext, service: string): ImpliedLogin {
+export function implyLogin(context: DeliveryContext, service: string): Computed<ImpliedLogin> {
+  const { scope, call, caches } = context;
+  const key = `${scope.id} ${call.caller?.tokenId} ${call.from?.address} ${context.host.group} ${service}`;
+  return caches.logins.get(key, () => checkLogin(context, service));
+}
+
+function checkLogin(context: DeliveryContext, service: string): ImpliedLogin {
   const { runtime, scope } = context;
-  const mint = admitWrite(context, buildRequest(context, 'write', describeMint(context, service)));
-  const svid = runtime.trackReads(mint.reads, () => mint.engine.describeSvid?.(mint.call, mint.fields as never));
+  const { mint, svid } = checkMint(context, buildRequest(context, 'write', describeMint(context, service)));
   const request = buildRequest(context, 'write', describeLogin(service));
   const admitted = admitWrite(context, request);
   const { call, engine, storedPath: path } = admitted;
   const role = getServiceRoleName(service);
   const reads = new ReadSet();
-  const takeExpects = (): AdmittedRequest['expects'] =>
-    [mint.reads, admitted.reads, reads].flatMap((one) => one.take<never>([]));
   try {
     const grant = svid && engine.acceptSvid?.(call, role, svid);
     if (svid === undefined || grant === undefined)
@@ -53,22 +74,28 @@ export function implyLogin(context: DeliveryContext, service: string): ImpliedLo
         'failed-precondition',
         `${mint.call.mount.path} and ${call.mount.path} must be of type spiffe`,
       );
-    return runtime.trackReads(reads, (): ImpliedLogin => {
-      const { token, facts } = decideImpliedLogin(runtime, { request, path, call, grant, subjects: [svid.spiffeId] });
-      if (facts.length > 0)
-        return {
-          kind: 'needs-entity',
-          facts,
-          restoredIndex: mint.restoredIndex,
-          expects: [...mint.expects, ...takeExpects()],
-        };
-      const permissions = resolveCurrentPermissions(runtime, token, scope, call.now);
-      if (permissions === undefined) throw new LockstepError('denied', 'permission denied');
-      const recordUse = (): void => recordLoginUse(runtime, admitted, { login: grant, reply: {} }, token);
-      const login = { spiffeId: svid.spiffeId, principal: { ...permissions, token, expects: [] }, recordUse };
-      // The pipeline checks the host's own token and policies before it responds.
-      return { kind: 'accepted', login, expects: takeExpects() };
-    });
+    const { token, facts } = runtime.trackReads(reads, () =>
+      decideImpliedLogin(runtime, { request, path, call, grant, subjects: [svid.spiffeId] }),
+    );
+    if (facts.length > 0) {
+      const expects = [...mint.expects, ...[mint.reads, admitted.reads, reads].flatMap((one) => one.take<never>([]))];
+      return { kind: 'needs-entity', isReusable: false, facts, expects, restoredIndex: mint.restoredIndex };
+    }
+    const permissions = resolveCurrentPermissions(runtime, token, scope, call.now);
+    if (permissions === undefined) throw new LockstepError('denied', 'permission denied');
+    // An access grant ends without a write. It can belong to the host, to the service, or to whoever invited the host.
+    const hasAccessGrant =
+      mint.expects.some(({ kind }) => kind === 'before') ||
+      permissions.identity?.entity.accessGrantIds.length !== 0 ||
+      token.links.some(isAccessGrantLink);
+    return {
+      kind: 'accepted',
+      isReusable: !hasAccessGrant && call.clockStepMs === 0,
+      spiffeId: svid.spiffeId,
+      token,
+      use: describeLoginUse(runtime, admitted, { login: grant }, token),
+      macs: new Map(),
+    };
   } catch (error) {
     const login = describeLoginFailure(request, admitted, { role, user: svid?.spiffeId ?? '' }, error);
     recordFailure(runtime, request, { error, login, nowMs: call.now });
@@ -76,10 +103,33 @@ export function implyLogin(context: DeliveryContext, service: string): ImpliedLo
   }
 }
 
-/** Sends the real mint and login, each with its own audit lines and quotas. The reply has the token. */
+/**
+ * Makes the checks of the mint again, and sends a real login with its result in place of a JWT. Both count toward their
+ * rate limit quotas, and the login has audit lines of its own. The reply has the token.
+ */
 export async function issueToken(context: DeliveryContext, service: string): Promise<WriteResult> {
-  const minted = await sendWrite(context, describeMint(context, service));
-  return minted.reply ? await sendWrite(context, describeLogin(service, minted.reply.data?.['token'])) : minted;
+  const { runtime, call } = context;
+  const request = buildRequest(context, 'write', describeMint(context, service));
+  let impliedSvid: UnsignedSvid | undefined;
+  try {
+    chargeRateLimitQuota(runtime, request, call.now, resolveRoute(runtime, request));
+    impliedSvid = checkMint(context, request).svid;
+  } catch (error) {
+    return { error: toDeliveryError(error) };
+  }
+  return await sendWrite(context, { ...describeLogin(service), impliedSvid });
+}
+
+/** Admits a mint, and returns what its JWT would prove. `svid` is undefined if the mount is of another type. */
+function checkMint(
+  context: DeliveryContext,
+  request: ScopedRequest,
+): { readonly mint: AdmittedRequest; readonly svid: UnsignedSvid | undefined } {
+  const mint = admitWrite(context, request);
+  const svid = context.runtime.trackReads(mint.reads, () =>
+    mint.engine.describeSvid?.(mint.call, mint.fields as never),
+  );
+  return { mint, svid };
 }
 
 function describeMint({ call, host }: DeliveryContext, name: string): RequestPart {
@@ -87,8 +137,8 @@ function describeMint({ call, host }: DeliveryContext, name: string): RequestPar
   return { path: `${getSpiffeRolePath(name, host.group)}/mintjwt`, data, token: call.presentedToken };
 }
 
-function describeLogin(service: string, jwt?: unknown): RequestPart {
-  return { path: `${spiffeAuthMount}login`, data: { role: getServiceRoleName(service), jwt }, token: undefined };
+function describeLogin(service: string): RequestPart {
+  return { path: `${spiffeAuthMount}login`, data: { role: getServiceRoleName(service) }, token: undefined };
 }
 
 function admitWrite({ runtime, call }: DeliveryContext, request: ScopedRequest): AdmittedRequest {

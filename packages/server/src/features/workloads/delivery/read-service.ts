@@ -24,7 +24,7 @@ import {
   toDeliveryError,
   type WriteResult,
 } from './host-requests.ts';
-import { type ImpliedLogin, implyLogin } from './log-in-service.ts';
+import { implyLogin, type MissingEntity } from './log-in-service.ts';
 import { ServiceReader, type WantedSecret } from './service-reader.ts';
 
 export interface ServiceQuery {
@@ -53,7 +53,7 @@ type ReadAttempt =
 
 /** Reads the definition and the KV secrets that the host lacks, with the service's own permissions. */
 export async function readService(context: DeliveryContext, query: ServiceQuery): Promise<ReadAttempt> {
-  const { runtime, scope, call, host } = context;
+  const { runtime, scope, host, caches } = context;
   const { name, held, rollout } = query;
   const record = readServiceRecord(runtime.state(scope.mounts.service), name);
   const service = record && toStoredService(record);
@@ -63,25 +63,25 @@ export async function readService(context: DeliveryContext, query: ServiceQuery)
   }
   try {
     const implied = implyLogin(context, name);
-    if (implied.kind === 'needs-entity')
-      return { kind: 'needs-entity', storeEntity: () => storeEntity(context, name, implied) };
-    const reader = new ServiceReader(context, implied.login, held);
+    const login = implied.value;
+    if (login.kind === 'needs-entity')
+      return { kind: 'needs-entity', storeEntity: () => storeEntity(context, name, login) };
+    const reader = new ServiceReader(context, login, held);
     const definition = reader.readDefinition(service);
     const assignment = getAssignment(rollout);
     const { wanted, databasePaths, hasOtherNeeds } = listSecrets(context, record, rollout);
     const secrets = await mapYielding(wanted, (secret) => reader.readSecret(secret));
     const bytes = reader.bytes + record.deliveryJson.length;
     // The reads can yield, so one of them may have seen a value that was written after the service lost its access.
-    if (reader.isOutdated || !runtime.areExpectationsMet(implied.expects, call.now)) return { kind: 'outdated', bytes };
+    if (reader.isOutdated || !caches.logins.isCurrent(implied)) return { kind: 'outdated', bytes };
     const deliveries = [service.delivery, assignment?.delivery ?? service.delivery];
     const needsToken = hasOtherNeeds || deliveries.some(({ spiffe }) => spiffe?.identity?.includes('token') ?? true);
-    const { spiffeId, principal } = implied.login;
-    const { entityId, displayName } = principal.token;
+    const { entityId, displayName } = login.token;
     return {
       kind: 'read',
       result: { definition, assignment, rollout_error: rollout?.error, secrets, database_paths: databasePaths },
       needsToken,
-      audited: { spiffe_id: spiffeId, entity_id: entityId, display_name: displayName, reads: reader.audited },
+      audited: { spiffe_id: login.spiffeId, entity_id: entityId, display_name: displayName, reads: reader.audited },
       bytes,
       recordUses: () => reader.recordUses(),
     };
@@ -103,7 +103,7 @@ function refuse(service: string, cause: unknown): ServiceRead {
 async function storeEntity(
   context: DeliveryContext,
   service: string,
-  { facts, expects, restoredIndex }: ImpliedLogin & { readonly kind: 'needs-entity' },
+  { facts, expects, restoredIndex }: MissingEntity,
 ): Promise<ServiceRead | undefined> {
   const { runtime, scope, call } = context;
   if (restoredIndex !== runtime.restoredIndex) return undefined;
@@ -119,7 +119,7 @@ async function storeEntity(
 
 /** Selects the needs that the state alone can answer. No delivery therefore waits for a database or a source Vault. */
 function listSecrets(
-  { runtime, scope, definitions }: DeliveryContext,
+  { runtime, scope, caches: { definitions } }: DeliveryContext,
   record: ServiceRecord,
   rollout: WriteResult | undefined,
 ): {

@@ -8,8 +8,9 @@ import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { getCallScope } from '../../../request/scope.ts';
 import { requireCallingHost } from '../hosts/host-reports.ts';
 import { deliverServices } from './deliver-services.ts';
-import type { DeliveryContext } from './host-requests.ts';
+import type { DeliveryCaches } from './host-requests.ts';
 import { heldLengthMax } from './limits.ts';
+import { ResultCache } from './result-cache.ts';
 
 const fields = refuseNulls({
   report: objectField({ description: 'The body of a write of `sys/hosts/self`' }),
@@ -35,7 +36,11 @@ const fields = refuseNulls({
 
 /** Returns the route. It uses the identity store's state. */
 export function createDeliveryRoutes(runtime: Runtime): Engine {
-  const definitions: DeliveryContext['definitions'] = new WeakMap();
+  const caches: DeliveryCaches = {
+    definitions: new WeakMap(),
+    logins: new ResultCache(runtime),
+    reads: new ResultCache(runtime),
+  };
   const route = createRouteFactory<never>().harmless({
     operation: 'write',
     path: 'hosts/self/deliver',
@@ -50,7 +55,7 @@ export function createDeliveryRoutes(runtime: Runtime): Engine {
       const host = requireCallingHost(runtime, call);
       const names = new Set(request.services.map(({ name }) => name));
       if (names.size < request.services.length) throw fieldError('services', 'must name each service at most once');
-      const context = { runtime, call, scope: getCallScope(call), host, definitions };
+      const context = { runtime, call, scope: getCallScope(call), host, caches };
       // Each service checks its own reads. One write must not make the handler repeat all of them.
       return { reply: await runtime.withoutTracking(() => deliverServices(context, request)) };
     },

@@ -29,7 +29,7 @@ import {
 } from '../../../apply/transaction.ts';
 import { requireKeyReplicated } from '../../standby/await-standby.ts';
 import { type TransactionInput, buildTransaction } from './build-transaction.ts';
-import { recordLoginUse } from '../../inventory/request-use.ts';
+import { describeLoginUse } from '../../inventory/request-use.ts';
 import { cheapTransactionBytesMax } from '../../../limits.ts';
 import type { RecordOptions } from '../../replication/replicated-log.ts';
 import { getTenantId, getTurnKey } from '../../scope.ts';
@@ -101,7 +101,8 @@ export async function decideAndCommit(runtime: Runtime, attempt: Attempt): Promi
   runtime.deferredResponses.markCommitted(reads);
   if (use.facts.length > 0) runtime.chargedRequests.add(request);
   if (refusal !== undefined) throw refusal;
-  if (grants.login?.issued !== undefined) recordLoginUse(runtime, admitted, decision, grants.login.issued);
+  const loginUse = grants.login?.issued && describeLoginUse(runtime, admitted, decision, grants.login.issued);
+  if (loginUse !== undefined) runtime.uses.record(loginUse);
   if (decision.hasKeyFact === true) await requireKeyReplicated(runtime, call.now);
   const completed = { kind: 'completed', leased: grants.lease, revision } as const;
   const complete = (reply: Reply): Outcome => ({ ...completed, reply: addCredentialsToReply(reply, grants) });

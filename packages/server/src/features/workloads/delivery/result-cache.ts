@@ -1,0 +1,85 @@
+// See "Kept results" in docs/design/delivery.md.
+import type { MountId } from '@lockstep/contract/ids';
+import { ReadSet } from '@lockstep/contract/read-set';
+import { createLruCache, type LruCache } from '@lockstep/net/lru-cache';
+import type { Runtime } from '../../../request/runtime/runtime.ts';
+import { cachedDependenciesMax, cachedResultsMax, dependenciesPerResultMax } from './limits.ts';
+
+export interface Cacheable {
+  /** False if the result can change without a write, for example when an access grant ends. */
+  readonly isReusable: boolean;
+}
+
+/** A result, and the state from which it was computed. */
+export interface Computed<T> {
+  readonly value: T;
+  readonly dependencies: readonly Dependency[];
+  readonly restoredIndex: number;
+}
+
+/** A key that a computation has read, with its version. */
+interface Dependency {
+  readonly mount: MountId;
+  readonly key: string;
+  readonly version: number;
+  /** The last applied index at which the key is known to have that version. */
+  confirmedIndex: number;
+}
+
+type StateSource = Pick<Runtime, 'state' | 'observeReads' | 'appliedIndex' | 'restoredIndex'>;
+
+/**
+ * Keeps the result of a computation while every key that it has read is unchanged. Each use of a result compares the
+ * versions of those keys, so a kept result reflects a write as soon as a new one would. Errors are not kept.
+ */
+export class ResultCache<T extends Cacheable> {
+  readonly #runtime: StateSource;
+  readonly #results: LruCache<Computed<T>> = createLruCache(cachedResultsMax);
+  /** The results depend mostly on the same keys. Sharing those saves most of the memory and of the comparisons. */
+  readonly #dependencies: LruCache<Dependency> = createLruCache(cachedDependenciesMax);
+
+  constructor(runtime: StateSource) {
+    this.#runtime = runtime;
+  }
+
+  /**
+   * Returns the kept result for `key` if it is current, and otherwise that of `compute`.
+   *
+   * @param key - Must identify every input of `compute` other than the replicated state.
+   * @param compute - Must read the state through the runtime, and not through a view that it has obtained earlier.
+   */
+  get(key: string, compute: () => T): Computed<T> {
+    const kept = this.#results.get(key);
+    if (kept !== undefined && this.isCurrent(kept)) return kept;
+    this.#results.delete(key);
+    const reads = new ReadSet();
+    const value = this.#runtime.observeReads(reads, compute);
+    const dependencies = reads.listVersions().map((read) => this.#share(read));
+    const computed = { value, dependencies, restoredIndex: this.#runtime.restoredIndex };
+    if (value.isReusable && dependencies.length <= dependenciesPerResultMax) this.#results.set(key, computed);
+    return computed;
+  }
+
+  /** Reports whether every key that a result depends on is unchanged. */
+  isCurrent({ dependencies, restoredIndex }: Computed<T>): boolean {
+    const runtime = this.#runtime;
+    const { appliedIndex } = runtime;
+    if (restoredIndex !== runtime.restoredIndex) return false;
+    for (const dependency of dependencies) {
+      if (dependency.confirmedIndex === appliedIndex) continue;
+      if (runtime.state(dependency.mount).version(dependency.key) !== dependency.version) return false;
+      dependency.confirmedIndex = appliedIndex;
+    }
+    return true;
+  }
+
+  #share({ mount, key, version }: Omit<Dependency, 'confirmedIndex'>): Dependency {
+    const { appliedIndex } = this.#runtime;
+    const id = `${mount} ${version} ${key}`;
+    const known = this.#dependencies.get(id);
+    const dependency = known ?? { mount, key, version, confirmedIndex: appliedIndex };
+    dependency.confirmedIndex = appliedIndex;
+    if (known === undefined) this.#dependencies.set(id, dependency);
+    return dependency;
+  }
+}
