@@ -3,9 +3,9 @@ import { CertificateRenewer, type HeldCertificate, type Identity } from '@lockst
 import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import type { IssuedChain } from '@lockstep/client/rotation/trust-bundle';
 import { Secret } from '@lockstep/contract/secret';
-import { parseUntrustedCertificates } from '@lockstep/x509/untrusted-key';
 import type { WatchChanges } from '../sources/source.ts';
 import type { ItemHealth } from '../workload/item-health.ts';
+import type { Machine } from '../workload/machine.ts';
 import type { RunStep } from '../workload/step-queue.ts';
 import type { RenewalSchedule } from './renewal-schedule.ts';
 import { type BundleLocation, type MountBundle, parseRoots, type TrustBundles } from './trust-bundles.ts';
@@ -36,6 +36,7 @@ export interface RenewedCertificateOptions {
   readonly saved: SavedCertificate | undefined;
   readonly health: ItemHealth;
   readonly runStep: RunStep;
+  readonly parseChain: Machine['parseChain'];
   readonly now: () => number;
   readonly onChange: () => void;
 }
@@ -62,7 +63,7 @@ export class RenewedCertificate {
       issue,
       polled,
       requiresRoot: true,
-      parseCertificates: (pem) => parseUntrustedCertificates(pem, 'certificate'),
+      parseCertificates: options.parseChain,
       now,
       pickRenewalTimeMs: (nowMs, lifetimeMs) => options.schedule.pickTimeMs(nowMs, lifetimeMs),
       runStep,

@@ -28,9 +28,11 @@ export class SvidMinter {
   readonly #open = new Set<Batch>();
   readonly #schedules = new WeakMap<Requester, RenewalSchedule>();
   readonly #steps: StepQueue;
+  readonly #generateKey: () => SvidKey;
 
-  constructor(steps: StepQueue) {
+  constructor(steps: StepQueue, generateKey: () => SvidKey = generateSvidKey) {
     this.#steps = steps;
+    this.#generateKey = generateKey;
   }
 
   /** Returns the schedule of the SVIDs that `client` mints. Only those can share a request. */
@@ -41,11 +43,7 @@ export class SvidMinter {
   }
 
   async mint(client: Requester, spec: SpiffeSpec, signal: AbortSignal): Promise<WorkloadCertificate> {
-    const { publicKey, privateKey } = generateKeyPairSync('ec', {
-      namedCurve: 'P-256',
-      publicKeyEncoding: { type: 'spki', format: 'pem' },
-      privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
-    });
+    const { publicKey, privateKey } = this.#generateKey();
     const minting = new Promise<JsonObject>((resolve, reject) => {
       this.#findBatch(client, spec).mints.push({
         request: { public_key: publicKey, workload: spec.workload },
@@ -81,6 +79,21 @@ export class SvidMinter {
     this.#open.delete(batch);
     await sendBatch(batch);
   }
+}
+
+/** A key pair in PEM: SubjectPublicKeyInfo and PKCS #8. */
+export interface SvidKey {
+  readonly publicKey: string;
+  readonly privateKey: string;
+}
+
+/** Generates a P-256 key. */
+export function generateSvidKey(): SvidKey {
+  return generateKeyPairSync('ec', {
+    namedCurve: 'P-256',
+    publicKeyEncoding: { type: 'spki', format: 'pem' },
+    privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+  });
 }
 
 /** Settles every mint of the batch, and never rejects. */

@@ -3,9 +3,10 @@ import type { RefreshLoop } from '@lockstep/client/rotation/refresh-loop';
 import type { AgentSettings } from '../config/agent-config.ts';
 import type { AgentContext } from '../workload/context.ts';
 import { createLoggedHealth, type ItemHealth } from '../workload/item-health.ts';
+import type { StateStore } from '../workload/machine.ts';
 import type { HostSession, ItemStatus } from '../workload/options.ts';
 import { SavedSession, type SavedToken } from '../workload/saved-session.ts';
-import { computeDigest, StateFile } from '../workload/state-file.ts';
+import { computeDigest } from '../workload/state-file.ts';
 import { revokeCredentials } from '../workload/workload-state.ts';
 
 interface HostState {
@@ -31,7 +32,7 @@ export async function identifyEnrollment({ host, login }: AgentSettings): Promis
  */
 export class HostLogin {
   readonly #context: AgentContext;
-  readonly #file: StateFile<HostState>;
+  readonly #file: StateStore<HostState>;
   readonly #session: SavedSession;
   readonly #health: ItemHealth;
   readonly #saving: RefreshLoop;
@@ -39,7 +40,7 @@ export class HostLogin {
 
   constructor(context: AgentContext, { host, login, loginKey, stateDirectory }: AgentSettings) {
     this.#context = context;
-    this.#file = new StateFile(join(stateDirectory, 'host'));
+    this.#file = context.machine.openStateFile(join(stateDirectory, 'host'));
     const saved = this.#file.read((message) => context.log('warn', message));
     const identity = computeDigest(JSON.stringify([context.connection.namespace, loginKey]));
     const tokens = saved?.identity === identity ? saved.tokens : [];

@@ -6,10 +6,10 @@ import { removeWorkloadDirectory } from '../directory/workload-directory.ts';
 import type { FileSpec } from '@lockstep/service/delivery/file-spec';
 import type { AgentContext } from '../workload/context.ts';
 import { createLoggedHealth, describeError, type ItemHealth } from '../workload/item-health.ts';
+import type { StateStore } from '../workload/machine.ts';
 import type { ServiceSpec, SpiffeSpec, WorkloadOptions, WorkloadStatus } from '../workload/options.ts';
 import { isRefusedAs } from '../workload/send-request.ts';
-import { StateFile } from '../workload/state-file.ts';
-import { type StartedWorkload, startWorkload } from '../workload/workload.ts';
+import type { StartedWorkload } from '../workload/workload.ts';
 import { revokeWorkload } from '../workload/workload-state.ts';
 import type { HealthMonitor } from './health-monitor.ts';
 import { type HeldSecret, type Revision, updateSecrets } from './held-secrets.ts';
@@ -66,7 +66,7 @@ export class ServiceWorkload {
   readonly ready: Promise<void>;
   readonly #context: AgentContext;
   readonly #options: ServiceOptions;
-  readonly #file: StateFile<ServiceState>;
+  readonly #file: StateStore<ServiceState>;
   readonly #health: ItemHealth;
   readonly #getSettled: (() => Revision | undefined) | undefined;
   #setReady: () => void = () => undefined;
@@ -85,7 +85,7 @@ export class ServiceWorkload {
     const { name: workload, note, isUserRefused } = options;
     if (note !== undefined) context.log(isUserRefused === true ? 'warn' : 'info', note, { workload });
     this.#health = createLoggedHealth(context.log, { workload, item: 'definition' });
-    this.#file = new StateFile(join(options.stateDirectory, 'service'));
+    this.#file = context.machine.openStateFile(join(options.stateDirectory, 'service'));
     const saved = this.#file.read((message) => context.log('warn', message, { workload }));
     try {
       if (saved !== undefined) this.#start(saved, this.#parse(saved), {});
@@ -210,7 +210,7 @@ export class ServiceWorkload {
   }
 
   #start(state: ServiceState, content: Content, start: StartOptions): void {
-    const workload = startWorkload(this.#context, {
+    const workload = this.#context.machine.startWorkload(this.#context, {
       ...this.#options,
       ...content,
       ...start,

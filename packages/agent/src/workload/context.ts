@@ -15,6 +15,7 @@ import { MountLookups } from '../sources/mount-lookups.ts';
 import type { Log } from './item-health.ts';
 import { limitRequests } from './limit-requests.ts';
 import { batchDelayMs, connectBackoffMsMax, refreshIntervalMsDefault, rsaGenerationsMax } from './limits.ts';
+import { localMachine, type Machine } from './machine.ts';
 import { StepQueue } from './step-queue.ts';
 import { openSavedEpochs, openSavedMembers } from './saved-cluster.ts';
 
@@ -32,6 +33,8 @@ export interface AgentContextOptions {
   readonly epochDirectories?: readonly string[];
   /** Identifies the host's enrollment, if it has one. A workload reuses no credential of another enrollment. */
   readonly enrollment?: string | undefined;
+  /** Defaults to `localMachine`. */
+  readonly machine?: Machine;
 }
 
 /**
@@ -42,6 +45,7 @@ export interface AgentContext extends AgentContextOptions {
   /** Close it after the last workload has stopped. */
   readonly client: Client;
   readonly refreshIntervalMs: number;
+  readonly machine: Machine;
   readonly schedule: PollSchedule;
   readonly members: EndpointPool['members'];
   readonly bundles: TrustBundles;
@@ -62,7 +66,7 @@ export interface AgentContext extends AgentContextOptions {
 }
 
 export function openAgentContext(options: AgentContextOptions): AgentContext {
-  const { epochDirectories = [], refreshIntervalMs = refreshIntervalMsDefault } = options;
+  const { epochDirectories = [], refreshIntervalMs = refreshIntervalMsDefault, machine = localMachine } = options;
   const own = {
     ...options.connection,
     epochs: openSavedEpochs(epochDirectories, options.log),
@@ -77,10 +81,11 @@ export function openAgentContext(options: AgentContextOptions): AgentContext {
     connection,
     client: { ...client, ...limitRequests(client) },
     refreshIntervalMs,
+    machine,
     schedule,
     members: client.endpoints.members,
     bundles: new TrustBundles(schedule),
-    minter: new SvidMinter(steps),
+    minter: new SvidMinter(steps, machine.generateSvidKey),
     mounts: new MountLookups(),
     keyQueue: new ConcurrencyLimiter({ inFlightMax: rsaGenerationsMax }),
     steps,

@@ -284,9 +284,10 @@ export class WorkloadCredentials {
     source: Pick<RenewedCertificateOptions, 'action' | 'issue' | 'schedule' | 'location'>,
   ): void {
     const { bundles, now } = this.#context;
+    const { parseChain } = this.#context.machine;
     const { getHealth, runStep, onChange } = this.#hooks;
     const saved = this.#resumed.certificates[key];
-    const options = { ...source, bundles, changes: this.#changes, now, saved, runStep, onChange };
+    const options = { ...source, bundles, changes: this.#changes, now, saved, runStep, parseChain, onChange };
     this.#certificates.set(key, new RenewedCertificate({ ...options, health: getHealth(key) }));
   }
 
