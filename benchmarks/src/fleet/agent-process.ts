@@ -2,20 +2,28 @@
 // current error.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { subscribe } from 'node:diagnostics_channel';
+import { readFileSync } from 'node:fs';
 import type { ClientRequest } from 'node:http';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { setImmediate, setTimeout } from 'node:timers/promises';
-import type { ClientOptions } from '@lockstep/client/client';
+import { setImmediate } from 'node:timers/promises';
 import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { shuffle } from '@lockstep/test/support/wait';
 import { restrictKeyExchange } from '../key-exchange.ts';
-import { type AgentLogin, type EnrolledAgent, type ServiceRecord, startEnrolledAgent } from './enrolled-agent.ts';
+import { type AgentLogin, startEnrolledAgent } from './enrolled-agent.ts';
+import { createLightMachine, type LightMachine, startLightHost } from './light-host.ts';
+import type { FleetHost, ServiceRecord } from './service-record.ts';
+import { bindConnections, getSourceAddress } from './source-addresses.ts';
+
+export interface PlannedHost extends AgentLogin {
+  /** The host's position in the whole fleet. */
+  readonly index: number;
+  readonly kind: 'light' | 'real';
+}
 
 export interface FleetMessage {
   readonly start?: {
-    readonly connection: ClientOptions;
-    readonly logins: readonly AgentLogin[];
-    readonly rampMs: number;
+    readonly connection: { readonly addresses: readonly string[]; readonly caFile: string };
+    readonly hosts: readonly PlannedHost[];
   };
   /** Asks for `expired`, for which every agent inspects its files. */
   readonly countsExpired?: boolean;
@@ -28,6 +36,10 @@ export interface FleetMessage {
 }
 
 export interface FleetCounts {
+  /** Hosts whose services all have their SVID and their secrets. */
+  readonly ready: number;
+  /** Hosts that have sent a request since they were ready, which is their report. */
+  readonly started: number;
   /** Services with an SVID that arrived under the current trust bundle. */
   readonly certified: number;
   /** Services with the current version of the secret. */
@@ -46,6 +58,8 @@ export interface FleetCounts {
   /** Of those, each host's requests until it has all its credentials, and the next one, which is its report. */
   readonly startRequests: number;
   readonly connectionsOpened: number;
+  /** Of those, the connections that hosts have opened up to their report. */
+  readonly startConnections: number;
   readonly connectionsOpen: number;
 }
 
@@ -63,13 +77,28 @@ export interface FleetAnswer extends FleetCounts {
 }
 
 /** Identifies the host that sends a request. */
-type CurrentHost = AsyncLocalStorage<{ agent?: EnrolledAgent; hasStarted?: boolean }>;
+type CurrentHost = AsyncLocalStorage<HostProgress>;
+
+interface HostProgress {
+  readonly address?: string;
+  running?: FleetHost;
+  hasStarted?: boolean;
+}
 
 restrictKeyExchange();
 answerParent([], new AsyncLocalStorage());
 
-function answerParent(agents: EnrolledAgent[], currentHost: CurrentHost): void {
-  const connections = { connectionsOpened: 0, connectionsOpen: 0, subscribed: 0, httpRequests: 0, startRequests: 0 };
+function answerParent(hosts: FleetHost[], currentHost: CurrentHost): void {
+  const machine = createLightMachine();
+  const connections = {
+    connectionsOpened: 0,
+    startConnections: 0,
+    connectionsOpen: 0,
+    subscribed: 0,
+    httpRequests: 0,
+    startRequests: 0,
+    started: 0,
+  };
   const kinds = new Map<string, number>();
   const loopDelay = monitorEventLoopDelay({ resolution: 50 });
   loopDelay.enable();
@@ -84,8 +113,10 @@ function answerParent(agents: EnrolledAgent[], currentHost: CurrentHost): void {
       const kind = `${host.hasStarted === true ? 'running' : 'starting'} ${path}`;
       void ended.then((status) => kinds.set(`${kind} ${status}`, (kinds.get(`${kind} ${status}`) ?? 0) + 1));
       connections.httpRequests += 1;
-      connections.startRequests += Number(host.hasStarted !== true);
-      host.hasStarted ||= host.agent !== undefined && hasCredentials(host.agent);
+      if (host.hasStarted === true) return;
+      connections.startRequests += 1;
+      host.hasStarted = host.running?.record.isReady === true;
+      connections.started += Number(host.hasStarted);
     });
     request.once('upgrade', (_, socket) => {
       connections.subscribed += 1;
@@ -94,14 +125,15 @@ function answerParent(agents: EnrolledAgent[], currentHost: CurrentHost): void {
   });
   subscribe('net.client.socket', (message) => {
     connections.connectionsOpened += 1;
+    connections.startConnections += Number(currentHost.getStore()?.hasStarted !== true);
     connections.connectionsOpen += 1;
     Object(message).socket.once('close', () => (connections.connectionsOpen -= 1));
   });
   process.on('message', ({ start, ...expected }: FleetMessage) => {
-    if (start !== undefined) void startAgents(agents, currentHost, start);
-    const errors = agents.flatMap(({ records }) => records.flatMap(({ error }) => error ?? []));
+    if (start !== undefined) void startHosts(hosts, currentHost, machine, start);
+    const errors = hosts.flatMap(({ record }) => record.error ?? []);
     process.send?.({
-      ...count(agents, expected),
+      ...count(hosts, expected),
       ...connections,
       utilization: performance.eventLoopUtilization(loopBefore).utilization,
       loopDelayMs: loopDelay.max / 1e6,
@@ -134,48 +166,46 @@ function readStatus(request: ClientRequest): Promise<number | 'lost'> {
   });
 }
 
-/** Starts one agent in each turn of the event loop, so that this process keeps serving the handshakes of the others. */
-async function startAgents(
-  agents: EnrolledAgent[],
+/** Starts one host in each turn of the event loop, so that this process keeps serving the handshakes of the others. */
+async function startHosts(
+  running: FleetHost[],
   currentHost: CurrentHost,
-  { connection, logins, rampMs }: NonNullable<FleetMessage['start']>,
+  machine: LightMachine,
+  { connection, hosts }: NonNullable<FleetMessage['start']>,
 ): Promise<void> {
   const { path } = createTemporaryFolder('lockstep-fleet-');
-  const startedMs = performance.now();
-  for (const [index, login] of logins.entries()) {
-    const delayMs = startedMs + (rampMs * index) / logins.length - performance.now();
-    if (delayMs > 0) await setTimeout(delayMs);
+  bindConnections(readFileSync(connection.caFile, 'utf8'), () => currentHost.getStore()?.address);
+  for (const host of hosts) {
     // `lockstep agent` also starts at a random address.
-    const addresses = shuffle(connection.addresses, Math.random);
-    const host: { agent?: EnrolledAgent } = {};
+    const own = { ...connection, addresses: shuffle(connection.addresses, Math.random) };
+    const progress: HostProgress = { address: getSourceAddress(host.index) };
     // Waiting for the start would pace the fleet by the load of this process. A failure ends the process.
-    void currentHost.run(host, async () => {
-      host.agent = await startEnrolledAgent({ ...connection, addresses }, login, path);
-      agents.push(host.agent);
+    void currentHost.run(progress, async () => {
+      progress.running =
+        host.kind === 'light' ? startLightHost(own, host, path, machine) : await startEnrolledAgent(own, host, path);
+      running.push(progress.running);
     });
     await setImmediate();
   }
 }
 
-function hasCredentials({ records: [, ...services] }: EnrolledAgent): boolean {
-  return services.every(({ svid, secretVersion = 0 }) => svid !== undefined && secretVersion > 0);
-}
-
 function count(
-  agents: readonly EnrolledAgent[],
+  hosts: readonly FleetHost[],
   { secretVersion, bundle, countsExpired = false }: FleetMessage,
-): Omit<FleetCounts, `connections${string}` | `${string}Requests` | 'subscribed'> {
-  const records = agents.flatMap((agent) => agent.records);
-  const expiries = countsExpired ? agents.flatMap((agent) => agent.listExpiries()) : [];
+): Pick<FleetCounts, 'ready' | 'certified' | 'informed' | 'leased' | 'svids' | 'lapses' | 'expired' | 'failures'> {
+  const records = hosts.flatMap(({ record }) => record.services);
+  const statuses = countsExpired ? hosts.map(({ agent }) => agent.status()) : [];
+  const items = statuses.flatMap((status) => [status, ...status.workloads]).flatMap((status) => status.items);
   const sum = (read: (record: ServiceRecord) => number | boolean): number =>
     records.reduce((total, record) => total + Number(read(record)), 0);
   return {
+    ready: hosts.filter(({ record }) => record.isReady).length,
     certified: sum((record) => record.svid?.bundle === bundle),
     informed: sum((record) => record.secretVersion === secretVersion),
     leased: sum((record) => record.hasLease === true),
     svids: sum((record) => record.svidCount),
     lapses: sum((record) => record.lapseCount),
-    expired: expiries.filter((expiresMs = Infinity) => expiresMs < Date.now()).length,
-    failures: sum((record) => record.failureCount),
+    expired: items.filter(({ expiresMs = Infinity }) => expiresMs < Date.now()).length,
+    failures: hosts.reduce((total, { record }) => total + record.failureCount, 0),
   };
 }

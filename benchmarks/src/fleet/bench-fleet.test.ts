@@ -4,30 +4,33 @@ import { fleetBenchmark } from './bench-fleet.ts';
 
 const positive = expect.toSatisfy((value: number) => value > 0);
 
-test('counts the work of enrolled hosts', async () => {
-  const args = new BenchmarkArgs({ processes: '1', seconds: '1', hosts: '2' });
-  let table = '';
+test('counts the work of a light host and a real agent', async () => {
+  const args = new BenchmarkArgs({ processes: '1', hosts: '2', agents: '1', seconds: '2', interval: '1' });
+  let text = '';
   const result = await fleetBenchmark.run(
     args,
     () => undefined,
-    (text) => (table += text),
+    (line) => (text += line),
   );
-  const counts = {
-    items: positive,
-    http_requests: positive,
-    connections_opened: positive,
-    log_entries: positive,
-    audit_kb_per_host: positive,
-    node_cpu_ms_per_host: positive,
-    agent_busy_percent: positive,
-    svids: 20,
-  };
   expect(result).toMatchObject({
-    cold_start: { ...counts, start_requests: positive, items_per_host: positive, connections_open: positive },
-    taint: { start_requests: 0, reporters: 2, expired_svids: 0, expired_credentials: 0 },
+    summary: { start_cpu_ms: positive, start_requests: positive, start_connections: positive, rest_cores: positive },
+    cold_start: {
+      items_per_host: positive,
+      state_reads_per_host: positive,
+      keys_written_per_host: positive,
+      uses_per_host: positive,
+      log_entries_per_host: positive,
+      audit_kb_per_host: positive,
+      generator_cpu_ms_per_host: positive,
+      svids: 20,
+    },
+    steady: { polls: positive, svids: 0 },
+    killed_leader: { is_complete: true, elections: positive },
+    taint: { start_requests_per_host: 0, reporters: 2, svids: 20 },
+    start_curve: expect.arrayContaining([{ seconds: positive, hosts: 2 }]),
   });
-  expect(table).toMatch(/^Expired credentials( +0){5}$/m);
-  expect(table).toMatch(/^starting auth\/approle\/login 200 +2( +0){4}$/m);
-  expect(table).toMatch(/^running sys\/hosts\/self\/deliver 200 /m);
-  expect(table).not.toMatch(/NaN|undefined/);
+  expect(text).toMatch(/^Expired credentials( +0){5}$/m);
+  expect(text).toMatch(/^starting auth\/approle\/login 200 +2( +0){4}$/m);
+  expect(text).toMatch(/ s \|#{50}\| 2$/m);
+  expect(text).not.toMatch(/NaN|undefined/);
 });

@@ -1,246 +1,185 @@
-// Measures a cluster under a fleet of agents: a cold start, a steady period, a changed secret, a killed leader and a
+// Measures a cluster under a fleet of hosts: a cold start, a steady period, a changed secret, a killed leader and a
 // taint.
-import { execFileSync, execSync, spawn } from 'node:child_process';
-import type { Client } from '@lockstep/client/client';
-import type { BenchmarkArgs } from '@lockstep/test/support/benchmark-args';
-import { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
+import { execSync } from 'node:child_process';
+import { resolve } from 'node:path';
 import { requestOrThrow } from '@lockstep/test/faults/grants/request-or-throw';
-import { roundToHundredths } from '@lockstep/test/support/histogram';
+import { type BenchmarkArgs, UsageError } from '@lockstep/test/support/benchmark-args';
 import { describeMachine } from '@lockstep/test/support/machine';
 import { openFailoverClient } from '@lockstep/test/support/pki-cluster';
-import { pause, waitUntil } from '@lockstep/test/support/wait';
+import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import type { Benchmark, WriteLine } from '../benchmark.ts';
+import { findServerProgram } from '../cost/bench-cost.ts';
+import type { PlannedHost } from './agent-process.ts';
 import { configureDatabase } from './configure-database.ts';
-import { declareServices, enrollHost, prepareTeam, servicesPerGroup } from './enroll-hosts.ts';
-import { FleetProcesses } from './fleet-processes.ts';
+import { limitCpu } from './cpu-limit.ts';
+import { servicesPerGroup } from './enroll-hosts.ts';
 import type { AgentLogin } from './enrolled-agent.ts';
-import { formatPhases, measurePhase, type PhaseFigures, type PhaseTimes } from './phase-figures.ts';
+import { openEnrollment, startEnrolledCluster } from './enrolled-cluster.ts';
+import { FleetPhases } from './fleet-phases.ts';
+import { FleetProcesses } from './fleet-processes.ts';
+import { formatSummary, summarizeFleet } from './fleet-summary.ts';
+import { formatPhases, measureIdleCores, measurePhase, type PhaseFigures } from './phase-figures.ts';
+import { drawStartCurve } from './start-curve.ts';
+
+const laterPhases = ['steady', 'changed_secret', 'killed_leader', 'taint'];
 
 interface FleetOptions {
   readonly hosts: number;
   readonly groups: number;
+  /** How many of the hosts run a real agent. */
+  readonly agents: number;
   /** How many services of each host have a reload command. */
   readonly reloads: number;
   readonly processes: number;
-  readonly rampSeconds: number;
+  readonly server: string | undefined;
+  readonly nodeCores: number | undefined;
+  readonly enrollment: string | undefined;
+  readonly isEnrollmentOnly: boolean;
+  /** The phases after the cold start. */
+  readonly phases: readonly string[];
   readonly steadySeconds: number;
+  readonly intervalSeconds: number | undefined;
   readonly ttlSeconds: number | undefined;
-  readonly isPinned: boolean;
-  readonly busyLoops: number;
-  readonly lastPhase: string;
-  readonly skippedPhase: string | undefined;
+  readonly timeoutSeconds: number;
 }
 
 export const fleetBenchmark: Benchmark = {
   usage: `  fleet       enrolled hosts with ten services each: the time and the work for a cold start, a steady minute, a changed
-              secret, a killed leader and a tainted CA (needs Linux)
+              secret, a killed leader and a tainted CA (needs Linux). Exits with 1 if a phase times out or a credential expires
     --hosts 1000      number of hosts
     --groups 50       number of host groups
-    --reloads N       how many services of a host have a reload command, and so rollouts; adds a halted period (default: none)
-    --processes 2     processes that run the agents
-    --ramp N          start the hosts evenly over N seconds (default: all at once)
+    --agents 4        how many hosts run a real agent. The others are light: they send the same requests, without keys or files
+    --reloads N       how many services of a host have a reload command, and so rollouts; adds a halted period, and makes all agents real
+    --processes 2     processes that run the hosts
+    --server REV      run the nodes of a commit, or of a checkout in which \`npm run setup\` has run (default: this tree)
+    --node-cores N    limit the nodes to N cores in total, such as 0.5 (needs root)
+    --enrollment DIR  save the enrolled cluster in DIR, or start from the one that is there
+    --enroll-only     stop after saving it
+    --phases LIST     the phases after the cold start, or none (default: ${laterPhases.join(',')})
     --seconds 60      duration of the steady period
-    --ttl N           let SVIDs expire after N seconds instead of an hour, and keep measuring that long after the leader is killed
-    --pin             run the nodes on core 0, and the agents and PostgreSQL on core 1 (needs taskset)
-    --busy-loops N    like --pin, with N busy loops on the nodes' core
-    --until PHASE     stop after cold_start, steady, changed_secret or killed_leader
-    --skip PHASE      omit steady, changed_secret or killed_leader
+    --interval 60     seconds between a host's polls
+    --ttl N           let SVIDs expire after N seconds instead of an hour, and measure at least that long after the leader is killed
+    --timeout 1800    seconds after which a phase ends the run, with the figures so far
 `,
-  options: ['hosts', 'groups', 'reloads', 'processes', 'ramp', 'seconds', 'ttl', 'busy-loops', 'until', 'skip'],
-  flags: ['pin'],
+  options: [
+    'hosts',
+    'groups',
+    'agents',
+    'reloads',
+    'processes',
+    'server',
+    'node-cores',
+    'enrollment',
+    'phases',
+    'seconds',
+    'interval',
+    'ttl',
+    'timeout',
+  ],
+  flags: ['enroll-only'],
   run: (args, report, print) => benchFleet(parseOptions(args), report, print),
 };
 
 function parseOptions(args: BenchmarkArgs): FleetOptions {
   const hosts = args.count('hosts', 1_000, 4_000);
+  args.requireAtMostOne(['agents', 'reloads']);
+  const phases = args.text('phases', laterPhases.join(',')).split(',');
+  if (phases.some((name) => name !== 'none' && !laterPhases.includes(name)))
+    throw new UsageError(`--phases must be none, or a list of ${laterPhases.join(', ')}`);
+  const nodeCores = args.has('node-cores') ? Number(args.text('node-cores', '')) : undefined;
+  if (nodeCores !== undefined && !(nodeCores >= 0.1 && nodeCores <= 1_024))
+    throw new UsageError('--node-cores must be a number from 0.1 to 1024');
+  if (args.has('enroll-only') && !args.has('enrollment')) throw new UsageError('--enroll-only needs --enrollment');
   return {
     hosts,
     groups: args.count('groups', Math.min(50, hosts), 100),
+    agents: args.has('reloads') ? hosts : args.count('agents', Math.min(4, hosts), hosts),
     reloads: args.has('reloads') ? args.count('reloads', 1, servicesPerGroup) : 0,
     processes: args.count('processes', 2, 64),
-    rampSeconds: args.has('ramp') ? args.count('ramp', 1, 1_200) : 0,
+    server: args.has('server') ? args.text('server', '') : undefined,
+    nodeCores,
+    enrollment: args.has('enrollment') ? resolve(args.text('enrollment', '')) : undefined,
+    isEnrollmentOnly: args.has('enroll-only'),
+    phases,
     steadySeconds: args.count('seconds', 60, 3_600),
+    intervalSeconds: args.has('interval') ? args.count('interval', 60, 3_600) : undefined,
     ttlSeconds: args.has('ttl') ? args.count('ttl', 1, 3_600) : undefined,
-    isPinned: args.has('pin') || args.has('busy-loops'),
-    busyLoops: args.has('busy-loops') ? args.count('busy-loops', 1, 32) : 0,
-    lastPhase: args.oneOf('until', ['taint', 'cold_start', 'steady', 'changed_secret', 'killed_leader']),
-    skippedPhase: args.has('skip') ? args.oneOf('skip', ['steady', 'changed_secret', 'killed_leader']) : undefined,
+    timeoutSeconds: args.count('timeout', 1_800, 86_400),
   };
 }
 
-/** Agents that run out of file descriptors would retry until the benchmark's deadline. */
-function requireOpenFiles({ hosts, processes }: FleetOptions): void {
-  // Node.js has raised its soft limit to the hard one. A host with ten services was seen to use 27 descriptors.
+/** Hosts that run out of file descriptors would retry until the benchmark's deadline. */
+function requireOpenFiles({ hosts, agents, processes }: FleetOptions): void {
+  // Node.js has raised its soft limit to the hard one. A real agent with ten services was seen to use 27 descriptors.
   const limit = Number(execSync('ulimit -n', { encoding: 'utf8' }));
-  const processesMin = Math.ceil((hosts * 32) / limit);
+  const processesMin = Math.ceil((agents * 32 + (hosts - agents) * 8) / limit);
   if (processes < processesMin)
-    throw new Error(`a process may open only ${limit} files; raise ulimit -n, or use --processes ${processesMin}`);
+    throw new UsageError(`a process may open only ${limit} files; raise ulimit -n, or use --processes ${processesMin}`);
 }
 
+const idleMeasurementMs = 4_000;
+
 async function benchFleet(options: FleetOptions, report: WriteLine, print: WriteLine): Promise<object> {
+  const { hosts, groups, reloads, server, nodeCores, ttlSeconds } = options;
   requireOpenFiles(options);
+  const enrollment = {
+    shape: { hosts, groups, server: server ?? '' },
+    program: server === undefined ? undefined : findServerProgram(server, report),
+    folder: options.enrollment ?? createTemporaryFolder('lockstep-fleet-').path,
+  };
+  const logins = await openEnrollment(enrollment, report);
+  if (options.isEnrollmentOnly) return { bench: 'fleet', hosts, groups, enrollment: enrollment.folder };
+
   await using resources = new AsyncDisposableStack();
-  // Without rotation, the size of the file is the number of bytes written.
-  const settings = { audit: [{ type: 'file', path: 'audit.log', rotate: { enabled: false } }] };
-  const cluster = resources.use(await TestCluster.start({ nodes: 3, hasTls: true, settings }));
-  // Processes that start later inherit the core of their parent.
-  if (options.isPinned) {
-    for (const node of cluster.nodes) pinProcess(node.process.pid, nodeCore);
-    pinProcess(process.pid, agentCore);
-  }
+  const cluster = resources.use(await startEnrolledCluster(enrollment));
   const root = resources.adopt(openFailoverClient(cluster, cluster.nodes, 'http'), (one) => one.close());
-  const fleet = resources.adopt(new FleetProcesses(options.processes, report), (one) => one.stop());
-  report(`enrolling ${options.hosts} hosts`);
   await configureDatabase(root, resources);
-  const logins = await enrollHosts(cluster, root, options);
-  const phases = new FleetPhases({ cluster, root, fleet, options });
-  await phases.prepare();
-  for (let loop = 0; loop < options.busyLoops; loop++) resources.use(startBusyLoop());
+  if (ttlSeconds !== undefined)
+    await requestOrThrow(root, ['write', 'sys/mounts/spiffe/tune', { max_lease_ttl: ttlSeconds }]);
+  const fleet = resources.adopt(new FleetProcesses(options.processes, report), (one) => one.stop());
+  const idleCores = await measureIdleCores(cluster, idleMeasurementMs);
+  const nodePids = cluster.nodes.flatMap((node) => node.process.pid ?? []);
+  if (nodeCores !== undefined) resources.use(limitCpu(nodePids, nodeCores));
+
+  const measured = { cluster, root, fleet, hosts };
+  const phases = new FleetPhases(measured, options.timeoutSeconds * 1_000);
   const runs = {
-    cold_start: () => phases.start(logins),
-    steady: () => phases.renew(),
+    cold_start: () => phases.start(planHosts(logins, options)),
+    steady: () => phases.rest(options.steadySeconds),
     changed_secret: () => phases.changeSecret(),
-    ...(options.reloads > 0 && { bad_secret: () => phases.haltRollouts(options), halted: () => phases.renew() }),
-    killed_leader: () => phases.killLeader(),
+    ...(reloads > 0 && {
+      bad_secret: () => phases.haltRollouts(groups, reloads),
+      halted: () => phases.rest(options.steadySeconds),
+    }),
+    killed_leader: () => phases.killLeader(ttlSeconds ?? 0),
     taint: () => phases.taint(),
   };
   const results = new Map<string, PhaseFigures>();
   for (const [name, run] of Object.entries(runs)) {
-    if (name !== options.skippedPhase) {
-      const figures = await measurePhase(cluster, fleet, options.hosts, run);
-      // A large fleet takes many minutes, and a later phase may fail.
-      report(`\n${formatPhases(new Map([[name, figures]]))}`);
-      results.set(name, figures);
-    }
-    if (name === options.lastPhase) break;
+    if (laterPhases.includes(name) && !options.phases.includes(name)) continue;
+    const figures = await measurePhase(measured, run);
+    // A large fleet takes many minutes, and a later phase may fail.
+    report(`\n${formatPhases(new Map([[name, figures]]))}`);
+    results.set(name, figures);
+    if (!figures.is_complete || figures.expired_credentials > 0) process.exitCode = 1;
+    if (!figures.is_complete) break;
   }
-  print(`\n${formatPhases(results)}`);
-  return { bench: 'fleet', ...options, ...Object.fromEntries(results), machine: describeMachine() };
+
+  const summary = summarizeFleet(results, hosts, idleCores);
+  print(`\n${formatPhases(results)}\n\n${drawStartCurve(phases.curve, hosts)}\n\n${formatSummary(summary)}`);
+  const figures = { summary, ...Object.fromEntries(results), start_curve: phases.curve };
+  return { bench: 'fleet', ...options, ...figures, machine: describeMachine() };
 }
 
-const nodeCore = '0';
-const agentCore = '1';
-
-function pinProcess(pid: number | undefined, core: string): void {
-  execFileSync('taskset', ['--all-tasks', '--cpu-list', '--pid', core, String(pid)]);
-}
-
-/** The loop also ends if this process is killed. */
-function startBusyLoop(): Disposable {
-  return spawn('taskset', ['--cpu-list', nodeCore, 'sh', '-c', 'while kill -0 $PPID; do :; done'], { stdio: 'ignore' });
-}
-
-interface FleetParts {
-  readonly cluster: TestCluster;
-  readonly root: Client;
-  readonly fleet: FleetProcesses;
-  readonly options: FleetOptions;
-}
-
-class FleetPhases {
-  readonly #parts: FleetParts;
-  readonly #goals;
-
-  constructor(parts: FleetParts) {
-    this.#parts = parts;
-    const { hosts } = parts.options;
-    this.#goals = {
-      certificates: ['all_certificates_seconds', 'certified', hosts * servicesPerGroup],
-      secrets: ['all_secrets_seconds', 'informed', hosts * servicesPerGroup],
-      leases: ['all_leases_seconds', 'leased', hosts],
-      subscriptions: ['all_subscribed_seconds', 'subscribed', hosts],
-    } as const;
-  }
-
-  async prepare(): Promise<void> {
-    await this.#writeSecret(1);
-    await this.#expectCurrentBundle();
-  }
-
-  async start(logins: readonly AgentLogin[]): Promise<PhaseTimes> {
-    const { cluster, fleet, options } = this.#parts;
-    const connection = { addresses: cluster.nodes.map(({ http }) => http), caFile: cluster.caFile };
-    const startedMs = performance.now();
-    await fleet.start(connection, logins, options.rampSeconds * 1_000);
-    return await fleet.timeGoals(Object.values(this.#goals), startedMs);
-  }
-
-  async changeSecret(): Promise<PhaseTimes> {
-    const startedMs = performance.now();
-    await this.#writeSecret(2);
-    return await this.#parts.fleet.timeGoals([this.#goals.secrets], startedMs);
-  }
-
-  async haltRollouts({ groups, reloads }: FleetOptions): Promise<PhaseTimes> {
-    await this.#writeSecret(0);
-    // The polls count as requests, so they start when the hosts have probably finished.
-    await pause(10_000);
-    for (let group = 0; group < groups; group++) {
-      const path = `sys/services/group-${group}-service-${reloads - 1}/rollout`;
-      await waitUntil(async () => (await requestOrThrow(this.#parts.root, ['read', path])).data['state'] === 'halted');
-    }
-    return {};
-  }
-
-  async renew(): Promise<PhaseTimes> {
-    await pause(this.#parts.options.steadySeconds * 1_000);
-    return {};
-  }
-
-  /** The secret changes while the leader's subscribers are disconnected, so they must resume from their positions. */
-  async killLeader(): Promise<PhaseTimes> {
-    const { cluster, fleet } = this.#parts;
-    const leader = await cluster.waitForLeader();
-    const startedMs = performance.now();
-    await leader.process.kill();
-    await this.#writeSecret(3);
-    const writeSeconds = roundToHundredths((performance.now() - startedMs) / 1_000);
-    const times = await fleet.timeGoals([this.#goals.secrets, this.#goals.subscriptions], startedMs);
-    await pause((this.#parts.options.ttlSeconds ?? 0) * 1_000);
-    return { first_write_seconds: writeSeconds, ...times };
-  }
-
-  /** The remaining two nodes replace every SVID. */
-  async taint(): Promise<PhaseTimes> {
-    const startedMs = performance.now();
-    await requestOrThrow(this.#parts.root, ['write', 'spiffe/rotation/taint']);
-    await this.#expectCurrentBundle();
-    const times = await this.#parts.fleet.timeGoals([this.#goals.certificates], startedMs);
-    const { data } = await requestOrThrow(this.#parts.root, ['read', 'spiffe/rotation']);
-    return { ...times, reporters: Number(data['reporter_count']) };
-  }
-
-  async #writeSecret(version: number): Promise<void> {
-    const { root, fleet } = this.#parts;
-    await requestOrThrow(root, ['write', 'secret/data/fleet', { data: { version } }]);
-    fleet.expected = { ...fleet.expected, secretVersion: version };
-  }
-
-  async #expectCurrentBundle(): Promise<void> {
-    const { root, fleet } = this.#parts;
-    const { raw = [] } = await requestOrThrow(root, ['read', 'spiffe/trust_bundle/pem']);
-    fleet.expected = { ...fleet.expected, bundle: Buffer.from(raw).toString() };
-  }
-}
-
-const setupConcurrency = 32;
-
-/** Declares the services of each group, and enrolls the hosts in the groups in turn. */
-async function enrollHosts(
-  cluster: TestCluster,
-  root: Client,
-  { hosts, groups, reloads, ttlSeconds }: FleetOptions,
-): Promise<readonly AgentLogin[]> {
-  await prepareTeam(await cluster.waitForLeader());
-  if (ttlSeconds !== undefined)
-    await requestOrThrow(root, ['write', 'sys/mounts/spiffe/tune', { max_lease_ttl: ttlSeconds }]);
-  for (let index = 0; index < groups; index++) await declareServices(root, `group-${index}`);
-  const logins: AgentLogin[] = [];
-  const indexes = Array.from({ length: hosts }).keys();
-  const createSome = async (): Promise<void> => {
-    for (const index of indexes)
-      logins.push({ ...(await enrollHost(root, `group-${index % groups}`, `host-${index}`)), reloads });
-  };
-  await Promise.all(Array.from({ length: setupConcurrency }, createSome));
-  return logins;
+/** Spreads the real agents evenly over the order of arrival. */
+function planHosts(logins: readonly AgentLogin[], options: FleetOptions): readonly PlannedHost[] {
+  const { hosts, agents, reloads, intervalSeconds } = options;
+  const realIndexes = new Set(Array.from({ length: agents }, (_, at) => Math.floor((at * hosts) / agents)));
+  return logins.map((login, index) => ({
+    ...login,
+    index,
+    kind: realIndexes.has(index) ? 'real' : 'light',
+    reloads,
+    refreshIntervalMs: intervalSeconds && intervalSeconds * 1_000,
+  }));
 }

@@ -7,6 +7,9 @@ import { requireStringField } from '@lockstep/test/support/require-string-field'
 import type { AgentLogin } from './enrolled-agent.ts';
 
 export const servicesPerGroup = 10;
+/** Every service reads this secret. */
+export const commonSecret = 'secret/fleet';
+export const databaseRole = 'database/creds/fleet';
 
 const ownerPolicy = `
 path "secret/data/fleet*" { capabilities = ["read"] }
@@ -34,10 +37,10 @@ export async function declareServices(root: Client, group: string): Promise<void
   );
   for (const [index, service] of listServices(group).entries()) {
     const env = {
-      COMMON: 'secret/fleet',
+      COMMON: commonSecret,
       API: `secret/fleet/${service}/api`,
       KEY: `secret/fleet/${service}/key`,
-      ...(index === 0 && { DB: 'database/creds/fleet' }),
+      ...(index === 0 && { DB: databaseRole }),
     };
     await requestOrThrow(root, [
       'write',

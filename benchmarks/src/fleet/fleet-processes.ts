@@ -1,16 +1,24 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import type { ClientOptions } from '@lockstep/client/client';
 import { nodeJsArguments } from '@lockstep/dev-cluster/runtime-options';
 import { roundToHundredths } from '@lockstep/test/support/histogram';
 import { pause } from '@lockstep/test/support/wait';
 import type { FleetAnswer, FleetCounts, FleetMessage } from './agent-process.ts';
-import type { AgentLogin } from './enrolled-agent.ts';
 
 const pollIntervalMs = 200;
 const progressIntervalMs = 10_000;
-const waitMsMax = 1_800_000;
+const answerWaitMsMax = 600_000;
+
+/** A count, its goal, and the name under which the time to reach it is reported. */
+export type Goal = readonly [label: string, name: keyof FleetCounts, goal: number];
+
+export interface GoalOptions {
+  /** On the `performance.now` clock. */
+  readonly startedMs: number;
+  readonly timeoutMs: number;
+  readonly onCounts?: ((counts: FleetCounts, seconds: number) => void) | undefined;
+}
 
 /** The processes that run the agents. */
 export class FleetProcesses {
@@ -31,10 +39,10 @@ export class FleetProcesses {
       child.once('exit', () => this.#exited.abort(new Error('a process of agents has exited; raise --processes')));
   }
 
-  /** Starts the agents evenly over `rampMs`, or as fast as the processes can. */
-  async start(connection: ClientOptions, logins: readonly AgentLogin[], rampMs: number): Promise<void> {
+  /** Starts the hosts as fast as the processes can. */
+  async start({ connection, hosts }: NonNullable<FleetMessage['start']>): Promise<void> {
     await this.#ask((index) => ({
-      start: { connection, rampMs, logins: logins.filter((_, at) => at % this.children.length === index) },
+      start: { connection, hosts: hosts.filter((_, at) => at % this.children.length === index) },
     }));
   }
 
@@ -50,6 +58,8 @@ export class FleetProcesses {
       loopDelayMs: Math.max(...answers.map(({ loopDelayMs }) => loopDelayMs)),
       requestsByKind: Object.fromEntries(kinds),
       error: answers.find(({ error }) => error !== undefined)?.error,
+      ready: sum('ready'),
+      started: sum('started'),
       certified: sum('certified'),
       informed: sum('informed'),
       leased: sum('leased'),
@@ -61,6 +71,7 @@ export class FleetProcesses {
       httpRequests: sum('httpRequests'),
       startRequests: sum('startRequests'),
       connectionsOpened: sum('connectionsOpened'),
+      startConnections: sum('startConnections'),
       connectionsOpen: sum('connectionsOpen'),
     };
   }
@@ -68,21 +79,23 @@ export class FleetProcesses {
   /**
    * Waits until each count has its goal.
    *
-   * @returns For each count, the seconds from `startedMs`, on the `performance.now` clock, until it last reached its
-   *   goal.
+   * @returns For each count, the seconds until it last reached its goal. After the timeout, a count below its goal
+   *   has none.
    */
   async timeGoals(
-    goals: readonly (readonly [label: string, name: keyof FleetCounts, goal: number])[],
-    startedMs: number,
+    goals: readonly Goal[],
+    { startedMs, timeoutMs, onCounts }: GoalOptions,
   ): Promise<{ readonly [label: string]: number }> {
     const reached = new Map<string, number>();
     for (let progressMs = progressIntervalMs; ; ) {
       const counts = await this.count();
       const elapsedMs = performance.now() - startedMs;
+      const seconds = roundToHundredths(elapsedMs / 1_000);
+      onCounts?.(counts, seconds);
       for (const [label, name, goal] of goals)
         if (counts[name] < goal) reached.delete(label);
-        else if (!reached.has(label)) reached.set(label, roundToHundredths(elapsedMs / 1_000));
-      if (reached.size === goals.length) return Object.fromEntries(reached);
+        else if (!reached.has(label)) reached.set(label, seconds);
+      if (reached.size === goals.length || elapsedMs > timeoutMs) return Object.fromEntries(reached);
       if (elapsedMs > progressMs) {
         const progress = goals.map(([, name, goal]) => `${counts[name]} of ${goal} ${name}`).join(', ');
         const requests = `${counts.startRequests} requests to start and ${counts.httpRequests - counts.startRequests} others`;
@@ -90,7 +103,6 @@ export class FleetProcesses {
         this.#report(`after ${Math.round(elapsedMs / 1_000)} s: ${progress}; ${load}. ${counts.error ?? ''}`);
         progressMs = elapsedMs + progressIntervalMs;
       }
-      if (elapsedMs > waitMsMax) throw new Error(`waited for ${goals.join('; ')}, but have ${JSON.stringify(counts)}`);
       // Counting takes CPU time from a large fleet.
       await pause(Math.max(pollIntervalMs, elapsedMs / 100));
     }
@@ -104,7 +116,7 @@ export class FleetProcesses {
     return Promise.all(
       this.children.map(async (child, index) => {
         child.send({ ...this.expected, ...getMessage(index) });
-        const signal = AbortSignal.any([this.#exited.signal, AbortSignal.timeout(waitMsMax)]);
+        const signal = AbortSignal.any([this.#exited.signal, AbortSignal.timeout(answerWaitMsMax)]);
         const [counts] = await once(child, 'message', { signal });
         return counts;
       }),

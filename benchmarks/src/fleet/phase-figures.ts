@@ -1,80 +1,151 @@
 import { statSync } from 'node:fs';
+import type { Client } from '@lockstep/client/client';
 import { formatMultiColumnTable } from '@lockstep/reports/text-table';
 import type { TestCluster } from '@lockstep/test/support/cluster/test-cluster';
-import { readCpuSeconds } from '@lockstep/test/support/cpu-time';
+import { readCpuSeconds, readPreciseCpuSeconds } from '@lockstep/test/support/cpu-time';
 import { roundToHundredths } from '@lockstep/test/support/histogram';
 import { fetchNodeMetrics } from '@lockstep/test/support/node-metrics';
-import { pause } from '@lockstep/test/support/wait';
+import { pause, waitUntil } from '@lockstep/test/support/wait';
 import type { FleetCounts } from './agent-process.ts';
 import type { FleetProcesses } from './fleet-processes.ts';
 
-/** What a phase has measured itself, such as the seconds until each goal. It is empty for a period of fixed length. */
-export type PhaseTimes = { readonly [name: string]: number };
+export interface MeasuredFleet {
+  readonly cluster: TestCluster;
+  readonly root: Client;
+  readonly fleet: FleetProcesses;
+  readonly hosts: number;
+}
+
+/** What a phase has measured itself. */
+export interface PhaseResult {
+  /** The seconds until each goal. A period of fixed length has none. */
+  readonly times?: { readonly [name: string]: number };
+  /** False if the phase timed out before it reached its goals. */
+  readonly isComplete: boolean;
+}
 
 const labels = [
   ['seconds', 'Seconds'],
-  ['http_requests_per_host', 'Requests per host'],
-  ['start_requests_per_host', 'Of those, to start'],
-  ['items_per_host', 'Items per host'],
-  ['audit_kb_per_host', 'Audit kB per host'],
   ['node_cpu_ms_per_host', 'Node CPU ms per host'],
-  ['agent_cpu_ms_per_host', 'Agent CPU ms per host'],
+  ['node_cores', 'Node cores'],
+  ['http_requests_per_host', 'Requests per host'],
+  ['start_requests_per_host', '  of those, to start'],
+  ['connections_per_host', 'Connections per host'],
+  ['start_connections_per_host', '  of those, to start'],
+  ['items_per_host', 'Items per host'],
+  ['state_reads_per_host', 'State reads per host'],
+  ['keys_written_per_host', 'Keys written per host'],
+  ['uses_per_host', 'Uses stored per host'],
+  ['log_entries_per_host', 'Log entries per host'],
+  ['audit_kb_per_host', 'Audit kB per host'],
   ['shed_requests', 'Shed requests'],
   ['shed_connections', 'Shed connections'],
   ['elections', 'Elections'],
   ['agent_errors', 'Agent errors'],
   ['svids', 'New SVIDs'],
   ['expired_credentials', 'Expired credentials'],
-  ['agent_busy_percent', 'Agents busy %'],
-  ['agent_loop_delay_ms', "Agents' longest delay ms"],
+  ['generator_cpu_ms_per_host', 'Generator CPU ms per host'],
+  ['generator_busy_percent', 'Generator busy %'],
+  ['generator_loop_delay_ms', "Generator's longest delay ms"],
 ] as const;
 
-export type PhaseFigures = { readonly [name in (typeof labels)[number][0]]?: number } & {
-  readonly is_limited_by_agents: boolean;
+export type PhaseFigures = { readonly [name in (typeof labels)[number][0]]: number } & {
+  readonly is_complete: boolean;
+  readonly is_limited_by_generator: boolean;
+  /** The time for which the costs were counted. Unlike `seconds`, it includes the last reports and uses. */
+  readonly counted_seconds: number;
+  /** The successful batches and deliveries of hosts that had started. If nothing changes, each is a poll. */
+  readonly polls: number;
   readonly connections_open: number;
   readonly requests_by_kind: { readonly [kind: string]: number };
 };
 
+const pollKind = /^running sys\/(batch|hosts\/self\/deliver) 2/;
 /** A host reports a delivery within a second. The costs of a phase include that report, and its duration does not. */
 const reportWaitMs = 2_000;
-/** Beyond either limit, the agents of a process wait for each other. The delay is half of an attempt's timeout. */
-const agentLimits = { utilization: 0.85, loopDelayMs: 2_500 };
+/** Beyond either limit, the hosts of a process wait for each other. The delay is half of an attempt's timeout. */
+const generatorLimits = { utilization: 0.85, loopDelayMs: 2_500 };
 
 /** Runs a phase, and returns its costs. They omit the work of a node that the phase has killed. */
 export async function measurePhase(
-  cluster: TestCluster,
-  fleet: FleetProcesses,
-  hosts: number,
-  run: () => Promise<PhaseTimes>,
+  { cluster, root, fleet, hosts }: MeasuredFleet,
+  run: () => Promise<PhaseResult>,
 ): Promise<PhaseFigures> {
   const before = await readCosts(cluster, fleet, await fleet.count({ startsPhase: true }));
   const startedMs = performance.now();
-  const times = await run();
+  const { times, isComplete } = await run();
   const seconds = roundToHundredths((performance.now() - startedMs) / 1_000);
   const { utilization, loopDelayMs } = await fleet.count();
-  if (Object.keys(times).length > 0) await pause(reportWaitMs);
+  if (isComplete && times !== undefined) await pause(reportWaitMs);
+  if (isComplete) await storeUses(root);
   const counts = await fleet.count();
   const costs = subtractCosts(await readCosts(cluster, fleet, counts), before);
+  const countedSeconds = (performance.now() - startedMs) / 1_000;
   const { expired } = await fleet.count({ countsExpired: true });
-  const perHost = (name: string, factor = 1): number =>
-    roundToHundredths(((costs[name] ?? Number.NaN) * factor) / hosts);
+
+  const total = (name: string): number => costs[name] ?? Number.NaN;
+  const perHost = (name: string, factor = 1): number => roundToHundredths((total(name) * factor) / hosts);
+  const polls = Object.entries(counts.requestsByKind).filter(([kind]) => pollKind.test(kind));
   return {
     seconds,
     ...times,
-    ...costs,
+    is_complete: isComplete,
+    counted_seconds: roundToHundredths(countedSeconds),
+    node_cpu_ms_per_host: perHost('node_cpu_seconds', 1_000),
+    node_cores: Number((total('node_cpu_seconds') / countedSeconds).toFixed(3)),
     http_requests_per_host: perHost('http_requests'),
     start_requests_per_host: perHost('start_requests'),
+    connections_per_host: perHost('connections'),
+    start_connections_per_host: perHost('start_connections'),
+    polls: polls.reduce((sum, [, count]) => sum + count, 0),
     items_per_host: perHost('items'),
+    state_reads_per_host: perHost('state_reads'),
+    keys_written_per_host: perHost('keys_written'),
+    uses_per_host: perHost('uses'),
+    log_entries_per_host: perHost('log_entries'),
     audit_kb_per_host: perHost('audit_bytes', 0.001),
-    node_cpu_ms_per_host: perHost('node_cpu_seconds', 1_000),
-    agent_cpu_ms_per_host: perHost('agent_cpu_seconds', 1_000),
-    expired_credentials: expired + (costs['expired_svids'] ?? Number.NaN),
-    agent_busy_percent: Math.round(100 * utilization),
-    agent_loop_delay_ms: Math.round(loopDelayMs),
-    is_limited_by_agents: utilization > agentLimits.utilization || loopDelayMs > agentLimits.loopDelayMs,
+    shed_requests: total('shed_requests'),
+    shed_connections: total('shed_connections'),
+    elections: total('elections'),
+    agent_errors: total('agent_errors'),
+    svids: total('svids'),
+    expired_credentials: expired + total('expired_svids'),
+    generator_cpu_ms_per_host: perHost('generator_cpu_seconds', 1_000),
+    generator_busy_percent: Math.round(100 * utilization),
+    generator_loop_delay_ms: Math.round(loopDelayMs),
+    is_limited_by_generator: utilization > generatorLimits.utilization || loopDelayMs > generatorLimits.loopDelayMs,
     connections_open: counts.connectionsOpen,
     requests_by_kind: counts.requestsByKind,
   };
+}
+
+/** Returns the cores that the nodes use without any host. */
+export async function measureIdleCores(cluster: TestCluster, durationMs: number): Promise<number> {
+  const read = (): number => cluster.nodes.reduce((sum, node) => sum + readPreciseCpuSeconds(node.process.pid ?? 0), 0);
+  // The quietest second omits the work that follows the nodes' own start.
+  let cores = Infinity;
+  for (let elapsedMs = 0; elapsedMs < durationMs; elapsedMs += 1_000) {
+    const beforeSeconds = read();
+    await pause(1_000);
+    cores = Math.min(cores, read() - beforeSeconds);
+  }
+  return Number(cores.toFixed(3));
+}
+
+/** A node that still has uses after this time ends its flush (`useFlushDurationMsMax`). */
+const flushMsMax = 1_500;
+
+/**
+ * Waits until the nodes have stored their uses, which they otherwise do in the background. An access report first
+ * flushes every node. This one then fails at little cost, because its path has no mount.
+ */
+async function storeUses(root: Client): Promise<void> {
+  await waitUntil(async () => {
+    const startedMs = performance.now();
+    const outcome = await root.request('read', 'sys/access/path', { path: 'no-mount/secret' });
+    const hasFlushed = outcome.kind === 'refused' && outcome.code === 'not-found';
+    return hasFlushed && performance.now() - startedMs < flushMsMax;
+  }, 'the nodes have stored their uses');
 }
 
 /** Formats a table with a column for each phase. */
@@ -83,28 +154,32 @@ export function formatPhases(phases: ReadonlyMap<string, PhaseFigures>): string 
   const counts = [...phases.values()].map((figures) => figures.requests_by_kind);
   for (const kind of new Set(counts.flatMap(Object.keys).toSorted()))
     rows.push([kind, ...counts.map((byKind) => String(byKind[kind] ?? 0))]);
-  const table = formatMultiColumnTable(['', ...phases.keys()], rows);
-  const limited = [...phases].flatMap(([name, figures]) => (figures.is_limited_by_agents ? name : []));
-  if (limited.length === 0) return table;
-  return `${table}\nThe benchmark's own agents were the limit in ${limited.join(', ')}.
-To make the nodes the limit, use fewer --hosts with --busy-loops, or more cores and --processes.`;
+  const lines = [formatMultiColumnTable(['', ...phases.keys()], rows)];
+  for (const [name, figures] of phases) {
+    if (!figures.is_complete) lines.push(`${name} did not finish within --timeout.`);
+    if (figures.is_limited_by_generator)
+      lines.push(`The generator was the limit in ${name}. Use more cores and --processes, or fewer --hosts.`);
+  }
+  return lines.join('\n');
 }
 
 /** Cumulative costs by name, for each running process. */
 type Costs = ReadonlyMap<string, { readonly [name: string]: number }>;
 
 async function readCosts(cluster: TestCluster, fleet: FleetProcesses, counts: FleetCounts): Promise<Costs> {
-  const { failures, lapses, connectionsOpened, httpRequests, startRequests, svids } = counts;
-  const agentSeconds = fleet.children.reduce((sum, { pid = 0 }) => sum + (readCpuSeconds(pid) ?? 0), 0);
+  const generatorSeconds = fleet.children.reduce((sum, { pid = 0 }) => sum + (readCpuSeconds(pid) ?? 0), 0);
   const costs = new Map<string, { readonly [name: string]: number }>();
   let commitIndex = 0;
   for (const node of cluster.nodes.filter(({ process }) => process.isRunning)) {
-    const metrics = [...(await fetchNodeMetrics(cluster, node))];
+    const metrics = [...(await waitUntil(() => fetchNodeMetrics(cluster, node).catch(() => undefined), 'metrics'))];
     const sum = (prefix: string): number =>
       metrics.reduce((total, [name, value]) => total + (name.startsWith(prefix) ? value : 0), 0);
     commitIndex = Math.max(commitIndex, sum('lockstep_raft_commit_index'));
     costs.set(node.name, {
       items: sum('lockstep_requests_total'),
+      state_reads: sum('vault_barrier_get_count'),
+      keys_written: sum('vault_barrier_put_count'),
+      uses: sum('lockstep_uses_written_total'),
       audit_bytes: statSync(node.auditFile).size,
       shed_requests: sum('lockstep_requests_shed_total'),
       shed_connections: sum('lockstep_connections_shed_total'),
@@ -112,14 +187,15 @@ async function readCosts(cluster: TestCluster, fleet: FleetProcesses, counts: Fl
       node_cpu_seconds: readCpuSeconds(node.process.pid ?? 0) ?? 0,
     });
   }
-  return costs.set('cluster', { log_entries: commitIndex }).set('agents', {
-    http_requests: httpRequests,
-    start_requests: startRequests,
-    connections_opened: connectionsOpened,
-    agent_cpu_seconds: agentSeconds,
-    agent_errors: failures,
-    svids,
-    expired_svids: lapses,
+  return costs.set('cluster', { log_entries: commitIndex }).set('generator', {
+    http_requests: counts.httpRequests,
+    start_requests: counts.startRequests,
+    connections: counts.connectionsOpened,
+    start_connections: counts.startConnections,
+    generator_cpu_seconds: generatorSeconds,
+    agent_errors: counts.failures,
+    svids: counts.svids,
+    expired_svids: counts.lapses,
   });
 }
 

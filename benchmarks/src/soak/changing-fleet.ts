@@ -3,7 +3,8 @@ import { requestOrThrow } from '@lockstep/test/faults/grants/request-or-throw';
 import { requireStringField } from '@lockstep/test/support/require-string-field';
 import { waitUntil } from '@lockstep/test/support/wait';
 import { declareServices, deleteServices, enrollHost } from '../fleet/enroll-hosts.ts';
-import { type EnrolledAgent, startEnrolledAgent } from '../fleet/enrolled-agent.ts';
+import { startEnrolledAgent } from '../fleet/enrolled-agent.ts';
+import type { FleetHost } from '../fleet/service-record.ts';
 
 const groupLifetimeRounds = 2;
 const jobsPerRound = 10;
@@ -15,7 +16,7 @@ export class ChangingFleet implements AsyncDisposable {
   readonly #root: Client;
   readonly #connection: ClientOptions;
   readonly #folder: string;
-  readonly #agents = new Map<string, EnrolledAgent>();
+  readonly #agents = new Map<string, FleetHost>();
 
   constructor(root: Client, connection: ClientOptions, folder: string) {
     this.#root = root;
@@ -29,14 +30,14 @@ export class ChangingFleet implements AsyncDisposable {
     await requestOrThrow(this.#root, ['write', 'secret/data/fleet', { data: { version: round } }]);
     await this.#addGroup(`group-${round}`);
     await Promise.all(Array.from({ length: jobsPerRound }, () => this.#runJob()));
-    for (const [host, { records }] of this.#agents) {
-      const [, ...services] = records;
+    for (const [host, { record }] of this.#agents) {
+      const { services } = record;
       await waitUntil(() => services.every(({ secretVersion }) => secretVersion === round), `${host} is current`);
     }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const agent of this.#agents.values()) await agent.stop();
+    for (const { agent } of this.#agents.values()) await agent.stop();
   }
 
   async #addGroup(group: string): Promise<void> {
@@ -49,7 +50,7 @@ export class ChangingFleet implements AsyncDisposable {
 
   async #removeGroup(group: string): Promise<void> {
     for (const host of listHosts(group)) {
-      await this.#agents.get(host)?.stop();
+      await this.#agents.get(host)?.agent.stop();
       this.#agents.delete(host);
       await requestOrThrow(this.#root, ['write', `sys/hosts/groups/${group}/remove`, { name: host }]);
     }
