@@ -245,7 +245,7 @@ const rows: readonly Row[] = [
     summary: 'Bootstrap three nodes from a cluster file',
     file: 'test/faults/bootstrap/main.ts' },
   { name: 'upgrade', part: 'lifecycle', tier: 'full', limitMinutes: 20,
-    summary: 'Upgrade a cluster to a simulated next release under load',
+    summary: 'Upgrade a cluster to a simulated next release under load, and pair agents with the previous release',
     file: 'test/faults/upgrade/main.ts' },
   { name: 'operations', part: 'lifecycle', tier: 'full', limitMinutes: 45, buildsRelease: true,
     summary: "Run a cluster's life cycle on the packaged build",

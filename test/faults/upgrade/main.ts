@@ -1,8 +1,9 @@
 // npm run test:system -- upgrade: a cluster is upgraded to a simulated next release, downgraded, killed and restored
-// under load.
+// under load. The agent and the server also work with those of the previous release.
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { createTemporaryFolder } from '../../support/temporary-folder.ts';
+import { runAgentsAcrossReleases } from './agents-across-releases.ts';
 import { restoreAcrossBuilds } from './restore-across-builds.ts';
 import { runUpgrade } from './run-upgrade.ts';
 import { transferSnapshots } from './transfer-snapshots.ts';
@@ -15,6 +16,7 @@ try {
   await transferSnapshots(report);
   await runUpgrade({ directory: join(folder.path, 'cluster'), report });
   await restoreAcrossBuilds({ directory: join(folder.path, 'restores'), report });
+  await runAgentsAcrossReleases({ directory: join(folder.path, 'agents'), report });
   folder.remove();
 } catch (error) {
   folder.keep();
