@@ -4,8 +4,6 @@ import { aimsBenchmark } from './aims.ts';
 import { allocationBenchmark } from './allocation/bench-allocation.ts';
 import { costBenchmark } from './cost/bench-cost.ts';
 import { fleetBenchmark } from './fleet/bench-fleet.ts';
-import { layersBenchmark } from './layers/bench-layers.ts';
-import { benchLeases } from './leases/bench-leases.ts';
 import { relayBenchmark } from './relay.ts';
 import { scaleBenchmarks } from './scale/benches.ts';
 import { soakBenchmark } from './soak/bench-soak.ts';
@@ -25,26 +23,7 @@ export const benchmarks: { readonly [name: string]: Benchmark } = {
   cost: costBenchmark,
   fleet: fleetBenchmark,
   soak: soakBenchmark,
-  layers: layersBenchmark,
   relay: relayBenchmark,
-  leases: {
-    usage: `  leases      time to revoke many leases at once, and the effect on other requests
-    --leases 100000   number of leases, all owned by one token that is then revoked
-    --concurrency 32  concurrent requests per node while the leases are issued
-    --idle            send no other requests during the revocation, to measure its cost alone
-`,
-    options: ['leases', 'concurrency'],
-    flags: ['idle'],
-    run: (args, report) =>
-      benchLeases(
-        {
-          leases: args.count('leases', 100_000, 10_000_000),
-          concurrency: args.count('concurrency', 32, 1_024),
-          isIdle: args.has('idle'),
-        },
-        report,
-      ),
-  },
   workers: {
     usage: `  workers     one node's rate and CPU time per request, with and without request workers (needs Linux)
     --scenarios A,B   default: ${defaultWorkerScenarios.join(',')}

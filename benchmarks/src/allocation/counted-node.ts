@@ -50,39 +50,43 @@ export async function withCountedNode<T>(
   const failures = new FailureCounts();
   const senders = Array.from({ length: connections }, () => new HttpSender(target, 0, failures));
   const callCounter = async (path: string): Promise<string> => (await fetch(`http://127.0.0.1:${port}/${path}`)).text();
-  return await withBenchmarkScenarios(target, ['mixed'], async (getRequests) => {
-    const factories: Record<CountedRequest, RequestFactory> = {
-      // With few secrets, a short warm-up fills the caches, and the lists of versions.
-      'kv-read': (n) => getRequests('kv-read')(n % 10),
-      'kv-write': (n) => ({ ...getRequests('kv-write')(n), path: getRequests('kv-write')(n % 2).path }),
-      'pki-issue': getRequests('pki-issue'),
-      'approle-login': getRequests('approle-login'),
-      ...service.factories,
-    };
-    let sent = 0;
-    const send = async (request: CountedRequest, total: number): Promise<void> => {
-      const last = sent + total;
-      const sendAll = async (sender: HttpSender): Promise<void> => {
-        while (sent < last)
-          if ((await sender.send(factories[request](sent++))) !== 'applied')
-            throw new Error(`${request}: a request failed: ${JSON.stringify(failures.toJson())}`);
+  return await withBenchmarkScenarios(
+    target,
+    ['kv-read', 'kv-write', 'pki-issue', 'approle-login'],
+    async (getRequests) => {
+      const factories: Record<CountedRequest, RequestFactory> = {
+        // With few secrets, a short warm-up fills the caches, and the lists of versions.
+        'kv-read': (n) => getRequests('kv-read')(n % 10),
+        'kv-write': (n) => ({ ...getRequests('kv-write')(n), path: getRequests('kv-write')(n % 2).path }),
+        'pki-issue': getRequests('pki-issue'),
+        'approle-login': getRequests('approle-login'),
+        ...service.factories,
       };
-      await Promise.all(senders.map(sendAll));
-    };
-    const warmUp: CountedNode['warmUp'] = async (request, total) => {
-      if (request === 'service-login') await service.renewJwt();
-      await send(request, total);
-    };
-    const count: CountedNode['count'] = async (kind, request, total) => {
-      await callCounter(kind);
-      await send(request, total);
-      return await callCounter('stop');
-    };
-    if (stopsTimers) await callCounter('stop-timers');
-    try {
-      return await use({ warmUp, count });
-    } finally {
-      for (const sender of senders) sender.close();
-    }
-  });
+      let sent = 0;
+      const send = async (request: CountedRequest, total: number): Promise<void> => {
+        const last = sent + total;
+        const sendAll = async (sender: HttpSender): Promise<void> => {
+          while (sent < last)
+            if ((await sender.send(factories[request](sent++))) !== 'applied')
+              throw new Error(`${request}: a request failed: ${JSON.stringify(failures.toJson())}`);
+        };
+        await Promise.all(senders.map(sendAll));
+      };
+      const warmUp: CountedNode['warmUp'] = async (request, total) => {
+        if (request === 'service-login') await service.renewJwt();
+        await send(request, total);
+      };
+      const count: CountedNode['count'] = async (kind, request, total) => {
+        await callCounter(kind);
+        await send(request, total);
+        return await callCounter('stop');
+      };
+      if (stopsTimers) await callCounter('stop-timers');
+      try {
+        return await use({ warmUp, count });
+      } finally {
+        for (const sender of senders) sender.close();
+      }
+    },
+  );
 }

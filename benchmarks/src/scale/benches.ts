@@ -1,7 +1,6 @@
 import type { Benchmark } from '../benchmark.ts';
 import { benchChurn } from './bench-churn.ts';
 import { benchDiskLatency } from './bench-disk-latency.ts';
-import { benchNamespaces } from './bench-namespaces.ts';
 import { benchScale } from './bench-scale.ts';
 
 const recordsMax = 100_000_000;
@@ -33,23 +32,6 @@ export const scaleBenchmarks: { readonly [name: string]: Benchmark } = {
           leases: args.count('leases', 1_000_000, recordsMax),
           seconds: args.count('seconds', 4, secondsMax),
           directory: args.has('dir') ? args.text('dir', '') : undefined,
-        },
-        report,
-      ),
-  },
-  namespaces: {
-    usage: `  namespaces  start time, failover time, idle memory and latency with many namespaces, compared with one
-    --count 10000     number of namespaces, each with a mount, a secret, a policy and a token
-    --rounds 5        number of restarts and failovers; medians are reported
-    --seconds 5       how long the latency is measured
-`,
-    options: ['count', 'rounds', 'seconds'],
-    run: (args, report) =>
-      benchNamespaces(
-        {
-          count: args.count('count', 10_000, 20_000),
-          rounds: args.count('rounds', 5, 100),
-          seconds: args.count('seconds', 5, secondsMax),
         },
         report,
       ),

@@ -1,5 +1,4 @@
 import { inspect } from 'node:util';
-import { createDevCa } from '@lockstep/dev-cluster/node-certificates';
 import { type DevPostgresql, startDevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import { BenchmarkError, type WriteLine } from '../benchmark.ts';
 import { describeRate, describeSearch, formatRateRow, rateTableHeading } from './rate-table.ts';
@@ -12,7 +11,6 @@ import { createTemporaryFolder } from '@lockstep/test/support/temporary-folder';
 import { AdminClient } from '@lockstep/test/support/targets/admin-client';
 import { LoadClientPool, type LoadClientOptions } from './clients.ts';
 import { type LoadTestPlotSeries, buildLoadTestPlotSeries } from './page.ts';
-import { startTokenReviewServer } from './review-server.ts';
 import { type RunningBenchmarkCluster } from '@lockstep/test/support/targets/running-target';
 import { getBatchSize, type RequestFactory, type Scenario, setUpScenarios } from './scenarios.ts';
 import { FailoverRecoveryTracker } from './recovery-tracker.ts';
@@ -158,23 +156,18 @@ async function measureOnce(
   return { figures, costs, curve };
 }
 
-/**
- * Sets up the scenarios on a temporary cluster, and runs `use` while a fake Kubernetes API server and, if needed,
- * PostgreSQL are available.
- */
+/** Sets up the scenarios on a temporary cluster, and runs `use`. It starts PostgreSQL if a scenario needs it. */
 export async function withBenchmarkScenarios<T>(
   target: BenchmarkTarget,
   wanted: readonly Scenario[],
   use: (getRequests: (scenario: Scenario) => RequestFactory) => Promise<T>,
 ): Promise<T> {
   const postgresql = wanted.includes('database-creds') ? await startPostgresql() : undefined;
-  const reviews = await startTokenReviewServer(await createDevCa({ nowMs: Date.now() }), Date.now());
   const admin = await AdminClient.open(target);
   try {
-    return await use(await setUpScenarios({ admin, reviews, postgresql, tokenTtlSeconds: 86_400 }, wanted));
+    return await use(await setUpScenarios({ admin, postgresql, tokenTtlSeconds: 86_400 }, wanted));
   } finally {
     admin.close();
-    reviews.close();
     await postgresql?.stop();
   }
 }

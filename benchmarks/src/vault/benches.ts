@@ -59,7 +59,7 @@ export const vaultApiBenchmarks: { readonly [name: string]: Benchmark } = {
   ...Object.fromEntries(scenarios.map((scenario) => [scenario, scenarioBench])),
   against: {
     usage: `  against bao alternate the same load between Lockstep and OpenBao, and report ratios. Both have TLS, an audit file, Raft storage
-              and a policy. For spiffe-mint*, OpenBao runs pki-sign-no-store, and certificates are compared
+              and a policy. For spiffe-mint, OpenBao runs pki-sign-no-store, and certificates are compared
     --bao FILE        OpenBao's program (default: bao)
     --warm-up 15      seconds of load on each cluster before each scenario
     --scenarios LIST  comma-separated scenarios (default: all)
@@ -84,11 +84,11 @@ function parseLoadShape(
   args: BenchmarkArgs,
   scenario: Scenario,
 ): Pick<ScenarioOptions, 'connections' | 'transport' | 'perSecond'> {
-  const { connections, perSecond } = getDefaultLoad(scenario);
+  const { connections } = getDefaultLoad(scenario);
   return {
     connections: args.count('connections', connections, connectionsMax),
     transport: args.oneOf('transport', ['http', 'grpc', 'client']),
-    perSecond: args.has('rate') ? args.count('rate', 1, perSecondMax) : perSecond,
+    perSecond: args.has('rate') ? args.count('rate', 1, perSecondMax) : undefined,
   };
 }
 
@@ -164,7 +164,7 @@ async function runAgainst(args: BenchmarkArgs, report: (line: string) => void): 
     bao: args.text('bao', 'bao'),
   };
   // Parse the load options now, so that a usage error is reported before the clusters start.
-  const { transport } = options.getLoad('mixed');
+  const { transport } = options.getLoad('pki-issue');
   if (transport === 'grpc') throw new UsageError('OpenBao supports only HTTP');
   return writeHtmlIfRequested(args, await runClusterComparison(options, report));
 }

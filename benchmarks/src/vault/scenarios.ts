@@ -3,39 +3,30 @@ import { generateKeyPairSync } from 'node:crypto';
 import type { JsonObject } from '@lockstep/client/client';
 import type { DevPostgresql } from '@lockstep/dev-cluster/dev-postgresql';
 import type { AdminClient } from '@lockstep/test/support/targets/admin-client';
-import type { TokenReviewServer } from './review-server.ts';
 import type { VaultRequest } from '@lockstep/test/support/targets/target';
 
 export const scenarios = [
   'pki-issue',
   'pki-sign',
   'pki-sign-rsa2048',
-  'pki-sign-rsa4096',
   'pki-sign-no-store',
   'spiffe-mint',
-  'spiffe-mint-csr',
   'kv-read',
   'kv-write',
   'kv-read-single',
   'kv-write-single',
-  'kv-read-large',
-  'kv-list',
   'tls-connect',
   'transit-encrypt',
-  'transit-sign',
   'approle-login',
-  'kubernetes-login',
   'database-creds',
-  'pod-start',
-  'mixed',
 ] as const;
 export type Scenario = (typeof scenarios)[number];
 
 /** Scenarios that the TypeScript clients cannot send: they open a connection for each operation, or mint SVIDs. */
-export const httpOnlyScenarios: readonly Scenario[] = ['tls-connect', 'pod-start', 'spiffe-mint', 'spiffe-mint-csr'];
+export const httpOnlyScenarios: readonly Scenario[] = ['tls-connect', 'spiffe-mint'];
 
 const svidsPerBatch = 10;
-const mintsSvids = (scenario: Scenario): boolean => scenario.startsWith('spiffe-');
+const mintsSvids = (scenario: Scenario): boolean => scenario === 'spiffe-mint';
 
 /** Returns the number of results, such as certificates, in each response of a scenario. */
 export const getBatchSize = (scenario: Scenario): number => (mintsSvids(scenario) ? svidsPerBatch : 1);
@@ -46,28 +37,24 @@ export const getBatchSize = (scenario: Scenario): number => (mintsSvids(scenario
 export const getOpenBaoScenario = (scenario: Scenario): Scenario =>
   mintsSvids(scenario) ? 'pki-sign-no-store' : scenario;
 
-/** Returns a scenario's default number of clients, and its default rate if it is an open loop. */
-export function getDefaultLoad(scenario: Scenario): { readonly connections: number; readonly perSecond?: number } {
-  if (scenario === 'pod-start') return { connections: 1_000, perSecond: 500 };
+/** Returns a scenario's default number of clients. */
+export function getDefaultLoad(scenario: Scenario): { readonly connections: number } {
   return { connections: scenario.endsWith('-single') ? 1 : 64 };
 }
 
 /** Scenarios in which the cluster calls a server that the benchmark starts on loopback. */
-export const localOnlyScenarios: readonly Scenario[] = ['kubernetes-login', 'pod-start', 'mixed', 'database-creds'];
+export const localOnlyScenarios: readonly Scenario[] = ['database-creds'];
 
 /** Returns what a scenario's rate counts. */
-export const getResultName = (scenario: Scenario): string => {
-  if (scenario === 'pod-start') return 'pod starts';
-  return scenario.startsWith('pki-') || mintsSvids(scenario) ? 'certificates' : 'requests';
-};
+export const getResultName = (scenario: Scenario): string =>
+  scenario.startsWith('pki-') || mintsSvids(scenario) ? 'certificates' : 'requests';
 
 export interface ScenarioSetup {
   readonly admin: AdminClient;
   readonly tokenTtlSeconds: number;
   /** Receives the request that removes each created object. Send the last one first. */
   readonly removals?: Removal[];
-  /** The servers that the {@link localOnlyScenarios} need. */
-  readonly reviews?: TokenReviewServer;
+  /** The server that the {@link localOnlyScenarios} need. */
   readonly postgresql?: DevPostgresql | undefined;
 }
 
@@ -78,30 +65,23 @@ export type RequestFactory = (n: number) => VaultRequest;
 
 /** Number of distinct KV paths to read, and to write. */
 const secretCount = 200;
-/** Number of keys in each response of `kv-list`. */
-const listedKeyCount = 1_000;
 const secretLength = 256;
-/** Number and length of the secrets of `kv-read-large`. */
-const largeSecrets = { count: 20, length: 40_000 };
 
 /** Name prefix of the benchmark's mounts and policy. */
 const namePrefix = 'bench-load';
 const mounts = {
   pki: `sys/mounts/${namePrefix}-pki`,
   rsa2048: `sys/mounts/${namePrefix}-rsa2048`,
-  rsa4096: `sys/mounts/${namePrefix}-rsa4096`,
   spiffe: `sys/mounts/${namePrefix}-spiffe`,
   kv: `sys/mounts/${namePrefix}-kv`,
   transit: `sys/mounts/${namePrefix}-transit`,
   database: `sys/mounts/${namePrefix}-database`,
   approle: `sys/auth/${namePrefix}-approle`,
-  kubernetes: `sys/auth/${namePrefix}-kubernetes`,
 } as const;
 
 const policy = `path "${namePrefix}-pki/*" { capabilities = ["create", "update"] }
 path "${namePrefix}-rsa*" { capabilities = ["create", "update"] }
 path "${namePrefix}-spiffe/role/load/*" { capabilities = ["update"] }
-path "${namePrefix}-kv/metadata/*" { capabilities = ["list"] }
 path "${namePrefix}-database/creds/load" { capabilities = ["read"] }
 path "${namePrefix}-transit/*" { capabilities = ["update"] }
 path "${namePrefix}-kv/data/*" { capabilities = ["create", "read", "update"] }`;
@@ -120,12 +100,10 @@ export async function setUpScenarios(
     ttl: `${setup.tokenTtlSeconds}s`,
   });
   setup.removals?.push(['write', 'auth/token/revoke', { token }]);
-  const singles = wanted.flatMap((one) => (one === 'mixed' ? mixedWeights.map(([single]) => single) : [one]));
-  const factories = await setUpMounts(setup, token, (pattern) => singles.some((one) => pattern.test(one)));
+  const factories = await setUpMounts(setup, token, (pattern) => wanted.some((one) => pattern.test(one)));
   const getRequests = (scenario: Scenario): RequestFactory => {
-    if (scenario === 'mixed') return mixRequests(getRequests);
     const requests = factories[scenario];
-    assert(requests !== undefined && singles.includes(scenario), `${scenario} is not among the wanted scenarios`);
+    assert(requests !== undefined && wanted.includes(scenario), `${scenario} is not among the wanted scenarios`);
     return requests;
   };
   return getRequests;
@@ -136,18 +114,14 @@ async function setUpMounts(
   setup: ScenarioSetup,
   token: string,
   wants: (scenarioPattern: RegExp) => boolean,
-): Promise<{ readonly [scenario in Single]?: RequestFactory }> {
-  const { admin, reviews, postgresql } = setup;
-  if (wants(/^pki-|-csr$|pod-start/)) await setUpCa(setup, 'pki', { key_type: 'ec', key_bits: 256 });
-  const csr = wants(/^pki-sign|-csr$|pod-start/) ? await generateCsr(admin) : '';
+): Promise<{ readonly [scenario in Scenario]?: RequestFactory }> {
+  const { admin, postgresql } = setup;
+  if (wants(/^pki-/)) await setUpCa(setup, 'pki', { key_type: 'ec', key_bits: 256 });
+  const csr = wants(/^pki-sign/) ? await generateCsr(admin) : '';
   if (wants(/rsa2048/)) await setUpCa(setup, 'rsa2048', { key_type: 'rsa', key_bits: 2048 });
-  if (wants(/rsa4096/)) await setUpCa(setup, 'rsa4096', { key_type: 'rsa', key_bits: 4096 });
   if (wants(/^spiffe-/)) await setUpSpiffe(setup);
   if (wants(/^kv-|tls-connect/)) await setUpKv(setup, token);
-  if (wants(/kv-read-large/)) await writeLargeSecrets(admin);
-  if (wants(/kv-list/)) await writeListedSecrets(admin);
   if (postgresql !== undefined) await setUpDatabase(setup, postgresql);
-  const logIn = reviews && wants(/^kubernetes-|pod-start/) ? await setUpKubernetes(setup, reviews) : undefined;
   const readSecret: RequestFactory = (n) => ({
     method: 'GET',
     path: `${namePrefix}-kv/data/read-${n % secretCount}`,
@@ -158,24 +132,16 @@ async function setUpMounts(
     'pki-issue': requestCertificates('pki/issue', {}, token),
     'pki-sign': requestCertificates('pki/sign', { csr }, token),
     'pki-sign-rsa2048': requestCertificates('rsa2048/sign', { csr }, token),
-    'pki-sign-rsa4096': requestCertificates('rsa4096/sign', { csr }, token),
     'pki-sign-no-store': requestCertificates('pki/sign', { csr }, token, 'unstored'),
-    'spiffe-mint': requestSvids({ public_key: generatePublicKey() }, token),
-    'spiffe-mint-csr': requestSvids({ csr }, token),
+    'spiffe-mint': requestSvids(generatePublicKey(), token),
     'kv-read': readSecret,
     'kv-write': writeSecrets,
     'kv-read-single': readSecret,
     'kv-write-single': writeSecrets,
-    'kv-read-large': (n) => ({ method: 'GET', path: getLargeSecretPath(n), token }),
-    'kv-list': () => ({ method: 'LIST', path: `${namePrefix}-kv/metadata/listed`, token }),
     'tls-connect': (n) => ({ ...readSecret(n), closesConnection: true }),
     'database-creds': () => ({ method: 'GET', path: `${namePrefix}-database/creds/load`, token }),
-    ...(wants(/^transit-/) && (await setUpTransit(setup, token))),
+    ...(wants(/^transit-/) && { 'transit-encrypt': await setUpTransit(setup, token) }),
     ...(wants(/^approle-/) && { 'approle-login': await setUpAppRole(setup) }),
-    ...(logIn && {
-      'kubernetes-login': logIn,
-      'pod-start': (n) => ({ ...logIn(n), next: (body) => buildSignRequestAfterLogin(body, csr, n) }),
-    }),
   };
 }
 
@@ -191,7 +157,7 @@ async function create({ admin, removals }: ScenarioSetup, path: string, data: Js
 /** Mounts a root CA with the given key, and a role for P-256 leaf certificates. */
 async function setUpCa(
   setup: ScenarioSetup,
-  name: 'pki' | 'rsa2048' | 'rsa4096',
+  name: 'pki' | 'rsa2048',
   key: { readonly key_type: string; readonly key_bits: number },
 ): Promise<void> {
   const { admin } = setup;
@@ -222,12 +188,15 @@ function generatePublicKey(): string {
     .toString();
 }
 
-function requestSvids(key: { readonly csr: string } | { readonly public_key: string }, token: string): RequestFactory {
+function requestSvids(publicKey: string, token: string): RequestFactory {
   return (n) => ({
     method: 'POST',
     path: `${namePrefix}-spiffe/role/load/mintx509`,
     data: {
-      requests: Array.from({ length: svidsPerBatch }, (_, at) => ({ ...key, workload: { name: `n${n}-${at}` } })),
+      requests: Array.from({ length: svidsPerBatch }, (_, at) => ({
+        public_key: publicKey,
+        workload: { name: `n${n}-${at}` },
+      })),
     },
     token,
   });
@@ -251,12 +220,6 @@ function requestCertificates(
     data: { ...fields, common_name: `n${n}.load.example.com`, ttl: '1h' },
     token,
   });
-}
-
-/** Builds the second request of a `pod-start` client: it has a CSR signed with its new token, and disconnects. */
-function buildSignRequestAfterLogin(loginResponse: string, csr: string, n: number): VaultRequest {
-  const [, token = ''] = /"client_token": ?"([^"]+)"/.exec(loginResponse) ?? [];
-  return { ...requestCertificates('pki/sign', { csr }, token)(n), closesConnection: true };
 }
 
 async function setUpDatabase(setup: ScenarioSetup, { port, login }: DevPostgresql): Promise<void> {
@@ -285,43 +248,21 @@ async function setUpKv(setup: ScenarioSetup, token: string): Promise<void> {
   }
 }
 
-const getLargeSecretPath = (n: number): string => `${namePrefix}-kv/data/large-${n % largeSecrets.count}`;
-
-async function writeLargeSecrets(admin: AdminClient): Promise<void> {
-  for (let n = 0; n < largeSecrets.count; n++)
-    await admin.request('POST', getLargeSecretPath(n), {
-      data: { secret: String(n).padStart(largeSecrets.length, 'x') },
-    });
-}
-
-async function writeListedSecrets(admin: AdminClient): Promise<void> {
-  for (let n = 0; n < listedKeyCount; n++)
-    await admin.request('POST', `${namePrefix}-kv/data/listed/secret-${n}`, { data: { n } });
-}
-
 function writeSecret(name: string, n: number, token: string): VaultRequest {
   const secret = String(n).padStart(secretLength, 'x');
   return { method: 'POST', path: `${namePrefix}-kv/data/${name}`, data: { data: { secret } }, token };
 }
 
-/** Sets up AES-256-GCM encryption and ECDSA P-256 signing, with one input per request. */
-async function setUpTransit(
-  setup: ScenarioSetup,
-  token: string,
-): Promise<Record<'transit-encrypt' | 'transit-sign', RequestFactory>> {
-  const { admin } = setup;
+/** Sets up AES-256-GCM encryption, with one input per request. */
+async function setUpTransit(setup: ScenarioSetup, token: string): Promise<RequestFactory> {
   await create(setup, mounts.transit, { type: 'transit' });
-  await admin.request('POST', `${namePrefix}-transit/keys/encrypt`, { type: 'aes256-gcm96' });
-  await admin.request('POST', `${namePrefix}-transit/keys/sign`, { type: 'ecdsa-p256' });
-  const requests =
-    (operation: string, field: string): RequestFactory =>
-    (n) => ({
-      method: 'POST',
-      path: `${namePrefix}-transit/${operation}/${operation}`,
-      data: { [field]: btoa(String(n).padStart(secretLength, 'x')) },
-      token,
-    });
-  return { 'transit-encrypt': requests('encrypt', 'plaintext'), 'transit-sign': requests('sign', 'input') };
+  await setup.admin.request('POST', `${namePrefix}-transit/keys/encrypt`, { type: 'aes256-gcm96' });
+  return (n) => ({
+    method: 'POST',
+    path: `${namePrefix}-transit/encrypt/encrypt`,
+    data: { plaintext: btoa(String(n).padStart(secretLength, 'x')) },
+    token,
+  });
 }
 
 const loginRole = { token_policies: [namePrefix], token_ttl: '10m' };
@@ -339,47 +280,4 @@ async function setUpAppRole(setup: ScenarioSetup): Promise<RequestFactory> {
   const entityId = await admin.requestField('entity_id', 'POST', path, data);
   setup.removals?.unshift(['delete', `identity/entity/id/${entityId}`]);
   return () => ({ method: 'POST', path, data, token: '' });
-}
-
-async function setUpKubernetes(setup: ScenarioSetup, reviews: TokenReviewServer): Promise<RequestFactory> {
-  const { admin } = setup;
-  await create(setup, mounts.kubernetes, { type: 'kubernetes' });
-  await admin.request('POST', `auth/${namePrefix}-kubernetes/config`, {
-    kubernetes_host: reviews.address,
-    kubernetes_ca_cert: reviews.ca,
-    token_reviewer_jwt: reviews.jwt,
-    disable_local_ca_jwt: true,
-  });
-  await admin.request('POST', `auth/${namePrefix}-kubernetes/role/load`, {
-    ...loginRole,
-    bound_service_account_names: [reviews.account.name],
-    bound_service_account_namespaces: [reviews.account.namespace],
-  });
-  return () => ({
-    method: 'POST',
-    path: `auth/${namePrefix}-kubernetes/login`,
-    data: { role: 'load', jwt: reviews.jwt },
-    token: '',
-  });
-}
-
-type Single = Exclude<Scenario, 'mixed'>;
-
-/** Request mix of the `mixed` scenario, as counts per 20 requests. Most are reads, as in typical applications. */
-const mixedWeights: readonly (readonly [Single, number])[] = [
-  ['kv-read', 10],
-  ['kv-write', 3],
-  ['pki-issue', 3],
-  ['pki-sign', 1],
-  ['approle-login', 2],
-  ['kubernetes-login', 1],
-];
-
-function mixRequests(getRequests: (scenario: Single) => RequestFactory): RequestFactory {
-  const turns = mixedWeights.flatMap(([scenario, share]) => Array.from({ length: share }, () => getRequests(scenario)));
-  return (n) => {
-    const requests = turns[n % turns.length];
-    if (requests === undefined) throw new Error('scenario index out of range');
-    return requests(n);
-  };
 }

@@ -58,8 +58,7 @@ export class HttpSender implements RequestSender {
     if (this.#isClosed) this.#connection.close();
     const response = await this.#connection.send(formatHttpRequest(address, request));
     if (response === undefined) return await this.#failed('unknown', 'connection lost');
-    if (response.status < 400)
-      return request.next === undefined ? 'applied' : await this.send(request.next(response.body));
+    if (response.status < 400) return 'applied';
     const reason = `${response.status} ${response.body.trim().slice(0, reasonLengthMax)}`;
     if (response.status >= 500) return await this.#failed('refused', reason);
     this.#refusals.add(reason);

@@ -30,7 +30,6 @@ export const defaultWorkerScenarios: readonly Scenario[] = [
   'pki-issue',
   'tls-connect',
   'approle-login',
-  'kubernetes-login',
   'spiffe-mint',
 ];
 

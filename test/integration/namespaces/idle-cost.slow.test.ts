@@ -4,7 +4,7 @@ import { startTestNode } from '../../support/cluster/test-cluster.ts';
 import type { TestNode } from '../../support/cluster/test-node.ts';
 import { waitUntil } from '../../support/wait.ts';
 
-/** `npm run bench -- namespaces` measures 10,000. Any read per namespace already shows with this many. */
+/** Any read per namespace already shows with this many. */
 const namespaceCount = 100;
 
 let node: TestNode;

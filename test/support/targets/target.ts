@@ -19,6 +19,4 @@ export interface VaultRequest {
   readonly token: string;
   /** Whether to send `Connection: close`, so that the client's next request needs a new connection. HTTP only. */
   readonly closesConnection?: boolean;
-  /** Builds the next request on the same connection from the response body. Both count as one operation. HTTP only. */
-  readonly next?: (body: string) => VaultRequest;
 }
