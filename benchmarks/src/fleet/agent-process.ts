@@ -29,6 +29,8 @@ export interface FleetMessage {
   readonly countsExpired?: boolean;
   /** Restarts the figures of the current phase after the answer. */
   readonly startsPhase?: boolean;
+  /** Blocks the process after the answer, so that its hosts send nothing. */
+  readonly pauseMs?: number;
   /** The current version of the secret. */
   readonly secretVersion: number;
   /** The current trust bundle in PEM. */
@@ -129,7 +131,7 @@ function answerParent(hosts: FleetHost[], currentHost: CurrentHost): void {
     connections.connectionsOpen += 1;
     Object(message).socket.once('close', () => (connections.connectionsOpen -= 1));
   });
-  process.on('message', ({ start, ...expected }: FleetMessage) => {
+  process.on('message', ({ start, pauseMs, ...expected }: FleetMessage) => {
     if (start !== undefined) void startHosts(hosts, currentHost, machine, start);
     const errors = hosts.flatMap(({ record }) => record.error ?? []);
     process.send?.({
@@ -140,6 +142,7 @@ function answerParent(hosts: FleetHost[], currentHost: CurrentHost): void {
       requestsByKind: Object.fromEntries(kinds),
       error: errors[Math.floor(Math.random() * errors.length)],
     } satisfies FleetAnswer);
+    if (pauseMs !== undefined) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pauseMs);
     if (expected.startsPhase !== true) return;
     loopBefore = performance.eventLoopUtilization();
     loopDelay.reset();

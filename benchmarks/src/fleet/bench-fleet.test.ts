@@ -13,7 +13,13 @@ test('counts the work of a light host and a real agent', async () => {
     (line) => (text += line),
   );
   expect(result).toMatchObject({
-    summary: { start_cpu_ms: positive, start_requests: positive, start_connections: positive, rest_cores: positive },
+    summary: {
+      start_cpu_ms: positive,
+      start_requests: positive,
+      start_connections: positive,
+      rest_cores: positive,
+      idle_cores: positive,
+    },
     cold_start: {
       items_per_host: positive,
       state_reads_per_host: positive,

@@ -117,8 +117,6 @@ function requireOpenFiles({ hosts, agents, processes }: FleetOptions): void {
     throw new UsageError(`a process may open only ${limit} files; raise ulimit -n, or use --processes ${processesMin}`);
 }
 
-const idleMeasurementMs = 4_000;
-
 async function benchFleet(options: FleetOptions, report: WriteLine, print: WriteLine): Promise<object> {
   const { hosts, groups, reloads, server, nodeCores, ttlSeconds } = options;
   requireOpenFiles(options);
@@ -137,7 +135,8 @@ async function benchFleet(options: FleetOptions, report: WriteLine, print: Write
   if (ttlSeconds !== undefined)
     await requestOrThrow(root, ['write', 'sys/mounts/spiffe/tune', { max_lease_ttl: ttlSeconds }]);
   const fleet = resources.adopt(new FleetProcesses(options.processes, report), (one) => one.stop());
-  const idleCores = await measureIdleCores(cluster, idleMeasurementMs);
+  // A process answers when it has loaded.
+  await fleet.count();
   const nodePids = cluster.nodes.flatMap((node) => node.process.pid ?? []);
   if (nodeCores !== undefined) resources.use(limitCpu(nodePids, nodeCores));
 
@@ -155,6 +154,7 @@ async function benchFleet(options: FleetOptions, report: WriteLine, print: Write
     taint: () => phases.taint(),
   };
   const results = new Map<string, PhaseFigures>();
+  let idleCores: number | undefined;
   for (const [name, run] of Object.entries(runs)) {
     if (laterPhases.includes(name) && !options.phases.includes(name)) continue;
     const figures = await measurePhase(measured, run);
@@ -163,6 +163,7 @@ async function benchFleet(options: FleetOptions, report: WriteLine, print: Write
     results.set(name, figures);
     if (!figures.is_complete || figures.expired_credentials > 0) process.exitCode = 1;
     if (!figures.is_complete) break;
+    if (name === 'steady') idleCores = await measureIdleCores(measured);
   }
 
   const summary = summarizeFleet(results, hosts, idleCores);

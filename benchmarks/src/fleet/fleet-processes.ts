@@ -46,6 +46,11 @@ export class FleetProcesses {
     }));
   }
 
+  /** Resolves when the hosts have stopped. They continue after `pauseMs`. */
+  async pause(pauseMs: number): Promise<void> {
+    await this.#ask(() => ({ pauseMs }));
+  }
+
   /** Sums the counts. The figures of the event loop are those of the busiest process. */
   async count(message: Pick<FleetMessage, 'countsExpired' | 'startsPhase'> = {}): Promise<FleetAnswer> {
     const answers = await this.#ask(() => message);

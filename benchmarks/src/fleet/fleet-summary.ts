@@ -10,23 +10,23 @@ const labels = [
   ['start_connections', 'Connections for a start'],
   ['poll_cpu_ms', 'Node CPU ms for an unchanged poll'],
   ['rest_cores', 'Node cores at rest'],
-  ['idle_cores', '  without any host'],
+  ['idle_cores', '  while the hosts pause'],
   ['expired_credentials', 'Expired credentials'],
 ] as const;
 
 /** A figure is undefined if its phase did not run or finish. */
 export type FleetSummary = { readonly [name in (typeof labels)[number][0]]: number | undefined };
 
-/** @param idleCores - What the nodes use without any host. */
+/** @param idleCores - What the nodes use while the hosts send nothing. The steady phase measures it. */
 export function summarizeFleet(
   phases: ReadonlyMap<string, PhaseFigures>,
   hosts: number,
-  idleCores: number,
+  idleCores: number | undefined,
 ): FleetSummary {
   const getFinished = (name: string): PhaseFigures | undefined =>
     phases.get(name)?.is_complete === true ? phases.get(name) : undefined;
   const getBusyMs = (phase: PhaseFigures): number =>
-    phase.node_cpu_ms_per_host * hosts - idleCores * phase.counted_seconds * 1_000;
+    phase.node_cpu_ms_per_host * hosts - (idleCores ?? 0) * phase.counted_seconds * 1_000;
   const start = getFinished('cold_start');
   const steady = getFinished('steady');
   const pollMs = steady !== undefined && steady.polls > 0 ? getBusyMs(steady) / steady.polls : undefined;

@@ -119,15 +119,24 @@ export async function measurePhase(
   };
 }
 
-/** Returns the cores that the nodes use without any host. */
-export async function measureIdleCores(cluster: TestCluster, durationMs: number): Promise<number> {
+/** The hosts pause for less than any of their timeouts. The nodes first finish the requests that they have. */
+const idleSamples = { count: 4, drainMs: 400, measureMs: 1_000, resumeMs: 1_000 };
+
+/**
+ * Returns the cores that the nodes use while the hosts send nothing, in the quietest of some pauses. Before the start,
+ * the nodes would use more, because V8 has not optimized their code.
+ */
+export async function measureIdleCores({ cluster, fleet }: MeasuredFleet): Promise<number> {
+  const { count, drainMs, measureMs, resumeMs } = idleSamples;
   const read = (): number => cluster.nodes.reduce((sum, node) => sum + readPreciseCpuSeconds(node.process.pid ?? 0), 0);
-  // The quietest second omits the work that follows the nodes' own start.
   let cores = Infinity;
-  for (let elapsedMs = 0; elapsedMs < durationMs; elapsedMs += 1_000) {
+  for (let sample = 0; sample < count; sample++) {
+    await fleet.pause(drainMs + measureMs);
+    await pause(drainMs);
     const beforeSeconds = read();
-    await pause(1_000);
-    cores = Math.min(cores, read() - beforeSeconds);
+    await pause(measureMs);
+    cores = Math.min(cores, ((read() - beforeSeconds) * 1_000) / measureMs);
+    await pause(resumeMs);
   }
   return Number(cores.toFixed(3));
 }
