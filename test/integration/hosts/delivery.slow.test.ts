@@ -171,7 +171,8 @@ test('sends only what has changed, and fails only the secret that is denied or d
 
 test("checks each host's own policy and links, although another host has received the service", async () => {
   const { deliver } = await createSite('shared');
-  const [restricted, contained] = [await enroll('shared', 'shared-2'), await enroll('shared', 'shared-3')];
+  const restricted = await enroll('shared', 'shared-2');
+  const contained = await enroll('shared', 'shared-3');
   for (const host of [restricted, contained]) expect((await deliver({}, host)).secrets).toHaveLength(2);
   await deny(await findEntity('shared-2'), 'spiffe/role/hosts-shared/mintjwt');
   await root.write('sys/containment/contain', { principal: await findEntity('shared-3') });

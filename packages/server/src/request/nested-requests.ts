@@ -99,6 +99,14 @@ export function admitNestedRequest(
 }
 
 /**
+ * Returns the call for a read whose admission several clients share. It has the client's address and time, but no
+ * caller, so the route's result must not depend on one.
+ */
+export function createCallerlessCall(runtime: EngineRunner, client: Call, view: ResolvedMount['view']): Call {
+  return runtime.createInternalCall(view, client.now, client.signal, client.from);
+}
+
+/**
  * Runs a read that has passed admission, and whose route has `revalidate`.
  * The feature must audit it, and record its use.
  */

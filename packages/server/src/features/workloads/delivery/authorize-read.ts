@@ -1,20 +1,13 @@
 // Whether a service may read a path depends only on its policies and its entity, so all of its hosts share the answer.
 import { LockstepError } from '@lockstep/contract/errors';
 import { getServicePath } from '@lockstep/service/names';
-import type { AdmittedRequest } from '../../../request/admitted-request.ts';
 import { resolveCurrentPermissions } from '../../../request/authorize/authenticate.ts';
 import { admitNestedRequest } from '../../../request/nested-requests.ts';
 import type { ResolvedRoute } from '../../../request/resolution.ts';
 import { resolveRoute } from '../../../request/routing/resolve-request.ts';
 import type { ScopedRequest } from '../../../request/scope.ts';
 import type { DeliveryContext } from './host-requests.ts';
-import type { ServiceLogin } from './log-in-service.ts';
-import type { Cacheable } from './result-cache.ts';
-
-/** A read that has passed admission. It has nothing of the host or the request for which it was checked. */
-export interface AllowedRead extends Cacheable, Pick<AdmittedRequest, 'capability' | 'fields'> {
-  readonly resolution: ResolvedRoute;
-}
+import type { AllowedRead, ServiceLogin } from './caches.ts';
 
 /**
  * Applies the pipeline's checks of the policies and the fields to a read by a service.

@@ -3,16 +3,12 @@ import type { StoredHost } from '@lockstep/auth/identity/facts.generated';
 import type { Call, Reply } from '@lockstep/contract/engine';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import type { DeliveryError } from '@lockstep/reports/host-delivery';
-import type { ParsedService } from '@lockstep/service/parse-definition';
-import type { ServiceRecord } from '../../../apply/services/facts.generated.ts';
 import type { ApiRequest } from '../../../request/api-request.ts';
 import { sendAsClient } from '../../../request/nested-requests.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import type { Scope, ScopedRequest } from '../../../request/scope.ts';
-import type { AllowedRead } from './authorize-read.ts';
+import type { DeliveryCaches } from './caches.ts';
 import { writeTimeFraction } from './limits.ts';
-import type { ImpliedLogin } from './log-in-service.ts';
-import type { ResultCache } from './result-cache.ts';
 
 export interface DeliveryContext {
   readonly runtime: Runtime;
@@ -20,16 +16,6 @@ export interface DeliveryContext {
   readonly scope: Scope;
   readonly host: StoredHost;
   readonly caches: DeliveryCaches;
-}
-
-/** What all deliveries of a node share. */
-export interface DeliveryCaches {
-  /** An entry lasts while the state caches its record. */
-  readonly definitions: WeakMap<ServiceRecord, ParsedService>;
-  /** The implied logins, by the host's token, its address and the service. */
-  readonly logins: ResultCache<ImpliedLogin>;
-  /** The reads that a service's policies allow, on whichever host. */
-  readonly reads: ResultCache<AllowedRead>;
 }
 
 export type RequestPart = Pick<ApiRequest, 'path' | 'data' | 'token' | 'isAuditedByParent' | 'impliedSvid'>;

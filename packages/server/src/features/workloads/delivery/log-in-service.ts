@@ -1,14 +1,11 @@
 // A host acts as a service exactly if it could mint the service's JWT-SVID, and log in with that.
-import type { Token } from '@lockstep/auth/token/lookup';
 import { isAccessGrantLink } from '@lockstep/contract/access-grant-links';
 import { LockstepError } from '@lockstep/contract/errors';
 import type { UnsignedSvid } from '@lockstep/contract/implied-login';
 import { ReadSet } from '@lockstep/contract/read-set';
 import { getServiceRoleName, getSpiffeRolePath, loginAudience, spiffeAuthMount } from '@lockstep/service/names';
-import type { FactRecord } from '../../../apply/transaction.ts';
 import type { AdmittedRequest } from '../../../request/admitted-request.ts';
 import { resolveCurrentPermissions } from '../../../request/authorize/authenticate.ts';
-import type { ObservedUse } from '../../../request/inventory/observed-use.ts';
 import { describeLoginUse } from '../../../request/inventory/request-use.ts';
 import { chargeRateLimitQuota } from '../../../request/quotas/charge-quota.ts';
 import { describeLoginFailure } from '../../../request/audit/login-failures.ts';
@@ -25,27 +22,8 @@ import {
   toDeliveryError,
   type WriteResult,
 } from './host-requests.ts';
-import type { Cacheable, Computed } from './result-cache.ts';
-
-export interface ServiceLogin extends Cacheable {
-  readonly kind: 'accepted';
-  readonly spiffeId: string;
-  /** It is not stored, and has no value that a client could present. */
-  readonly token: Token;
-  /** The login's entry in the access inventory, with the time of the first delivery that has checked it. */
-  readonly use: ObservedUse | undefined;
-  /** The latest MAC of each path's tag. See `ServiceReader`. */
-  readonly macs: Map<string, { readonly version: number; readonly writtenMs: number; readonly mac: string }>;
-}
-
-/** The login can be repeated once `facts` have created or updated the service's entity. */
-export interface MissingEntity extends Pick<AdmittedRequest, 'expects' | 'restoredIndex'> {
-  readonly kind: 'needs-entity';
-  readonly isReusable: false;
-  readonly facts: readonly FactRecord[];
-}
-
-export type ImpliedLogin = ServiceLogin | MissingEntity;
+import type { ImpliedLogin } from './caches.ts';
+import type { Computed } from './result-cache.ts';
 
 /**
  * Makes the checks of the mint and of the login, but signs and stores nothing. The node keeps the result for this token

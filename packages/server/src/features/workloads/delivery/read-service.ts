@@ -24,7 +24,8 @@ import {
   toDeliveryError,
   type WriteResult,
 } from './host-requests.ts';
-import { implyLogin, type MissingEntity } from './log-in-service.ts';
+import type { MissingEntity } from './caches.ts';
+import { implyLogin } from './log-in-service.ts';
 import { ServiceReader, type WantedSecret } from './service-reader.ts';
 
 export interface ServiceQuery {

@@ -8,7 +8,7 @@ import type { Runtime } from '../../../request/runtime/runtime.ts';
 import { getCallScope } from '../../../request/scope.ts';
 import { requireCallingHost } from '../hosts/host-reports.ts';
 import { deliverServices } from './deliver-services.ts';
-import type { DeliveryCaches } from './host-requests.ts';
+import type { DeliveryCaches } from './caches.ts';
 import { heldLengthMax } from './limits.ts';
 import { ResultCache } from './result-cache.ts';
 

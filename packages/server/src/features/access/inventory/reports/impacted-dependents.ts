@@ -1,5 +1,6 @@
 // Evaluates the `depends-on` edges of the access graph for an impact report.
 import type { Dependent, Page } from '@lockstep/reports/access-reports';
+import { useCallerCodec } from '../../../../apply/inventory/facts.generated.ts';
 import { type AccessEdge, type AccessNode, getNodeKey } from '../../../../request/access-edges.ts';
 import { AccessGraph } from '../graph/access-graph.ts';
 import { type Failure, findNodeMount, listDependents } from '../graph/dependents.ts';
@@ -155,6 +156,7 @@ async function buildCaller(
   return {
     ...login,
     id: '',
+    record: useCallerCodec.initial,
     displayName: '',
     linkedEntities: [],
     scope: node.scope,
