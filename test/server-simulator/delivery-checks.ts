@@ -1,4 +1,6 @@
 // Invariants: a delivery is refused whenever the service's login is, and a containment lists what it has sent.
+import type { EnrolledHost } from '@lockstep/reports/service-reports';
+import { sleep } from './platform/virtual-time.ts';
 import { enrollHost, mintSvid, requestDelivery } from './service-client.ts';
 import { Suspect } from './suspect.ts';
 import { requireOk, type World } from './world.ts';
@@ -33,6 +35,7 @@ export async function checkImpliedLogin(world: World): Promise<void> {
     if ((secret?.data !== undefined) !== isChanged) fail('delivery/held', JSON.stringify(secret));
   }
   await checkSharedReads(world, name, token);
+  await checkContacts(world, name, token);
   const suspect = new Suspect(world);
   suspect.recordUse(path, [entityId]);
   world.credentials.push({ kind: 'delivery', sources: [entityId], use: () => requestDelivery(world, token, { name }) });
@@ -67,4 +70,22 @@ async function checkSharedReads(world: World, name: string, token: string): Prom
     await remove(`sys/policies/acl/${name}`);
     await write(`identity/entity/id/${entityId}`, { policies: [] });
   }
+}
+
+/** The time of an unchanged report is stored within seconds, and completes no new invitation of the same name. */
+async function checkContacts(world: World, name: string, token: string): Promise<void> {
+  const { read, write, fail } = world;
+  const findHost = async (host: string): Promise<EnrolledHost | undefined> =>
+    (await read<{ hosts: EnrolledHost[] }>('sys/hosts', { name: host })).data.hosts[0];
+  const replaced = await enrollHost(world, 'shop-web', `${name}-3`);
+  const report = (sender: string) => write('sys/hosts/self', { agent_version: '1', services: [] }, { token: sender });
+  await report(token);
+  const before = await findHost(name);
+  await world.settle(50_000);
+  await Promise.all([token, replaced.token].map(report));
+  await write('sys/hosts/groups/shop-web/remove', { name: replaced.name });
+  await write('sys/hosts/groups/shop-web/invite', { name: replaced.name });
+  await sleep(6_000);
+  if ((await findHost(name))?.last_contact_time === before?.last_contact_time) fail('host-contact/lost', name);
+  if ((await findHost(replaced.name))?.last_contact_time !== null) fail('host-contact/replaced', replaced.name);
 }

@@ -3,7 +3,7 @@ import { readContainmentCounter } from '@lockstep/auth/token/containment/records
 import { findRetirement } from '@lockstep/auth/token/containment/retirements';
 import { openClient, requireApplied } from '@lockstep/client';
 import { principalRetiredCodec, tokenFacts } from '@lockstep/auth/token/facts.generated';
-import { readHost } from '@lockstep/auth/identity/hosts/records';
+import { hostPrefix, readHost } from '@lockstep/auth/identity/hosts/records';
 import { examineLostTransaction } from '@lockstep/server/features/cluster/regions/failback/lost-transaction';
 import { clusterMounts, rootNamespaceMounts } from '@lockstep/storage/mounts';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -274,6 +274,23 @@ describe('over time', () => {
     await node.start();
     await node.data('POST', 'secret/data/shop/orders', { data: { key: 'second' } });
     await expect.poll(() => machine.read('run/orders/env')).toContain('second');
+  });
+
+  test('an unchanged report is stored in the background, or at once if its host has missed one', async () => {
+    const names = ['steady-1', 'steady-2'];
+    const tokens: string[] = [];
+    for (const name of names) tokens.push(await (await HostMachine.enrollIn(node, 'steady', name)).logIn());
+    const identities = node.runtime.state(rootNamespaceMounts.identity);
+    const listVersions = (): readonly number[] => names.map((name) => identities.version(hostPrefix + name));
+    const reportAll = () => Promise.all(tokens.map((token) => report(token, { agent_version: '0.0.0' })));
+    const enrolled = Math.max(...listVersions());
+    node.advance(60_000);
+    await reportAll();
+    await expect.poll(() => Math.min(...listVersions()), { timeout: waitTimeoutMs }).toBeGreaterThan(enrolled);
+    const deferred = Math.max(...listVersions());
+    node.advance(120_000);
+    await reportAll();
+    expect(Math.min(...listVersions())).toBeGreaterThan(deferred);
   });
 
   test('an invitation without a report ends, and its host stays listed only if it has logged in', async () => {

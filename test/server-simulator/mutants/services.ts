@@ -78,6 +78,12 @@ export const mutants: readonly MutantRow[] = [
     ['/delivery/log-in-service.ts', '${call.caller?.tokenId} ', ''],
   ],
   [
+    'contacts-are-dropped',
+    'services',
+    'host-contact/lost',
+    ['/hosts/contact-writer.ts', '[...this.#waiting.values()]', '[]'],
+  ],
+  [
     'delivery-records-no-use',
     'services',
     'containment-report/replace',

@@ -20,11 +20,13 @@ import type { TokenVerifier } from '../../../request/runtime-interfaces.ts';
 import { getStore } from '../../access/containment/store.ts';
 import {
   contactResolutionMs,
+  deferredContactAgeMsMax,
   reportedErrorsMax,
   reportRate,
   retainedVersionsMax,
   servicesPerReportMax,
 } from './limits.ts';
+import type { ContactWriter } from './contact-writer.ts';
 import { parseRetainedVersion, unknownVersions } from '@lockstep/service/retained-version';
 
 export const reportFields = refuseNulls({
@@ -75,7 +77,12 @@ export function requireCallingHost(runtime: TokenVerifier, call: Call): StoredHo
 }
 
 /** Stores a report if it has changed, or if the last contact is old. */
-export function storeReport(call: Call, stored: StoredHost, report: ReportRequest): Decision<IdentityFact> {
+export function storeReport(
+  call: Call,
+  stored: StoredHost,
+  report: ReportRequest,
+  contacts: ContactWriter,
+): Decision<IdentityFact> {
   if (stored.expiresMs > 0 && call.now >= stored.expiresMs)
     throw new LockstepError(
       'failed-precondition',
@@ -84,9 +91,11 @@ export function storeReport(call: Call, stored: StoredHost, report: ReportReques
   const storedJson = readHostReportJson(call.state, stored.name);
   const json = encodeReport(report, storedJson);
   const isChanged = json !== storedJson;
-  const isRecent =
-    call.now - stored.contactMs < contactResolutionMs && !isReportRestored(stored, call.cluster.rollback());
-  if (!isChanged && isRecent) return { reply: {} };
+  if (!isChanged && !isReportRestored(stored, call.cluster.rollback())) {
+    const ageMs = call.now - stored.contactMs;
+    if (ageMs < contactResolutionMs) return { reply: {} };
+    if (ageMs < deferredContactAgeMsMax && contacts.add(call, stored)) return { reply: {} };
+  }
   const { intervalMs, burst } = reportRate;
   const nextReportMs = Math.max(call.now, stored.nextReportMs) + intervalMs;
   if (nextReportMs - call.now > burst * intervalMs)

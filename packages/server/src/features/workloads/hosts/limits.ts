@@ -7,10 +7,15 @@ export const hostNameLengthMax = 128;
 /** Maximum hosts in one page. Each can have a report of 100 KB. */
 export const hostsPerPageMax = 250;
 
-/**
- * An unchanged report is stored only after this time. 1,000 hosts, which report every minute, cause 17 writes a second.
- */
+/** The time of an unchanged report is stored only if the stored one is this old. A host reports every minute. */
 export const contactResolutionMs = 45_000;
+/** Interval at which a node stores the times of unchanged reports. */
+export const contactWriteIntervalMs = 5_000;
+/** A host whose stored contact is older has missed a report, so its next one does not wait for that interval. */
+export const deferredContactAgeMsMax = 90_000;
+/** Maximum contacts in one transaction, and in a node's queue. */
+export const contactsPerWriteMax = 200;
+export const waitingContactsMax = 10_000;
 /** Time without a stored report after which a host is silent: it has missed two. */
 export const hostSilenceMs: number = 3 * 60_000;
 /** Time after an outage of the cluster in which a running agent reports: its interval, and a backoff of 30 seconds. */

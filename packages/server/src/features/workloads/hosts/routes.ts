@@ -10,6 +10,7 @@ import { nameLengthMax } from '@lockstep/service/limits';
 import { requireName } from '@lockstep/service/names';
 import { listInvitationMembers } from '../../../request/proven-members.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
+import type { ContactWriter } from './contact-writer.ts';
 import type { OpenGroup } from './group-requests.ts';
 import { reportFields, requireCallingHost, storeReport } from './host-reports.ts';
 import { inviteHost } from './invite-host.ts';
@@ -21,6 +22,7 @@ import { defineRoutes } from '@lockstep/contract/built-in-route';
 export interface HostRouteDependencies {
   readonly consensus: Pick<ConsensusNode, 'status' | 'problems'>;
   readonly openGroup: OpenGroup;
+  readonly contacts: ContactWriter;
 }
 
 const route = createRouteFactory<IdentityFact>();
@@ -109,7 +111,7 @@ function createSelfRoutes(runtime: Runtime, deps: HostRouteDependencies): readon
       path: 'hosts/self',
       summary: "Report the calling host's agent version and services. The first report completes the enrollment",
       fields: reportFields,
-      handle: (call, report) => storeReport(call, requireCallingHost(runtime, call), report),
+      handle: (call, report) => storeReport(call, requireCallingHost(runtime, call), report, deps.contacts),
     }),
   ];
 }
