@@ -12,6 +12,9 @@ catalogs:
     '@aws-sdk/client-kms':
       specifier: 3.1183.0
       version: 3.1183.0
+    '@aws-sdk/client-route-53':
+      specifier: 3.1183.0
+      version: 3.1183.0
     '@aws-sdk/client-s3':
       specifier: 3.1183.0
       version: 3.1183.0
@@ -63,6 +66,9 @@ catalogs:
     '@rgrove/parse-xml':
       specifier: 5.0.0
       version: 5.0.0
+    '@types/dns-packet':
+      specifier: 5.6.5
+      version: 5.6.5
     '@types/node-forge':
       specifier: 1.3.14
       version: 1.3.14
@@ -87,6 +93,9 @@ catalogs:
     croner:
       specifier: 11.2.0
       version: 11.2.0
+    dns-packet:
+      specifier: 5.6.1
+      version: 5.6.1
     dotenv:
       specifier: 18.0.10
       version: 18.0.10
@@ -418,6 +427,9 @@ importers:
       '@aws-sdk/client-kms':
         specifier: 'catalog:'
         version: 3.1183.0
+      '@aws-sdk/client-route-53':
+        specifier: 'catalog:'
+        version: 3.1183.0
       '@aws-sdk/client-sts':
         specifier: 'catalog:'
         version: 3.1183.0
@@ -699,6 +711,25 @@ importers:
       '@bufbuild/protobuf':
         specifier: 'catalog:'
         version: 2.17.0
+
+  packages/engine-public-ca:
+    dependencies:
+      '@lockstep/aws-api':
+        specifier: workspace:*
+        version: link:../aws-api
+      '@lockstep/contract':
+        specifier: workspace:*
+        version: link:../contract
+      dns-packet:
+        specifier: 'catalog:'
+        version: 5.6.1
+    devDependencies:
+      '@lockstep/net':
+        specifier: workspace:*
+        version: link:../net
+      '@types/dns-packet':
+        specifier: 'catalog:'
+        version: 5.6.5
 
   packages/engine-spiffe:
     dependencies:
@@ -1248,6 +1279,10 @@ packages:
     resolution: {integrity: sha512-ORHul6D+47h/WbkrAQUBoh7fOmZQsjygPuFXPix25IGcSRM2LiCQBcNBXVIxXI8o+wIKtQl/oVqJ5l+H3ykaOg==}
     engines: {node: '>=20.0.0'}
 
+  '@aws-sdk/client-route-53@3.1183.0':
+    resolution: {integrity: sha512-1mkiAgDYnunTHfAI3dbr1DGdRvOqT2i/An4G/HApGI3uyFdZD8Q2M+0qi64DTNGTzmgKVpEpTzVHsohS6j6mJA==}
+    engines: {node: '>=20.0.0'}
+
   '@aws-sdk/client-s3@3.1183.0':
     resolution: {integrity: sha512-xKt74HAAMmqsQxLZVkQTwH55+ctLWsrpoKp05SPM2ZEBK5s3splXrUUQlwBpM+KMlxk1JktPdMy3e4N2rGz49A==}
     engines: {node: '>=20.0.0'}
@@ -1290,6 +1325,10 @@ packages:
 
   '@aws-sdk/credential-provider-web-identity@3.973.0':
     resolution: {integrity: sha512-wMvbYSHIyQvLtcS9Dx55lymsozuVpk9kuePufEGwrqYN0uTCwDS6BcHVRhQ4+QAi8CsfFI2sDCxeXHYqSn1NoA==}
+    engines: {node: '>=20.0.0'}
+
+  '@aws-sdk/middleware-sdk-route53@3.972.29':
+    resolution: {integrity: sha512-diGRRZq4KZJA8pQ/SJRYnY1lhD0HEh+ONcdvrXcYKoHnl9Zyn9fDPVxcvF00eOjUwxFL5+VsINqpJc5GmiGWjA==}
     engines: {node: '>=20.0.0'}
 
   '@aws-sdk/middleware-sdk-s3@3.972.98':
@@ -1813,6 +1852,9 @@ packages:
   '@kwsites/file-exists@1.1.1':
     resolution: {integrity: sha512-m9/5YGR18lIwxSFDwfE3oA7bWuq9kdau6ugN4H2rJeyhFQZcG9AgSHkQtSD15a8WvTgfz9aikZMrKPHvbpqFiw==}
 
+  '@leichtgewicht/ip-codec@2.0.5':
+    resolution: {integrity: sha512-Vo+PSpZG2/fmgmiNzYK9qWRh8h/CHrwD0mo1h1DzL4yzHNSfWYujGTYsWGreD000gcgmZ7K4Ys6Tx9TxtsKdDw==}
+
   '@loaderkit/resolve@1.0.6':
     resolution: {integrity: sha512-G8FdIoF5CypfwmD9rl8BXod5HDn8JqB0CCNBXDTaRZ+yRYhARrrSToX1zg1zy9jX3zLqigsELwhT4gNtkdQAUg==}
 
@@ -2262,6 +2304,9 @@ packages:
 
   '@types/deep-eql@4.0.2':
     resolution: {integrity: sha512-c9h9dVVMigMPc4bwTvC5dxqtqJZwQPePsWjPlpSOnojbor6pGqdk541lfA7AqFQr5pB1BRdq0juY9db81BwyFw==}
+
+  '@types/dns-packet@5.6.5':
+    resolution: {integrity: sha512-qXOC7XLOEe43ehtWJCMnQXvgcIpv6rPmQ1jXT98Ad8A3TB1Ue50jsCbSSSyuazScEuZ/Q026vHbrOTVkmwA+7Q==}
 
   '@types/docker-modem@3.0.6':
     resolution: {integrity: sha512-yKpAGEuKRSS8wwx0joknWxsmLha78wNMe9R2S3UNsVOkZded8UqOrV8KoeDXoXsjndxwyF3eIhyClGbO1SEhEg==}
@@ -2869,6 +2914,10 @@ packages:
   detect-libc@2.1.2:
     resolution: {integrity: sha512-Btj2BOOO83o3WyH59e8MgXsxEQVcarkUOpEYrubB0urwnN10yQ364rsiByU11nZlqWYZm05i/of7io4mzihBtQ==}
     engines: {node: '>=8'}
+
+  dns-packet@5.6.1:
+    resolution: {integrity: sha512-l4gcSouhcgIKRvyy99RNVOgxXiicE+2jZoNmaNmZ6JXiGajBOJAesk1OBlJuM5k2c+eudGdLxDqXuPCKIj6kpw==}
+    engines: {node: '>=6'}
 
   docker-compose@1.5.0:
     resolution: {integrity: sha512-O+eD6c63+BJORUWddXA7uAlI6H1KLDPd/aS14k73nXYpFliM48C3xrrKB3sXsR1Fp/rHUZQe7+fJ+QA7+jepyw==}
@@ -4266,6 +4315,19 @@ snapshots:
       tslib: 2.9.1
     optional: true
 
+  '@aws-sdk/client-route-53@3.1183.0':
+    dependencies:
+      '@aws-sdk/core': 3.982.2
+      '@aws-sdk/credential-provider-node': 3.973.0
+      '@aws-sdk/middleware-sdk-route53': 3.972.29
+      '@aws-sdk/types': 3.975.2
+      '@smithy/core': 3.43.3
+      '@smithy/fetch-http-handler': 5.8.1
+      '@smithy/node-http-handler': 4.14.2
+      '@smithy/types': 4.21.0
+      tslib: 2.9.1
+    optional: true
+
   '@aws-sdk/client-s3@3.1183.0':
     dependencies:
       '@aws-sdk/checksums': 3.1003.0
@@ -4388,6 +4450,13 @@ snapshots:
       '@smithy/core': 3.43.3
       '@smithy/types': 4.21.0
       tslib: 2.9.1
+
+  '@aws-sdk/middleware-sdk-route53@3.972.29':
+    dependencies:
+      '@aws-sdk/types': 3.975.2
+      '@smithy/types': 4.21.0
+      tslib: 2.9.1
+    optional: true
 
   '@aws-sdk/middleware-sdk-s3@3.972.98':
     dependencies:
@@ -4902,6 +4971,8 @@ snapshots:
     transitivePeerDependencies:
       - supports-color
 
+  '@leichtgewicht/ip-codec@2.0.5': {}
+
   '@loaderkit/resolve@1.0.6':
     dependencies:
       '@braidai/lang': 1.1.2
@@ -5269,6 +5340,10 @@ snapshots:
       '@types/node': 26.6.6
 
   '@types/deep-eql@4.0.2': {}
+
+  '@types/dns-packet@5.6.5':
+    dependencies:
+      '@types/node': 26.6.6
 
   '@types/docker-modem@3.0.6':
     dependencies:
@@ -5833,6 +5908,10 @@ snapshots:
   destroy@1.2.0: {}
 
   detect-libc@2.1.2: {}
+
+  dns-packet@5.6.1:
+    dependencies:
+      '@leichtgewicht/ip-codec': 2.0.5
 
   docker-compose@1.5.0:
     dependencies:

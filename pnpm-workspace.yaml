@@ -25,6 +25,7 @@ catalog:
   '@types/ws': 8.18.2
   '@aws-sdk/client-iam': 3.1183.0
   '@aws-sdk/client-kms': 3.1183.0
+  '@aws-sdk/client-route-53': 3.1183.0
   '@aws-sdk/client-s3': 3.1183.0
   '@aws-sdk/client-sts': 3.1183.0
   '@rgrove/parse-xml': 5.0.0
@@ -34,6 +35,8 @@ catalog:
   undici: 8.14.1
   lru-cache: 11.6.6
   ipaddr.js: 2.5.0
+  dns-packet: 5.6.1
+  '@types/dns-packet': 5.6.5
   openpgp: 6.3.2
   koffi: 3.3.6
   shamir-secret-sharing: 0.0.4

@@ -86,6 +86,7 @@ export const allowedImports: { readonly [member: string]: readonly string[] } = 
     'username-template',
   ],
   'engine-aws': ['aws-api', 'contract', 'protos', 'username-template'],
+  'engine-public-ca': ['aws-api', 'contract', 'net', 'protos', 'x509'],
   // The database plugin interface, which third-party plugins also use.
   'database-plugin': ['contract', 'plugin-host'],
   // The processes and wire protocol of Vault's plugins.
