@@ -8,3 +8,5 @@ export const defaultAttemptsMax = 3;
 export const retriesMax = 100;
 /** Maximum ampersands in a response. The SDK's parser takes 2 µs for each one. AWS percent-encodes policies. */
 export const entityReferencesMax = 10_000;
+/** Maximum length of the part of an error message that comes from AWS. */
+export const awsMessageLengthMax = 500;

@@ -2,6 +2,7 @@
 // use those of another (CVE-2025-11621).
 import type { IAM, IAMClientConfig } from '@aws-sdk/client-iam';
 import type { KMS } from '@aws-sdk/client-kms';
+import type { Change, ResourceRecordSet, Route53 } from '@aws-sdk/client-route-53';
 import type { STS } from '@aws-sdk/client-sts';
 import type { Call } from '@lockstep/contract/engine';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
@@ -12,6 +13,9 @@ import { buildClientConfig, replaceExpensiveXml } from './client-config.ts';
 
 export type IamClient = IAM;
 export type KmsClient = KMS;
+export type Route53Client = Route53;
+export type Route53Change = Change;
+export type Route53Record = ResourceRecordSet;
 export type StsClient = STS;
 
 export interface ClientSettings {
@@ -57,6 +61,13 @@ export async function createKmsClient(call: SdkCall, settings: ClientSettings): 
   return new sdk.KMS(config);
 }
 
+/** Like {@link createIamClient}, for Route 53. */
+export async function createRoute53Client(call: SdkCall, settings: ClientSettings): Promise<Route53Client> {
+  const config = buildSdkConfig(call, settings);
+  const sdk = await loadOptionalPackage('@aws-sdk/client-route-53', () => import('@aws-sdk/client-route-53'));
+  return new sdk.Route53(config);
+}
+
 /** Throws `invalid-input` for `field` unless `endpoint` is empty or a plain HTTP or HTTPS URL. */
 export function validateEndpoint(field: string, endpoint: string): void {
   if (endpoint !== '' && !(/^https?:\/\/[^\s/?#@\\]+(?:\/[^\s?#]*)?$/.test(endpoint) && URL.canParse(endpoint)))
@@ -88,23 +99,27 @@ function buildSdkConfig(call: SdkCall, settings: ClientSettings): SdkConfig {
 }
 
 interface SdkRequest {
+  readonly method: 'GET' | 'POST';
   readonly protocol: string;
   readonly hostname: string;
   readonly port?: number;
   readonly path: string;
+  readonly query?: { readonly [name: string]: string };
   readonly headers: { readonly [name: string]: string };
   readonly body?: string | Uint8Array;
 }
 
 /** Sends a request of the SDK through the node's HTTP client, which enforces deadlines and outbound address rules. */
 async function sendSdkRequest(call: SdkCall, request: SdkRequest): Promise<{ readonly response: object }> {
-  const { protocol, hostname, port, path, headers, body = '' } = request;
+  const { method, protocol, hostname, port, path, query = {}, headers, body = '' } = request;
   // The SDK retries an error that a timeout caused, with pauses of up to 20 seconds. This error has no cause.
   if (call.signal.aborted) throw new LockstepError('unavailable', `no answer from ${hostname} in time`);
-  const response = await call.fetch(`${protocol}//${hostname}${port === undefined ? '' : `:${port}`}${path}`, {
-    method: 'POST',
+  const origin = `${protocol}//${hostname}${port === undefined ? '' : `:${port}`}`;
+  const search = new URLSearchParams(query).toString();
+  const response = await call.fetch(`${origin}${path}${search === '' ? '' : `?${search}`}`, {
+    method,
     headers: { accept: 'text/xml', ...headers },
-    body,
+    ...(method === 'GET' ? {} : { body }),
     timeoutMs: awsRequestTimeoutMs,
     responseBytesMax: apiResponseBytesMax,
   });

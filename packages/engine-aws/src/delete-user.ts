@@ -1,6 +1,7 @@
+import { findAwsErrorCode } from '@lockstep/aws-api/errors';
 import type { IamClient } from '@lockstep/aws-api/sdk';
 import type { Call } from '@lockstep/contract/engine';
-import { findAwsErrorCode, ignoreMissing, withAwsErrors } from './aws-errors.ts';
+import { ignoreMissing, withAwsErrors } from './aws-errors.ts';
 import { openIam } from './clients.ts';
 import { getRootConfig } from './records.ts';
 

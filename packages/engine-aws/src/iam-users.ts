@@ -1,9 +1,10 @@
 // Leased IAM users. A user is created only after its lease is recorded, so no crash leaves one that nothing will
 // delete.
+import { findAwsErrorCode } from '@lockstep/aws-api/errors';
 import type { IamClient } from '@lockstep/aws-api/sdk';
 import type { Call, Decision, EffectDecision, IssuedLeaseOrToken, LeaseGrant } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
-import { findAwsErrorCode, isUnsent, withAwsErrors } from './aws-errors.ts';
+import { isUnsent, withAwsErrors } from './aws-errors.ts';
 import { openIam, parseAccessKey } from './clients.ts';
 import { deleteUser } from './delete-user.ts';
 import {

@@ -34,5 +34,3 @@ export const orphansPerScanMax = 100;
  * Page size and maximum pages of the list of users. An account has at most 5,000 users, and IAM may return short pages.
  */
 export const userList = { pageSize: 200, pagesMax: 100 } as const;
-/** Maximum length of the part of an error message that comes from AWS. */
-export const awsMessageLengthMax = 500;

@@ -5,13 +5,14 @@
 // 2. Delete what earlier attempts have left, create a key, and store it.
 // 3. Wait until AWS accepts the new key, and make it the current one.
 // 4. Delete the old key. After a scheduled rotation, a static role keeps it until step 2 of the next one, as in Vault.
+import { findAwsErrorCode } from '@lockstep/aws-api/errors';
 import { setTimeout } from 'node:timers/promises';
 import type { IamClient } from '@lockstep/aws-api/sdk';
 import { type Call, createRouteFactory, type Decision, type Route } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { generateAlphanumeric } from '@lockstep/contract/generate-alphanumeric';
 import { awaitsTakeOver } from '@lockstep/contract/take-over';
-import { findAwsErrorCode, ignoreMissing, withAwsErrors } from './aws-errors.ts';
+import { ignoreMissing, withAwsErrors } from './aws-errors.ts';
 import { openIam, openSts, parseAccessKey, parseToken } from './clients.ts';
 import type { AccessKey, AwssecretsFact, RootConfig, Rotation, StaticRole, UserKeys } from './facts.generated.ts';
 import { keysPerUserMax, keyVerification, signatureLifetimeMs } from './limits.ts';
