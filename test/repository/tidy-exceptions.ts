@@ -175,6 +175,11 @@ export const tidyExceptions: readonly TidyException[] = [
   },
   {
     rule: 'clock-and-chance',
+    path: 'packages/engine-public-ca/src/dns/rfc2136.ts',
+    because: "a DNS server compares a signature's time with its own clock, as AWS does",
+  },
+  {
+    rule: 'clock-and-chance',
     path: 'packages/server/src/node/open-node.ts',
     because: 'injects the real clock into all other components',
   },
