@@ -1132,6 +1132,9 @@ importers:
       '@aws-sdk/client-iam':
         specifier: 'catalog:'
         version: 3.1183.0
+      '@aws-sdk/client-route-53':
+        specifier: 'catalog:'
+        version: 3.1183.0
       '@aws-sdk/client-sts':
         specifier: 'catalog:'
         version: 3.1183.0
@@ -1183,6 +1186,9 @@ importers:
       '@lockstep/engine-pki':
         specifier: workspace:*
         version: link:../packages/engine-pki
+      '@lockstep/engine-public-ca':
+        specifier: workspace:*
+        version: link:../packages/engine-public-ca
       '@lockstep/engine-spiffe':
         specifier: workspace:*
         version: link:../packages/engine-spiffe
@@ -4326,7 +4332,6 @@ snapshots:
       '@smithy/node-http-handler': 4.14.2
       '@smithy/types': 4.21.0
       tslib: 2.9.1
-    optional: true
 
   '@aws-sdk/client-s3@3.1183.0':
     dependencies:
@@ -4456,7 +4461,6 @@ snapshots:
       '@aws-sdk/types': 3.975.2
       '@smithy/types': 4.21.0
       tslib: 2.9.1
-    optional: true
 
   '@aws-sdk/middleware-sdk-s3@3.972.98':
     dependencies:

@@ -35,6 +35,7 @@ const plugins = [
 ];
 const controlPlane = ['etcd', 'kube-apiserver', 'kube-controller-manager'];
 const deployChecks = ['actionlint', 'docker-compose', 'hadolint', 'helm', 'logrotate', 'promtool', 'systemd-analyze'];
+const publicCaTools = ['named', 'pebble', 'pebble-challtestsrv'];
 const protocolTools = ['certtool', 'gpg', 'grpcurl', 'haproxy', 'keytool', 'lego', 'pkits', 'sshd', 'tinyproxy'];
 
 // biome-ignore format: table
@@ -83,7 +84,7 @@ const rows: readonly Row[] = [
     summary: 'Test against OpenBao, moto, slapd, MariaDB, Redis and other installed programs',
     suites: { external: [] }, tools: ['bao', 'cc', 'fish', 'go', 'ip', 'javac', 'moto_server', 'pkcs11-tool', 'psql',
     'python-dotenv', 'python3', 'slapd', 'softhsm2-util', 'vault', 'zsh', ...controlPlane, ...databases,
-    ...deployChecks, ...plugins, ...protocolTools] },
+    ...deployChecks, ...plugins, ...protocolTools, ...publicCaTools] },
   { name: 'mysql', part: 'programs', tier: 'full', limitMinutes: 15,
     summary: 'Test the database engine against MySQL 8',
     suites: { mysql: [] }, tools: ['mysqld'] },
