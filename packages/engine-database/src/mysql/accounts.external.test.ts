@@ -137,6 +137,18 @@ test('revokes with only the CREATE USER privilege', async () => {
   await expectDropped(login);
 });
 
+test('keeps the session of an account whose name differs only in case', async () => {
+  const engine = await setUp();
+  const login = await engine.issue(create());
+  const twin = { user: login.user.toUpperCase(), password: 'other' };
+  await server.query(`CREATE USER '${twin.user}' IDENTIFIED BY '${twin.password}'`);
+  const session = await connect(login);
+  const other = await connect(twin);
+  await engine.revokeAll();
+  await expect(session.query('SELECT 1')).rejects.toThrow(/closed|killed|ECONNRESET|EPIPE|ended/);
+  await other.query('SELECT 1');
+});
+
 test('reports sessions that it may not kill, and uses a procedure named like that of Amazon RDS', async () => {
   await createAdmin('rds', 'CREATE USER, PROCESS, EXECUTE');
   const engine = await setUp('rds');

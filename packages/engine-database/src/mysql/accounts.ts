@@ -99,9 +99,13 @@ export async function killSessions(session: SqlSession, username: string): Promi
  * which may be disabled or unreadable, still shows the user that logged in.
  */
 async function findSessionIds(session: SqlSession, username: string): Promise<ReadonlySet<number>> {
-  const listed = await session.query('SELECT ID AS id FROM information_schema.PROCESSLIST WHERE USER = ?', [username]);
-  const threadsSql =
-    'SELECT PROCESSLIST_ID AS id FROM performance_schema.threads WHERE PROCESSLIST_USER = ? AND PROCESSLIST_ID > 0';
+  // Usernames are case-sensitive, but the collations of these columns may not be.
+  const listedSql =
+    'SELECT ID AS id FROM information_schema.PROCESSLIST WHERE CAST(USER AS BINARY) = CAST(? AS BINARY)';
+  const listed = await session.query(listedSql, [username]);
+  const threadsSql = `
+    SELECT PROCESSLIST_ID AS id FROM performance_schema.threads
+    WHERE CAST(PROCESSLIST_USER AS BINARY) = CAST(? AS BINARY) AND PROCESSLIST_ID > 0`;
   const threads = await session.query(threadsSql, [username]).catch((error: unknown) => {
     requirePermanentError(error);
     return [];

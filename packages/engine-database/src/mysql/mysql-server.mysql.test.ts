@@ -54,6 +54,18 @@ describe.each(['false', 'skip-verify'])('with tls=%s', (tls) => {
   });
 });
 
+test('keeps the session of an account whose name differs only in case', async () => {
+  const engine = await setUp();
+  const login = await engine.issue(create);
+  const twin = { user: login.user.toUpperCase(), password: 'other' };
+  await server.query(`CREATE USER '${twin.user}' IDENTIFIED BY '${twin.password}'`);
+  const session = await connect(login);
+  const other = await connect(twin);
+  await engine.revokeAll();
+  await expect(session.query('SELECT 1')).rejects.toThrow(/closed|killed|ECONNRESET|EPIPE|ended/);
+  await other.query('SELECT 1');
+});
+
 test('rotates the administrator and a static account with caching_sha2_password and no TLS', async () => {
   await createAdmin('rotated');
   await server.query('GRANT APPLICATION_PASSWORD_ADMIN ON *.* TO rotated');
