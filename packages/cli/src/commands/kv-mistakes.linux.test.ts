@@ -1,34 +1,18 @@
 // Cases in which a `kv` command loses input, or suggests a command that does something else.
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
+import { startShell } from './shell.fixture.ts';
 
 const node = await startTestNode({ hasKv: true });
 afterAll(() => node.close());
 const root = node.client;
-const cli = `${process.execPath} ${join(import.meta.dirname, '../../../../scripts/bundle/cli.cjs')}`;
 const readFields = (name: string): Promise<unknown> => root.read(`secret/data/${name}`, 'data.data');
 await root.write('sys/namespaces/team', {});
 await root.write('team/sys/mounts/secret', { type: 'kv', options: { version: '2' } });
 
-/** Starts a shell script in its own process group. In the script, `lockstep` is the CLI. */
-function start(script: string, variables: object = {}) {
-  const env = { PATH: process.env['PATH'], HOME: node.folder, VAULT_ADDR: node.http, VAULT_TOKEN: node.rootToken };
-  const child = spawn('sh', ['-c', script.replaceAll(/(?<![.\w-])lockstep /g, `${cli} `)], {
-    cwd: node.folder,
-    env: { ...env, ...variables },
-    detached: true,
-  });
-  onTestFinished(() => void child.kill());
-  const output = { out: '', err: '' };
-  child.stdout.on('data', (chunk: Buffer) => (output.out += chunk.toString()));
-  child.stderr.on('data', (chunk: Buffer) => (output.err += chunk.toString()));
-  return { child, output, ended: once(child, 'close').then(([code, signal]) => ({ code: code ?? signal, ...output })) };
-}
-const shell = (script: string, variables?: object) => start(script, variables).ended;
+const shell = (script: string, env = {}) => startShell(node, script, { env }).ended;
 
 test('the deletion that kv edit suggests leaves the secret of another namespace alone', async () => {
   for (const path of ['secret/data/app', 'team/secret/data/app']) await root.write(path, { data: { A: '1' } });
@@ -61,7 +45,9 @@ test('kv edit keeps the changes if the editor handles Ctrl-C itself, as ed does'
   writeFileSync(editor, `#!/bin/sh\ntrap '' INT\necho B=2 >> "$1"\nkill -INT 0\necho ready\nread line\n`, {
     mode: 0o700,
   });
-  const { child, output, ended } = start('exec lockstep kv edit secret/interrupted', { EDITOR: editor });
+  const { child, output, ended } = startShell(node, 'exec lockstep kv edit secret/interrupted', {
+    env: { EDITOR: editor },
+  });
   await expect.poll(() => output.out).toContain('ready');
   child.stdin.end('\n');
   await ended;
@@ -79,7 +65,7 @@ test.each([
   ['Ctrl-W', 'wrong\u0017sesame\r'],
 ])('KEY=- does not store the control characters of %s', async (_key, typed) => {
   await root.write('secret/data/typed', { data: { KEY: 'old' } });
-  const { child, output, ended } = start(`script -qec 'lockstep kv put secret/typed KEY=-' /dev/null`);
+  const { child, output, ended } = startShell(node, `script -qec 'lockstep kv put secret/typed KEY=-' /dev/null`);
   await expect.poll(() => output.out).toContain('Value of KEY (will be hidden): ');
   child.stdin.write(typed);
   await ended;

@@ -1,33 +1,17 @@
 // What a command receives from `lockstep run`, and what needs a real process or terminal.
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { chownSync, existsSync, mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { startTestNode } from '@lockstep/test/support/cluster/test-cluster';
-import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, describe, expect, test } from 'vitest';
+import { startShell } from './shell.fixture.ts';
 
 const node = await startTestNode({ hasKv: true });
 afterAll(() => node.close());
 const root = node.client;
-const cli = `${process.execPath} ${join(import.meta.dirname, '../../../../scripts/bundle/cli.cjs')}`;
 await root.write('secret/data/shared', { data: { PORT: '1', LOG: 'sesame' } });
 await root.write('secret/data/staging', { data: { PORT: '2', ENV: 'staging', GIT_COMMIT: 'abc' } });
 
-/** Starts a shell script, in which `lockstep` is the CLI. */
-function start(script: string, cwd = node.folder) {
-  const env = { PATH: process.env['PATH'], HOME: node.folder, VAULT_ADDR: node.http, VAULT_TOKEN: node.rootToken };
-  const child = spawn('sh', ['-c', script.replaceAll(/(?<![.\w-])lockstep /g, `${cli} `)], {
-    cwd,
-    env,
-    detached: true,
-  });
-  onTestFinished(() => void child.kill());
-  const output = { out: '', err: '' };
-  child.stdout.on('data', (chunk: Buffer) => (output.out += chunk.toString()));
-  child.stderr.on('data', (chunk: Buffer) => (output.err += chunk.toString()));
-  return { child, output, ended: once(child, 'close').then(([code, signal]) => ({ code: code ?? signal, ...output })) };
-}
-const shell = (script: string, cwd?: string) => start(script, cwd).ended;
+const shell = (script: string, cwd = node.folder) => startShell(node, script, { cwd }).ended;
 
 describe('layers', () => {
   const run = 'lockstep run --env secret/shared --env secret/staging';
@@ -95,7 +79,7 @@ test.each([
   ['wrong\u0015sesamé\u007fe\r', 'sesame'],
   ['sesame\rsecond\r', 'sesame\nsecond\n'],
 ])('KEY=- reads %j from a terminal without echo', async (typed, stored) => {
-  const { child, output, ended } = start(`script -qec 'lockstep kv put secret/typed KEY=-' /dev/null`);
+  const { child, output, ended } = startShell(node, `script -qec 'lockstep kv put secret/typed KEY=-' /dev/null`);
   await expect.poll(() => output.out).toContain('Value of KEY (will be hidden): ');
   child.stdin.write(typed);
   expect(await ended).toMatchObject({ code: 0, out: expect.not.stringMatching(/sesam|Warning/) });
@@ -103,7 +87,10 @@ test.each([
 });
 
 test.each(['SIGINT', 'SIGTERM', 'SIGHUP'] as const)('kv edit removes its file in memory after %s', async (signal) => {
-  const { child, output, ended } = start(`EDITOR="sh -c 'echo \\$0; exec cat'" exec lockstep kv edit secret/shared`);
+  const { child, output, ended } = startShell(
+    node,
+    `EDITOR="sh -c 'echo \\$0; exec cat'" exec lockstep kv edit secret/shared`,
+  );
   await expect.poll(() => output.out).toMatch(/^\/dev\/shm\/.*\n/);
   expect(existsSync(output.out.trim())).toBe(true);
   child.kill(signal);
