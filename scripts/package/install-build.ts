@@ -43,7 +43,7 @@ export async function installBuild(
 }
 
 /**
- * Searches only the PATH for Node.js. cmd.exe would prefer a node.exe in the current folder, which may be a stranger's
+ * Searches only the PATH for Node.js. cmd.exe would prefer a node.exe in the current folder, which may be an untrusted
  * repository. `lockstep run` passes no `LOCKSTEP_LAUNCH_` variable on to its command.
  */
 function formatBatchFile(launcher: string): string {

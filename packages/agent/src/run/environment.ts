@@ -127,7 +127,7 @@ function requireConsent(assignments: readonly Assignment[], options: VariableOpt
   if (refused.length > 0) throw new ReservedVariablesError(refused);
 }
 
-/** A mapping that names a variable is its author's consent. A file's author may be a stranger, and cannot give one. */
+/** A mapping that names a variable is its author's consent, except in a file, which may be from an untrusted source. */
 function isConsent({ kind, declaredIn }: Mapping, reservation: Reservation, options: VariableOptions): boolean {
   if (kind === 'secret') return false;
   if (declaredIn !== 'service') return declaredIn === 'option';
