@@ -22,7 +22,7 @@ import { mapYielding } from '@lockstep/contract/work-budget';
 import { DerReader } from '@lockstep/x509/der-reader';
 import { csrBytesMax, csrPemLengthMax } from '@lockstep/x509/limits';
 import { decodePem, encodePem } from '@lockstep/x509/pem';
-import { type PublicKey, readPublicKey, validatePublicKey } from '@lockstep/x509/public-key';
+import { type PublicKey, readPublicKey, requireClassicalKey, validatePublicKey } from '@lockstep/x509/public-key';
 import { formatSerial, generateSerial } from '@lockstep/x509/serials';
 import { verifyCsr } from '@lockstep/x509/verify-csr';
 import { appendLinks, createLink, derivePrincipal, prependLinks, provenanceClaim } from '@lockstep/contract/provenance';
@@ -237,10 +237,10 @@ function listLinks(call: Call, terms: MintSubject, spiffeId: string): UnsignedSv
  */
 function parsePublicKey({ csr, public_key: pem }: FieldValues<typeof itemFields>): PublicKey {
   if ((csr === '') === (pem === '')) throw fieldError('csr', 'or public_key is required, but not both');
-  if (csr !== '') return verifyCsr(csr).publicKey;
+  if (csr !== '') return requireClassicalKey(verifyCsr(csr).publicKey, 'csr');
   const field = 'public_key';
   const reader = new DerReader(decodePem(pem, { field, labels: ['PUBLIC KEY'], bytesMax: csrBytesMax }), field);
-  const key = readPublicKey(reader, field);
+  const key = requireClassicalKey(readPublicKey(reader, field), field);
   reader.finish();
   validatePublicKey(key, field);
   return key;

@@ -109,7 +109,8 @@ function requireSvidChain(call: Call, config: Config, issuer: Issuer, cas: Paren
   if (client !== undefined && server !== undefined) return client;
   throw new LockstepError(
     'failed-precondition',
-    `an SVID below "${config.parent}" would not verify; its CAs and the delegation must allow the URI domain ${config.trustDomain}, TLS clients and servers, and one more CA`,
+    `an SVID below "${config.parent}" would not verify; its CAs and the delegation must allow the URI domain ${config.trustDomain}, ` +
+      'TLS clients and servers, and one more CA, and no CA may have an ML-DSA key',
   );
 }
 
@@ -211,13 +212,18 @@ async function readParentCas(
 ): Promise<ParentCas & { readonly problem: string }> {
   const data = { certificates: issuers.map(({ certificate }) => toBase64(certificate)) };
   const { revoked, trustEndsMs, ...cas } = await read(call, config, { path: 'delegation/issuers', data });
-  const decode = (text: string): PathValidationCertificate => parse(Buffer.from(text, 'base64'));
-  const roots = await mapYielding(cas.roots, decode);
+  const roots = await parseUsableCas(cas.roots);
   const problem =
     roots.length === 0 || roots.length > parentRootsMax
-      ? `"${config.parent}" must have from 1 to ${parentRootsMax} valid root certificates; import the root of its CA with the sudo capability, or delete unused ones`
+      ? `"${config.parent}" must have from 1 to ${parentRootsMax} valid root certificates without an ML-DSA key; import the root of its CA with the sudo capability, or delete unused ones`
       : '';
-  return { roots, intermediates: await mapYielding(cas.intermediates, decode), revoked, trustEndsMs, problem };
+  return { roots, intermediates: await parseUsableCas(cas.intermediates), revoked, trustEndsMs, problem };
+}
+
+/** Omits the CAs that have an ML-DSA key, because SPIFFE's libraries could not read a bundle with one. */
+async function parseUsableCas(encoded: readonly string[]): Promise<readonly PathValidationCertificate[]> {
+  const cas = await mapYielding(encoded, (text) => parse(Buffer.from(text, 'base64')));
+  return cas.filter(({ publicKey }) => publicKey.type !== 'mldsa');
 }
 
 /** Returns the shortest valid path, which avoids cross certificates because the bundle has every root. */

@@ -9,6 +9,7 @@ import { extractPublicKey, loadStoredPrivateKey } from '@lockstep/x509/stored-ke
 import { parseUntrustedPrivateKey, parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
 import { encode, integer, octetString, oid, sequence } from '@lockstep/x509/der';
 import { DerReader } from '@lockstep/x509/der-reader';
+import { extractMlDsaSeed } from '@lockstep/x509/ml-dsa';
 import { requireBase64 } from './base64.ts';
 import { unwrapKey } from './ciphers.ts';
 import { requireKey, checkKeyVersionLimit } from './configure-key.ts';
@@ -19,7 +20,7 @@ import { derivationContextField, createBase64InputField, keyNameField } from './
 import { isSlhDsa, type KeyType } from './key-types.ts';
 import { validateAutoRotatePeriod } from './key-rules.ts';
 import { hmacKeyBytesMax, hmacKeyBytesMin } from './limits.ts';
-import { buildMlDsaMaterial, extractMlDsaSeed } from './ml-dsa.ts';
+import { buildMlDsaMaterial } from './ml-dsa.ts';
 import { readKeySettings, readKeyVersion, readWrappingKey } from './records.ts';
 import { runCryptoOperation } from './run-work.ts';
 import { x509SignatureScheme } from './signature-job.ts';

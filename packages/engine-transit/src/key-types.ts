@@ -1,4 +1,5 @@
 // Transit key types and their capabilities.
+import { getMlDsaParameterSet } from '@lockstep/x509/ml-dsa';
 import type { AeadName } from './ciphers.ts';
 
 interface Traits {
@@ -88,11 +89,11 @@ function rsa(bits: number, number: number, microseconds: number): KeyType {
 
 type SignatureCost = readonly [microseconds: number, signatureBytes: number];
 
-function mlDsa(level: number, number: number, arc: number, [microseconds, signatureBytes]: SignatureCost): KeyType {
+function mlDsa(level: number, number: number, [microseconds, signatureBytes]: SignatureCost): KeyType {
   const name = `mldsa-${level}`;
-  const oid = `2.16.840.1.101.3.4.3.${arc}`;
+  const { oid, nodeName } = getMlDsaParameterSet(level);
   const traits = { ...signs, number, label: name };
-  return { family: 'mldsa', name, nodeName: `ml-dsa-${level}`, oid, microseconds, signatureBytes, ...traits };
+  return { family: 'mldsa', name, nodeName, oid, microseconds, signatureBytes, ...traits };
 }
 
 function raw(
@@ -123,9 +124,9 @@ const all: readonly KeyType[] = [
   rsa(2048, 3, 700),
   rsa(3072, 9, 2_200),
   rsa(4096, 4, 4_500),
-  mlDsa(44, 12, 17, [1_000, 2_420]),
-  mlDsa(65, 13, 18, [1_500, 3_309]),
-  mlDsa(87, 14, 19, [2_100, 4_627]),
+  mlDsa(44, 12, [1_000, 2_420]),
+  mlDsa(65, 13, [1_500, 3_309]),
+  mlDsa(87, 14, [2_100, 4_627]),
   otherEc('secp256k1', 256, 1_000, 700),
   otherEc('brainpoolP256r1', 256, 1_001, 700),
   otherEc('brainpoolP384r1', 384, 1_002, 1_500),

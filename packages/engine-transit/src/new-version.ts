@@ -1,9 +1,10 @@
 import type { Call } from '@lockstep/contract/engine';
 import { generateKey } from '@lockstep/x509/generate-key';
+import { mlDsaSeedBytes } from '@lockstep/x509/ml-dsa';
 import type { KeySettings, KeyVersion } from './facts.generated.ts';
 import { convergentSchemeVersion } from './convergent.ts';
 import { isKeyTypeUnknownToVault, type KeyType } from './key-types.ts';
-import { buildMlDsaMaterial, mlDsaSeedBytes } from './ml-dsa.ts';
+import { buildMlDsaMaterial } from './ml-dsa.ts';
 import { runCryptoOperation } from './run-work.ts';
 
 /** Size of each version's HMAC key: 256 bits, regardless of the key type and hash. */

@@ -10,6 +10,7 @@ import {
 } from '@lockstep/x509/path/path-certificate';
 import { parsePemBlocks } from '@lockstep/x509/pem';
 import { parseUntrustedPublicKey } from '@lockstep/x509/untrusted-key';
+import { requireClassicalKey } from '@lockstep/x509/public-key';
 import { bundleKeysMax } from './limits.ts';
 
 /** The public keys of one trust domain. */
@@ -93,6 +94,7 @@ export function parsePemBundle(text: string, field: string): TrustBundle {
 /** Parses a DER certificate as a root of a bundle. Throws `invalid-input`, naming `field`, if it is malformed. */
 export function parseRoot(der: Uint8Array, field: string): TrustBundle['roots'][number] {
   const certificate = parseCertificateForPathValidation(der, field);
+  requireClassicalKey(certificate.publicKey, field);
   return { certificate, key: getCertificatePublicKey(certificate, field) };
 }
 

@@ -168,11 +168,12 @@ const usageNames = [
 type UsageBits = readonly number[];
 
 const signingOnly: UsageBits = [0, 1, 5, 6];
-/** Key usage bits allowed for each key type (RFC 8813 §3 for EC, RFC 8410 §5 for Ed25519). */
+/** Key usage bits allowed for each key type (RFC 8813 §3 for EC, RFC 8410 §5 for Ed25519, RFC 9881 §5 for ML-DSA). */
 const usagesByKeyType: { readonly [type in KeyType]: UsageBits } = {
   rsa: [0, 1, 2, 3, 5, 6],
   ec: [...signingOnly, 4, 7, 8],
   ed25519: signingOnly,
+  mldsa: signingOnly,
 };
 
 /**

@@ -1,34 +1,40 @@
-// Generates key pairs. Elliptic curve keys use the caller's random source. This module DER-encodes them itself, because
-// OpenSSL's encoder is slow.
+// Generates key pairs. Elliptic curve and ML-DSA keys use the caller's random source. This module DER-encodes them
+// itself, because OpenSSL's encoder is slow.
 import { createECDH } from 'node:crypto';
 import type { Call } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { bitString, type Der, encode, tagExplicit, integer, octetString, sequence } from './der.ts';
 import type { GeneratedRsaKey } from './generate-rsa-key.ts';
 import { keyGenerationAttemptsMax } from './limits.ts';
+import { encodeMlDsaPkcs8, getMlDsaParameterSet, mlDsaParameterSets, mlDsaSeedBytes } from './ml-dsa.ts';
 import { type Curve, curves, ed25519Algorithm, type KeyType, type PublicKey, rsaAlgorithm } from './public-key.ts';
 import { extractPublicKey, loadStoredPrivateKey } from './stored-key.ts';
 
 export interface KeySpec {
   readonly type: KeyType;
-  /** Key size in bits. 0 selects the type's default: P-256 or RSA-2048. */
+  /** Key size in bits. 0 selects the type's default: P-256, RSA-2048 or ML-DSA-44. */
   readonly bits: number;
 }
 
 export interface KeyPair {
   readonly publicKey: PublicKey;
   readonly pkcs8: Buffer;
-  /** The key in SEC 1 (`EC PRIVATE KEY`) or PKCS #1 (`RSA PRIVATE KEY`) format. Ed25519 has only PKCS #8. */
+  /** The key in SEC 1 (`EC PRIVATE KEY`) or PKCS #1 (`RSA PRIVATE KEY`) format. Other types have only PKCS #8. */
   readonly traditional: { readonly label: string; readonly der: Buffer };
 }
 
-const rsaSizes: readonly number[] = [2048, 3072, 4096];
+/** The sizes that can be generated, with the default first. */
+const sizesByType = {
+  rsa: [2048, 3072, 4096],
+  ec: curves.map(({ bits }) => bits),
+  mldsa: mlDsaParameterSets.map(({ bits }) => bits),
+};
 
 /** Validates a key size and applies the type's default. Throws `invalid-input` for unsupported `key_bits`. */
 export function resolveKeySpec(type: KeyType, bits: number): KeySpec {
-  const allowed = type === 'rsa' ? rsaSizes : type === 'ec' ? curves.map((curve) => curve.bits) : [];
   // Ignore the size for Ed25519, where it is fixed. Terraform sends key_bits=2048 by default for every key type.
   if (type === 'ed25519') return { type, bits: 0 };
+  const allowed = sizesByType[type];
   const size = bits === 0 ? (allowed[0] ?? 0) : bits;
   if (!allowed.includes(size))
     throw new LockstepError('invalid-input', `key_bits must be one of ${allowed.join(', ')} for keys of type ${type}`);
@@ -38,6 +44,7 @@ export function resolveKeySpec(type: KeyType, bits: number): KeySpec {
 export async function generateKey(call: Pick<Call, 'random' | 'offload'>, spec: KeySpec): Promise<KeyPair> {
   if (spec.type === 'rsa') return await generateRsaKeyPair(call, spec.bits);
   if (spec.type === 'ed25519') return generateEd25519KeyPair(call);
+  if (spec.type === 'mldsa') return generateMlDsaKeyPair(call, spec.bits);
   const curve = curves.find(({ bits }) => bits === spec.bits);
   if (curve === undefined) throw new LockstepError('invalid-input', `there is no curve of ${spec.bits} bits`);
   return generateEcKeyPair(curve, call.random);
@@ -65,6 +72,17 @@ function generateEd25519KeyPair(call: Pick<Call, 'random'>): KeyPair {
   });
   return {
     publicKey: { type: 'ed25519', bits: 0, spki, raw: spki.subarray(-32) },
+    pkcs8,
+    traditional: { label: 'PRIVATE KEY', der: pkcs8 },
+  };
+}
+
+function generateMlDsaKeyPair(call: Pick<Call, 'random'>, bits: number): KeyPair {
+  const set = getMlDsaParameterSet(bits);
+  const pkcs8 = encodeMlDsaPkcs8(set, call.random(mlDsaSeedBytes));
+  const spki = extractPublicKey(loadStoredPrivateKey(pkcs8)).export({ type: 'spki', format: 'der' });
+  return {
+    publicKey: { type: 'mldsa', bits, spki, raw: spki.subarray(-set.publicKeyBytes) },
     pkcs8,
     traditional: { label: 'PRIVATE KEY', der: pkcs8 },
   };

@@ -1,6 +1,7 @@
 // Imports private keys supplied by clients.
 import { LockstepError } from '@lockstep/contract/errors';
 import { DerReader } from './der-reader.ts';
+import { exportPkcs8 } from './ml-dsa.ts';
 import type { PemBlock } from './pem.ts';
 import { type PublicKey, readPublicKey } from './public-key.ts';
 import type { StoredPrivateKey } from './sign-der.ts';
@@ -16,7 +17,7 @@ export function importPrivateKey(
 ): { key: StoredPrivateKey; publicKey: PublicKey } {
   if (!/^(RSA |EC )?PRIVATE KEY$/.test(label))
     throw new LockstepError('invalid-input', `${field}: a ${label} is not supported: use PKCS #8 without encryption`);
-  const pkcs8 = parseUntrustedPrivateKey(der, field).export({ type: 'pkcs8', format: 'der' });
+  const pkcs8 = exportPkcs8(parseUntrustedPrivateKey(der, field), field);
   const publicKey = derivePublicKey(pkcs8, field);
   return { key: { type: publicKey.type, bits: publicKey.bits, pkcs8 }, publicKey };
 }

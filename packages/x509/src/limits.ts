@@ -10,7 +10,7 @@ export const hostnameLengthMax = 253;
 /** Maximum length of an email address's local part (RFC 5321 §4.5.3.1.1). */
 export const emailLocalPartLengthMax = 64;
 
-/** Maximum size of a DER CSR: twice that of a request with an RSA-8192 key and 100 names. */
+/** Maximum size of a DER CSR. An ML-DSA-87 key and its signature leave 9 KB, which is enough for 100 names. */
 export const csrBytesMax = 16_384;
 /** Maximum length of a PEM CSR: `csrBytesMax` in base64, plus the description that `openssl req -text` adds. */
 export const csrPemLengthMax = 65_536;

@@ -1,21 +1,24 @@
-// Strictly parses certificate public keys from SubjectPublicKeyInfo (RFC 5280 §4.1, RFC 5480, RFC 8410, RFC 3279).
+// Strictly parses certificate public keys from SubjectPublicKeyInfo (RFC 5280 §4.1, RFC 5480, RFC 8410, RFC 3279,
+// RFC 9881).
 import { ECDH, hash, type KeyObject } from 'node:crypto';
 import { fieldError, LockstepError } from '@lockstep/contract/errors';
 import { derNull, encode, sequence } from './der.ts';
 import type { DerReader } from './der-reader.ts';
 import { rsaBitsMax, rsaBitsMin } from './limits.ts';
+import { mlDsaParameterSets } from './ml-dsa.ts';
 import { ecPublicKey, ed25519, p256, p384, p521, rsaEncryption } from './oids.ts';
 import { parseUntrustedPublicKey } from './untrusted-key.ts';
 
-export type KeyType = 'rsa' | 'ec' | 'ed25519';
+export const keyTypes = ['rsa', 'ec', 'ed25519', 'mldsa'] as const;
+export type KeyType = (typeof keyTypes)[number];
 
 export interface PublicKey {
   readonly type: KeyType;
-  /** Size of the RSA modulus or EC field. 0 for Ed25519, whose size is fixed. */
+  /** Size of the RSA modulus or EC field, or ML-DSA's parameter set. 0 for Ed25519, whose size is fixed. */
   readonly bits: number;
   /** SubjectPublicKeyInfo in DER. */
   readonly spki: Uint8Array;
-  /** Content of the subjectPublicKey BIT STRING: an EC point, an RSAPublicKey or a 32-byte Ed25519 key. */
+  /** Content of the subjectPublicKey BIT STRING: an EC point, an RSAPublicKey, or an Ed25519 or ML-DSA key. */
   readonly raw: Uint8Array;
 }
 
@@ -80,12 +83,24 @@ export function readPublicKey(from: DerReader, field: string): PublicKey {
     if (raw.length !== 32) return refuse('an Ed25519 key must be 32 bytes long');
     return { type: 'ed25519', bits: 0, spki, raw };
   }
+  const set = mlDsaParameterSets.find((known) => bytesEqual(algorithm, known.algorithm));
+  if (set !== undefined) {
+    if (raw.length !== set.publicKeyBytes)
+      return refuse(`an ML-DSA-${set.bits} key must be ${set.publicKeyBytes} bytes long`);
+    return { type: 'mldsa', bits: set.bits, spki, raw };
+  }
   const found = curves.find((known) => bytesEqual(algorithm, known.algorithm));
   if (found === undefined)
-    return refuse('the key must be RSA, Ed25519, or EC on the named curve P-256, P-384 or P-521');
+    return refuse('the key must be RSA, Ed25519, ML-DSA, or EC on the named curve P-256, P-384 or P-521');
   if (raw[0] !== 0x04 || raw.length !== 1 + 2 * found.coordinateBytes)
     return refuse('an EC point must be uncompressed');
   return { type: 'ec', bits: found.bits, spki, raw };
+}
+
+/** Returns `key`, or throws `invalid-input` if it is an ML-DSA key. Only the PKI engine's certificates may have one. */
+export function requireClassicalKey(key: PublicKey, field: string): PublicKey {
+  if (key.type === 'mldsa') throw fieldError(field, 'must have an RSA, EC or Ed25519 key, not an ML-DSA key');
+  return key;
 }
 
 function readRsaKeySize(reader: DerReader, refuse: (rule: string) => never): number {

@@ -2,13 +2,14 @@
 import { constants, type KeyObject, sign, verify } from 'node:crypto';
 import type { ExternalKey } from '@lockstep/contract/external-key';
 import { bitString, type Der, derNull, encode, tagExplicit, integer, sequence } from './der.ts';
+import { mlDsaParameterSets } from './ml-dsa.ts';
 import * as oids from './oids.ts';
 import type { KeyType } from './public-key.ts';
 import { loadStoredPrivateKey } from './stored-key.ts';
 
 /** A private key in its stored form. */
 export interface StoredPrivateKey {
-  /** `rsa`, `ec` or `ed25519`. */
+  /** `rsa`, `ec`, `ed25519` or `mldsa`. */
   readonly type: string;
   readonly bits: number;
   readonly pkcs8: Uint8Array;
@@ -36,6 +37,8 @@ export interface SignatureAlgorithm {
   readonly name: string;
   /** Key type that the algorithm requires. */
   readonly type: KeyType;
+  /** The `asymmetricKeyType` that the algorithm requires. For ML-DSA, it includes the parameter set. */
+  readonly nodeKeyType: string;
   readonly hash: string | null;
   /** Whether the algorithm is RSASSA-PSS (RFC 8017 §8.1). */
   readonly isPss: boolean;
@@ -46,6 +49,7 @@ export interface SignatureAlgorithm {
 const plain = (type: KeyType, name: string, hash: string | null, ...parts: readonly Buffer[]): SignatureAlgorithm => ({
   name,
   type,
+  nodeKeyType: type,
   hash,
   isPss: false,
   der: encode(sequence(...parts)),
@@ -64,7 +68,7 @@ function pss(
     tagExplicit(1, sequence(oids.mgf1, digest)),
     tagExplicit(2, integer(digestBytes[hash] ?? 0)),
   );
-  return { name, type: 'rsa', hash, isPss: true, der: encode(sequence(oids.rsaPss, parameters)) };
+  return { name, type: 'rsa', nodeKeyType: 'rsa', hash, isPss: true, der: encode(sequence(oids.rsaPss, parameters)) };
 }
 const digestBytes: { readonly [hash: string]: number } = { sha256: 32, sha384: 48, sha512: 64 };
 
@@ -75,6 +79,13 @@ const ecdsa: { readonly [bits: number]: SignatureAlgorithm } = {
   384: plain('ec', 'ECDSAWithSHA384', 'sha384', oids.ecdsaSha384),
   521: plain('ec', 'ECDSAWithSHA512', 'sha512', oids.ecdsaSha512),
 };
+/** ML-DSA algorithms by parameter set. They sign the message itself, with an empty context (RFC 9881 §3). */
+const mlDsa: { readonly [bits: number]: SignatureAlgorithm } = Object.fromEntries(
+  mlDsaParameterSets.map(({ bits, nodeName, algorithm }) => [
+    bits,
+    { name: `MLDSA${bits}`, type: 'mldsa', nodeKeyType: nodeName, hash: null, isPss: false, der: algorithm },
+  ]),
+);
 /** RSA PKCS #1 v1.5 algorithms by `signature_bits` (RFC 4055 §5). */
 const rsa: { readonly [bits: number]: SignatureAlgorithm } = {
   256: plain('rsa', 'SHA256WithRSA', 'sha256', oids.rsaSha256, derNull),
@@ -101,8 +112,9 @@ export function selectSignatureAlgorithm(
   key: KeyKind,
   { bits, isPss }: SignatureOptions = defaultSignatureOptions,
 ): SignatureAlgorithm {
+  if (key.type === 'ed25519') return ed25519;
   const rsaAlgorithm = (isPss ? rsaPss : rsa)[bits === 0 ? 256 : bits];
-  const found = key.type === 'ed25519' ? ed25519 : key.type === 'ec' ? ecdsa[key.bits] : rsaAlgorithm;
+  const found = key.type === 'mldsa' ? mlDsa[key.bits] : key.type === 'ec' ? ecdsa[key.bits] : rsaAlgorithm;
   if (found === undefined) throw new Error(`invariant broken: no signature algorithm for ${key.type} ${key.bits}`);
   return found;
 }
@@ -116,7 +128,7 @@ const pssWithoutNull = [
   pss('SHA512WithRSAPSS', 'sha512', oids.sha512, []),
 ];
 
-const all = [ed25519, ...Object.values(ecdsa), ...Object.values(rsa), ...Object.values(rsaPss), ...pssWithoutNull];
+const all = [ed25519, ...[ecdsa, rsa, rsaPss, mlDsa].flatMap((table) => Object.values(table)), ...pssWithoutNull];
 
 /**
  * RSA identifiers without the NULL parameter. RFC 4055 §5 requires signers to include it but verifiers to accept its
@@ -202,6 +214,7 @@ export function verifySignature(
     algorithm,
   }: { readonly message: Uint8Array; readonly key: KeyObject; readonly algorithm: SignatureAlgorithm },
 ): boolean {
+  if (key.asymmetricKeyType !== algorithm.nodeKeyType) return false;
   return verify(algorithm.hash, message, algorithm.isPss ? { key, ...pssPadding } : key, signature);
 }
 

@@ -11,7 +11,7 @@ import {
 import { buildTbsCertificate, type CertificateContent } from './write-certificate.ts';
 
 /**
- * Like `signDer`, but an RSA key signs in a worker thread, because that takes up to several milliseconds.
+ * Like `signDer`, but an RSA or ML-DSA key signs in a worker thread, because that takes up to several milliseconds.
  * Other software keys sign on the event loop.
  *
  * @throws {LockstepError} `rate-limited` if too many signatures are waiting, or the error of an external key.
@@ -22,7 +22,8 @@ export async function signDerOffloaded(
   key: Signer,
   algorithm: SignatureAlgorithm,
 ): Promise<Buffer> {
-  if (algorithm.type !== 'rsa' && 'key' in key) return signDer(toBeSigned, key, algorithm);
+  const isSlow = algorithm.type === 'rsa' || algorithm.type === 'mldsa';
+  if (!isSlow && 'key' in key) return signDer(toBeSigned, key, algorithm);
   const bytes = encode(toBeSigned);
   const signing =
     'key' in key ? signBytesOffloaded(call, bytes, key, algorithm) : signBytesAsync(bytes, key, algorithm);

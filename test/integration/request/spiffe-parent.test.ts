@@ -69,6 +69,25 @@ test.each<[JsonObject, string]>([
   expect(child.state.size).toBe(0);
 });
 
+test('keeps ML-DSA keys out of its bundle and its SVIDs', async () => {
+  const { parent, child } = await openMounts({}, false);
+  const { data: other } = await parent.request('write', 'root/generate/internal', {
+    common_name: 'B',
+    key_type: 'mldsa',
+  });
+  await configure(child);
+  expect((await mint(child)).roots).not.toContain(other?.['certificate']);
+  const public_key = generateKeyPairSync('ml-dsa-44').publicKey.export({ type: 'spki', format: 'pem' });
+  await expect(child.request('write', 'role/web/mintx509', { public_key })).rejects.toThrow('not an ML-DSA key');
+});
+
+test('refuses a parent whose CA has an ML-DSA key', async () => {
+  const { parent, child } = await openMounts({}, false);
+  const { data } = await parent.request('write', 'root/generate/internal', { common_name: 'B', key_type: 'mldsa' });
+  await parent.request('write', 'config/issuers', { default: data?.['issuer_id'] });
+  await expect(configure(child)).rejects.toThrow('no CA may have an ML-DSA key');
+});
+
 test("refuses another parent, and a DNS name outside the parent's constraints", async () => {
   const { child } = await openMounts({ permitted_dns_domains: 'example.org' });
   await configure(child, { dns_names: 'web.example.org,web.other.org' });

@@ -24,6 +24,7 @@ import {
 } from '@lockstep/x509/sign-der';
 import { buildSubjectName } from '@lockstep/x509/subject';
 import { writeCertificateOffloaded } from '@lockstep/x509/sign-offloaded';
+import { requireClassicalKey } from '@lockstep/x509/public-key';
 import type { Setting } from '../facts.generated.ts';
 import { caCertificateBytesMax, certificateBackdatedMs } from '../limits.ts';
 
@@ -101,6 +102,7 @@ export function parseIssuerSettings(settings: readonly Setting[]): Issuer {
   const certificateRules = { field: 'ca_cert', labels: ['CERTIFICATE'], bytesMax: caCertificateBytesMax };
   const authority = parseCertificate(decodePem(getSetting('ca_cert'), certificateRules), 'ca_cert');
   if (!authority.isAuthority) refuse('ca_cert is not a CA certificate');
+  requireClassicalKey(authority.publicKey, 'ca_cert');
   const [block = refuse('ca_private_key is missing')] = parsePemBlocks(getSetting('ca_private_key'), 'ca_private_key');
   const { key, publicKey } = importPrivateKey(block, 'ca_private_key');
   if (!Buffer.from(publicKey.spki).equals(authority.publicKey.spki)) refuse('ca_private_key does not match ca_cert');

@@ -13,6 +13,7 @@ import type { StoredInvite, SystemFact } from '@lockstep/engine-system/facts.gen
 import { encodePem } from '@lockstep/x509/pem';
 import { verifyCsrDer } from '@lockstep/x509/verify-csr';
 import { requireExpiryOutsideStep } from '@lockstep/contract/clock-step';
+import { requireClassicalKey } from '@lockstep/x509/public-key';
 import { requestDeadlineMs } from '../../../limits.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import type { TokenVerifier } from '../../../request/runtime-interfaces.ts';
@@ -85,7 +86,7 @@ export async function admitNode(
   const authority = readClusterCa(call.state);
   if (authority === undefined) throw invalidInvitationError();
   const certificate = issueNodeCertificate(authority, {
-    publicKey: csr.publicKey,
+    publicKey: requireClassicalKey(csr.publicKey, 'csr'),
     name: claim.name,
     hosts: listAdvertisedHosts({ peer: claim.peerAddress, api: claim.apiAddress, grpc: claim.grpcAddress }),
     nowMs: call.now,
