@@ -82,9 +82,9 @@ const rows: readonly Row[] = [
 
   { name: 'external', part: 'programs', tier: 'full', limitMinutes: 45, privilege: 'root',
     summary: 'Test against OpenBao, moto, slapd, MariaDB, Redis and other installed programs',
-    suites: { external: [] }, tools: ['bao', 'cc', 'fish', 'go', 'ip', 'javac', 'moto_server', 'pkcs11-tool', 'psql',
-    'python-dotenv', 'python3', 'slapd', 'softhsm2-util', 'vault', 'zsh', ...controlPlane, ...databases,
-    ...deployChecks, ...plugins, ...protocolTools, ...publicCaTools] },
+    suites: { external: [] }, tools: ['bao', 'cc', 'fish', 'go', 'ip', 'javac', 'moto_server', 'openssl-3.5',
+    'pkcs11-tool', 'psql', 'python-dotenv', 'python3', 'slapd', 'softhsm2-util', 'vault', 'zsh', ...controlPlane,
+    ...databases, ...deployChecks, ...plugins, ...protocolTools, ...publicCaTools] },
   { name: 'mysql', part: 'programs', tier: 'full', limitMinutes: 15,
     summary: 'Test the database engine against MySQL 8',
     suites: { mysql: [] }, tools: ['mysqld'] },

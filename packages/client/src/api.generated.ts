@@ -1852,7 +1852,7 @@ export interface PkiIssueCertificateResponse {
   readonly issuing_ca: string;
   readonly ca_chain: readonly string[];
   readonly private_key: string;
-  /** "ec", "ed25519" or "rsa". */
+  /** "ec", "ed25519", "mldsa" or "rsa". */
   readonly private_key_type: string;
   /** Serial number as colon-separated hex bytes. */
   readonly serial_number: string;
@@ -2012,7 +2012,7 @@ export interface PkiGenerateRootRequest {
   readonly common_name: string;
   readonly ttl?: string | undefined;
   readonly not_after?: string | undefined;
-  /** "rsa" (default, as Vault), "ec" or "ed25519". */
+  /** "rsa" (default, as Vault), "ec", "ed25519" or "mldsa". */
   readonly key_type?: string | undefined;
   readonly key_bits?: number | undefined;
   readonly issuer_name?: string | undefined;

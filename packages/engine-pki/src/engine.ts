@@ -41,6 +41,7 @@ import {
   rotationStorageKey,
   tidyStatusKey,
 } from './keys.ts';
+import { withMlDsaUpgradeCheck } from './ml-dsa-upgrade.ts';
 import { ocspRoutes } from './revocation/ocsp-responder.ts';
 import { readCrlRoutes, rotateCrlRoutes } from './revocation/read-crl.ts';
 import { revokeRoute } from './revocation/revoke-certificate.ts';
@@ -134,7 +135,7 @@ export const pki: Engine = defineEngine<PkiFact>({
     ...acmeRoutes,
     ...storedIssuerImportRoutes,
     importCertificatesRoute,
-  ].map((row) => ({ ...row, handle: withRevocationEvents(withCrlRotation(row.handle)) })),
+  ].map((row) => ({ ...row, handle: withRevocationEvents(withCrlRotation(withMlDsaUpgradeCheck(row.handle))) })),
   apply: applyPkiFact,
   repeatsLostFact,
   gauges: [...certificateGauges, rotationGauge, outageBudgetGauge],

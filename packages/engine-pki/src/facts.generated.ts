@@ -359,7 +359,7 @@ export const externalCaKeyCodec: wire.MessageCodec<ExternalCaKey> = wire.message
 
 export interface CaKey {
   readonly name: string;
-  /** Key type: rsa, ec or ed25519. */
+  /** Key type: rsa, ec, ed25519 or mldsa. */
   readonly type: string;
   readonly bits: number;
   /** PKCS #8 private key, protected by the encryption of the log and state. Empty for an external key. */

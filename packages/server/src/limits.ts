@@ -50,8 +50,8 @@ export const idempotencyKeyLengthMax = 255;
  * previously issued credential.
  */
 export const clientDisconnectCheckDelayMs = 25;
-/** Maximum size of a reply stored in an idempotency record, to keep the log small. */
-export const idempotencyReplyBytesMax: number = 64 * 1024;
+/** Maximum size of a reply stored in an idempotency record, to keep the log small. It fits 12 ML-DSA certificates. */
+export const idempotencyReplyBytesMax: number = 128 * 1024;
 /**
  * Maximum interval between fsyncs of a changing state database. The Raft log is compacted only up to the synced state.
  */

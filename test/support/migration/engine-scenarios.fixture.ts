@@ -131,9 +131,38 @@ export async function fillPki(source: VaultApi): Promise<MountScenario> {
   return { path: 'pki', work, verify };
 }
 
+/** Only OpenBao can be the source. */
+export async function fillMlDsaPki(source: VaultApi): Promise<MountScenario> {
+  await source.mount('ml-dsa', 'pki');
+  const ca = { common_name: 'root', key_type: 'mldsa', key_bits: 87, ttl: '700h' };
+  const root = await source.write('ml-dsa/root/generate/internal', ca);
+  await source.write('ml-dsa/roles/web', { allow_any_name: true, key_type: 'mldsa', key_bits: 87, ttl: '1h' });
+  const issue = (api: VaultApi) => api.write('ml-dsa/issue/web', { common_name: 'web.example.com' });
+  // These certificates fill one request of the import.
+  for (let count = 0; count < 100; count++) await issue(source);
+  const revoked: string[] = [];
+  const work = async (api: VaultApi): Promise<void> => {
+    const serial_number = (await issue(api)).text('serial_number');
+    await api.write('ml-dsa/revoke', { serial_number });
+    revoked.push(serial_number.replaceAll(':', ''));
+  };
+  await work(source);
+  const verify = async (api: VaultApi): Promise<void> => {
+    const leaf = new X509Certificate((await issue(api)).text('certificate'));
+    assert.equal(leaf.publicKey.asymmetricKeyType, 'ml-dsa-87');
+    assert(leaf.verify(new X509Certificate(root.text('certificate')).publicKey));
+    assert.deepEqual((await readCrl(api, root.text('issuer_id'), 'ml-dsa')).serials, revoked.toSorted());
+  };
+  return { path: 'ml-dsa', work, verify };
+}
+
 /** Parses an issuer's CRL with OpenSSL. */
-async function readCrl(api: VaultApi, issuerId: string): Promise<{ number: bigint; serials: readonly string[] }> {
-  const input = (await api.read(`pki/issuer/${issuerId}/crl`)).text('crl');
+async function readCrl(
+  api: VaultApi,
+  issuerId: string,
+  mount = 'pki',
+): Promise<{ number: bigint; serials: readonly string[] }> {
+  const input = (await api.read(`${mount}/issuer/${issuerId}/crl`)).text('crl');
   const text = execFileSync('openssl', ['crl', '-noout', '-crlnumber', '-text'], { input, encoding: 'utf8' });
   const serials = [...text.matchAll(/Serial Number: (\w+)/g)].map(([, serial = '']) => serial.toLowerCase());
   return { number: BigInt(`0x${/crlNumber=(?:0x)?(\w+)/.exec(text)?.[1]}`), serials: serials.toSorted() };

@@ -170,6 +170,17 @@ describe('an ACME certificate', () => {
     expect([certificate.subject, certificate.checkIP(value)]).toEqual([undefined, value]);
   });
 
+  test('can have the largest ML-DSA key', async () => {
+    await client.register();
+    const order = await createValidatedOrder(client, 'a.example.com');
+    const fields = { common_name: 'a.example.com', key_type: 'mldsa', key_bits: 87, format: 'der' };
+    const { data = {} } = await mount.request('write', 'intermediate/generate/internal', fields);
+    const csr = Buffer.from(getStringField(data, 'csr'), 'base64').toString('base64url');
+    const done = await client.post(getStringField(order.body, 'finalize'), { csr });
+    const certificate = new X509Certificate((await client.post(getStringField(done.body, 'certificate'))).text);
+    expect(certificate.publicKey.asymmetricKeyType).toBe('ml-dsa-87');
+  });
+
   test('has a renewal window, which moves to the past on revocation', async () => {
     await client.register();
     const order = await createValidatedOrder(client, 'a.example.com');

@@ -8,7 +8,7 @@ import type { RolePathParams } from './issue-fields.ts';
 export function isIssuanceCombinable({ state, mount }: Call, { role: name = '' }: Partial<RolePathParams>): boolean {
   const { role } = requireRole(state, name).profile;
   const { issuer } = requireSigningIssuer(state, role.issuer_ref);
-  // Each caller would wait for all RSA keys, or for all signatures of an HSM.
+  // Each caller would wait for all RSA or ML-DSA keys, or for all signatures of an HSM.
   const isFast = ['ec', 'ed25519'].includes(role.key_type) && !hasExternalKey(state, issuer);
   const logsCertificates = mount.auditNonHmacKeys?.response.some((key) => certificateFields.includes(key)) === true;
   const fitsInAuditLine = issuer.chain.length <= combinedChainLengthMax && !logsCertificates;

@@ -10,7 +10,7 @@ import { LockstepError } from '@lockstep/contract/errors';
 import { matchesGlob, requireGlobCostWithinLimit } from '@lockstep/contract/glob';
 import { formatIpAddress } from '@lockstep/x509/general-names';
 import { generateKey, type KeyPair, type KeySpec, resolveKeySpec } from '@lockstep/x509/generate-key';
-import type { KeyType, PublicKey } from '@lockstep/x509/public-key';
+import { type KeyType, keyTypes, type PublicKey } from '@lockstep/x509/public-key';
 import * as oids from '@lockstep/x509/oids';
 import type { VerifiedCsr } from '@lockstep/x509/verify-csr';
 import { generateSerial } from '@lockstep/x509/serials';
@@ -109,7 +109,7 @@ function selectKeySpec(role: Role, values: IssueParams): { spec: KeySpec; warnin
 }
 
 export function parseKeyType(name: string): KeyType {
-  return name === 'rsa' || name === 'ed25519' ? name : 'ec';
+  return keyTypes.find((type) => type === name) ?? 'ec';
 }
 
 /** Returns facts that revoke the certificates issued by an earlier attempt of this request. */

@@ -12,6 +12,7 @@ import {
 import { csrPemLengthMax } from '@lockstep/x509/limits';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
 import { secretField } from '@lockstep/contract/secret-fields';
+import { keyTypes } from '@lockstep/x509/public-key';
 import { resourceNameLengthMax } from '../limits.ts';
 import type { RequestedNames } from '../roles/name-rules.ts';
 import { parseIps, parseOtherName } from '../roles/name-rules.ts';
@@ -107,7 +108,7 @@ export const issueFields = {
   ...leafFields,
   key_type: textField({
     default: '',
-    oneOf: ['', 'rsa', 'ec', 'ed25519'],
+    oneOf: ['', ...keyTypes],
     description: 'key type, if the role allows any type',
   }),
   key_bits: integerField({

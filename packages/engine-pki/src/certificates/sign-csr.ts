@@ -71,7 +71,7 @@ export function checkKeyAgainstRole(key: PublicKey, role: Role): void {
 /** Returns the minimum size, in bits, of a key of this type that the role will sign. */
 export function getMinimumKeyBits(role: Role, type: KeyType): number {
   if (type === 'rsa') return Math.max(role.key_bits, rsaBitsMin);
-  return type === 'ec' && role.key_type === 'ec' ? role.key_bits : 0;
+  return type !== 'ed25519' && role.key_type === type ? role.key_bits : 0;
 }
 
 function selectNames(csr: VerifiedCsr, role: Role, requested: RequestedNames): RequestedNames {

@@ -15,6 +15,7 @@ import { parseIpAddress, parseIpNetwork } from '@lockstep/x509/general-names';
 import type { Der } from '@lockstep/x509/der';
 import { allowedSignatureHashBits } from '@lockstep/x509/sign-der';
 import { withCanonicalForm } from '@lockstep/contract/canonical';
+import { keyTypes } from '@lockstep/x509/public-key';
 import { outputFormatFields, certificateNameFields, validityFields } from '../certificates/issue-fields.ts';
 import { externalKeyRefLengthMax, resourceNameLengthMax, notBeforeBackdateSecondsDefault } from '../limits.ts';
 import { canonicalizeKeyUsage } from '../canonical-forms.ts';
@@ -61,13 +62,14 @@ export const caKeyFields = {
   }),
   key_type: textField({
     creationDefault: { value: 'rsa' },
-    oneOf: ['rsa', 'ec', 'ed25519'],
+    oneOf: keyTypes,
     description: 'type of the key',
   }),
   key_bits: integerField({
     default: 0,
     max: 8192,
-    description: 'size of the key (ec: 256, 384, 521; rsa: 2048, 3072, 4096); 0 selects the smallest',
+    description:
+      'size of the key (ec: 256, 384, 521; rsa: 2048, 3072, 4096; mldsa: 44, 65, 87); 0 selects the smallest',
   }),
 };
 

@@ -11,6 +11,7 @@ import {
   textField,
 } from '@lockstep/contract/fields';
 import { caseInsensitiveField, withCanonicalForm } from '@lockstep/contract/canonical';
+import { keyTypes } from '@lockstep/x509/public-key';
 import { resourceNameLengthMax, notBeforeBackdateSecondsDefault } from '../limits.ts';
 import type { Role } from '../facts.generated.ts';
 import { canonicalizeKeyUsage, canonicalizeName } from '../canonical-forms.ts';
@@ -58,7 +59,7 @@ export const roleFields: { readonly [K in keyof Role]: FieldSpec<Role[K]> } = {
   key_type: textField({
     default: 'rsa',
     refusesEmpty: true,
-    oneOf: ['rsa', 'ec', 'ed25519', 'any'],
+    oneOf: [...keyTypes, 'any'],
     description:
       'key type; "any" accepts any valid CSR key, and generates P-256 keys unless the request specifies a type',
   }),
@@ -66,8 +67,8 @@ export const roleFields: { readonly [K in keyof Role]: FieldSpec<Role[K]> } = {
     default: 0,
     max: 8192,
     description:
-      'key size (rsa: 2048, 3072, 4096; ec: 256, 384, 521), or the minimum size for CSRs; 0 selects the smallest for the type',
-    creationDefault: { selectedBy: 'key_type', values: { rsa: 2048, ec: 256 } },
+      'key size (rsa: 2048, 3072, 4096; ec: 256, 384, 521; mldsa: 44, 65, 87), or the minimum size for CSRs; 0 selects the smallest for the type',
+    creationDefault: { selectedBy: 'key_type', values: { rsa: 2048, ec: 256, mldsa: 44 } },
   }),
   signature_bits: integerField({
     default: 0,

@@ -44,7 +44,12 @@ export function buildParsedRole(role: Role): ParsedRole {
     role,
     names: parseNameRules(role),
     organisation: encodeOrganisationAttributes(role).map(encode),
-    extensions: { rsa: extensionsFor('rsa'), ec: extensionsFor('ec'), ed25519: extensionsFor('ed25519') },
+    extensions: {
+      rsa: extensionsFor('rsa'),
+      ec: extensionsFor('ec'),
+      ed25519: extensionsFor('ed25519'),
+      mldsa: extensionsFor('mldsa'),
+    },
   };
 }
 

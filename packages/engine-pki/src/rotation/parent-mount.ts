@@ -98,8 +98,7 @@ function copyParentCertificate(draft: RotationDraft, encoded: string, parent: Pa
 /** Throws unless the parent would sign a successor that outlasts the current CA and widens none of its constraints. */
 export async function checkParent(draft: RotationDraft): Promise<void> {
   const { config, current } = draft;
-  const response = await draft.sendToParent({ operation: 'read', path: 'delegation/terms', data: {} });
-  const terms = response as DelegationTerms;
+  const terms = await readDelegationTerms(draft);
   const source = `the delegation in "${config.parent}"`;
   if (config.ttlSeconds > terms.maxTtlSeconds)
     throw fieldError('ttl', `must be at most ${formatGoDuration(terms.maxTtlSeconds)}, the max_ttl of ${source}`);
@@ -125,4 +124,8 @@ export async function requestCertificate(draft: RotationDraft, csr: string): Pro
   const { certificate } = await draft.sendToParent({ operation: 'write', path: 'delegation/sign', data });
   assert(typeof certificate === 'string', 'the parent must return a certificate');
   return Buffer.from(certificate, 'base64');
+}
+
+export async function readDelegationTerms(draft: RotationDraft): Promise<DelegationTerms> {
+  return (await draft.sendToParent({ operation: 'read', path: 'delegation/terms', data: {} })) as DelegationTerms;
 }

@@ -14,6 +14,7 @@ import {
   findSignatureAlgorithm,
   selectSignatureAlgorithm,
   type SignatureAlgorithm,
+  type KeyKind,
   type Signer,
 } from '@lockstep/x509/sign-der';
 import { signDerOffloaded, writeCertificateOffloaded } from '@lockstep/x509/sign-offloaded';
@@ -28,7 +29,7 @@ import { findAnchoredIds, isRoot, listTrustAnchors } from '../issuers/trust-anch
 import { notBeforeBackdateSecondsDefault } from '../limits.ts';
 import type { RotationDraft } from './draft.ts';
 import { findNextKey, needsExternalKey, requireNextKey } from './next-key.ts';
-import { checkParent, requestCertificate } from './parent-mount.ts';
+import { checkParent, readDelegationTerms, requestCertificate } from './parent-mount.ts';
 import { hasParentMount } from './records.ts';
 import { findSharedUrlField, listExtensions, requireKeptConstraints } from './rules.ts';
 
@@ -67,7 +68,7 @@ export async function prepareSuccessor(draft: RotationDraft): Promise<void> {
   draft.requireRoom(2);
   const key = needsExternalKey(draft)
     ? addExternalKey(call, requireNextKey(draft))
-    : await createCaKey(call, { exported: 'internal', key_name: '', ...selectKeyType(current) });
+    : await createCaKey(call, { exported: 'internal', key_name: '', ...(await selectKeyType(draft)) });
   const successor = { keyId: key.id, predecessorId: current?.id };
   if (config.parent === 'external' && current !== undefined) {
     const { certificate } = current.issuer;
@@ -117,9 +118,15 @@ export async function adoptSignedSuccessor(draft: RotationDraft): Promise<void> 
 }
 
 /** Selects the type of the current key. An imported RSA key may have a size that cannot be generated. */
-function selectKeyType(current: IssuerEntry | undefined): { readonly key_type: string; readonly key_bits: number } {
-  const { type, bits } = current?.issuer.certificate.publicKey ?? { type: 'ec', bits: 256 };
+async function selectKeyType(draft: RotationDraft): Promise<{ readonly key_type: string; readonly key_bits: number }> {
+  const { type, bits } = draft.current?.issuer.certificate.publicKey ?? (await selectFirstKeyKind(draft));
   return { key_type: type, key_bits: type === 'rsa' ? ([2048, 3072].find((size) => size >= bits) ?? 4096) : bits };
+}
+
+/** A child mount starts with P-256. Below an ML-DSA key it takes that kind, so that its chains stay post-quantum. */
+async function selectFirstKeyKind(draft: RotationDraft): Promise<KeyKind> {
+  const { key } = await readDelegationTerms(draft);
+  return key.type === 'mldsa' ? key : { type: 'ec', bits: 256 };
 }
 
 function inheritSettings({ current, call }: RotationDraft): Partial<Issuer> {

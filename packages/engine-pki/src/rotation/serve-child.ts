@@ -6,6 +6,7 @@ import { durationField, listField, parseFields, textField } from '@lockstep/cont
 import { filterYielding, mapYielding } from '@lockstep/contract/work-budget';
 import { isMisdated } from '@lockstep/x509/ca-time';
 import { encode } from '@lockstep/x509/der';
+import { csrPemLengthMax } from '@lockstep/x509/limits';
 import { type ParsedCertificate, parseCertificate } from '@lockstep/x509/parse-certificate';
 import { certificateCodec, type Delegation, type PkiFact } from '../facts.generated.ts';
 import { formatIsoTime } from '../iso-time.ts';
@@ -27,6 +28,8 @@ export type DelegationTerms = {
   /** Expiry of the parent's default issuer. */
   readonly notAfterMs: number;
   readonly isRotating: boolean;
+  /** The type and size of the parent's key. */
+  readonly key: { readonly type: string; readonly bits: number };
 };
 
 /** The parent's unexpired issuers. */
@@ -75,7 +78,7 @@ const requestFields = {
     description: "the child's CA certificates",
   }),
   ttl: durationField({ default: 0, description: 'lifetime of the certificate to sign' }),
-  csr: textField({ default: '', description: 'the CSR to sign, in PEM' }),
+  csr: textField({ default: '', max: csrPemLengthMax, description: 'the CSR to sign, in PEM' }),
   certificate: textField({ default: '', max: pemBundleLengthMax, description: 'the certificate to revoke' }),
 };
 
@@ -89,6 +92,7 @@ function describeTerms(call: Call, delegation: Delegation): DelegationTerms {
     maxTtlSeconds: delegation.max_ttl,
     extensions: extensions.map((der) => toBase64(encode(der))),
     notAfterMs: issuer.certificate.notAfterMs,
+    key: { type: issuer.certificate.publicKey.type, bits: issuer.certificate.publicKey.bits },
     isRotating: readRotationConfig(call.state).isEnabled,
   };
 }

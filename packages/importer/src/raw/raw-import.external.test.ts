@@ -92,7 +92,7 @@ async function switchMount(mount: string, lastMoment: () => Promise<unknown> = a
   return migration.report;
 }
 
-const fills = [engines.fillTransit, engines.fillPki, engines.fillSsh, engines.fillTotp];
+const fills = [engines.fillTransit, engines.fillPki, engines.fillMlDsaPki, engines.fillSsh, engines.fillTotp];
 test.concurrent.for(
   [...fills, logins.fillAppRole, logins.fillUserpass, logins.fillCert].map((fill) => [fill.name, fill] as const),
 )('%s: switches without losing a write, and works after the source has lost the mount', async ([, fill]) => {
