@@ -392,6 +392,25 @@ describe('the agent', () => {
     },
   );
 
+  itOnMachine('generates an ML-DSA key, and writes only its seed', 'ml-dsa', async (machine) => {
+    await cluster.write('sys/mounts/ml-dsa', { type: 'pki' });
+    await cluster.write('ml-dsa/root/generate/internal', { common_name: 'Root', key_type: 'mldsa', key_bits: 87 });
+    await cluster.write('ml-dsa/roles/web', { allow_any_name: true, key_type: 'mldsa', key_bits: 65, max_ttl: '1h' });
+    const web = { from: 'ml-dsa/issue/web', common_name: 'a', key_type: 'mldsa-65' };
+    const files = {
+      cert: { ...web, field: 'chain' },
+      key: { ...web, field: 'private_key' },
+      roots: { ...web, field: 'trust_bundle' },
+      store: { ...web, format: 'pkcs12' },
+    };
+    await machine.start({ web: { files } });
+    await machine.waitUntilReady('web');
+    const certificate = new X509Certificate(machine.read('web/cert'));
+    expect(certificate.verify(new X509Certificate(machine.read('web/roots')).publicKey)).toBe(true);
+    expect(certificate.checkPrivateKey(createPrivateKey(machine.read('web/key')))).toBe(true);
+    expect(machine.read('web/key')).toMatch(/^-----BEGIN PRIVATE KEY-----\nMDQCAQAwCwYJYIZIAWUDBAMSBCKAI/);
+  });
+
   itOnMachine('delivers a new root before a certificate under it', 'new-root', async (machine) => {
     await enablePki(cluster, 'new-root');
     const web = { from: 'new-root/issue/web', common_name: 'a' };

@@ -94,6 +94,14 @@ describe('a cluster that has finished its move', () => {
     await expectRecordedResponses(node);
   });
 
+  test('stores no service with an ML-DSA key before it finishes the upgrade', async () => {
+    const node = await play({ directory: createDirectory(), from: 'the first entry' });
+    const files = { tls: { from: 'pki/issue/web', common_name: 'a', key_type: 'mldsa-44', format: 'pem' } };
+    const data = { owner: 'shop', runs_on: { hosts: 'web' }, files };
+    const writing = node.send({ operation: 'write', path: 'sys/services/a', data, token: recording.rootToken });
+    await expect(writing).rejects.toThrow('an ML-DSA key in a definition needs a finished upgrade');
+  });
+
   test('finishes the upgrade to this build', async () => {
     const node = await play({ directory: createDirectory(), from: 'the first entry' });
     await node.send({ operation: 'write', path: 'sys/cluster/upgrade', token: recording.rootToken });

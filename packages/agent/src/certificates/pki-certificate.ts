@@ -1,4 +1,4 @@
-import { generateKeyPair, type KeyPairKeyObjectResult } from 'node:crypto';
+import { generateKeyPair, type KeyPairKeyObjectResult, randomBytes } from 'node:crypto';
 import { promisify } from 'node:util';
 import { RequestError } from '@lockstep/client/request-error';
 import { requireText } from '@lockstep/client/rotation/responses';
@@ -7,9 +7,11 @@ import { Secret } from '@lockstep/contract/secret';
 import type { ConcurrencyLimiter } from '@lockstep/net/concurrency-limiter';
 import { encode, octetString, sequence } from '@lockstep/x509/der';
 import { encodeGeneralNames, parseIpAddress } from '@lockstep/x509/general-names';
+import { encodeMlDsaPkcs8, exportPkcs8, getMlDsaParameterSet, mlDsaSeedBytes } from '@lockstep/x509/ml-dsa';
 import * as oids from '@lockstep/x509/oids';
 import { encodePem } from '@lockstep/x509/pem';
 import { selectSignatureAlgorithm } from '@lockstep/x509/sign-der';
+import { extractPublicKey, loadStoredPrivateKey } from '@lockstep/x509/stored-key';
 import { writeCsr } from '@lockstep/x509/write-csr';
 import type { CertificateRequest } from '@lockstep/service/delivery/file-spec';
 import type { Requester } from '../workload/options.ts';
@@ -27,7 +29,7 @@ export async function requestCertificate(
   const pair = await (type === 'rsa' ? keyQueue.tryRun(generate, { key: client, signal }) : generate());
   if (pair === undefined) throw signal.reason;
   const { publicKey, privateKey } = pair;
-  const record = { type, bits: Number(bits), pkcs8: privateKey.export({ type: 'pkcs8', format: 'der' }) };
+  const record = { type, bits: Number(bits), pkcs8: exportPkcs8(privateKey, 'the key') };
   const content = {
     subject: sequence(),
     publicKey: { spki: publicKey.export({ type: 'spki', format: 'der' }) },
@@ -63,10 +65,21 @@ export async function requestCertificate(
   };
 }
 
-function generateKey(type: string, bits: number): Promise<KeyPairKeyObjectResult> {
+async function generateKey(type: string, bits: number): Promise<KeyPairKeyObjectResult> {
   const generate = promisify(generateKeyPair);
-  if (type === 'rsa') return generate('rsa', { modulusLength: bits });
-  return type === 'ec' ? generate('ec', { namedCurve: `P-${bits}` }) : generate('ed25519');
+  if (type === 'mldsa') return generateMlDsaKey(bits);
+  if (type === 'rsa') return await generate('rsa', { modulusLength: bits });
+  return await (type === 'ec' ? generate('ec', { namedCurve: `P-${bits}` }) : generate('ed25519'));
+}
+
+function generateMlDsaKey(bits: number): KeyPairKeyObjectResult {
+  try {
+    const privateKey = loadStoredPrivateKey(encodeMlDsaPkcs8(getMlDsaParameterSet(bits), randomBytes(mlDsaSeedBytes)));
+    return { privateKey, publicKey: extractPublicKey(privateKey) };
+  } catch (cause) {
+    const message = `key_type mldsa-${bits} needs a recent Node.js 24, but the agent runs on ${process.version}`;
+    throw new Error(message, { cause });
+  }
 }
 
 function buildExtensions({ altNames, ipSans, uriSans }: CertificateRequest): readonly Buffer[] {

@@ -10,6 +10,7 @@ import { listPaths } from '@lockstep/service/delivery/variables';
 import { renderTemplate } from '../templates/render-template.ts';
 import { fieldListLengthMax } from '../workload/limits.ts';
 import type { FileFormat, Mapping } from '@lockstep/service/delivery/file-spec';
+import { exportPkcs8 } from '@lockstep/x509/ml-dsa';
 
 export interface RenderedFile {
   /** What the file is made of. It changes exactly when the file must be written again. */
@@ -106,9 +107,7 @@ function renderKeyStore(
   const encode = (): Uint8Array => {
     const certificates = parseUntrustedCertificates(chain, chainName).map(({ raw }) => raw);
     const pkcs8 =
-      key === undefined
-        ? undefined
-        : parseUntrustedPrivateKey(key, 'private_key').export({ type: 'pkcs8', format: 'der' });
+      key === undefined ? undefined : exportPkcs8(parseUntrustedPrivateKey(key, 'private_key'), 'private_key');
     return encodePkcs12KeyStore({ pkcs8, certificates, password, mac: 'hmac' });
   };
   return { input: JSON.stringify([password, chain, key]), encode };

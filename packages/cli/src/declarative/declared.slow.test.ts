@@ -263,10 +263,14 @@ test('an SSH CA is created once', async () => {
 });
 
 test('an exported CA has its key type and lifetime', async () => {
+  await node.client.write('sys/mounts/pki-pq', { type: 'pki' });
+  await node.client.write('pki-pq/root/generate/internal', { common_name: 'a', key_type: 'mldsa', key_bits: 65 });
   expect(parse((await lockstep('export')).out).pki).toMatchObject({
     'pki-root': { key_type: 'ec', key_bits: 256, ttl: '87600h' },
+    'pki-pq': { key_type: 'mldsa', key_bits: 65 },
     pki: { ttl: '43800h' },
   });
+  await node.client.send('DELETE', 'sys/mounts/pki-pq');
 });
 
 test('drift exits with 1 if it cannot compare', async () => {

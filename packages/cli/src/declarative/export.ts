@@ -5,6 +5,7 @@ import { defaultPolicyName, defaultPolicyText } from '@lockstep/policy/built-in'
 import { parseUntrustedCertificates } from '@lockstep/x509/untrusted-key';
 import { stringify } from 'yaml';
 import { getObjectField, isJsonObject } from '@lockstep/contract/json';
+import { findMlDsaParameterSet } from '@lockstep/x509/ml-dsa';
 import type { ApiClient } from '../api.ts';
 import { CliError } from '../failure.ts';
 import { listNamespaces, namespaceQuotaFields, defaultQuotasPath } from '../namespaces.ts';
@@ -243,10 +244,11 @@ const hourMs = 3_600_000;
  */
 function keyAndLifetime({ publicKey, validFrom, validTo }: X509Certificate): JsonObject {
   const { modulusLength, namedCurve = '' } = publicKey.asymmetricKeyDetails ?? {};
+  const mlDsa = findMlDsaParameterSet(publicKey);
   const hours = Math.max(1, Math.floor((Date.parse(validTo) - Date.parse(validFrom)) / hourMs));
   return omitEmpty({
-    key_type: publicKey.asymmetricKeyType,
-    key_bits: modulusLength ?? curveBits[namedCurve],
+    key_type: mlDsa === undefined ? publicKey.asymmetricKeyType : 'mldsa',
+    key_bits: mlDsa?.bits ?? modulusLength ?? curveBits[namedCurve],
     ttl: `${hours}h`,
   });
 }

@@ -34,7 +34,17 @@ export interface CertificateRequest {
   readonly keyType: KeyType;
 }
 
-export const keyTypes = ['ec-256', 'ec-384', 'rsa-2048', 'rsa-3072', 'rsa-4096', 'ed25519'] as const;
+export const keyTypes = [
+  'ec-256',
+  'ec-384',
+  'rsa-2048',
+  'rsa-3072',
+  'rsa-4096',
+  'ed25519',
+  'mldsa-44',
+  'mldsa-65',
+  'mldsa-87',
+] as const;
 export type KeyType = (typeof keyTypes)[number];
 
 export type FileFormat =

@@ -57,6 +57,8 @@ interface WriteOptions {
 const consentFactVersion = 14;
 /** The fact version from which every node accepts `relay` in a variable. */
 const relayFactVersion = 14;
+/** The fact version from which every node accepts an ML-DSA `key_type` in a file. */
+const mlDsaFactVersion = 14;
 
 /**
  * Stores a definition, and makes its derived objects match it. Records nothing if they all do already.
@@ -78,6 +80,8 @@ export async function writeService(
     requireFactVersion(call, consentFactVersion, `the variable ${newlyAllowed.name} in a definition`);
   if (service.variables.some(({ kind }) => kind === 'relay'))
     requireFactVersion(call, relayFactVersion, 'a relay in a definition');
+  if (service.sources.some(({ source }) => source.kind === 'certificate' && source.keyType.startsWith('mldsa-')))
+    requireFactVersion(call, mlDsaFactVersion, 'an ML-DSA key in a definition');
   requireMembership(runtime, call, name, before?.definition.owner ?? definition.owner);
   requireAllowedOwner(runtime, call, service, before?.definition.owner);
   if (before === undefined && readCounter(call.state.get(serviceCountKey)) >= servicesPerNamespaceMax)
