@@ -38,6 +38,12 @@ export const mutants: readonly MutantRow[] = [
     ['/name-rules.ts', '(host.endsWith(`.${domain}`)', '(host.endsWith(domain)'],
   ],
   [
+    'ml-dsa-parent-has-ec-child',
+    'ca-rotation',
+    'ca-rotation/other-key-type',
+    ['/engine-pki/src/rotation/prepare.ts', "key.type === 'mldsa'", 'false'],
+  ],
+  [
     'tidy-deletes-current-revocations',
     'pki',
     'certificate/crl',

@@ -1,5 +1,5 @@
-// Invariants: a rotating CA below a rotating root issues chains that its bundle verifies, and a tainted CA loses its
-// trust.
+// Invariants: a rotating CA below a rotating root has the root's key type and issues chains that its bundle verifies,
+// and a tainted CA loses its trust.
 import { X509Certificate } from 'node:crypto';
 import type { Response } from '../client.ts';
 import { isDurable } from '../script.ts';
@@ -17,7 +17,12 @@ export const workload: Workload = {
   setUp: async (world, choices) => {
     const { read, write, remove, fail } = world;
     for (const mount of mounts) await write(`sys/mounts/${mount}`, { type: 'pki' });
-    await write('ca-root/root/generate/internal', { common_name: 'root', key_type: 'ec', ttl: '12h' });
+    const [key_type, caKeyType] = choices.pick([
+      ['ec', 'ec'],
+      ['ec', 'ec'],
+      ['mldsa', 'ml-dsa-44'],
+    ]);
+    await write('ca-root/root/generate/internal', { common_name: 'root', key_type, ttl: '12h' });
     await write('ca-root/config/rotation', { enabled: true, ttl: '12h' });
     await write('ca-root/delegations/sub', delegation);
     await write('ca-sub/config/rotation', { enabled: true, ttl: '3h', parent: 'ca-root' });
@@ -33,6 +38,7 @@ export const workload: Workload = {
           const ca = new X509Certificate(data.issuing_ca);
           if (!leaf.verify(ca.publicKey) || leaf.validToDate > ca.validToDate || !ca.raw.includes('a.test'))
             fail('ca-rotation/invalid-chain', leaf.serialNumber);
+          if (ca.publicKey.asymmetricKeyType !== caKeyType) fail('ca-rotation/other-key-type', ca.serialNumber);
         },
         rotate: async (random) => {
           const mount = random.pick([...mounts, 'ca-sub']);

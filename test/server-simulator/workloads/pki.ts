@@ -69,6 +69,18 @@ const issuerScript = `
   delete key/next
   delete root`;
 
+const mlDsaScript = `
+  write root/generate/exported common_name=root key_type=mldsa key_bits=(44|65|87) ttl=700h -> private_key_type=mldsa
+  write keys/import pem_bundle=$private_key -> key_id=$key_id
+  ! write roles/a key_type=mldsa key_bits=(256|2048)
+  write roles/a allow_any_name=true key_type=mldsa key_bits=65 ttl=1h
+  write intermediate/generate/internal common_name=a.test key_type=(ec|mldsa)
+  ! write sign/a csr=$csr
+  write intermediate/generate/internal common_name=a.test key_type=mldsa key_bits=(65|87)
+  write sign/a csr=$csr
+  write issue/a common_name=a.test -> private_key_type=mldsa
+  write revoke-with-key certificate=$certificate private_key=$private_key -> state=revoked`;
+
 export const workload: Workload = {
   weight: 4,
   setUp: async (shared, choices) => {
@@ -89,7 +101,7 @@ export const workload: Workload = {
     await write('pki/config/auto-tidy', { ...tidy, enabled: true, interval_duration: '1h' });
     const ca = new X509Certificate(root.data.certificate);
     const role = new Register(world, initial);
-    const scripts = createScripts(world, 'pki', roleScript, issuerScript);
+    const scripts = createScripts(world, 'pki', roleScript, issuerScript, mlDsaScript);
     const leaves = new Array<Leaf>();
     let highest = 0n;
     // The number never decreases, even in a rollback. Its length is at offset 8 of the extension (RFC 5280,
