@@ -1,7 +1,12 @@
 // Follows the guides in docs/services as Ann, who has only her team's policy. The tests run in order.
 // test/kubelet follows the guide for Kubernetes, and test/sequence those for a VM and a changed secret.
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:https';
+import { join } from 'node:path';
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { parse as parseYaml } from 'yaml';
+import { reservePorts } from '../support/cluster/ports.ts';
 import { listBlocks } from './page-commands.ts';
 import { ServiceSite } from './service-site.fixture.ts';
 
@@ -17,7 +22,7 @@ beforeAll(async () => {
 });
 afterAll(() => site.close());
 
-test.each(['vm', 'nginx', 'kubernetes', 'ci'])('%s.md has three steps, and no policy or role', (name) => {
+test.each(['vm', 'nginx', 'api-key', 'kubernetes', 'ci'])('%s.md has three steps, and no policy or role', (name) => {
   expect(readGuide(name).match(/^## \d/gm)).toEqual(['## 1', '## 2', '## 3']);
   expect(listBlocks(readGuide(name)).filter(({ text }) => /policy|policies|\brole\b/.test(text))).toEqual([]);
 });
@@ -140,6 +145,44 @@ describe('on a host', () => {
     // This check passes only once.
     await expect(add("--health='mkdir /run/checked' -- sleep 60")).rejects.toThrow('health: sh exited with status 1');
     expect(await site.runOnHost('stat -c %U ~shop-orders')).toContain('shop-orders');
+  });
+
+  test('a job calls an API through nginx with a key that it cannot read or redirect', async () => {
+    const { http: apiPort, grpc: proxyPort } = await reservePorts();
+    const issued = await site.node.client.write('pki/issue/shop', { common_name: 'shop.example.com' });
+    const requests: string[] = [];
+    const identity = { cert: String(issued['certificate']), key: String(issued['private_key']) };
+    const api = createServer(identity, ({ url, headers }, response) => {
+      requests.push(`${headers.host}${url} ${headers.authorization}`);
+      response.end();
+    });
+    await once(api.listen(apiPort, '127.0.0.1'), 'listening');
+    onTestFinished(() => void api.close());
+    // The API has a name of the team's role, and the host trusts the cluster's CA.
+    await site.runOnHost('echo 127.0.0.1 shop.example.com >> /etc/hosts; mkdir -p /etc/ssl/certs');
+    writeFileSync(join(site.folder, 'web-1/etc/ssl/certs/ca-certificates.crt'), await site.run('lockstep pki ca'));
+    const host = `shop.example.com:${apiPort}`;
+    const proxy = `127.0.0.1:${proxyPort}`;
+    await site.follow(readGuide('api-key').replace('api.example.com', host).replaceAll('127.0.0.1:8100', proxy));
+
+    const path = '/v1/chat/completions';
+    const send = (options: string): Promise<string> =>
+      site.run(`curl -s --path-as-is -o /dev/null -w '%{http_code}' ${options} || true`);
+    expect(await send(`-d '' -H 'Host: other.example.com' -H 'Authorization: none' ${proxy}${path}`)).toBe('200');
+    expect(await send(`-X TRACE ${proxy}${path}`)).toBe('405');
+    for (const options of [`${proxy}${path}`, `-d '' ${proxy}/v1/keys`, `-d '' ${proxy}${path}/../../keys`])
+      expect(await send(options)).toBe('403');
+    expect(requests).toEqual([`${host}${path} Bearer sk-example`, `${host}${path} Bearer sk-example`]);
+
+    await site.run(`lockstep kv put secret/shop/ai key='new"; return 500; #'`);
+    const readLastRequest = (): Promise<unknown> => send(`-d '' ${proxy}${path}`).then(() => requests.at(-1));
+    await expect.poll(readLastRequest, { interval: 500 }).toBe(`${host}${path} Bearer new"; return 500; #`);
+
+    const { certificate, private_key } = await site.node.client.write('pki/issue/shop', {
+      common_name: 'www.shop.example.com',
+    });
+    api.setSecureContext({ cert: String(certificate), key: String(private_key) });
+    await expect.poll(() => send(`-d '' ${proxy}${path}`)).toBe('502');
   });
 
   test("removing the host drops its service's account", async () => {
