@@ -239,7 +239,7 @@ test('builds a chain signed by RSA-PSS without NULL hash parameters (RFC 4055 §
     const key = loadSigningKey({ type: 'rsa', bits: 2048, pkcs8 });
     return encodePem(
       'CERTIFICATE',
-      writeCertificate(content, key, { name: '', type: 'rsa', hash: 'sha256', isPss: true, der }),
+      writeCertificate(content, key, { name: '', type: 'rsa', nodeKeyType: 'rsa', hash: 'sha256', isPss: true, der }),
     );
   });
   await issue(mount, { certificate: chain.join('\n') }, 'intermediate/set-signed');

@@ -162,7 +162,7 @@ describe('a request is refused', () => {
     [
       'Ed448',
       () => generateKeyPairSync('ed448').publicKey.export({ type: 'spki', format: 'der' }),
-      'the key must be RSA, Ed25519, or EC',
+      'the key must be RSA, Ed25519, ML-DSA, or EC',
     ],
     [
       'secp256k1',

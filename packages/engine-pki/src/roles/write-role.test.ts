@@ -26,7 +26,7 @@ describe('rejects a role', () => {
       { not_before_bound: 'maybe' },
       'not_before_bound must be one of permit, duration, forbid',
     ],
-    ['with an unknown type of key', { key_type: 'dsa' }, 'key_type must be one of rsa, ec, ed25519, any'],
+    ['with an unknown type of key', { key_type: 'dsa' }, 'key_type must be one of rsa, ec, ed25519, mldsa, any'],
     [
       'with weak RSA',
       { key_type: 'rsa', key_bits: 1024 },
