@@ -3166,6 +3166,8 @@ export interface EnrolledHost {
   /** In RFC 3339 format, and exact to a minute. */
   readonly last_contact_time?: string;
   readonly services: readonly HostServiceReport[];
+  /** True if the machine has enrolled itself, without an invitation. */
+  readonly self_enrolled: boolean;
 }
 
 export interface HostServiceReport {
@@ -3196,6 +3198,8 @@ export interface RemoveHostResponse {
   /** The ID under which the audit log and the access inventory know the host. */
   readonly entity_id: string;
   readonly warnings: readonly string[];
+  /** True if the machine cannot enroll itself until an administrator allows that. */
+  readonly barred: boolean;
 }
 
 export interface LookupLeaseRequest {

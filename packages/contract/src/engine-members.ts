@@ -76,6 +76,20 @@ export interface EngineLoginMembers<Fact> {
    * unauthenticated clients.
    */
   readonly workerSafeLogin?: { readonly mainThreadTasks: readonly MainThreadTask[] } | undefined;
+  /** Lets the enrollment rule of a host group name the method's roles. Its `login` route must record no facts. */
+  readonly machineLogin?: MachineLogin | undefined;
+}
+
+/** How a machine proves its name with an auth method. See docs/design/enrollment.md. */
+export interface MachineLogin {
+  /** The start of a role's path, relative to the mount, such as `role/`. */
+  readonly roleFolder: string;
+  /** The field of `login` that selects the role. */
+  readonly roleField: string;
+  /** Says where the name comes from, such as "the certificate's common name". */
+  readonly nameSource: string;
+  /** Returns the name that the credential's issuer has signed, or undefined if there is none. */
+  readonly findName: (login: LoginGrant) => string | undefined;
 }
 
 /** The members of an `EngineSpec` that say where its handlers run, and when they run again. */
@@ -113,6 +127,10 @@ export interface EngineCrossMountMembers<Fact> {
    * used.
    */
   readonly handleDelegated?: (call: Call, request: DelegatedRequest, child: string) => Promise<Decision<Fact>>;
+  /** Returns the facts that forget up to `limit` of an entity's reports of the trust bundle, for a host's removal. */
+  readonly buildReportDeletions?:
+    | ((state: ReadableState, entityId: string, limit: number) => Promise<readonly Fact[]>)
+    | undefined;
   /** Returns the SPIFFE bundle that a mount holds for a trust domain, as JSON. See `ClusterView.findTrustBundle`. */
   readonly findTrustBundle?: ((call: Call, trustDomain: string) => Promise<string | undefined>) | undefined;
   /** Makes the checks of an admitted request for a JWT-SVID, for an implied login. It throws what the route would. */

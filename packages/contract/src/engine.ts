@@ -606,6 +606,7 @@ export interface EncodedDecision extends EffectDecision<Uint8Array> {
  */
 export function defineEngine<Fact>(spec: EngineSpec<Fact>): Engine {
   const { renew, revoke, due, handleDelegated, buildUnlockFact, credentials, timers = [], standby = {} } = spec;
+  const { buildReportDeletions } = spec;
   const encode: DecisionEncoder<Fact> = (call, decision, timer) => {
     const encoded = encodeDecision(decision, spec.facts, encode);
     if (!hasKeyFact(standby, decision.facts ?? [], call.state)) return encoded;
@@ -621,6 +622,7 @@ export function defineEngine<Fact>(spec: EngineSpec<Fact>): Engine {
     dependsOnOptions: spec.dependsOnOptions ?? false,
     isWorkerSafe: spec.isWorkerSafe ?? false,
     workerSafeLogin: spec.workerSafeLogin,
+    machineLogin: spec.machineLogin,
     isSelfContained: spec.isSelfContained ?? spec.revoke === undefined,
     externalSystem: spec.externalSystem ?? (() => undefined),
     timers,
@@ -628,6 +630,9 @@ export function defineEngine<Fact>(spec: EngineSpec<Fact>): Engine {
     plainAuditFields: spec.plainAuditFields ?? [],
     plainAuditRequestFields: spec.plainAuditRequestFields,
     findTrustBundle: spec.findTrustBundle,
+    buildReportDeletions:
+      buildReportDeletions &&
+      (async (...selection) => (await buildReportDeletions(...selection)).map((fact) => spec.facts.encode(fact))),
     describeSvid: spec.describeSvid,
     acceptSvid: spec.acceptSvid,
     inventory: spec.inventory,

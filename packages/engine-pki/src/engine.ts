@@ -1,6 +1,6 @@
 // Entry point of the PKI engine. Each route is defined beside its handler.
 import { defineEngine, type Engine } from '@lockstep/contract/engine';
-import { bundleReportPrefix, expireBundleReport } from '@lockstep/x509/bundle-reports';
+import { buildReportDeletions, bundleReportPrefix, expireBundleReport } from '@lockstep/x509/bundle-reports';
 import { formatSerial } from '@lockstep/x509/serials';
 import { runScheduledAcmeJob } from './acme/due.ts';
 import { authorizationPrefix } from './acme/keys.ts';
@@ -164,6 +164,7 @@ export const pki: Engine = defineEngine<PkiFact>({
     return isBlocked || job.key === crlSigningStorageKey ? 'external-keys' : undefined;
   },
   handleDelegated: (call, request, child) => withRevocationEvents(handleChildRequest)(call, { ...request, child }),
+  buildReportDeletions,
   due: async (call, key) => {
     if (key === rotationStorageKey)
       return await withRevocationEvents(withCrlRotation(runScheduledRotation))(call, undefined);

@@ -1,6 +1,6 @@
 // The SPIFFE secrets engine. A mount is one trust domain.
 import { defineEngine, type Engine } from '@lockstep/contract/engine';
-import { bundleReportPrefix, expireBundleReport } from '@lockstep/x509/bundle-reports';
+import { buildReportDeletions, bundleReportPrefix, expireBundleReport } from '@lockstep/x509/bundle-reports';
 import { applySpiffeFact } from './apply.ts';
 import { configRoutes } from './config.ts';
 import { type SpiffeFact, spiffeFacts } from './facts.generated.ts';
@@ -39,6 +39,7 @@ export const spiffe: Engine = defineEngine<SpiffeFact>({
   ],
   describeSvid,
   apply: applySpiffeFact,
+  buildReportDeletions,
   due: async (call, key) => {
     if (key.startsWith(bundleReportPrefix)) return expireBundleReport(call, key);
     return await (key === issuersKey ? withBundleEvent(rotateIssuers)(call, undefined) : refreshFederation(call, key));

@@ -230,7 +230,23 @@ export type HostInvitation = {
   readonly members: readonly { readonly address: string; readonly region: string }[];
 };
 
-/** The AppRole login of an invited host. */
+/** `sys/enrollment-rules/GROUP`. It says which machines may enroll themselves in a host group. */
+export type HostEnrollmentRule = {
+  /** Without `auth/` and a final slash. Empty if the mount has been disabled. */
+  readonly auth_mount: string;
+  readonly role: string;
+  readonly max_hosts: number;
+  /** In seconds. 0 keeps silent hosts. */
+  readonly remove_after: number;
+};
+
+/** `LIST sys/hosts/barred`: the removed hosts that may not enroll themselves. */
+export type BarredHostList = {
+  readonly keys: readonly string[];
+  readonly key_info: { readonly [name: string]: { readonly group: string } };
+};
+
+/** The AppRole login of a host. `POST sys/hosts/groups/GROUP/enroll`, with `login`, returns it without wrapping. */
 export type HostCredentials = {
   readonly name: string;
   readonly group: string;
@@ -257,6 +273,8 @@ export type EnrolledHost = {
    * That login ends with the invitation.
    */
   readonly state: 'invited' | 'unreported' | 'enrolled' | 'silent' | 'contained' | 'revoked' | 'disabled';
+  /** True if the machine has enrolled itself. Absent for an invited host. */
+  readonly self_enrolled?: boolean | undefined;
   readonly agent_version: string;
   /** Exact to a minute. */
   readonly last_contact_time: string | null;

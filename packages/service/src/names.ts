@@ -37,6 +37,11 @@ export const getRolloutPath = (service: string): string => `${getServicePath(ser
 
 export const getOwnerRecordPath = (owner: string): string => `sys/service-owners/${owner}`;
 
+export const getEnrollmentRulePath = (group: string): string => `sys/enrollment-rules/${group}`;
+
+/** Returns the path at which a machine enrolls itself in a host group. */
+export const getEnrollmentPath = (group: string): string => `sys/hosts/groups/${group}/enroll`;
+
 /** Returns the path of a service's SPIFFE ID. */
 export const getServiceIdPath = (service: string): string => `/service/${service}`;
 

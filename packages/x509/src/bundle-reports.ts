@@ -30,6 +30,7 @@ const getReportKey = ({ callerId, name }: Pick<BundleReport, 'callerId' | 'name'
   `${bundleReportPrefix}${callerId}:${name}`;
 const getIndexStart = (sequence: number): string => `${indexPrefix}${String(sequence).padStart(16, '0')}/`;
 const getIndexKey = (report: BundleReport): string => getIndexStart(report.sequence) + getReportKey(report);
+const deriveCallerId = (id: string): string => hash('sha256', id).slice(0, 32);
 const getCallerCountKey = (callerId: string): string => `${mountCountKey}/${callerId}`;
 
 function findReport(state: Pick<ReadableState, 'get'>, key: string): BundleReport | undefined {
@@ -59,7 +60,7 @@ export const bundleReportFields = {
 function requireCaller({ caller }: Call): { readonly callerId: string; readonly callerName: string } {
   assert(caller !== undefined, 'a report needs a token');
   return {
-    callerId: hash('sha256', caller.entityId || caller.tokenId).slice(0, 32),
+    callerId: deriveCallerId(caller.entityId || caller.tokenId),
     callerName: (caller.identity.entity?.name ?? caller.displayName).slice(0, reporterNameLengthMax).toWellFormed(),
   };
 }
@@ -105,6 +106,19 @@ export function deleteBundleReport(
 ): Decision<BundleReportFact> {
   const report = findReport(call.state, getReportKey({ ...requireCaller(call), name }));
   return { facts: report === undefined ? [] : [{ type: 'bundleReported', ...report, isForgotten: true }], reply: {} };
+}
+
+/** Returns the facts that forget up to `limit` reports of an entity, so that no rotation waits for them. */
+export async function buildReportDeletions(
+  state: ReadableState,
+  entityId: string,
+  limit: number,
+): Promise<readonly BundleReportFact[]> {
+  const callerId = deriveCallerId(entityId);
+  if (state.get(getCallerCountKey(callerId)) === undefined) return [];
+  const keys = await state.keys({ prefix: getReportKey({ callerId, name: '' }), limit });
+  const reports = keys.flatMap((key) => findReport(state, key) ?? []);
+  return reports.map((report) => ({ type: 'bundleReported', ...report, isForgotten: true }));
 }
 
 /**

@@ -17,8 +17,18 @@ const stored = {
   expiresMs: 2 ** 46,
   contactMs: 0,
   nextReportMs: 0,
+  machineId: '',
+  nextEnrollmentMs: 0,
 } as const;
 const reportJson = JSON.stringify({ agent_version: '1.0.0', services: [] });
+
+const enrollmentRule = {
+  type: 'enrollmentRuleStored',
+  loginMount: 'mount',
+  role: 'web',
+  hostsMax: 10,
+  removeAfterSeconds: 900,
+} as const;
 
 const userInvitation = {
   type: 'userInvitationStored',
@@ -34,6 +44,12 @@ const hostFacts: readonly IdentityFact[] = [
   ...['enrolled', 'removed'].map((name) => ({ ...stored, name, aliasName: `hosts-web/${name}` })),
   { type: 'hostReported', name: 'enrolled', contactMs: 1, nextReportMs: 2, reportJson },
   { type: 'hostRemoved', name: 'removed' },
+  { ...stored, name: 'i-1', aliasName: 'hosts-web/i-1', expiresMs: 0, machineId: 'machine', nextEnrollmentMs: 3 },
+  ...['web', 'gone'].map((group) => ({ ...enrollmentRule, group })),
+  { type: 'silenceCheckScheduled', group: 'web', dueMs: 2 ** 46, streak: 2, hasContact: true },
+  { type: 'enrollmentRuleRemoved', group: 'gone' },
+  ...['barred', 'allowed'].map((name) => ({ type: 'hostBarred', name, group: 'web' }) as const),
+  { type: 'hostAllowed', name: 'allowed' },
   ...['invited', 'accepted'].map((name) => ({ ...userInvitation, name })),
   { ...userInvitation, name: 'reset', groups: [], policies: [], userVersion: 7 },
   { type: 'userInvitationRemoved', name: 'accepted' },

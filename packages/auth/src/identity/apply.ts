@@ -83,6 +83,11 @@ export function applyIdentityFact(state: WritableState, fact: IdentityFact, at: 
     case 'hostStored':
     case 'hostReported':
     case 'hostRemoved':
+    case 'hostBarred':
+    case 'hostAllowed':
+    case 'enrollmentRuleStored':
+    case 'enrollmentRuleRemoved':
+    case 'silenceCheckScheduled':
       return applyHostFact(state, fact, at.timeMs);
     case 'userInvitationStored':
     case 'userInvitationRemoved':

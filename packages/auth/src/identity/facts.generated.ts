@@ -433,6 +433,12 @@ export interface StoredHost {
   /** The theoretical arrival time of the generic cell rate algorithm (ITU-T I.371), which limits the stored reports. */
   readonly nextReportMs: number;
   readonly aliasName: string;
+  /**
+   * A digest of the login with which the machine has enrolled itself. Empty for an invited host. Since fact version 14.
+   */
+  readonly machineId: string;
+  /** Like `next_report_ms`, for the enrollments of that machine. */
+  readonly nextEnrollmentMs: number;
 }
 export const storedHostCodec: wire.MessageCodec<StoredHost> = wire.message({
   name: wire.text(1),
@@ -447,6 +453,8 @@ export const storedHostCodec: wire.MessageCodec<StoredHost> = wire.message({
   contactMs: wire.uint(10),
   nextReportMs: wire.uint(11),
   aliasName: wire.text(12),
+  machineId: wire.text(13),
+  nextEnrollmentMs: wire.uint(14),
 });
 
 /** Records a host's contact. The first one completes its enrollment. */
@@ -766,6 +774,57 @@ export const userInvitationRemovedCodec: wire.MessageCodec<UserInvitationRemoved
   name: wire.text(1),
 });
 
+/** Says which machines may enroll themselves in a host group. Used both in the log and in the state. */
+export interface EnrollmentRule {
+  readonly group: string;
+  /** The ID of the auth mount, and the name of its role in lower case. */
+  readonly loginMount: string;
+  readonly role: string;
+  readonly hostsMax: number;
+  /** The silence after which a host that has enrolled itself is removed, or 0. */
+  readonly removeAfterSeconds: number;
+}
+export const enrollmentRuleCodec: wire.MessageCodec<EnrollmentRule> = wire.message({
+  group: wire.text(1),
+  loginMount: wire.text(2),
+  role: wire.text(3),
+  hostsMax: wire.uint(4),
+  removeAfterSeconds: wire.uint(5),
+});
+
+export interface EnrollmentRuleRemoved {
+  readonly group: string;
+}
+export const enrollmentRuleRemovedCodec: wire.MessageCodec<EnrollmentRuleRemoved> = wire.message({
+  group: wire.text(1),
+});
+
+/** The next search for the silent hosts of a group. Used both in the log and in the state. */
+export interface SilenceCheck {
+  readonly group: string;
+  readonly dueMs: number;
+  /** The number of preceding checks that ran on time, one after another, and had the same `has_contact`. */
+  readonly streak: number;
+  /** Whether any host of the namespace was in contact at the preceding check. */
+  readonly hasContact: boolean;
+}
+export const silenceCheckCodec: wire.MessageCodec<SilenceCheck> = wire.message({
+  group: wire.text(1),
+  dueMs: wire.uint(2),
+  streak: wire.uint(3),
+  hasContact: wire.bool(4),
+});
+
+/** Keeps the name of a removed host from enrolling itself. */
+export interface HostBarred {
+  readonly name: string;
+  readonly group: string;
+}
+export const hostBarredCodec: wire.MessageCodec<HostBarred> = wire.message({
+  name: wire.text(1),
+  group: wire.text(2),
+});
+
 export type IdentityFact =
   | ({ readonly type: 'entityStored' } & Entity)
   | ({ readonly type: 'entityRemoved' } & Removed)
@@ -808,7 +867,13 @@ export type IdentityFact =
   | ({ readonly type: 'accessRequestStored' } & AccessRequest)
   | ({ readonly type: 'accessRequestRemoved' } & Removed)
   | ({ readonly type: 'userInvitationStored' } & UserInvitation)
-  | ({ readonly type: 'userInvitationRemoved' } & UserInvitationRemoved);
+  | ({ readonly type: 'userInvitationRemoved' } & UserInvitationRemoved)
+  /** Since fact version 14. */
+  | ({ readonly type: 'enrollmentRuleStored' } & EnrollmentRule)
+  | ({ readonly type: 'enrollmentRuleRemoved' } & EnrollmentRuleRemoved)
+  | ({ readonly type: 'silenceCheckScheduled' } & SilenceCheck)
+  | ({ readonly type: 'hostBarred' } & HostBarred)
+  | ({ readonly type: 'hostAllowed' } & HostRemoved);
 export const identityFacts: wire.Codec<IdentityFact> = wire.createFactCodec({
   entityStored: [1, entityCodec],
   entityRemoved: [2, removedCodec],
@@ -852,6 +917,11 @@ export const identityFacts: wire.Codec<IdentityFact> = wire.createFactCodec({
   accessRequestRemoved: [63, removedCodec],
   userInvitationStored: [81, userInvitationCodec],
   userInvitationRemoved: [82, userInvitationRemovedCodec],
+  enrollmentRuleStored: [90, enrollmentRuleCodec],
+  enrollmentRuleRemoved: [91, enrollmentRuleRemovedCodec],
+  silenceCheckScheduled: [92, silenceCheckCodec],
+  hostBarred: [93, hostBarredCodec],
+  hostAllowed: [94, hostRemovedCodec],
 });
 
 /** The stored requests of one entity, oldest first. */

@@ -33,6 +33,8 @@ export interface AccessEdge {
   readonly capability?: Capability | undefined;
   /** For `depends-on`, true if `from` still finds the path after its mount has moved. */
   readonly followsMount?: boolean;
+  /** True if the target is a role whose logins the access inventory does not record. */
+  readonly isUnrecordedLogin?: boolean;
   /** For `depends-on`, the fields that the secret must have. */
   readonly fields?: readonly string[];
   /** The entity of the host `to`. */

@@ -1,7 +1,7 @@
 // The only way to call a route's handler from another handler. The client's identity, links, address, signal and
 // deadline carry over. With the server's authority no policy applies, so the feature must authorize what it reveals or
 // changes.
-import type { Call, EncodedDecision, Expectation, Operation, EngineRoute } from '@lockstep/contract/engine';
+import type { Call, EncodedDecision, Expectation, LoginGrant, Operation, EngineRoute } from '@lockstep/contract/engine';
 import type { ParentFact } from '@lockstep/contract/delegation';
 import { assert, LockstepError } from '@lockstep/contract/errors';
 import { parseFields } from '@lockstep/contract/fields';
@@ -120,6 +120,16 @@ export async function readAdmitted({
 }> {
   const { reply, revision } = await route.handle(call, fields as never);
   return { data: typeof reply === 'function' ? undefined : reply.data, revision };
+}
+
+/**
+ * Runs a login that has passed admission, and whose engine has `machineLogin`. Nothing is committed, and the feature
+ * must make the checks of `decideImpliedLogin`.
+ */
+export async function verifyAdmittedLogin({ route, call, fields }: AdmittedRequest): Promise<LoginGrant> {
+  const { login, facts = [] } = await route.handle(call, fields as never);
+  assert(login !== undefined && facts.length === 0, 'the login of a machine has a grant, and no facts');
+  return login;
 }
 
 /**

@@ -1,8 +1,17 @@
 import { encodeCounter } from '@lockstep/contract/counter';
 import { emptyValue, type WritableState } from '@lockstep/contract/state';
-import { type HostReported, type IdentityFact, storedHostCodec } from '../facts.generated.ts';
 import {
+  enrollmentRuleCodec,
+  type HostReported,
+  type IdentityFact,
+  silenceCheckCodec,
+  storedHostCodec,
+} from '../facts.generated.ts';
+import {
+  barredHostPrefix,
   countGroupHosts,
+  enrollmentRulePrefix,
+  silenceCheckPrefix,
   groupHostCountKey,
   groupHostsPrefix,
   hostPrefix,
@@ -12,22 +21,43 @@ import {
 
 export function applyHostFact(
   state: WritableState,
-  fact: Extract<IdentityFact, { readonly type: `host${string}` }>,
+  fact: Extract<IdentityFact, { readonly type: `${'host' | 'enrollmentRule' | 'silenceCheck'}${string}` }>,
   timeMs: number,
 ): undefined {
   switch (fact.type) {
     case 'hostStored':
       state.put(hostPrefix + fact.name, storedHostCodec.encode(fact));
       state.put(groupHostsPrefix(fact.group) + fact.name, emptyValue);
-      state.wake(hostPrefix + fact.name, fact.expiresMs);
+      if (fact.expiresMs > 0) state.wake(hostPrefix + fact.name, fact.expiresMs);
       return count(state, fact.group, 1);
     case 'hostReported':
       return storeReport(state, fact);
     case 'hostRemoved':
       return remove(state, fact.name, timeMs);
+    case 'hostBarred':
+      state.put(barredHostPrefix + fact.name, Buffer.from(fact.group));
+      return undefined;
+    case 'hostAllowed':
+      state.delete(barredHostPrefix + fact.name);
+      return undefined;
+    case 'enrollmentRuleStored':
+      state.put(enrollmentRulePrefix + fact.group, enrollmentRuleCodec.encode(fact));
+      return resetSilenceCheck(state, fact.group, fact.removeAfterSeconds > 0 ? timeMs : undefined);
+    case 'enrollmentRuleRemoved':
+      state.delete(enrollmentRulePrefix + fact.group);
+      return resetSilenceCheck(state, fact.group, undefined);
+    case 'silenceCheckScheduled':
+      state.put(silenceCheckPrefix + fact.group, silenceCheckCodec.encode(fact));
+      state.wake(silenceCheckPrefix + fact.group, fact.dueMs);
+      return undefined;
     default:
       return fact satisfies never;
   }
+}
+
+function resetSilenceCheck(state: WritableState, group: string, dueMs: number | undefined): undefined {
+  state.delete(silenceCheckPrefix + group);
+  state.wake(silenceCheckPrefix + group, dueMs);
 }
 
 function storeReport(state: WritableState, { name, contactMs, nextReportMs, reportJson }: HostReported): undefined {

@@ -3,7 +3,15 @@
 import { readTimedRecord } from '@lockstep/contract/cluster-time';
 import { readCounter } from '@lockstep/contract/counter';
 import type { ReadableState } from '@lockstep/contract/state';
-import { type Alias, type StoredHost, storedHostCodec } from '../facts.generated.ts';
+import {
+  type Alias,
+  type EnrollmentRule,
+  enrollmentRuleCodec,
+  type SilenceCheck,
+  silenceCheckCodec,
+  type StoredHost,
+  storedHostCodec,
+} from '../facts.generated.ts';
 import { findAliasByName } from '../read-identity.ts';
 
 /** Followed by a host's name. The key also identifies the timer of an invitation. */
@@ -17,12 +25,42 @@ export const groupHostsPrefix = (group: string): string => `host-group/${group}/
 export const groupHostCountPrefix = 'host-count/';
 export const groupHostCountKey = (group: string): string => groupHostCountPrefix + group;
 
+/** Followed by a group's name. */
+export const enrollmentRulePrefix = 'enrollment-rule/';
+/** Followed by a group's name. The key also identifies the timer of the check. */
+export const silenceCheckPrefix = 'silence-check/';
+/** Followed by the name of a host that was removed by hand. The value is its group. */
+export const barredHostPrefix = 'host-barred/';
+
+export function readEnrollmentRule(state: Pick<ReadableState, 'get'>, group: string): EnrollmentRule | undefined {
+  const stored = state.get(enrollmentRulePrefix + group);
+  return stored && enrollmentRuleCodec.decode(stored);
+}
+
+export function readSilenceCheck(
+  state: Pick<ReadableState, 'get' | 'rewoundMs'>,
+  group: string,
+): SilenceCheck | undefined {
+  return readTimedRecord(state, silenceCheckPrefix + group, silenceCheckCodec.decode, ['dueMs']);
+}
+
+/** Returns the group from which a host was removed by hand, unless its name has been allowed since. */
+export function findBarringGroup(state: Pick<ReadableState, 'get'>, name: string): string | undefined {
+  const stored = state.get(barredHostPrefix + name);
+  return stored && Buffer.from(stored).toString();
+}
+
 export function countGroupHosts(state: Pick<ReadableState, 'get'>, group: string): number {
   return readCounter(state.get(groupHostCountKey(group)));
 }
 
 export function readHost(state: Pick<ReadableState, 'get' | 'rewoundMs'>, name: string): StoredHost | undefined {
-  return readTimedRecord(state, hostPrefix + name, storedHostCodec.decode, ['expiresMs', 'contactMs', 'nextReportMs']);
+  return readTimedRecord(state, hostPrefix + name, storedHostCodec.decode, [
+    'expiresMs',
+    'contactMs',
+    'nextReportMs',
+    'nextEnrollmentMs',
+  ]);
 }
 
 export function findHostAlias(

@@ -110,6 +110,11 @@ export function toRetirementBlock({ retiredMs, allowsLaterLinks }: PrincipalReti
   };
 }
 
+/** Returns the fact that deletes a stored retirement before its expiry. */
+export function buildRetirementDeletion({ principal, expiresMs }: PrincipalRetired): RetirementFact {
+  return { type: 'retirementsExpired', keys: [formatKey(retirementExpiryPrefix, expiresMs, principal)] };
+}
+
 /** Parses a key below {@link retiringPrefix} or {@link retirementExpiryPrefix}. */
 export function parseRetirementKey(key: string): { readonly timeMs: number; readonly principal: string } {
   const [, time, ...principal] = key.split('/');

@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { rootNamespace } from '@lockstep/contract/ids';
 import { findEarliestLinkTimeMs, readBlocks } from '@lockstep/auth/token/containment/blocks';
-import { findRetirement } from '@lockstep/auth/token/containment/retirements';
+import { findRetirement, isRetirement } from '@lockstep/auth/token/containment/retirements';
 import {
   type Containment,
   containmentCodec,
@@ -98,7 +98,7 @@ function hasRoomToRetire(runtime: StateReader, call: Call, team: Team, reserved 
 /** Refuses to reuse the name of a contained host or user. `subject` starts the message. */
 export function requireUncontained(runtime: StateReader, subject: string, principals: readonly string[]): void {
   const blocks = principals.flatMap((principal) => readBlocks(runtime.state(clusterMounts.token), principal));
-  const id = blocks.find(({ releasedMs }) => releasedMs === 0)?.key.split('/')[1];
+  const id = blocks.find((block) => block.releasedMs === 0 && !isRetirement(block))?.key.split('/')[1];
   if (id !== undefined)
     throw new LockstepError(
       'failed-precondition',

@@ -1,7 +1,14 @@
-import { findHostEntityId, hostPrefix, readHost } from '@lockstep/auth/identity/hosts/records';
+import {
+  enrollmentRulePrefix,
+  findHostEntityId,
+  hostPrefix,
+  readEnrollmentRule,
+  readHost,
+} from '@lockstep/auth/identity/hosts/records';
 import { scanKeys } from '@lockstep/contract/scan-keys';
 import type { EdgeSupplier } from '../../../request/access-edges.ts';
 import { getScanState } from '../../../background/credential-scans.ts';
+import { findRuleLogin } from '../../../request/login/enrollment-login.ts';
 import { scanGroupHosts } from './read-hosts.ts';
 import { hasSecretId } from './secret-ids.ts';
 
@@ -38,6 +45,22 @@ export const workingHostEdges: EdgeSupplier = {
       const condition = state === 'silent' ? 'the host still runs' : undefined;
       if (state === 'enrolled' || state === 'silent')
         yield { kind: 'depends-on', from, to: { ...from, kind: 'host', name }, entityId, condition };
+    }
+  },
+};
+
+/** A host group depends on the role of its enrollment rule, although no token of that role exists. */
+export const enrollmentEdges: EdgeSupplier = {
+  kinds: ['depends-on'],
+  async *list({ runtime }, scope) {
+    const state = getScanState(runtime, scope.mounts.identity);
+    for await (const key of scanKeys(state, enrollmentRulePrefix)) {
+      const rule = readEnrollmentRule(state, key.slice(enrollmentRulePrefix.length));
+      const login = rule && findRuleLogin(runtime, scope, rule);
+      if (rule === undefined || login === undefined) continue;
+      const from = { kind: 'host-group', scope, name: rule.group } as const;
+      const to = { kind: 'path', scope, name: login.rolePath } as const;
+      yield { kind: 'depends-on', from, to, followsMount: true, isUnrecordedLogin: true };
     }
   },
 };

@@ -3,10 +3,10 @@ import type { Feature } from '../../feature.ts';
 import type { OpenGroup } from './group-requests.ts';
 import { createHostRoutes, withHostTimers } from './routes.ts';
 import { openHostGroup } from '../services/open-host-group.ts';
-import { hostEdges, workingHostEdges } from './edges.ts';
 import { toErrorLogFields } from '../../../telemetry/log.ts';
 import { ContactWriter } from './contact-writer.ts';
 import { contactWriteIntervalMs, outageCheckIntervalMs } from './limits.ts';
+import { enrollmentEdges, hostEdges, workingHostEdges } from './edges.ts';
 import { OutageMonitor } from './outage-monitor.ts';
 
 export const hostsFeature: Feature<{ readonly outages: OutageMonitor; readonly contacts: ContactWriter }> = {
@@ -22,7 +22,7 @@ export const hostsFeature: Feature<{ readonly outages: OutageMonitor; readonly c
     opened.defer(() => clearInterval(contactTimer));
   },
   records: [{ mount: 'identity', afterRestore: 'reverted', afterPromotion: 'lost', afterNamespaceDeletion: 'deleted' }],
-  edges: [hostEdges, workingHostEdges],
+  edges: [hostEdges, workingHostEdges, enrollmentEdges],
   routes: ({ runtime, consensus, contacts }) => {
     const openGroup: OpenGroup = (call, group) => openHostGroup(runtime, call, group);
     const store = withHostTimers(runtime, identity, openGroup);

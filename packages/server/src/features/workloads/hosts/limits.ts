@@ -33,3 +33,29 @@ export const servicesPerReportMax = 256;
 export const retainedVersionsMax = { count: 1_024, length: 65_536 } as const;
 /** A report keeps this many errors, each shortened to `length` characters. Later ones are replaced by a fixed text. */
 export const reportedErrorsMax = { count: 16, length: 400 } as const;
+
+/** The fact version that introduced enrollment rules. */
+export const enrollmentFactVersion = 14;
+/** Default and maximum of a rule's `max_hosts`. A PKI or SPIFFE mount keeps the reports of no more than the maximum. */
+export const hostsPerRule = { default: 2_000, max: 20_000 } as const;
+/** Maximum rules or barred hosts in a list without a limit. */
+export const listedNamesMax = 20_000;
+/**
+ * A machine may enroll `burst` times at once, and then once in each interval. Each repetition stores a retirement for
+ * 32 days, and one machine must not use up the room of its group.
+ */
+export const enrollmentRate = { intervalMs: 600_000, burst: 10 } as const;
+/** Maximum reports of a trust bundle that a host's removal deletes in each mount. An agent has one. Others expire. */
+export const bundleReportsPerHostMax = 4;
+
+/**
+ * A removal for silence follows `streak` checks at this interval, of which none was over `latenessMs` late. A fleet of
+ * 1,000 hosts reconnects to a busy cluster within that time.
+ */
+export const silenceChecks = { intervalMs: 60_000, latenessMs: 120_000, streak: 10 } as const;
+/** Bounds of a rule's `remove_after`. The minimum covers those checks, and the time until a host counts as silent. */
+export const removeAfterSeconds = { min: 15 * 60, max: 365 * 86_400 } as const;
+/** Minimum silence before a removal while no host of the namespace reports. Its tokens have ended by then. */
+export const generalSilenceMs: number = 24 * 3_600_000;
+/** Maximum silent hosts that one transaction removes. */
+export const removalsPerCheckMax = 32;

@@ -87,6 +87,7 @@ export function formatHost(runtime: ReportReader, scope: Scope, stored: StoredHo
     group: stored.group,
     entity_id: findHostEntityId(getScanState(runtime, scope.mounts.identity), stored),
     state: state === 'enrolled' && isSilent ? 'silent' : state,
+    ...(stored.machineId !== '' && { self_enrolled: true }),
     last_contact_time: stored.contactMs === 0 ? null : new Date(stored.contactMs).toISOString(),
     agent_version: report.agent_version,
     services: report.services.map(({ healthy, ...service }) => {
@@ -96,7 +97,7 @@ export function formatHost(runtime: ReportReader, scope: Scope, stored: StoredHo
   };
 }
 
-function isHostSilent(runtime: ReportReader, stored: StoredHost, nowMs: number): boolean {
+export function isHostSilent(runtime: ReportReader, stored: StoredHost, nowMs: number): boolean {
   return nowMs - stored.contactMs >= hostSilenceMs || isReportRestored(stored, runtime.rollback);
 }
 

@@ -11,14 +11,20 @@ import type { ParentFact } from '@lockstep/contract/delegation';
 import type { Call, Decision } from '@lockstep/contract/engine';
 import { LockstepError } from '@lockstep/contract/errors';
 import { ignoreConflicts } from '@lockstep/contract/read-set';
+import { MountId } from '@lockstep/contract/ids';
+import { getMountClass, readMountTable } from '@lockstep/engine-system/mount-table';
+import { findEngine } from '../../../apply/mount-engines.ts';
+import { getScanState } from '../../../background/credential-scans.ts';
 import type { StateReader } from '../../../request/runtime-interfaces.ts';
-import { getCallScope } from '../../../request/scope.ts';
+import { getCallScope, getRoutingState } from '../../../request/scope.ts';
 import { buildRetirement, requireUncontained } from '../../access/containment/retire.ts';
+import { buildBar } from './enrollment/barred-hosts.ts';
 import type { OpenGroup } from './group-requests.ts';
+import { bundleReportsPerHostMax } from './limits.ts';
 import { listHostPrincipals } from './read-hosts.ts';
 import { buildSecretIdDeletion } from './secret-ids.ts';
 
-interface Removal {
+export interface Removal {
   readonly facts: readonly IdentityFact[];
   readonly parentFacts: readonly ParentFact[];
 }
@@ -35,7 +41,14 @@ export async function removeHost(
   // The entry of a contained host stays until the release. Otherwise its name could return in another group.
   requireUncontained(runtime, `host "${name}"`, listHostPrincipals(runtime, getCallScope(call), stored));
   const data = { name, group, entity_id: findHostEntityId(call.state, stored) };
-  return { ...(await leaveGroup(runtime, call, stored, openGroup)), reply: { data } };
+  const deletions = await buildBundleReportDeletions(runtime, call, [stored]);
+  const removal = await leaveGroup(runtime, call, stored, openGroup);
+  const bar = buildBar(runtime, call, stored);
+  return {
+    facts: [...removal.facts, ...bar.facts],
+    parentFacts: [...removal.parentFacts, ...bar.parentFacts, ...deletions],
+    reply: { data: bar.facts.length === 0 ? data : { ...data, barred: true } },
+  };
 }
 
 /**
@@ -97,6 +110,25 @@ export function buildRemoval(runtime: StateReader, call: Call, stored: StoredHos
       ...buildSecretIdDeletion(runtime, call, stored),
     ],
   };
+}
+
+/** Forgets which trust bundles the hosts hold. A CA rotation would otherwise wait up to a day for them. */
+export async function buildBundleReportDeletions(
+  runtime: StateReader,
+  call: Call,
+  hosts: readonly StoredHost[],
+): Promise<readonly ParentFact[]> {
+  const deletions: ParentFact[] = [];
+  const entityIds = hosts.map((host) => findHostEntityId(call.state, host));
+  for (const record of readMountTable(getRoutingState(runtime, getCallScope(call).mounts)).mounts) {
+    const build = findEngine({ class: getMountClass(record), kind: record.kind })?.buildReportDeletions;
+    if (build === undefined || record.isClosing) continue;
+    const mount = MountId(record.id);
+    for (const entityId of entityIds)
+      for (const fact of await build(getScanState(runtime, mount), entityId, bundleReportsPerHostMax))
+        deletions.push({ mount, factVersion: call.factVersion, fact });
+  }
+  return deletions;
 }
 
 /** Keeps an entity that an operator has given other logins. */

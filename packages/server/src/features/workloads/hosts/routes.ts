@@ -1,9 +1,11 @@
 // START HERE: the routes under `sys/hosts`. A host is an entity with a secret ID of its group's AppRole.
 import { type IdentityFact, identityFacts, type StoredHost } from '@lockstep/auth/identity/facts.generated';
-import { groupHostCountPrefix, hostPrefix } from '@lockstep/auth/identity/hosts/records';
+import { groupHostCountPrefix, hostPrefix, silenceCheckPrefix } from '@lockstep/auth/identity/hosts/records';
 import { type Call, createRouteFactory, type Engine, type Route } from '@lockstep/contract/engine';
-import { assert, fieldError } from '@lockstep/contract/errors';
-import { integerField, textField } from '@lockstep/contract/fields';
+import { assert } from '@lockstep/contract/errors';
+import { integerField, objectField, textField } from '@lockstep/contract/fields';
+import { listPageFields } from '@lockstep/contract/list-page';
+import { secretField } from '@lockstep/contract/secret-fields';
 import type { HostIdentity } from '@lockstep/reports/service-reports';
 import type { ConsensusNode } from '@lockstep/core/node-options';
 import { nameLengthMax } from '@lockstep/service/limits';
@@ -11,7 +13,12 @@ import { requireName } from '@lockstep/service/names';
 import { listInvitationMembers } from '../../../request/proven-members.ts';
 import type { Runtime } from '../../../request/runtime/runtime.ts';
 import type { ContactWriter } from './contact-writer.ts';
+import { allowHost, listBarredHosts } from './enrollment/barred-hosts.ts';
+import { enrollMachine } from './enrollment/enroll-machine.ts';
+import { createRuleRoutes } from './enrollment/rule-routes.ts';
+import { checkSilentHosts } from './enrollment/silent-hosts.ts';
 import type { OpenGroup } from './group-requests.ts';
+import { requireHostName } from './host-name.ts';
 import { reportFields, requireCallingHost, storeReport } from './host-reports.ts';
 import { inviteHost } from './invite-host.ts';
 import { hostNameLengthMax, hostsPerPageMax } from './limits.ts';
@@ -52,7 +59,8 @@ export function createHostRoutes(runtime: Runtime, deps: HostRouteDependencies):
     kind: 'hosts',
     description: 'enrolled hosts',
     facts: identityFacts,
-    standby: { ordinaryWrites: ['hosts/self'] },
+    // A machine enrolls again if a promotion loses its host.
+    standby: { ordinaryWrites: ['hosts/self', 'hosts/groups/:group/enroll'] },
     plainAuditFields: ['name', 'group', 'entity_id', 'expire_time'],
     routes: [
       route.harmless({
@@ -87,9 +95,43 @@ export function createHostRoutes(runtime: Runtime, deps: HostRouteDependencies):
         lockExemption: 'revocation',
         handle: (call, fields) => removeHost(runtime, call, fields, deps.openGroup),
       }),
+      ...createEnrollmentRoutes(runtime, deps),
+      ...createRuleRoutes(runtime),
       ...createSelfRoutes(runtime, deps),
     ],
   });
+}
+
+function createEnrollmentRoutes(runtime: Runtime, deps: HostRouteDependencies): readonly Route<IdentityFact>[] {
+  const description = "The body of a login at the rule's auth mount, without the role. Empty for a certificate";
+  return [
+    route.harmless({
+      operation: 'write',
+      path: 'hosts/groups/:group/enroll',
+      isPublic: true,
+      rejectsUnknownFields: true,
+      summary: "Create the host of a machine that the group's enrollment rule accepts, and return its AppRole login",
+      fields: { group: hostFields.group, login: secretField(objectField({ description, default: {} })) },
+      handle: (call, { group, login }) =>
+        enrollMachine(runtime, call, { group: requireName('group', group), login }, deps.openGroup),
+    }),
+    route.reviewed({
+      operation: 'write',
+      path: 'hosts/groups/:group/allow',
+      changes: 'nothing',
+      rejectsUnknownFields: true,
+      summary: 'Let a host that was removed by hand enroll itself again',
+      fields: hostFields,
+      handle: (call, fields) => allowHost(runtime, call, fields),
+    }),
+    route.harmless({
+      operation: 'list',
+      path: 'hosts/barred',
+      summary: 'List the hosts that were removed by hand, and may not enroll themselves',
+      fields: listPageFields,
+      handle: async (call, page) => ({ reply: { data: await listBarredHosts(call, page) } }),
+    }),
+  ];
 }
 
 function createSelfRoutes(runtime: Runtime, deps: HostRouteDependencies): readonly Route<IdentityFact>[] {
@@ -117,7 +159,8 @@ function createSelfRoutes(runtime: Runtime, deps: HostRouteDependencies): readon
 }
 
 /**
- * Adds the timers of invitations and groups to the identity engine, because only one engine can run a mount's timers.
+ * Adds the timers of invitations, groups and rules to the identity engine, because only one engine can run a mount's
+ * timers.
  */
 export function withHostTimers(runtime: Runtime, identity: Engine, openGroup: OpenGroup): Engine {
   const { due } = identity;
@@ -135,15 +178,11 @@ export function withHostTimers(runtime: Runtime, identity: Engine, openGroup: Op
           parentFacts: await releaseEmptyGroup(call, key.slice(groupHostCountPrefix.length), openGroup),
           reply: {},
         };
-      if (!key.startsWith(hostPrefix)) return await due(call, key);
-      const { facts, parentFacts } = await expireInvitation(runtime, call, key.slice(hostPrefix.length), openGroup);
+      if (!key.startsWith(hostPrefix) && !key.startsWith(silenceCheckPrefix)) return await due(call, key);
+      const { facts, parentFacts } = key.startsWith(hostPrefix)
+        ? await expireInvitation(runtime, call, key.slice(hostPrefix.length), openGroup)
+        : await checkSilentHosts(runtime, call, key.slice(silenceCheckPrefix.length));
       return { facts: facts.map((fact) => identityFacts.encode(fact)), parentFacts, reply: {} };
     },
   };
-}
-
-function requireHostName(name: string): string {
-  if (!/^[a-z\d](?:[a-z\d.-]*[a-z\d])?$/.test(name))
-    throw fieldError('name', 'must be lower-case letters and digits, with "-" and "." between them');
-  return name;
 }

@@ -8,6 +8,7 @@ import { findGrant } from '../grants.ts';
 import type { ReportContext } from './context.ts';
 import { PageCollector } from './pages.ts';
 import type { Plan } from './plan.ts';
+import { getRoleKey } from './planned-changes.ts';
 import type { Caller, Use } from './recorded-uses.ts';
 import { listRolePolicies } from './subjects.ts';
 
@@ -38,7 +39,8 @@ export async function reportDependents(
         to: { name: path },
         capability,
       } = edge;
-      const failure = findLostField(plan, edge) ?? findTargetFailure(context, plan, edge);
+      const failure =
+        findLostField(plan, edge) ?? findTargetFailure(context, plan, edge) ?? findLoginFailure(context, plan, edge);
       if (capability === undefined || failure?.is_certain === true) return failure;
       const caller =
         callers.get(getNodeKey(from)) ?? (await buildCaller(context, changesAccess ? graph : undefined, from));
@@ -122,6 +124,14 @@ function findLostField({ replaced }: Plan, { to, fields = [] }: AccessEdge): Fai
   const lost = secret && fields.find((name) => !Object.hasOwn(secret.data, name));
   if (secret === undefined || lost === undefined) return undefined;
   return { is_certain: true, reason: `the new version lacks the field ${lost}`, change: secret.change };
+}
+
+/** Finds a change of a role, or of its mount's configuration, that may refuse a login. */
+function findLoginFailure(context: ReportContext, { logins }: Plan, edge: AccessEdge): Failure | undefined {
+  const { to, isUnrecordedLogin } = edge;
+  if (isUnrecordedLogin !== true) return undefined;
+  const effect = logins.get(getRoleKey(to.scope, to.name)) ?? logins.get(findNodeMount(context, to)?.id ?? '');
+  return effect && { is_certain: effect.isCertain, reason: effect.reason, change: effect.change };
 }
 
 /** Finds a change of the target's mount, or the deletion of the target or its namespace. */

@@ -2,7 +2,7 @@
 // overlay. Other handlers may call external systems or need secret fields, so their effects are derived from the
 // declarations of their routes.
 import { isDeepStrictEqual } from 'node:util';
-import { readHost } from '@lockstep/auth/identity/hosts/records';
+import { readEnrollmentRule, readHost } from '@lockstep/auth/identity/hosts/records';
 import { errorTable, LockstepError } from '@lockstep/contract/errors';
 import { listField, parseBoolean } from '@lockstep/contract/fields';
 import type { RouteDeclaration } from '@lockstep/contract/inventory';
@@ -122,7 +122,7 @@ async function addChange(context: ReportContext, plan: Plan, change: Change): Pr
     return throwUnevaluated(`no route accepts a ${operation} of this path`);
   const { route, parameters } = found.match;
   const changes = route.changes ?? (isConsumer(mount, route) ? 'nothing' : undefined);
-  if (changes === 'nothing' || isNewOwner(context, change)) return;
+  if (changes === 'nothing' || isNewOwner(context, change) || isNewEnrollmentRule(context, change)) return;
   plan.affected.set(scope.id, scope);
   if (operation === 'delete') plan.dropped.set(getNodeKey({ kind: 'path', scope, name: path }), ['']);
   if (changes === 'permissions' || changes === 'service') plan.scopes.set(scope.id, scope);
@@ -134,6 +134,11 @@ async function addChange(context: ReportContext, plan: Plan, change: Change): Pr
   if (changes !== undefined) return await addMountChange(context, plan, routed);
   if (path.startsWith('sys/')) throwUnevaluated(unknownEffect);
   await addEngineChange(context, plan, routed);
+}
+
+function isNewEnrollmentRule({ runtime }: ReportContext, { scope, path }: Change): boolean {
+  const [, group] = /^sys\/enrollment-rules\/([^/]+)$/.exec(path) ?? [];
+  return group !== undefined && readEnrollmentRule(runtime.state(scope.mounts.identity), group) === undefined;
 }
 
 async function addEngineChange(context: ReportContext, plan: Plan, change: RoutedChange): Promise<void> {

@@ -1,16 +1,18 @@
 // Lists the steps by which one principal can obtain the access of another.
 // See docs/design/access-inventory.md#indirect-access.
 import { readAccessRule } from '@lockstep/auth/identity/access-grants/records';
+import { readEnrollmentRule } from '@lockstep/auth/identity/hosts/records';
 import { findGroupByName, readGroup } from '@lockstep/auth/identity/read-identity';
 import type { ObjectReference } from '@lockstep/reports/access-reports';
 import type { EngineRoute } from '@lockstep/contract/engine';
 import { rootNamespace } from '@lockstep/contract/ids';
 import type { StepRequest } from '@lockstep/contract/inventory';
 import { getStringArrayField } from '@lockstep/contract/json';
-import { getOwnerRecordPath, getServicePath } from '@lockstep/service/names';
+import { getEnrollmentPath, getEnrollmentRulePath, getOwnerRecordPath, getServicePath } from '@lockstep/service/names';
 import { readOwnerRecord, readServiceRecord } from '../../../../apply/services/records.ts';
 import type { AccessNode } from '../../../../request/access-edges.ts';
 import { listMountedEngines } from '../../../../request/routing/resolve-mount.ts';
+import { findRuleLogin } from '../../../../request/login/enrollment-login.ts';
 import type { Scope } from '../../../../request/scope.ts';
 import type { Grant } from '../grants.ts';
 import type { ReportContext } from './context.ts';
@@ -95,7 +97,23 @@ async function listServiceSteps(context: ReportContext, service: AccessNode): Pr
 async function listHostGroupSteps(context: ReportContext, group: AccessNode): Promise<readonly UntargetedStep[]> {
   const role = (await readRoles(context, group.scope)).byPath.get((await findLogin(context, group, 'role')) ?? '');
   const invitation = { path: `sys/hosts/groups/${group.name}/invite`, action: 'invite a host to' };
-  return [invitation, ...(role === undefined ? [] : listCredentialRequests(role))];
+  const requests = role === undefined ? [] : listCredentialRequests(role);
+  return [invitation, ...requests, ...listEnrollmentSteps(context, group)];
+}
+
+/** Writing a rule is no step of its own, because its writer may also invite. */
+function listEnrollmentSteps(
+  { runtime, visibility }: ReportContext,
+  { scope, name }: AccessNode,
+): readonly UntargetedStep[] {
+  const isVisible = visibility.showsPath(scope, getEnrollmentRulePath(name));
+  const rule = isVisible ? readEnrollmentRule(runtime.state(scope.mounts.identity), name) : undefined;
+  const login = rule && findRuleLogin(runtime, scope, rule);
+  if (login === undefined) return [];
+  return [
+    { path: getEnrollmentPath(name), action: 'enroll a machine in', openTo: login.rolePath },
+    { path: login.rolePath, action: 'let any machine enroll in' },
+  ];
 }
 
 const memberCondition = "it is a standing member and logs in at the access rule's auth mount";

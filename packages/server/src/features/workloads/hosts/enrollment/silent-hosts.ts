@@ -1,0 +1,96 @@
+// Removes the silent hosts of a group. See "Silent hosts" in docs/design/enrollment.md.
+import type { IdentityFact, SilenceCheck, StoredHost } from '@lockstep/auth/identity/facts.generated';
+import {
+  groupHostsPrefix,
+  hostPrefix,
+  readEnrollmentRule,
+  readHost,
+  readSilenceCheck,
+} from '@lockstep/auth/identity/hosts/records';
+import type { Call } from '@lockstep/contract/engine';
+import { scanKeys } from '@lockstep/contract/scan-keys';
+import { getScanState } from '../../../../background/credential-scans.ts';
+import type { StateReader } from '../../../../request/runtime-interfaces.ts';
+import { getCallScope } from '../../../../request/scope.ts';
+import { generalSilenceMs, removalsPerCheckMax, silenceChecks } from '../limits.ts';
+import { isHostSilent, readHostState } from '../read-hosts.ts';
+import { buildBundleReportDeletions, buildRemoval, type Removal } from '../remove-host.ts';
+
+/**
+ * Handles a group's timer, and sets it again. It removes a host only after a streak of punctual checks, which shows
+ * that the cluster has been committing writes. An outage, a seal, a restore and a step of the clock end the streak.
+ */
+export async function checkSilentHosts(runtime: StateReader, call: Call, group: string): Promise<Removal> {
+  const { removeAfterSeconds = 0 } = readEnrollmentRule(call.state, group) ?? {};
+  if (removeAfterSeconds === 0) return { facts: [], parentFacts: [] };
+  const { now } = call;
+  const { intervalMs, streak: streakMin } = silenceChecks;
+  // If no host reports, a load balancer or a full disk may keep all of them out.
+  const hasContact = await isAnyHostInContact(runtime, call);
+  const silenceMs = Math.max(1_000 * removeAfterSeconds, hasContact ? 0 : generalSilenceMs);
+  const streak = countStreak(call, readSilenceCheck(call.state, group), hasContact);
+  const hosts = await listRemovableHosts(runtime, call, group);
+  const schedule = (dueMs: number, count: number): IdentityFact => ({
+    type: 'silenceCheckScheduled',
+    group,
+    dueMs,
+    streak: count,
+    hasContact,
+  });
+
+  const oldestMs = hosts.reduce((min, { contactMs }) => Math.min(min, contactMs), Number(now));
+  const streakMs = streakMin * intervalMs;
+  const streakStartMs = oldestMs + silenceMs - streakMs;
+  if (now < streakStartMs) {
+    // Contact can return at any time, and the shorter limit then applies.
+    const dueMs = Math.min(streakStartMs, now + 1_000 * removeAfterSeconds - streakMs);
+    return { facts: [schedule(dueMs, 0)], parentFacts: [] };
+  }
+  const overdue = streak < streakMin ? [] : hosts.filter(({ contactMs }) => now - contactMs >= silenceMs);
+  // These reads are tracked, so a concurrent report keeps its host.
+  const removed = overdue.slice(0, removalsPerCheckMax).flatMap(({ name, contactMs }) => {
+    const current = readHost(call.state, name);
+    return current?.contactMs === contactMs ? current : [];
+  });
+  const deletions = await buildBundleReportDeletions(runtime, call, removed);
+  const removals = removed.map((host) => buildRemoval(runtime, call, host));
+  const nextMs = overdue.length > removalsPerCheckMax ? now + 1 : now + intervalMs;
+  return {
+    facts: [...removals.flatMap(({ facts }) => facts), schedule(nextMs, streak + 1)],
+    parentFacts: [...removals.flatMap(({ parentFacts }) => parentFacts), ...deletions],
+  };
+}
+
+/** Returns the number of checks that precede this one without an interruption. */
+function countStreak({ now, cluster }: Call, check: SilenceCheck | undefined, hasContact: boolean): number {
+  if (check === undefined || check.hasContact !== hasContact) return 0;
+  const isLate = now - check.dueMs > silenceChecks.latenessMs;
+  const isRolledBack = cluster.rollback().timeMs >= check.dueMs - silenceChecks.intervalMs;
+  return isLate || isRolledBack ? 0 : check.streak;
+}
+
+async function isAnyHostInContact(runtime: StateReader, call: Call): Promise<boolean> {
+  for await (const host of scanHosts(runtime, call, hostPrefix))
+    if (!isHostSilent(runtime, host, call.now)) return true;
+  return false;
+}
+
+/** An invited host could not return by itself. A contained or disabled one would return without that restriction. */
+async function listRemovableHosts(runtime: StateReader, call: Call, group: string): Promise<readonly StoredHost[]> {
+  const hosts: StoredHost[] = [];
+  for await (const host of scanHosts(runtime, call, groupHostsPrefix(group))) {
+    if (host.machineId === '') continue;
+    const state = isHostSilent(runtime, host, call.now) ? readHostState(runtime, getCallScope(call), host) : 'enrolled';
+    if (state !== 'contained' && state !== 'disabled') hosts.push(host);
+  }
+  return hosts;
+}
+
+/** Yields the hosts whose names follow `prefix`. No read is tracked. */
+async function* scanHosts(runtime: StateReader, call: Call, prefix: string): AsyncGenerator<StoredHost> {
+  const state = getScanState(runtime, getCallScope(call).mounts.identity);
+  for await (const key of scanKeys(state, prefix)) {
+    const host = readHost(state, key.slice(prefix.length));
+    if (host !== undefined) yield host;
+  }
+}
