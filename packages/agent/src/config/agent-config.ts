@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { type Address, parseAddress } from '@lockstep/client/addresses';
+import { namePattern, nameRule } from '@lockstep/service/names';
 import type { LoginMethod } from '../login/login-methods.ts';
 import { describeError } from '../workload/item-health.ts';
 import { parseLogin } from './parse-login.ts';
@@ -23,8 +24,10 @@ export interface AgentSettings {
   readonly metrics: { readonly host: string; readonly port: number } | undefined;
   /** The name under which the machine is enrolled. */
   readonly host?: string | undefined;
+  /** The host group in which the machine enrolls itself. `login` is then its proof, and yields no token. */
+  readonly hostGroup?: string | undefined;
   readonly login: LoginMethod;
-  /** Differs whenever `host` or the `login` section does. */
+  /** Differs whenever `host`, `host_group` or the `login` section does. */
   readonly loginKey: string;
 }
 
@@ -41,6 +44,7 @@ export const agentKeys: readonly string[] = [
   'refresh_interval',
   'metrics_address',
   'host',
+  'host_group',
   'login',
   'services',
   'workloads',
@@ -103,8 +107,10 @@ function parseAgentSettings(root: Setting, file: string): AgentSettings {
   const login = root.get('login');
   if (login.optional === undefined) login.fail('is required; to write it, run lockstep agent enroll');
   const host = root.get('host').optional?.asText();
+  const hostGroup = parseHostGroup(root);
   return {
     host,
+    hostGroup,
     ...parseAddresses(root.get('address'), root.get('region')),
     learnMembers: root.get('learn_members').optional?.asBoolean(),
     caFile: getPath('ca_cert'),
@@ -119,9 +125,21 @@ function parseAgentSettings(root: Setting, file: string): AgentSettings {
         .asEntries()
         .map(([key, value]) => `${key}=${value.asText()}`)
         .concat(host === undefined ? [] : `host=${host}`)
+        .concat(hostGroup === undefined ? [] : `host_group=${hostGroup}`)
         .sort(),
     ),
   };
+}
+
+function parseHostGroup(root: Setting): string | undefined {
+  const group = root.get('host_group').optional?.asText(namePattern, nameRule);
+  if (group === undefined) return undefined;
+  root.get('host').optional?.fail("excludes host_group, with which the machine's login supplies its name");
+  const login = root.get('login');
+  login.get('method').asChoice(['aws', 'jwt', 'cert']);
+  for (const key of ['mount', 'role'])
+    login.get(key).optional?.fail("excludes host_group, because the group's enrollment rule selects it");
+  return group;
 }
 
 /** Parses a list of addresses, or a mapping from regions to such lists. */

@@ -84,7 +84,7 @@ export class Agent {
   constructor(context: AgentContext, config: AgentConfig, version: string, release: () => Promise<void>) {
     this.#context = context;
     this.#config = config;
-    this.#host = new HostLogin(context, config);
+    this.#host = new HostLogin(context, config, () => this.#restartWorkloads());
     this.#deliveries = new DeliveryClient(this.#host.session, {
       log: context.log,
       onFirstResponse: () => context.schedule.noteStart(),
@@ -92,7 +92,9 @@ export class Agent {
     this.#health = {
       configuration: createLoggedHealth(context.log, { item: 'configuration' }),
       revocation: createLoggedHealth(context.log, { item: 'revocation' }),
-      ...(config.host === undefined ? {} : { report: createLoggedHealth(context.log, { item: 'report' }) }),
+      ...((config.host ?? config.hostGroup) === undefined
+        ? {}
+        : { report: createLoggedHealth(context.log, { item: 'report' }) }),
     };
     for (const spec of [...config.workloads, ...config.services]) this.#start(spec);
     this.#cleanup = this.#health.revocation.startLoop('clean up after a removed workload', async () => {
@@ -195,6 +197,18 @@ export class Agent {
     this.#context.log('info', 'reloaded the configuration');
   }
 
+  /** Makes each workload replace its certificates and leases, which a new enrollment has revoked. The files stay. */
+  #restartWorkloads(): void {
+    const restart = async (): Promise<void> => {
+      if (this.#stopping.signal.aborted) return;
+      const running = [...this.#workloads.values()];
+      await Promise.allSettled(running.map(({ workload }) => workload.stop({ revoke: false })));
+      for (const { spec } of running) this.#start(spec);
+      this.#reports?.noteChange();
+    };
+    this.#reloading = this.#reloading.then(restart).catch(this.#health.configuration.fail);
+  }
+
   #start(spec: WorkloadSpec | ServiceSpec): void {
     const options = {
       directory: join(this.#config.directory, spec.name),
@@ -202,10 +216,11 @@ export class Agent {
       login: { kind: 'host', host: this.#host.session },
     } as const;
     const onStatusChange = (): void => this.#reports?.noteChange();
+    const context = { ...this.#context, enrollment: this.#host.enrollment };
     const workload =
       'service' in spec
-        ? new HostService(this.#context, { ...spec, ...options, deliveries: this.#deliveries, onStatusChange })
-        : startWorkload(this.#context, { ...spec, ...options });
+        ? new HostService(context, { ...spec, ...options, deliveries: this.#deliveries, onStatusChange })
+        : startWorkload(context, { ...spec, ...options });
     this.#workloads.set(spec.name, { spec, workload });
   }
 

@@ -8,6 +8,7 @@ import type { HostSession, ItemStatus } from '../workload/options.ts';
 import { SavedSession, type SavedToken } from '../workload/saved-session.ts';
 import { computeDigest } from '../workload/state-file.ts';
 import { revokeCredentials } from '../workload/workload-state.ts';
+import { type SavedEnrollment, SelfEnrollment } from './self-enrollment.ts';
 
 interface HostState {
   /** Digest of the login settings. */
@@ -15,6 +16,8 @@ interface HostState {
   readonly tokens: readonly SavedToken[];
   /** Tokens of earlier login settings. They are not used, but may own leases. */
   readonly retired: readonly SavedToken[];
+  /** Set if the machine has enrolled itself. */
+  readonly enrollment?: SavedEnrollment | undefined;
 }
 
 /**
@@ -37,8 +40,11 @@ export class HostLogin {
   readonly #health: ItemHealth;
   readonly #saving: RefreshLoop;
   readonly #getState: () => HostState;
+  readonly #enrollment: SelfEnrollment | undefined;
 
-  constructor(context: AgentContext, { host, login, loginKey, stateDirectory }: AgentSettings) {
+  /** @param onReplaced - Called when the machine has enrolled itself again, which changes `enrollment`. */
+  constructor(context: AgentContext, settings: AgentSettings, onReplaced?: () => void) {
+    const { host, hostGroup, login, loginKey, stateDirectory } = settings;
     this.#context = context;
     this.#file = context.machine.openStateFile(join(stateDirectory, 'host'));
     const saved = this.#file.read((message) => context.log('warn', message));
@@ -48,8 +54,16 @@ export class HostLogin {
       ({ expiresMs = Infinity }) => expiresMs > context.now(),
     );
     this.#health = createLoggedHealth(context.log, { item: 'login' });
+    const onEnrolled = (hasReplaced: boolean): void => {
+      this.#saving.wake();
+      if (hasReplaced) onReplaced?.();
+    };
+    const enrollment = saved?.identity === identity ? saved.enrollment : undefined;
+    if (hostGroup !== undefined)
+      this.#enrollment = new SelfEnrollment(context, { group: hostGroup, proof: login, saved: enrollment, onEnrolled });
     this.#session = new SavedSession(context, {
-      login,
+      login: this.#enrollment?.login ?? login,
+      wrapLogin: this.#enrollment?.wrapLogin,
       refusalHint:
         host &&
         `the host "${host}" may have been removed or contained; see lockstep host list, and run lockstep agent enroll with a new invitation`,
@@ -58,7 +72,12 @@ export class HostLogin {
       onChange: () => this.#saving.wake(),
     });
     // A token from a file belongs to whoever wrote it.
-    this.#getState = () => ({ identity, retired, tokens: login.method === 'token' ? [] : this.#session.save() });
+    this.#getState = () => ({
+      identity,
+      retired,
+      tokens: login.method === 'token' ? [] : this.#session.save(),
+      enrollment: this.#enrollment?.save(),
+    });
     this.#saving = createLoggedHealth(context.log, { item: 'state' }).startLoop("save the host's token", () =>
       this.#file.write(this.#getState()).then(() => Infinity),
     );
@@ -66,6 +85,11 @@ export class HostLogin {
 
   get session(): HostSession {
     return this.#session.client;
+  }
+
+  /** The current value of `AgentContextOptions.enrollment`. */
+  get enrollment(): string | undefined {
+    return this.#enrollment?.id ?? this.#context.enrollment;
   }
 
   /** Whether the cluster has accepted the host's token, and the last request for it has succeeded. */

@@ -21,6 +21,8 @@ export interface SessionOptions extends BackgroundOptions, Pick<LoginConfig, 'on
   readonly firstLogin?: AppliedOutcome | undefined;
   /** The next step after a refused login, if the caller knows the likely cause. */
   readonly refusalHint?: string | undefined;
+  /** Runs in place of each login, for a caller that can replace the credentials which `logIn` reads. */
+  readonly wrapLogin?: ((logIn: () => Promise<Outcome>) => Promise<Outcome>) | undefined;
 }
 
 export interface Session extends AuthenticatedClient {
@@ -58,6 +60,9 @@ export function openSession(client: Client, options: SessionOptions): Session {
       savedToken = undefined;
       if (outcome.kind === 'applied') return outcome;
     }
+    return await (options.wrapLogin?.(sendCredentials) ?? sendCredentials());
+  };
+  const sendCredentials = async (): Promise<Outcome> => {
     // The credentials are read only now, because a used secret ID may have been deleted.
     const data = await buildLoginFields(login);
     const outcome = await request('write', path, data);
