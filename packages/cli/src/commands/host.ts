@@ -1,6 +1,7 @@
-import type { HostInvitation } from '@lockstep/reports/service-reports';
+import type { BarredHostList, HostInvitation } from '@lockstep/reports/service-reports';
 import type { Command } from 'commander';
 import { addImpactOptions, approveWrite, type ImpactOptions } from '../access/approve-change.ts';
+import { decodeReport } from '../access/read-report.ts';
 import { command, type CommandSession, type SessionFactory } from '../command.ts';
 import { CliError, createLocalError, remoteErrorExitCode } from '../failure.ts';
 import { encodeEnrollmentToken } from '../hosts/enrollment-token.ts';
@@ -12,6 +13,7 @@ import { formatServiceState } from '@lockstep/reports/service-state';
 
 interface HostOptions extends ImpactOptions {
   readonly group?: string;
+  readonly barred?: boolean;
   readonly hostAddress?: readonly string[];
 }
 
@@ -33,17 +35,27 @@ export function buildHostCommand(connect: SessionFactory): Command {
     'lockstep host list --group web',
   ])
     .option('--group <name>', 'show only this host group')
-    .action((options: HostOptions, cmd: Command) => printHosts(connect(cmd), options));
+    .option('--barred', 'show the hosts that were removed by hand, and may not enroll themselves')
+    .action((options: HostOptions, cmd: Command) =>
+      (options.barred === true ? printBarredHosts : printHosts)(connect(cmd), options),
+    );
   const remove = command('remove', "end a host's login and revoke its credentials; for a stolen host, use contain", [
     'lockstep host remove web-1',
   ])
     .argument('<name>', "the host's name")
     .option('--group <name>', "the host's group; needed only if you may not list hosts")
     .action((name: string, options: HostOptions, cmd: Command) => removeHost(connect(cmd), name, options));
+  const allow = command('allow', 'let a machine that was removed by hand enroll itself again', [
+    'lockstep host allow i-0a1b2c3d4e5f67890',
+  ])
+    .argument('<name>', "the host's name")
+    .option('--group <name>', 'the group from which it was removed; needed only if you may not list barred hosts')
+    .action((name: string, options: HostOptions, cmd: Command) => allowHost(connect(cmd), name, options));
   return command('host', 'invite, list and remove the machines that run services', [])
     .addCommand(invite)
     .addCommand(list)
-    .addCommand(addImpactOptions(remove));
+    .addCommand(addImpactOptions(remove))
+    .addCommand(allow);
 }
 
 async function inviteHost(session: CommandSession, name: string, options: HostOptions): Promise<void> {
@@ -94,11 +106,47 @@ async function removeHost(session: CommandSession, name: string, options: HostOp
   const fields = { name };
   if (!(await approveWrite(session, { operation: 'write', path, fields }, options))) return;
   const { data } = await api.call('write', path, fields);
+  const bar = data?.['barred'] === true ? `It cannot enroll itself until you run: lockstep host allow ${name}\n` : '';
   terminal.print(
     format === 'json'
       ? formatJson(data)
-      : `Success! Removed ${name}. Its tokens are refused, and its leases and certificates are being revoked.\n`,
+      : `Success! Removed ${name}. Its tokens are refused, and its leases and certificates are being revoked.\n${bar}`,
   );
+}
+
+async function printBarredHosts(session: CommandSession, { group }: HostOptions): Promise<void> {
+  const { format, terminal } = session;
+  const hosts = (await listBarredHosts(session)).filter((host) => group === undefined || host.group === group);
+  if (format === 'json') return terminal.print(formatJson(hosts));
+  if (hosts.length === 0) return terminal.printError('No barred hosts.\n');
+  const rows = hosts.map((host) => [host.name, host.group].map(formatPrintable));
+  terminal.print(formatFittedTable(['Host', 'Removed from'], rows));
+}
+
+async function allowHost(session: CommandSession, name: string, options: HostOptions): Promise<void> {
+  const { api, format, terminal } = session;
+  const group = options.group ?? (await listBarredHosts(session)).find((host) => host.name === name)?.group;
+  if (group === undefined)
+    throw new CliError(
+      remoteErrorExitCode,
+      `there is no barred host "${name}"`,
+      "If the agent's error names a group, add --group. For a contained host, run lockstep contain release.",
+    );
+  const { data } = await api.call('write', getGroupPath({ group }, 'allow'), { name });
+  terminal.print(format === 'json' ? formatJson(data) : `Success! ${name} may enroll itself again.\n`);
+}
+
+async function listBarredHosts({ api }: CommandSession): Promise<readonly { name: string; group: string }[]> {
+  const response = await api
+    .forLookup()
+    .call('list', 'sys/hosts/barred')
+    .catch((error: unknown) => {
+      // An empty list is a 404, as in Vault.
+      if (error instanceof CliError && error.status === 404) return undefined;
+      throw error;
+    });
+  const entries = Object.entries(response === undefined ? {} : decodeReport<BarredHostList>(response).key_info);
+  return entries.map(([name, { group }]) => ({ name, group }));
 }
 
 function getGroupPath({ group = '' }: HostOptions, action: string): string {

@@ -252,8 +252,8 @@ function sortByDependency(
   const oidcProvider = ['assignment', 'scope', 'client', 'provider'].flatMap((kind) =>
     objects.filter((item) => item.path.startsWith(`identity/oidc/${kind}/`) && !isConfiguration(item)),
   );
-  // An owner record or an access rule needs its groups.
-  const owners = objects.filter(({ path }) => /^sys\/(?:service-owners|access-rules)\//.test(path));
+  // An owner record or an access rule needs its groups, and an enrollment rule its role.
+  const owners = objects.filter(({ path }) => /^sys\/(?:service-owners|access-rules|enrollment-rules)\//.test(path));
   const others = objects
     .filter((item) => !isConfiguration(item) && !oidcProvider.includes(item) && !owners.includes(item))
     .toSorted((a, b) => rank(a) - rank(b));

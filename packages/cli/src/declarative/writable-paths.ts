@@ -20,7 +20,7 @@ export interface WritablePath {
  * requests, or contain secrets.
  */
 const excludedPaths = [
-  /^sys\/(?!policies\/password\/|service-owners\/|access-rules\/|quotas\/(?!namespace\/))/,
+  /^sys\/(?!policies\/password\/|service-owners\/|access-rules\/|enrollment-rules\/|quotas\/(?!namespace\/))/,
   /^identity\/(?!oidc\/)/,
   /^auth\/token\/(?!roles\/)/,
   /^cubbyhole\//,

@@ -23,6 +23,13 @@ export interface PlannedFile {
   readonly mode: number;
 }
 
+/** An invited host has a name, and a machine that enrolls itself has a group. */
+interface HostIdentitySettings {
+  readonly host?: string;
+  readonly hostGroup?: string;
+  readonly login: { readonly [key: string]: string };
+}
+
 const placeholder: HostCredentials = { name: 'host', group: 'group', role_id: 'role', secret_id: 'secret' };
 
 /** Throws if {@link writeAgentFiles} would fail, or the configuration would be invalid. It changes no file. */
@@ -68,9 +75,19 @@ export function planServiceEntry(configFile: string, name: string, health: strin
 }
 
 function planFiles(files: AgentFiles, credentials: HostCredentials): readonly PlannedFile[] {
+  const { dir, name } = parse(files.configFile);
+  const secretIdFile = `${name}-secret-id`;
+  const login = { method: 'approle', role_id: credentials.role_id, secret_id_file: secretIdFile };
+  return [
+    { path: resolve(dir, secretIdFile), text: `${credentials.secret_id}\n`, mode: 0o600 },
+    ...planConfiguration(files, { host: credentials.name, login }),
+  ];
+}
+
+/** Returns a valid configuration, and its CA file. It keeps the settings that an enrollment does not replace. */
+export function planConfiguration(files: AgentFiles, identity: HostIdentitySettings): readonly PlannedFile[] {
   const { configFile, caPem, regions, namespace } = files;
   const { dir, name } = parse(configFile);
-  const secretIdFile = `${name}-secret-id`;
   const caFile = `${name}-ca.pem`;
   const before = readOptionalFile(configFile) ?? '';
   // The bounded parser checks the text. Its own document has lost the aliases, so it cannot be written back.
@@ -78,19 +95,20 @@ function planFiles(files: AgentFiles, credentials: HostCredentials): readonly Pl
   const document = parseDocument(before, { schema: 'failsafe' });
   if (document.contents !== null && !isMap(document.contents))
     throw createLocalError(`${configFile} is not a YAML mapping`, 'Correct or delete it. The token is still valid.');
-  if (document.has('login') && document.has('workloads') && !document.has('host'))
+  if (document.has('login') && document.has('workloads') && !document.has('host') && !document.has('host_group'))
     throw createLocalError(
       `the workloads in ${configFile} use a login that enrolling would replace`,
       'They would lose their access. To enroll anyway, remove login from the file. The token is still valid.',
     );
   const [region, addresses] = regions[0] ?? [];
   const settings = {
-    host: credentials.name,
+    host: identity.host,
+    host_group: identity.hostGroup,
     address: regions.length === 1 ? addresses : Object.fromEntries(regions),
     region: regions.length === 1 ? undefined : region,
     ca_cert: caPem === undefined ? undefined : caFile,
     namespace: namespace || undefined,
-    login: { method: 'approle', role_id: credentials.role_id, secret_id_file: secretIdFile },
+    login: identity.login,
   };
   for (const [key, value] of Object.entries(settings))
     if (value === undefined) document.delete(key);
@@ -99,7 +117,6 @@ function planFiles(files: AgentFiles, credentials: HostCredentials): readonly Pl
   const text = document.toString({ lineWidth: 0 });
   parseAgentConfig(text, configFile);
   return [
-    { path: resolve(dir, secretIdFile), text: `${credentials.secret_id}\n`, mode: 0o600 },
     ...(caPem === undefined ? [] : [{ path: resolve(dir, caFile), text: caPem, mode: 0o644 }]),
     { path: configFile, text, mode: existsSync(configFile) ? statSync(configFile).mode & 0o777 : 0o644 },
   ];

@@ -13,11 +13,14 @@ import { readVersion } from '../version.ts';
 import { type AgentFiles, requireWritableFiles, writeAgentFiles } from './agent-files.ts';
 import { decodeEnrollmentToken } from './enrollment-token.ts';
 import { requireNoConnectionOptions } from './invitation.ts';
+import { prepareImage } from './prepare-image.ts';
 import { obtainCaPem, overrideTrust } from './token-trust.ts';
 
 export interface EnrollOptions extends GlobalOptions {
   readonly config: string;
   readonly service?: readonly string[];
+  readonly group?: string;
+  readonly login?: string;
 }
 
 type Failure = Exclude<Outcome, { readonly kind: 'applied' }>;
@@ -26,9 +29,10 @@ const inviteAgain =
   'If lockstep host list shows the host as enrolled or unreported, someone has used the token: contain the host. Otherwise, run lockstep host invite again.';
 
 /** Runs `lockstep agent enroll`. `source` is a token, `@FILE`, or `-` for stdin. */
-export async function enroll(terminal: Terminal, options: EnrollOptions, source = '-'): Promise<void> {
+export async function enroll(terminal: Terminal, options: EnrollOptions, source?: string): Promise<void> {
+  if ((options.group ?? options.login) !== undefined) return prepareImage(terminal, options, source);
   requireNoConnectionOptions('agent enroll', options);
-  const token = decodeEnrollmentToken(await readToken(terminal, source));
+  const token = decodeEnrollmentToken(await readToken(terminal, source ?? '-'));
   const regions = options.address === undefined ? token.regions : [['', splitAddresses(options.address)] as const];
   const addresses = regions.flatMap(([, list]) => list);
   const settings = resolveClientSettings({ context: '' }, terminal);

@@ -51,6 +51,7 @@ export async function findUndeclaredGrants(
     await listCollection(api, 'sys/services'),
     await listCollection(api, 'sys/service-owners'),
     await listCollection(api, 'sys/access-rules'),
+    await listCollection(api, 'sys/enrollment-rules'),
     await listCollection(api, 'identity/group/name'),
     await reportDenial('identity/entity/with-policies', async () => await findEntities(api)),
     await findMembers(api, undeclaredMembers),

@@ -46,6 +46,7 @@ const builtInCollections: ReadonlyMap<string, Loss> = new Map([
     'sys/access-rules',
     { loses: 'its open requests and the temporary access of their requesters', isIrreplaceable: false },
   ],
+  ['sys/enrollment-rules', { loses: 'the enrollment of new and restarted machines', isIrreplaceable: false }],
   ['sys/events/webhooks', { loses: 'its secret and undelivered events', isIrreplaceable: true }],
   ['sys/policies/acl', { loses: 'the access that it gives to existing tokens', isIrreplaceable: false }],
   ['sys/policies/password', noLoss],

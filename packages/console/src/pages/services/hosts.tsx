@@ -10,6 +10,7 @@ import { Disclosure } from '../../forms/generated-form.tsx';
 import { type Columns, PagedTable } from '../../reports/paged-list.tsx';
 import { buildLink } from '../../router.ts';
 import { Snippet } from './delivery.tsx';
+import { SelfEnrollment } from './self-enrollment.tsx';
 import { formatServiceState } from '@lockstep/reports/service-state';
 
 const columns: Columns<EnrolledHost> = {
@@ -19,7 +20,12 @@ const columns: Columns<EnrolledHost> = {
       {state === 'enrolled' ? null : <small class={state === 'invited' ? undefined : 'gone'}>{state}</small>}
     </>
   ),
-  Group: ({ group }) => group,
+  Group: ({ group, self_enrolled: isSelfEnrolled }) => (
+    <>
+      {group}
+      {isSelfEnrolled === true ? <p class="muted">enrolled itself</p> : null}
+    </>
+  ),
   Services: ({ services }) => <HostServices reports={services} />,
   Agent: ({ agent_version: version }) => version,
   'Last contact': ({ last_contact_time: time, state }) => <LastContact time={time} isSilent={state === 'silent'} />,
@@ -36,7 +42,7 @@ export function HostsPage(): JSX.Element {
           <>
             <PagedTable
               title="In this namespace"
-              empty="No host has been invited."
+              empty="No host has been invited, or has enrolled itself."
               source={{ items, total: items.length }}
               columns={columns}
             />
@@ -45,6 +51,7 @@ export function HostsPage(): JSX.Element {
               name="the invite command"
               text={formatCommand('host invite', namespace, ['--group', 'GROUP', 'NAME'])}
             />
+            <Disclosure title="Machines that enroll themselves" render={() => <SelfEnrollment />} />
           </>
         )}
       </QueryResult>
