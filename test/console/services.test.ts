@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type HostMachine, invite, prepareForServices } from '../integration/hosts/enrolled-host.fixture.ts';
+import { enroll, Platform } from '../integration/hosts/self-enrollment.fixture.ts';
 import { createShopTenant, rule } from '../integration/services/team.fixture.ts';
 import { startTestNode } from '../support/cluster/test-cluster.ts';
 import type { JsonFields, TestNode } from '../support/cluster/test-node.ts';
@@ -371,6 +372,20 @@ browserTest('rolls back a halted rollout, but not over a later write', async (pa
   expect(await readSecret('shop/halted')).toEqual({ key: 'good' });
   expect(await node.data('GET', path)).toMatchObject({ version: 3, env: { KEY: 'secret/shop/halted#key' } });
   await node.call('DELETE', path);
+});
+
+browserTest('shows the hosts that have enrolled themselves, their rule and the barred ones', async (page) => {
+  const platform = new Platform();
+  await platform.enable(node.client, 'cloud', ['web']);
+  await write('sys/enrollment-rules/scaled', { auth_mount: 'cloud', role: 'web', remove_after: '30m' });
+  for (const name of ['i-1', 'i-2']) await enroll(node.client, 'scaled', { jwt: platform.sign(name) });
+  await write('sys/hosts/groups/scaled/remove', { name: 'i-2' });
+  await logIn(page, node.rootToken);
+  await open(page, '#/hosts');
+  await waitForRow(page, /^i-1 scaled enrolled itself/);
+  await page.getByText('Machines that enroll themselves').click();
+  await waitForRow(page, /^scaled cloud web 2000 after 30 minutes$/);
+  await waitForRow(page, /^i-2 lockstep host allow i-2$/);
 });
 
 browserTest("lists a developer's services before 1,000 others, without a request for each", async (page) => {

@@ -38,7 +38,7 @@ const allowAll = JSON.stringify({
   Statement: [{ Effect: 'Allow', Action: '*', Resource: '*' }],
 });
 
-export async function startAwsAccounts(motoCommand: string): Promise<AwsAccounts> {
+export async function startAwsAccounts(motoCommand: string, sessionName = 'i-1'): Promise<AwsAccounts> {
   const { endpoint, close } = await startMoto(motoCommand);
   const madeUp = { accessKeyId: 'made-up', secretAccessKey: 'made-up' };
   const settings = { endpoint, region: 'us-east-1', credentials: madeUp };
@@ -50,7 +50,7 @@ export async function startAwsAccounts(motoCommand: string): Promise<AwsAccounts
   };
   const assume = async (RoleArn: string): Promise<AwsCredentials> => {
     const { Credentials: key } = await new STSClient(settings).send(
-      new AssumeRoleCommand({ RoleArn, RoleSessionName: 'i-1' }),
+      new AssumeRoleCommand({ RoleArn, RoleSessionName: sessionName }),
     );
     return {
       accessKeyId: String(key?.AccessKeyId),

@@ -270,4 +270,22 @@ export const mutants: readonly MutantRow[] = [
     'revoked-works',
     ['/containment/retirement-scanner.ts', 'timeMs <= stableMs', 'timeMs - 767 * 3_600_000 <= nowMs'],
   ],
+  [
+    'machine-chooses-its-role',
+    'enrollment',
+    'enrollment/other-group',
+    ['/enrollment/verify-machine.ts', '{ ...proof, [login.roleField]: rule.role }', 'proof'],
+  ],
+  [
+    'enrollment-ignores-bar',
+    'enrollment',
+    'enrollment/barred',
+    ['/enrollment/enroll-machine.ts', 'requireUnbarred(runtime, call, { group, name });', ''],
+  ],
+  [
+    'outage-removes-hosts',
+    'enrollment',
+    'enrollment/removed-early',
+    ['/enrollment/silent-hosts.ts', 'isLate || isRolledBack ? 0 : check.streak', 'check.streak'],
+  ],
 ];

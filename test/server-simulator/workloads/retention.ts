@@ -28,6 +28,7 @@ const boundedKeys: { readonly [reason: string]: readonly RegExp[] } = {
 const collections = [
   'sys/services',
   'sys/service-owners',
+  'sys/enrollment-rules',
   ...['provider', 'client', 'assignment', 'scope', 'role', 'key'].map((one) => `identity/oidc/${one}`),
   ...['mfa/login-enforcement', 'mfa/method/totp', 'group/id', 'entity/id'].map((one) => `identity/${one}`),
   'sys/policies/acl',
