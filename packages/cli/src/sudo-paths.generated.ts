@@ -59,6 +59,8 @@ export const sudoPaths: readonly (readonly [string, string])[] = [
   ['write', 'sys/containment/release'],
   ['write', 'sys/containment/status'],
   ['read', 'sys/diagnostics/bundle/{node}'],
+  ['write', 'sys/enrollment-rules/{name}'],
+  ['delete', 'sys/enrollment-rules/{name}'],
   ['list', 'sys/events/webhooks'],
   ['read', 'sys/events/webhooks/{name}'],
   ['write', 'sys/events/webhooks/{name}'],
