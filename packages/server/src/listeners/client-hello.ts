@@ -16,6 +16,12 @@ export function hasClientHello(socket: Socket): boolean {
   return inspectRecords(bytes) === 'complete';
 }
 
+/** Returns true if the client has closed its side, and then discards what it has sent. */
+export function hasClientLeft(socket: Socket): boolean {
+  // `end` waits until the buffer is read, but only a stream that has ended returns fewer bytes than requested.
+  return socket.read(socket.readableLength + 1) !== null;
+}
+
 /**
  * Calls `onComplete` once `hasClientHello` is true. Closes the socket if it ends first, sends anything else, or is
  * late.

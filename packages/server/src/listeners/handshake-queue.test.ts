@@ -60,6 +60,15 @@ test('serves a burst that takes several seconds', () => {
   expect([thread.shedCount, thread.loop.timeMs]).toEqual([0, 800 * handshakeMs]);
 });
 
+test('starts no handshake for a client that has left while it waited', () => {
+  const thread = new Thread();
+  const sockets = thread.connect(3, 'fleet');
+  sockets[1]?.push(null);
+  while (!thread.loop.isIdle) thread.loop.runTurn();
+  expect(sockets.map(({ destroyed }) => destroyed)).toEqual([false, true, false]);
+  expect(thread.loop.timeMs).toBe(2 * handshakeMs);
+});
+
 test.each([0, 1, 6, 7, 10, 15, 20])(
   'keeps the budget of a turn when many ClientHellos continue after %i bytes',
   async (sentBytes) => {

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import { overloadIntervalMs, queueDelayTargetMs } from '../request/overload/limits.ts';
 import { OverloadDetector } from '../request/overload/overload-detector.ts';
 import type { Task, TurnScheduler } from '../request/overload/turn-scheduler.ts';
-import { awaitClientHello, hasClientHello } from './client-hello.ts';
+import { awaitClientHello, hasClientHello, hasClientLeft } from './client-hello.ts';
 import { overloadedConnectionsPerNetworkMax, shedPerHandshakeMax } from './limits.ts';
 
 export interface HandshakeQueueOptions {
@@ -42,7 +42,8 @@ export class HandshakeQueue {
     this.#options.scheduler.recordAccept();
     // OpenSSL answers a late ClientHello when it arrives, outside of any budget. A busy client sends hundreds at once.
     this.#enqueue(socket, network, () => {
-      if (hasClientHello(socket)) startHandshake();
+      if (hasClientLeft(socket)) socket.destroy();
+      else if (hasClientHello(socket)) startHandshake();
       else awaitClientHello(socket, () => this.#enqueue(socket, network, startHandshake));
     });
   }
